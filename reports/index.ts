@@ -2,4 +2,4 @@
 
 export { writeReport } from "./files/write.ts";
 export { parseResult, resultJsonSchema } from "./model/result.ts";
-export { type FigureTrend, trendHtml } from "./page/trend-page.ts";
+export { type MetricTrend, renderTrendPage } from "./page/trend-page.ts";

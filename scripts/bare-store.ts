@@ -8,7 +8,7 @@ import { Client, credentials, type MethodDefinition, type ServiceDefinition } fr
 import { loadSync } from "@grpc/proto-loader";
 import { systemClock } from "../engines/storage/machine.ts";
 import { Histogram } from "../reports/hdr/histogram.ts";
-import { workloadNamed } from "../workloads/catalogue.ts";
+import { createWorkloadByName } from "../workloads/catalogue.ts";
 import { OperationKind } from "../workloads/workload.ts";
 
 const PROTO = new URL("../bench/stores/served/etcd.proto", import.meta.url).pathname;
@@ -117,7 +117,7 @@ async function main(address: string, operations: number, clients: number): Promi
   const prefix = kind === "redis" || kind === "etcd" ? PREFIX : "";
   const properties = { fieldcount: "1", fieldlength: "100" };
   const options = { records: 20_000, operations, valueBytes: 100, seed: 1, clients, properties };
-  const workload = workloadNamed("workloadb", options);
+  const workload = createWorkloadByName("workloadb", options);
   const operation = {
     kind: OperationKind.read as OperationKind,
     keyNumber: 0,

@@ -9,10 +9,10 @@
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
-import { DEFAULT_RULES } from "../bench/methods/gate/judge.ts";
-import { judgementText } from "../bench/methods/gate/judgement-text.ts";
-import { parseWanted } from "../bench/methods/gate/run-set.ts";
-import { runTrial, together } from "../bench/methods/gate/trial.ts";
+import { DEFAULT_RULES } from "../bench/methods/gate/evaluation.ts";
+import { formatGateText } from "../bench/methods/gate/evaluation-text.ts";
+import { parseMetricRequest } from "../bench/methods/gate/run-set.ts";
+import { createConcurrentMeasurer, runTrial } from "../bench/methods/gate/trial.ts";
 import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";
 
@@ -51,12 +51,12 @@ async function verdictOn(slowdown: string): Promise<GateVerdict> {
   let runs = 0;
   const runOf = (slower: string) => {
     const env = { RINGBENCH_SLOWDOWN: slower };
-    return { dir: HOME, words: WORDS, env, signal: interrupt.signal };
+    return { dir: HOME, args: WORDS, env, signal: interrupt.signal };
   };
-  const measure = together({ base: runOf("0"), head: runOf(slowdown) }, core);
+  const measure = createConcurrentMeasurer({ base: runOf("0"), head: runOf(slowdown) }, core);
   const judgement = await runTrial({
     rules: { ...DEFAULT_RULES, isPaired: true },
-    wanted: [parseWanted("opsPerSec")!],
+    wanted: [parseMetricRequest("opsPerSec")!],
     allowDifferent: false,
     maxRuns,
     measure: (sides, round) => {
@@ -65,7 +65,7 @@ async function verdictOn(slowdown: string): Promise<GateVerdict> {
     },
   });
   if (judgement === undefined) process.exit(130);
-  if (pairs === 1) process.stdout.write(judgementText(judgement));
+  if (pairs === 1) process.stdout.write(formatGateText(judgement));
   else process.stdout.write(`slowdown ${slowdown}: ${judgement.verdict}, ${runs} runs per side\n`);
   return judgement.verdict;
 }

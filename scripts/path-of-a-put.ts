@@ -15,9 +15,9 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, credentials, type MethodDefinition, type ServiceDefinition } from "@grpc/grpc-js";
-import { freePorts, HOST } from "../bench/faults/free-ports.ts";
+import { findFreePorts, HOST } from "../bench/faults/free-ports.ts";
 import { systemTimer } from "../bench/measure/timer.ts";
-import { realWorld } from "../bench/stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../bench/stores/real-runtime.ts";
 import { parseNodeConfig } from "../cluster/server/node-config.ts";
 import { NodeProcess } from "../cluster/server/node-process.ts";
 import { PROTO } from "../cluster/transport/grpc/definition.ts";
@@ -33,7 +33,7 @@ const ROOT = path.join(import.meta.dirname, "..");
 const COUNTED_FOLDERS = /^(cluster|engines)\//;
 
 async function startNode(dir: string): Promise<NodeProcess> {
-  const [port] = await freePorts(FIRST_PORT, 1);
+  const [port] = await findFreePorts(FIRST_PORT, 1);
   const address = `${HOST}:${port}`;
   const config = parseNodeConfig(
     JSON.stringify({
@@ -50,7 +50,7 @@ async function startNode(dir: string): Promise<NodeProcess> {
     engine: await loadEngine("lsm"),
     turns: systemTimer,
     ringRandom: new Random(1),
-    runtime: realWorld("n1", { clock: systemClock, timer: systemTimer }),
+    runtime: createRuntimeWithoutNetwork("n1", { clock: systemClock, timer: systemTimer }),
     onEvent: () => {},
     warn: () => {},
     onDrain: () => {},

@@ -26,7 +26,7 @@ const PRINTABLE_COUNT = 95;
  *
  * @param bytesMin minimum size of the pool in bytes, rounded up to whole cells; at least 4 MiB.
  */
-export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): Uint8Array {
+export function createYcsbPool(random: Random, cellBytes: number, bytesMin: number): Uint8Array {
   const cells = Math.ceil(Math.max(bytesMin, POOL_BYTES_MIN) / Math.max(1, cellBytes));
   const pool = new Uint8Array(cells * cellBytes);
   for (let cell = 0; cell < cells; cell++) {
@@ -53,7 +53,11 @@ export function ycsbPool(random: Random, cellBytes: number, bytesMin: number): U
  * @param ratio 0 to 1; at least one byte of a piece is random.
  * @param bytesMin minimum size of the pool in bytes; at least 4 MiB.
  */
-export function compressiblePool(random: Random, ratio: number, bytesMin: number): Uint8Array {
+export function createCompressiblePool(
+  random: Random,
+  ratio: number,
+  bytesMin: number,
+): Uint8Array {
   const pool = new CompressiblePool(random, ratio, bytesMin);
   pool.fillTo(pool.bytes.length);
   return pool.bytes;
@@ -98,14 +102,14 @@ function fillPieces(pool: Uint8Array, random: Random, ratio: number): void {
  * Returns `count` views of `length` bytes into a pool, at random offsets that are multiples of
  * `unit`. Clients use them as values without copying. Requires 0 <= length <= pool length.
  */
-export function poolViews(
+export function createPoolViews(
   random: Random,
   pool: Uint8Array,
   options: { readonly length: number; readonly unit: number; readonly count: number },
 ): Uint8Array[] {
-  const places = Math.floor((pool.length - options.length) / Math.max(1, options.unit)) + 1;
+  const offsetCount = Math.floor((pool.length - options.length) / Math.max(1, options.unit)) + 1;
   return Array.from({ length: options.count }, () => {
-    const start = random.nextBelow(places) * options.unit;
+    const start = random.nextBelow(offsetCount) * options.unit;
     return pool.subarray(start, start + options.length);
   });
 }
@@ -113,7 +117,11 @@ export function poolViews(
 /**
  * Returns one view of each length, at a random offset. No length may exceed the size of the pool.
  */
-export function sizedViews(random: Random, pool: Uint8Array, lengths: Float64Array): Uint8Array[] {
+export function createSizedViews(
+  random: Random,
+  pool: Uint8Array,
+  lengths: Float64Array,
+): Uint8Array[] {
   return Array.from(lengths, (length) => {
     const start = random.nextBelow(pool.length - length + 1);
     return pool.subarray(start, start + length);

@@ -4,7 +4,7 @@ import { DEFAULT_COMPRESSION_RATIO } from "./buffers.ts";
 import { DB_BENCHMARK_NAMES, findDbBenchmark } from "./db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "./db-bench/db-bench-workload.ts";
 import { WorkloadError } from "./errors.ts";
-import { unknownName } from "./nearest.ts";
+import { describeUnknownName } from "./nearest.ts";
 import { DIURNAL, FLASH_CROWD, HOTSPOT_SHIFT } from "./patterns/changing.ts";
 import { MIX } from "./patterns/mix.ts";
 import {
@@ -18,7 +18,7 @@ import { integerProperty, numberProperty, PropertyReader } from "./properties.ts
 import type { Workload } from "./workload.ts";
 import { resolveProperties } from "./ycsb/core-settings.ts";
 import { CoreWorkload } from "./ycsb/core-workload.ts";
-import { findPreset, PRESETS, presetOverrides } from "./ycsb/presets.ts";
+import { findPreset, PRESETS, toPresetOverrides } from "./ycsb/presets.ts";
 
 export interface WorkloadOptions extends PatternWorkloadOptions {
   /** Workload properties by name. Properties that are not listed keep their defaults. */
@@ -66,9 +66,9 @@ export const PATTERNS: readonly { readonly name: string; readonly description: s
  * Throws WORKLOAD_UNKNOWN for an unknown name, WORKLOAD_PROPERTY_UNKNOWN, _REFUSED or _VALUE for an
  * invalid property, and WORKLOAD_VALUE for a number out of range.
  */
-export function workloadNamed(name: string, options: WorkloadOptions): Workload {
-  if (PRESETS.some((preset) => preset.name === name)) return ycsbWorkload(name, options);
-  const given = givenProperties(options, "compressionratio");
+export function createWorkloadByName(name: string, options: WorkloadOptions): Workload {
+  if (PRESETS.some((preset) => preset.name === name)) return createYcsbWorkload(name, options);
+  const given = collectProperties(options, "compressionratio");
   const kind = KINDS.find((each) => each.name === name);
   if (kind !== undefined) return new PatternWorkload(kind, options, given);
   if (name === TRACE.name) {
@@ -81,14 +81,14 @@ export function workloadNamed(name: string, options: WorkloadOptions): Workload 
     return new DbBenchWorkload({ ...options, benchmark: name, keyBytes, compressionRatio });
   }
   const names = [...PRESETS, ...PATTERNS].map((each) => each.name);
-  throw new WorkloadError("WORKLOAD_UNKNOWN", unknownName("workload", name, names));
+  throw new WorkloadError("WORKLOAD_UNKNOWN", describeUnknownName("workload", name, names));
 }
 
 /**
  * Returns undefined for the YCSB workloads, which use YCSB's own value generator unless a ratio is
  * given.
  */
-export function defaultCompressionRatio(name: string): number | undefined {
+export function getDefaultCompressionRatio(name: string): number | undefined {
   const names = [...DB_BENCHMARK_NAMES, ...PATTERNS.map((each) => each.name)];
   return names.includes(name) ? DEFAULT_COMPRESSION_RATIO : undefined;
 }
@@ -96,7 +96,7 @@ export function defaultCompressionRatio(name: string): number | undefined {
 /**
  * Returns the given properties, with the compression ratio added as the property `ratioProperty`.
  */
-function givenProperties(options: WorkloadOptions, ratioProperty: string): Map<string, string> {
+function collectProperties(options: WorkloadOptions, ratioProperty: string): Map<string, string> {
   const given = new Map(Object.entries(options.properties ?? {}));
   const { compressionRatio } = options;
   if (compressionRatio === undefined) return given;
@@ -115,10 +115,10 @@ function givenProperties(options: WorkloadOptions, ratioProperty: string): Map<s
   return given.set(ratioProperty, String(compressionRatio));
 }
 
-function ycsbWorkload(name: string, options: WorkloadOptions): CoreWorkload {
-  const given = [...givenProperties(options, "ringbench.compressionratio")];
+function createYcsbWorkload(name: string, options: WorkloadOptions): CoreWorkload {
+  const given = [...collectProperties(options, "ringbench.compressionratio")];
   const overrides = [
-    ...presetOverrides(findPreset(name)),
+    ...toPresetOverrides(findPreset(name)),
     `recordcount=${options.records}`,
     `operationcount=${options.operations}`,
     `fieldcount=${YCSB_FIELD_COUNT}`,

@@ -16,7 +16,7 @@ const SAMPLE_RECORDS_MAX = 10_000;
 /** lz4-napi prefixes each block with its original length as four bytes. */
 const LZ4_PREFIX_BYTES = 4;
 
-export interface CompressionFigures {
+export interface CompressionRatios {
   /** Size of the sample in bytes: values without keys. */
   readonly sampleBytes: number;
   /** Compressed size / original size with lz4; 1 for an empty sample, undefined without lz4. */
@@ -28,7 +28,7 @@ export interface CompressionFigures {
 /**
  * Compresses the first 256 KiB of values from the load phase, or all values if there is less data.
  */
-export function measureCompression(workload: Workload): CompressionFigures {
+export function measureCompression(workload: Workload): CompressionRatios {
   const client = workload.loadClient(0, 1);
   const records = Math.min(workload.loadCount(0, 1), SAMPLE_RECORDS_MAX);
   const operation: Operation = {

@@ -9,13 +9,13 @@
 //     Empty rows are skipped.
 
 import { CsvError, parse } from "csv-parse/sync";
-import { quoted } from "./nearest.ts";
+import { quoteInput } from "./nearest.ts";
 
 /** Number of rows that are searched for the header. */
-const HEAD_ROWS = 20;
+const HEADER_SEARCH_ROWS = 20;
 const DELIMITERS = [",", ";", "\t"] as const;
 /** Matches a comment, or the line in which spreadsheets declare the delimiter. */
-const REMARK = /^(?:#|sep=)/;
+const COMMENT = /^(?:#|sep=)/;
 
 export interface CsvTable {
   /** The names of the required columns. Case, whitespace and punctuation are ignored. */
@@ -24,7 +24,7 @@ export interface CsvTable {
    * Aliases for each column, in order of preference. They apply only if no column has the primary
    * name.
    */
-  readonly otherNames?: Readonly<Record<string, readonly string[]>>;
+  readonly aliases?: Readonly<Record<string, readonly string[]>>;
   /**
    * Optional columns. `RowReader` receives their cells after the required ones, with "" for a
    * missing column.
@@ -37,9 +37,9 @@ export interface CsvTable {
    */
   readonly recognizeHeader?: (cells: readonly string[]) => readonly string[] | undefined;
   /** Whether comments may also appear between rows, not only above them. */
-  readonly hasRemarks?: boolean;
+  readonly allowsComments?: boolean;
   /** Creates the error for a line that cannot be read. */
-  readonly errorOf: (line: number, message: string) => Error;
+  readonly createError: (line: number, message: string) => Error;
 }
 
 /** Receives the selected cells in the order of `columns`. The array is reused for the next row. */
@@ -51,9 +51,9 @@ interface Layout {
    * The line number of the header, or of the last line before the first row; 0 if there is no such
    * line.
    */
-  readonly headLine: number;
+  readonly headerLine: number;
   /** The index of each selected column; -1 for a missing optional column. */
-  readonly places: readonly number[];
+  readonly columnIndexes: readonly number[];
   /** The names of all columns. If there is no header, a row may have any number of extra cells. */
   readonly header?: readonly string[];
 }
@@ -78,17 +78,17 @@ export function readCsv(
   table: CsvTable,
   onRow: RowReader,
 ): CsvSummary | undefined {
-  const layout = layoutOf(text, table);
+  const layout = detectLayout(text, table);
   if (layout === undefined) return undefined;
-  const { delimiter, headLine, places, header } = layout;
+  const { delimiter, headerLine, columnIndexes, header } = layout;
   const width = header?.length ?? table.columns.length;
   /** Whether each column has a name or a value. */
   const isUsed = (header ?? []).map((name) => name !== "");
-  const needed = Math.max(...places.slice(0, table.columns.length)) + 1;
-  const wanted: string[] = [];
-  let lastLine = headLine;
-  eachRow(text, delimiter, table, (cells, line) => {
-    if (line <= headLine || (table.hasRemarks && REMARK.test(cells[0]!))) return;
+  const needed = Math.max(...columnIndexes.slice(0, table.columns.length)) + 1;
+  const selectedCells: string[] = [];
+  let lastLine = headerLine;
+  forEachRow(text, delimiter, table, (cells, line) => {
+    if (line <= headerLine || (table.allowsComments && COMMENT.test(cells[0]!))) return;
     lastLine = line;
     const isWider =
       header !== undefined &&
@@ -96,83 +96,87 @@ export function readCsv(
       cells.slice(width).some((cell) => cell !== "");
     if (cells.length < needed || isWider) {
       const count = `${cells.length} ${cells.length === 1 ? "value" : "values"}`;
-      const cure = `quote any value that contains "${delimiter}"`;
-      throw table.errorOf(line, `expected ${width} columns, got ${count}; ${cure}`);
+      const advice = `quote any value that contains "${delimiter}"`;
+      throw table.createError(line, `expected ${width} columns, got ${count}; ${advice}`);
     }
     for (let i = 0; i < cells.length; i++) isUsed[i] ||= cells[i] !== "";
-    for (let i = 0; i < places.length; i++) wanted[i] = cells[places[i]!] ?? "";
-    onRow(wanted, line);
+    for (let i = 0; i < columnIndexes.length; i++)
+      selectedCells[i] = cells[columnIndexes[i]!] ?? "";
+    onRow(selectedCells, line);
   });
   const ignoredColumns = isUsed.flatMap((used, i) => {
-    return used && !places.includes(i) ? [header?.[i] || `column ${i + 1}`] : [];
+    return used && !columnIndexes.includes(i) ? [header?.[i] || `column ${i + 1}`] : [];
   });
   return { delimiter, lastLine, ignoredColumns };
 }
 
 /** Detects the delimiter and the header. Returns undefined if the text has no rows. */
-function layoutOf(text: Uint8Array | string, table: CsvTable): Layout | undefined {
-  const { columns, optional = [], isFirstRow, errorOf } = table;
+function detectLayout(text: Uint8Array | string, table: CsvTable): Layout | undefined {
+  const { columns, optional = [], isFirstRow, createError } = table;
   let first: { line: number; text: string } | undefined;
-  let nearest: { line: number; missing: readonly string[] } | undefined;
-  let fault: Error | undefined;
+  let closestHeader: { line: number; missing: readonly string[] } | undefined;
+  let parseError: Error | undefined;
   for (const delimiter of DELIMITERS) {
     const rows: { cells: string[]; line: number }[] = [];
     const add = (cells: string[], line: number) => rows.push({ cells, line });
     try {
-      eachRow(text, delimiter, table, add, HEAD_ROWS);
+      forEachRow(text, delimiter, table, add, HEADER_SEARCH_ROWS);
     } catch (error) {
       // The quotes may be valid with another delimiter.
-      fault ??= error as Error;
+      parseError ??= error as Error;
     }
-    const content = rows.filter(({ cells }) => !REMARK.test(cells[0]!));
+    const content = rows.filter(({ cells }) => !COMMENT.test(cells[0]!));
     const [row] = content;
     if (row === undefined) continue;
     first ??= { line: row.line, text: row.cells.join(delimiter) };
     if (isFirstRow?.(row.cells)) {
-      const places = [...columns.keys(), ...optional.map(() => -1)];
-      return { delimiter, headLine: row.line - 1, places };
+      const columnIndexes = [...columns.keys(), ...optional.map(() => -1)];
+      return { delimiter, headerLine: row.line - 1, columnIndexes };
     }
     const known = table.recognizeHeader?.(row.cells);
     const headers = known === undefined ? content : [{ cells: known, line: row.line - 1 }];
     for (const { cells, line } of headers) {
-      const given = cells.map(plain);
-      const places = [...columns, ...optional].map((column) => placeOf(column, given, table));
-      const missing = columns.filter((_, i) => places[i] === -1);
+      const given = cells.map(normaliseName);
+      const columnIndexes = [...columns, ...optional].map((column) =>
+        findColumn(column, given, table),
+      );
+      const missing = columns.filter((_, i) => columnIndexes[i] === -1);
       if (missing.length === 0) {
-        const twice = places.find(
-          (place) => place !== -1 && given.lastIndexOf(given[place]!) !== place,
+        const duplicate = columnIndexes.find(
+          (index) => index !== -1 && given.lastIndexOf(given[index]!) !== index,
         );
-        if (twice !== undefined) {
-          throw errorOf(line, `two columns are named ${cells[twice]}; rename one of them`);
+        if (duplicate !== undefined) {
+          throw createError(line, `two columns are named ${cells[duplicate]}; rename one of them`);
         }
-        return { delimiter, headLine: line, places, header: cells };
+        return { delimiter, headerLine: line, columnIndexes, header: cells };
       }
-      const fewest = nearest?.missing.length ?? columns.length;
-      if (missing.length < fewest) nearest = { line, missing };
+      const fewest = closestHeader?.missing.length ?? columns.length;
+      if (missing.length < fewest) closestHeader = { line, missing };
     }
   }
-  if (first === undefined && fault !== undefined) throw fault;
+  if (first === undefined && parseError !== undefined) throw parseError;
   if (first === undefined) return undefined;
-  if (nearest !== undefined) {
-    const { line, missing } = nearest;
-    const they =
+  if (closestHeader !== undefined) {
+    const { line, missing } = closestHeader;
+    const subject =
       missing.length === 1 ? `column ${missing[0]} is` : `columns ${missing.join(", ")} are`;
-    throw errorOf(line, `${they} missing from the header; add or rename columns to match`);
+    throw createError(line, `${subject} missing from the header; add or rename columns to match`);
   }
-  const what = isFirstRow === undefined ? "not a valid header" : "neither a header nor a data row";
-  const cure = `add the header "${columns.join(",")}" above the rows`;
-  throw errorOf(first.line, `${quoted(first.text)} is ${what}; ${cure}`);
+  const problem =
+    isFirstRow === undefined ? "not a valid header" : "neither a header nor a data row";
+  const advice = `add the header "${columns.join(",")}" above the rows`;
+  throw createError(first.line, `${quoteInput(first.text)} is ${problem}; ${advice}`);
 }
 
 /** Returns the index of a column in a header, by its name or an alias; -1 if it is missing. */
-function placeOf(column: string, given: readonly string[], { otherNames }: CsvTable): number {
-  const names = [column, ...(otherNames?.[column] ?? [])].map(plain);
-  const name = names.find((each) => given.includes(each));
+function findColumn(column: string, given: readonly string[], { aliases }: CsvTable): number {
+  const names = [column, ...(aliases?.[column] ?? [])].map(normaliseName);
+  const name = names.find((candidate) => given.includes(candidate));
   return name === undefined ? -1 : given.indexOf(name);
 }
 
 /** Normalizes a column name: `Latency (ms)` becomes `latencyms`. */
-function plain(name: string): string {
+function normaliseName(name: string): string {
   return name.toLowerCase().replace(/[^\p{L}\p{N}]/gu, "");
 }
 
@@ -181,10 +185,10 @@ function plain(name: string): string {
  *
  * @param rowsMax the maximum number of rows to parse
  */
-function eachRow(
+function forEachRow(
   text: Uint8Array | string,
   delimiter: string,
-  { errorOf }: CsvTable,
+  { createError }: CsvTable,
   onRow: (cells: string[], line: number) => void,
   rowsMax?: number,
 ): void {
@@ -209,7 +213,7 @@ function eachRow(
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     const isOpen = error.code === "CSV_QUOTE_NOT_CLOSED";
-    const what = isOpen ? "unterminated quoted value" : "unexpected text after a closing quote";
-    throw errorOf(lastLine + 1, `${what}; escape a quote inside a value as ""`);
+    const problem = isOpen ? "unterminated quoted value" : "unexpected text after a closing quote";
+    throw createError(lastLine + 1, `${problem}; escape a quote inside a value as ""`);
   }
 }

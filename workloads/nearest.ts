@@ -1,7 +1,7 @@
 // Suggests the closest valid name for a mistyped one.
 
 /** Quotes user input on one line, truncated to 60 characters. */
-export function quoted(text: string): string {
+export function quoteInput(text: string): string {
   const shortened = text.length > 60 ? `${text.slice(0, 57)}...` : text;
   return JSON.stringify(shortened);
 }
@@ -9,43 +9,47 @@ export function quoted(text: string): string {
 /** Up to this many candidates are listed when none is similar. */
 const LISTED_MAX = 9;
 
-/** Formats a one-line error about an unknown name, with a suggestion from `knownNames`. */
-export function unknownName(
-  what: string,
+/** Formats a one-line error about an unknown name, with a suggestion from `suggestNames`. */
+export function describeUnknownName(
+  label: string,
   name: string,
   candidates: readonly string[],
-  listedBy?: string,
+  listCommand?: string,
 ): string {
-  return `unknown ${what} ${quoted(name)}; ${knownNames(name, candidates, listedBy)}`;
+  return `unknown ${label} ${quoteInput(name)}; ${suggestNames(name, candidates, listCommand)}`;
 }
 
 /**
  * Suggests alternatives to an unknown name: the closest candidate if it is similar, otherwise all
- * candidates if there are few, otherwise the command that lists them (`listedBy`).
+ * candidates if there are few, otherwise the command that lists them (`listCommand`).
  */
-export function knownNames(name: string, candidates: readonly string[], listedBy?: string): string {
-  const near = nearest(name, candidates);
+export function suggestNames(
+  name: string,
+  candidates: readonly string[],
+  listCommand?: string,
+): string {
+  const near = findNearest(name, candidates);
   if (near === undefined) return "there are no valid values";
-  if (isNear(name.toLowerCase(), near.toLowerCase())) return `did you mean ${quoted(near)}?`;
+  if (isNear(name.toLowerCase(), near.toLowerCase())) return `did you mean ${quoteInput(near)}?`;
   if (candidates.length === 1) return `expected ${near}`;
   if (candidates.length <= LISTED_MAX) return `expected one of ${candidates.join(", ")}`;
-  return listedBy === undefined
+  return listCommand === undefined
     ? "no similar name exists"
-    : `run \`${listedBy}\` to list the valid names`;
+    : `run \`${listCommand}\` to list the valid names`;
 }
 
 /**
  * Returns the candidate with the smallest edit distance to `name`, ignoring case; the first one
  * wins a tie. If any candidates start with `name`, only those are considered.
  */
-function nearest(name: string, candidates: readonly string[]): string | undefined {
+function findNearest(name: string, candidates: readonly string[]): string | undefined {
   // Truncate to bound the work; every valid name is shorter than this.
   const wanted = name.slice(0, 200).toLowerCase();
-  const begun = candidates.filter((each) => each.toLowerCase().startsWith(wanted));
+  const prefixMatches = candidates.filter((each) => each.toLowerCase().startsWith(wanted));
   let best: string | undefined;
   let bestDistance = Number.POSITIVE_INFINITY;
-  for (const candidate of begun.length > 0 ? begun : candidates) {
-    const distance = editDistance(wanted, candidate.toLowerCase());
+  for (const candidate of prefixMatches.length > 0 ? prefixMatches : candidates) {
+    const distance = computeEditDistance(wanted, candidate.toLowerCase());
     if (distance < bestDistance) {
       best = candidate;
       bestDistance = distance;
@@ -61,7 +65,7 @@ function isNear(given: string, known: string): boolean {
     string,
     string,
   ];
-  const distance = editDistance(name.slice(0, 200), candidate);
+  const distance = computeEditDistance(name.slice(0, 200), candidate);
   // One or two letters occur in many names by chance: "num" is not a misspelled "n".
   if (candidate.length <= 2 && name.length > 2) return distance <= 1;
   if (name.length > 1 && (candidate.includes(name) || name.includes(candidate))) return true;
@@ -73,7 +77,7 @@ function isNear(given: string, known: string): boolean {
  * Computes a Levenshtein distance in which insertions and deletions cost 1 and substitutions cost
  * 1.5, so that an abbreviation ranks closer than a name with as many wrong letters.
  */
-function editDistance(a: string, b: string): number {
+function computeEditDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (let row = 1; row <= a.length; row++) {
     const current = [row];

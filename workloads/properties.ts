@@ -2,7 +2,7 @@
 // YCSB's files. A table defines the valid properties and their values.
 
 import { WorkloadError } from "./errors.ts";
-import { knownNames, quoted, unknownName } from "./nearest.ts";
+import { describeUnknownName, quoteInput, suggestNames } from "./nearest.ts";
 
 /**
  * Reads Java properties text as YCSB's client does, and merges files and overrides.
@@ -31,7 +31,7 @@ export function mergeProperties(
   for (const override of overrides) {
     const equals = override.indexOf("=");
     if (equals < 1) {
-      const message = `property ${quoted(override)} is not of the form name=value`;
+      const message = `property ${quoteInput(override)} is not of the form name=value`;
       throw new WorkloadError("WORKLOAD_PROPERTY_SYNTAX", message);
     }
     merged.set(override.slice(0, equals), override.slice(equals + 1));
@@ -44,22 +44,22 @@ export type Properties = ReadonlyMap<string, string>;
 /** Parses one text; a name given twice keeps its last value. */
 function parseProperties(text: string): Map<string, string> {
   const properties = new Map<string, string>();
-  for (const line of logicalLines(text.replace(/^\ufeff/, ""))) {
+  for (const line of splitLogicalLines(text.replace(/^\ufeff/, ""))) {
     let end = 0;
     while (end < line.length && !/[=: \t\f]/.test(line[end]!)) end += line[end] === "\\" ? 2 : 1;
     const separator = /^[ \t\f]*[=:]?[ \t\f]*/.exec(line.slice(end))![0];
-    const name = unescaped(line.slice(0, end));
-    properties.set(name, unescaped(line.slice(end + separator.length)));
+    const name = decodeEscapes(line.slice(0, end));
+    properties.set(name, decodeEscapes(line.slice(end + separator.length)));
   }
   return properties;
 }
 
 /** Drops comments, blank lines and leading blanks, and joins continuations. */
-function logicalLines(text: string): string[] {
+function splitLogicalLines(text: string): string[] {
   const lines: string[] = [];
   let pending: string | undefined;
-  for (const natural of text.split(/\r\n|\r|\n/)) {
-    const line = natural.replace(/^[ \t\f]+/, "");
+  for (const physicalLine of text.split(/\r\n|\r|\n/)) {
+    const line = physicalLine.replace(/^[ \t\f]+/, "");
     if (pending === undefined && (line === "" || line[0] === "#" || line[0] === "!")) continue;
     const continued = /\\*$/.exec(line)![0].length % 2 === 1;
     pending = (pending ?? "") + (continued ? line.slice(0, -1) : line);
@@ -73,13 +73,13 @@ function logicalLines(text: string): string[] {
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 
-function unescaped(text: string): string {
-  return text.replace(/\\(u[\s\S]{0,4}|[\s\S]?)/g, (whole, escaped: string) => {
+function decodeEscapes(text: string): string {
+  return text.replace(/\\(u[\s\S]{0,4}|[\s\S]?)/g, (match, escaped: string) => {
     if (escaped[0] !== "u") return ESCAPES[escaped] ?? escaped;
     if (/^u[0-9a-fA-F]{4}$/.test(escaped)) {
       return String.fromCharCode(Number.parseInt(escaped.slice(1), 16));
     }
-    const message = `malformed \\u escape ${quoted(whole)} in a properties file`;
+    const message = `malformed \\u escape ${quoteInput(match)} in a properties file`;
     throw new WorkloadError("WORKLOAD_PROPERTY_SYNTAX", message);
   });
 }
@@ -153,7 +153,9 @@ export class PropertyReader<Name extends string> {
   constructor(given: Properties, table: PropertyTable<Name>) {
     this.given = given;
     this.table = table;
-    const errors = [...given].flatMap(([name, value]) => errorsOf(() => check(name, value, table)));
+    const errors = [...given].flatMap(([name, value]) =>
+      collectErrors(() => check(name, value, table)),
+    );
     if (errors.length > 0) throw WorkloadError.of(errors);
   }
 
@@ -186,7 +188,7 @@ export class PropertyReader<Name extends string> {
    * Returns all effective values by name, except for unsupported properties and those without a
    * value.
    */
-  inForce(): Record<string, string> {
+  getEffectiveValues(): Record<string, string> {
     const values: Record<string, string> = {};
     for (const name of Object.keys(this.table) as Name[]) {
       const value = this.text(name);
@@ -197,12 +199,16 @@ export class PropertyReader<Name extends string> {
 }
 
 /** Creates the error for a value that is invalid, by itself or combined with another property. */
-export function badValue(name: string, value: string, what: string): WorkloadError {
-  const message = `property ${name}: ${quoted(value)} ${what}`;
+export function createPropertyValueError(
+  name: string,
+  value: string,
+  problem: string,
+): WorkloadError {
+  const message = `property ${name}: ${quoteInput(value)} ${problem}`;
   return new WorkloadError("WORKLOAD_PROPERTY_VALUE", message, name);
 }
 
-function errorsOf(call: () => void): readonly WorkloadError[] {
+function collectErrors(call: () => void): readonly WorkloadError[] {
   try {
     call();
     return [];
@@ -213,36 +219,36 @@ function errorsOf(call: () => void): readonly WorkloadError[] {
 }
 
 /** Returns advice for integers written as 10.000, 10,000, 10k or 1e4, which YCSB also rejects. */
-function wholeNumberHint(value: string): string {
+function formatIntegerAdvice(value: string): string {
   if (/^[1-9]\d{0,2}(?:[.,' ]\d{3})+$/.test(value)) {
     return `; write ${value.replaceAll(/\D/g, "")}, without thousands separators`;
   }
   const short = /^(\d+(?:\.\d+)?)(?:e\+?(\d)|([km]))$/i.exec(value);
   if (short === null) return "";
   const [, digits, exponent, unit] = short;
-  const meant = Number(`${digits}e${exponent ?? (unit!.toLowerCase() === "k" ? 3 : 6)}`);
-  return Number.isSafeInteger(meant) ? `; write ${meant}` : "";
+  const intended = Number(`${digits}e${exponent ?? (unit!.toLowerCase() === "k" ? 3 : 6)}`);
+  return Number.isSafeInteger(intended) ? `; write ${intended}` : "";
 }
 
 /**
  * Returns advice for a decimal comma, as in 0,5, which YCSB also rejects. There is no advice for
  * 1,000, which is ambiguous.
  */
-function decimalHint(value: string): string {
+function formatDecimalAdvice(value: string): string {
   const isDecimal = /^[+-]?(?:0?,\d+|\d+,(?!\d{3}$)\d+)$/.test(value);
   return isDecimal ? `; write ${value.replace(",", ".")}, with a decimal point` : "";
 }
 
 function check(name: string, given: string, table: PropertyTable<string>): void {
   if (!Object.hasOwn(table, name)) {
-    const message = unknownName("property", name, Object.keys(table));
+    const message = describeUnknownName("property", name, Object.keys(table));
     throw new WorkloadError("WORKLOAD_PROPERTY_UNKNOWN", message, name);
   }
   const spec = table[name]!;
   const value = given.trim();
   if (spec.refused !== undefined) {
     if (value === spec.default || spec.takenAsDefault?.includes(value)) return;
-    const message = `property ${name}=${quoted(value)} is not supported: ${spec.refused}`;
+    const message = `property ${name}=${quoteInput(value)} is not supported: ${spec.refused}`;
     throw new WorkloadError("WORKLOAD_PROPERTY_REFUSED", message, name);
   }
   switch (spec.kind) {
@@ -250,21 +256,25 @@ function check(name: string, given: string, table: PropertyTable<string>): void 
       return;
     case "boolean":
       if (/^(true|false)$/i.test(value)) return;
-      throw badValue(name, value, "must be true or false");
+      throw createPropertyValueError(name, value, "must be true or false");
     case "choice":
       if (spec.choices.includes(value)) return;
-      throw badValue(name, value, `is not a valid value; ${knownNames(value, spec.choices)}`);
+      throw createPropertyValueError(
+        name,
+        value,
+        `is not a valid value; ${suggestNames(value, spec.choices)}`,
+      );
     case "integer":
       if (/^[+-]?\d+$/.test(value)) break;
-      throw badValue(name, value, `is not an integer${wholeNumberHint(value)}`);
+      throw createPropertyValueError(name, value, `is not an integer${formatIntegerAdvice(value)}`);
     case "number":
       if (!/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i.test(value)) {
-        throw badValue(name, value, `is not a number${decimalHint(value)}`);
+        throw createPropertyValueError(name, value, `is not a number${formatDecimalAdvice(value)}`);
       }
   }
   const parsed = Number(value);
   if (parsed >= spec.min && parsed <= spec.max) return;
   const from = spec.min === Number.MIN_VALUE ? "greater than 0" : `at least ${spec.min}`;
   const to = spec.max >= Number.MAX_SAFE_INTEGER ? "" : ` and at most ${spec.max}`;
-  throw badValue(name, value, `must be ${from}${to}`);
+  throw createPropertyValueError(name, value, `must be ${from}${to}`);
 }

@@ -64,7 +64,7 @@ export interface Lane {
  * Maps a generator's local key number `n` to a global one. The first `loaded` records are shared by
  * all generators; later inserts are interleaved, so that they never collide.
  */
-export function numberInLane(n: number, loaded: number, { index, count }: Lane): number {
+export function toGlobalKeyNumber(n: number, loaded: number, { index, count }: Lane): number {
   return n < loaded ? n : loaded + (n - loaded) * count + index;
 }
 

@@ -18,33 +18,33 @@ import { CHANNEL_OPTIONS } from "../../cluster/transport/grpc/dial.ts";
 import { splitAddress } from "../../cluster/transport/grpc/network.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { systemClock, wallClockMs } from "../../engines/storage/machine.ts";
-import { isOfFailed } from "../../reports/analysis/latencies.ts";
+import { isFailedOperationName } from "../../reports/analysis/latencies.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { type Credentials, connectClients } from "../stores/cluster-clients.ts";
-import { fineWallClock } from "../stores/fine-wall-clock.ts";
-import { remoteClusterModule } from "../stores/remote-cluster.ts";
-import { servedModule } from "../stores/served/measured-store.ts";
+import { createFineWallClock } from "../stores/fine-wall-clock.ts";
+import { createRemoteClusterModule } from "../stores/remote-cluster.ts";
+import { createServedModule } from "../stores/served/measured-store.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
-import { ringbenchVersion } from "../system/package-info.ts";
+import { getRingbenchVersion } from "../system/package-info.ts";
 import { PartRunner } from "./load-part.ts";
 import {
   AGENT_SERVICE,
-  type AgentAnswer,
   type AgentLoad,
   type AgentRequest,
+  type AgentResponse,
   agentLoadSchema,
-  type ClusterPlace,
-  type StorePlace,
+  type ClusterDestination,
+  type StoreDestination,
 } from "./protocol.ts";
 
 // Failures are reported as errors, so grpc-js need not log them as well.
 setLogVerbosity(logVerbosity.NONE);
 
-const REPORT_NS = 1e9;
-const nowMs = fineWallClock(wallClockMs, systemClock);
+const REPORT_INTERVAL_NS = 1e9;
+const nowMs = createFineWallClock(wallClockMs, systemClock);
 
 interface AgentOptions {
   /** `HOST:PORT`; port 0 selects a free port. */
@@ -59,7 +59,7 @@ interface AgentOptions {
   readonly version?: string;
 }
 
-type Call = ServerDuplexStream<AgentRequest, AgentAnswer>;
+type Call = ServerDuplexStream<AgentRequest, AgentResponse>;
 
 export class Agent {
   readonly address: string;
@@ -74,20 +74,21 @@ export class Agent {
   static async start(options: AgentOptions): Promise<Agent> {
     const { listen, identity } = options;
     if (identity === undefined && !isLoopback(listen)) {
-      const cure = "use --tls with the files from `ringbench certs node`, or listen on 127.0.0.1";
-      const message = `${listen} is reachable from other machines, but TLS is not enabled: ${cure}`;
+      const advice = "use --tls with the files from `ringbench certs node`, or listen on 127.0.0.1";
+      const message =
+        `${listen} is reachable from other machines, but TLS ` + `is not enabled: ${advice}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const access = new Access(undefined, identity !== undefined);
     const server = new Server(CHANNEL_OPTIONS);
-    let isTaken = false;
+    let isBusy = false;
     const Run = (call: Call): void => {
       const refusal = access.whyNot(call, "write");
       if (refusal !== undefined) {
         call.emit("error", refusal);
         return;
       }
-      if (isTaken) {
+      if (isBusy) {
         call.write({
           kind: "failed",
           message: "busy with another runner: wait until that run has finished",
@@ -95,18 +96,18 @@ export class Agent {
         call.end();
         return;
       }
-      isTaken = true;
-      new Service(call, options).ended.finally(() => {
-        isTaken = false;
+      isBusy = true;
+      new RunnerSession(call, options).ended.finally(() => {
+        isBusy = false;
       });
     };
     server.addService(AGENT_SERVICE, { Run } as UntypedServiceImplementation);
     const port = await new Promise<number>((resolve, reject) => {
-      server.bindAsync(listen, credentialsOf(identity), (error, bound) => {
+      server.bindAsync(listen, createServerCredentials(identity), (error, bound) => {
         if (error === null) resolve(bound);
         else {
-          const cure = "check whether the address is already in use, or choose another address";
-          reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${listen}: ${cure}`));
+          const advice = "check whether the address is already in use, or choose another address";
+          reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${listen}: ${advice}`));
         }
       });
     });
@@ -118,28 +119,31 @@ export class Agent {
   }
 }
 
-function credentialsOf(identity: Identity | undefined): ServerCredentials {
+function createServerCredentials(identity: Identity | undefined): ServerCredentials {
   if (identity === undefined) return ServerCredentials.createInsecure();
   const [ca, cert, key] = [identity.ca, identity.cert, identity.key].map((pem) => Buffer.from(pem));
   return ServerCredentials.createSsl(ca!, [{ cert_chain: cert!, private_key: key! }], true);
 }
 
-async function storeModule({ store, part }: StorePlace & Pick<AgentLoad, "part">) {
+async function connectToStore({ store, part }: StoreDestination & Pick<AgentLoad, "part">) {
   const { kind, url } = await parseStoreAddress(store.address);
   const { isLoaded = false, ...shared } = store;
-  const use = { ...shared, clients: part.clients.count };
-  const connected = await kind.connect(url, use);
-  return servedModule(kind.name, connected, use, { clients: connected.clients, isLoaded });
+  const connectOptions = { ...shared, clients: part.clients.count };
+  const connected = await kind.connect(url, connectOptions);
+  return createServedModule(kind.name, connected, connectOptions, {
+    clients: connected.clients,
+    isLoaded,
+  });
 }
 
 /** Serves one runner until it disconnects. */
-class Service {
+class RunnerSession {
   readonly ended: Promise<void>;
   readonly #call: Call;
   readonly #options: AgentOptions;
-  #runner = new PartRunner();
-  readonly #gone = new AbortController();
-  #run = new AbortController();
+  #partRunner = new PartRunner();
+  readonly #disconnected = new AbortController();
+  #runAbort = new AbortController();
   #allAreWarm = Promise.withResolvers<void>();
   #prepared: { readonly load: AgentLoad; readonly store: MeasuredStore } | undefined;
 
@@ -149,8 +153,8 @@ class Service {
     const { promise, resolve } = Promise.withResolvers<void>();
     this.ended = promise;
     const end = () => {
-      this.#gone.abort();
-      this.#run.abort();
+      this.#disconnected.abort();
+      this.#runAbort.abort();
       this.#allAreWarm.resolve();
       this.#release().then(resolve, resolve);
     };
@@ -162,30 +166,30 @@ class Service {
     call.on("error", end);
     call.on("data", (request: AgentRequest) => {
       this.#serve(request).catch((error: Error) => {
-        this.#answer({ kind: "failed", message: error.message });
+        this.#reply({ kind: "failed", message: error.message });
       });
     });
   }
 
-  #answer(answer: AgentAnswer): void {
-    if (!this.#gone.signal.aborted) this.#call.write(answer);
+  #reply(response: AgentResponse): void {
+    if (!this.#disconnected.signal.aborted) this.#call.write(response);
   }
 
   async #serve(request: AgentRequest): Promise<void> {
     const { kind } = request;
     if (kind === "hello")
-      this.#answer({ kind: "hello", version: this.#options.version ?? ringbenchVersion() });
-    else if (kind === "clock") this.#answer({ kind: "clock", nowMs: nowMs() });
+      this.#reply({ kind: "hello", version: this.#options.version ?? getRingbenchVersion() });
+    else if (kind === "clock") this.#reply({ kind: "clock", nowMs: nowMs() });
     else if (kind === "measure") this.#allAreWarm.resolve();
     else if (kind === "stop") {
-      this.#run.abort();
+      this.#runAbort.abort();
       this.#allAreWarm.resolve();
     } else if (kind === "prepare") await this.#prepare(request.load);
     else await this.#begin(request.atMs);
   }
 
-  async #prepare(given: AgentLoad): Promise<void> {
-    const checked = agentLoadSchema.safeParse(given);
+  async #prepare(received: AgentLoad): Promise<void> {
+    const checked = agentLoadSchema.safeParse(received);
     if (!checked.success) {
       throw new ClusterError(
         "CLUSTER_MESSAGE",
@@ -193,34 +197,36 @@ class Service {
       );
     }
     await this.#release();
-    const { part } = given;
-    const module = await ("store" in given ? storeModule(given) : this.#clusterModule(given));
+    const { part } = received;
+    const module = await ("store" in received
+      ? connectToStore(received)
+      : this.#connectToCluster(received));
     const store = await module.open(completeOptions({ dir: "." }));
-    if (this.#gone.signal.aborted) {
+    if (this.#disconnected.signal.aborted) {
       await store.close();
       return;
     }
-    this.#runner = new PartRunner();
-    this.#runner.prepare(part);
-    this.#run = new AbortController();
+    this.#partRunner = new PartRunner();
+    this.#partRunner.prepare(part);
+    this.#runAbort = new AbortController();
     this.#allAreWarm = Promise.withResolvers<void>();
-    this.#prepared = { load: given, store };
-    this.#answer({ kind: "ready" });
+    this.#prepared = { load: received, store };
+    this.#reply({ kind: "ready" });
   }
 
-  async #clusterModule({ addresses, cluster }: ClusterPlace): Promise<StoreModule> {
+  async #connectToCluster({ addresses, cluster }: ClusterDestination): Promise<StoreModule> {
     const real = { clock: systemClock, timer: systemTimer };
-    const connected = await connectClients(real, addresses, this.#credentialsFor(addresses));
+    const connected = await connectClients(real, addresses, this.#selectCredentials(addresses));
     const { connections, keyspace, peers } = connected;
-    return remoteClusterModule(connections, keyspace, cluster, peers);
+    return createRemoteClusterModule(connections, keyspace, cluster, peers);
   }
 
   /** Without TLS a token could be intercepted, so it is then sent only to loopback addresses. */
-  #credentialsFor(addresses: readonly string[]): Credentials {
-    const { token, ...others } = this.#options.credentials;
-    const isHere = addresses.every((each) => isLoopback(splitAddress(each).address));
-    const isSafe = this.#options.hasClusterTls === true || isHere;
-    return isSafe && token !== undefined ? { ...others, token } : others;
+  #selectCredentials(addresses: readonly string[]): Credentials {
+    const { token, ...rest } = this.#options.credentials;
+    const isLocal = addresses.every((address) => isLoopback(splitAddress(address).address));
+    const isSafe = this.#options.hasClusterTls === true || isLocal;
+    return isSafe && token !== undefined ? { ...rest, token } : rest;
   }
 
   async #begin(atMs: number): Promise<void> {
@@ -228,25 +234,25 @@ class Service {
     await new Promise<void>((resolve) => {
       systemTimer.after(Math.max(0, atMs - nowMs()) * 1e6, resolve);
     });
-    const part = await this.#runner.run(load.part, {
+    const part = await this.#partRunner.run(load.part, {
       engine: store,
-      signal: this.#run.signal,
-      warmedUp: () => {
-        this.#answer({ kind: "warm" });
+      signal: this.#runAbort.signal,
+      warmupFinished: () => {
+        this.#reply({ kind: "warm" });
         return this.#allAreWarm.promise;
       },
       status: {
-        intervalNs: REPORT_NS,
+        intervalNs: REPORT_INTERVAL_NS,
         print: (progress, operations) => {
           const latencies = new Histogram();
-          const answered = operations.filter(({ operation }) => !isOfFailed(operation));
-          for (const { histogram } of answered) latencies.add(histogram);
-          this.#answer({ kind: "progress", progress, latencies: encodeBase64(latencies) });
+          const succeeded = operations.filter(({ operation }) => !isFailedOperationName(operation));
+          for (const { histogram } of succeeded) latencies.add(histogram);
+          this.#reply({ kind: "progress", progress, latencies: encodeBase64(latencies) });
         },
       },
     });
     await this.#release();
-    this.#answer({ kind: "done", part });
+    this.#reply({ kind: "done", part });
   }
 
   async #release(): Promise<void> {

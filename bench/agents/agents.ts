@@ -17,45 +17,48 @@ import { Histogram } from "../../reports/hdr/histogram.ts";
 import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
-import type { Measured, SharedWorkload } from "../measure/shared-workload.ts";
+import type { MeasuredOutcome, SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
-import { fineWallClock } from "../stores/fine-wall-clock.ts";
-import { ringbenchVersion } from "../system/package-info.ts";
-import { partsOf } from "./load-part.ts";
+import { createFineWallClock } from "../stores/fine-wall-clock.ts";
+import { getRingbenchVersion } from "../system/package-info.ts";
+import { divideLoad } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 import {
   AGENT_SERVICE,
-  type AgentAnswer,
   type AgentLoad,
   type AgentRequest,
-  type LoadPlace,
+  type AgentResponse,
+  type LoadDestination,
 } from "./protocol.ts";
 
-const CLOCK_TRIES = 9;
+const CLOCK_PROBES = 9;
 /**
  * Time allowed for the `begin` message to reach all agents, in addition to the longest round trip.
  */
-const BEGIN_MS = 50;
-const nowMs = fineWallClock(wallClockMs, systemClock);
+const BEGIN_MARGIN_MS = 50;
+const nowMs = createFineWallClock(wallClockMs, systemClock);
 
 export class Agents {
-  readonly #all: readonly AgentLink[];
+  readonly #agents: readonly AgentConnection[];
 
-  private constructor(all: readonly AgentLink[]) {
-    this.#all = all;
+  private constructor(all: readonly AgentConnection[]) {
+    this.#agents = all;
   }
 
   /**
    * Rejects with a ClusterError that names an agent that is unreachable or has a different version.
    */
-  static async connect(addresses: readonly string[], given: Credentials = {}): Promise<Agents> {
-    const all = addresses.map((address) => new AgentLink(address, given));
+  static async connect(
+    addresses: readonly string[],
+    credentials: Credentials = {},
+  ): Promise<Agents> {
+    const all = addresses.map((address) => new AgentConnection(address, credentials));
     try {
-      await Promise.all(all.map((each) => each.meet()));
+      await Promise.all(all.map((agent) => agent.handshake()));
       return new Agents(all);
     } catch (error) {
-      for (const each of all) each.close();
+      for (const agent of all) agent.close();
       throw error;
     }
   }
@@ -67,81 +70,84 @@ export class Agents {
   async run(
     options: RunOptions<MeasuredStore>,
     shared: SharedWorkload,
-    place: LoadPlace,
-  ): Promise<Measured> {
+    destination: LoadDestination,
+  ): Promise<MeasuredOutcome> {
     const { signal, clients, operations, onProgress } = options;
     // A fatal error on an agent must end the run, because only its message reaches this process.
-    const parts = partsOf({ ...options, keepsFailed: false }, shared, this.#all.length);
+    const parts = divideLoad({ ...options, keepsFailed: false }, shared, this.#agents.length);
     // Wait for every agent to respond, even after a failure, before sending any of them another
     // request.
     const prepared = await Promise.allSettled(
-      this.#all.map((each, i) => each.prepare({ part: parts[i]!, ...place })),
+      this.#agents.map((each, i) => each.prepare({ part: parts[i]!, ...destination })),
     );
     for (const each of prepared) if (each.status === "rejected") throw each.reason;
     const stop = () => {
-      for (const each of this.#all) each.stop();
+      for (const agent of this.#agents) agent.stop();
     };
     signal.addEventListener("abort", stop);
     if (signal.aborted) stop();
-    const warmingUp = new Set(this.#all);
-    const isWarm = (agent: AgentLink) => {
+    const warmingUp = new Set(this.#agents);
+    const markWarm = (agent: AgentConnection) => {
       if (!warmingUp.delete(agent) || warmingUp.size > 0) return;
-      for (const each of this.#all) each.measure();
+      for (const connection of this.#agents) connection.measure();
     };
-    const live = new LiveFigures(this.#all.map(({ address }) => address));
+    const aggregator = new ProgressAggregator(this.#agents.map(({ address }) => address));
     options.onBegin?.();
-    const atMs = nowMs() + BEGIN_MS + Math.max(...this.#all.map(({ tripMs }) => tripMs));
+    const atMs =
+      nowMs() + BEGIN_MARGIN_MS + Math.max(...this.#agents.map(({ roundTripMs }) => roundTripMs));
     try {
-      const ended = await Promise.allSettled(
-        this.#all.map(async (each, i) => {
+      const results = await Promise.allSettled(
+        this.#agents.map(async (each, i) => {
           const onReport = (progress: Progress, latencies: string) => {
-            onProgress?.(live.add(i, progress, latencies));
+            onProgress?.(aggregator.add(i, progress, latencies));
           };
           try {
-            return await each.begin(atMs, { onReport, onWarm: () => isWarm(each) });
+            return await each.begin(atMs, { onReport, onWarm: () => markWarm(each) });
           } catch (error) {
-            live.lose(i);
+            aggregator.markLost(i);
             throw error;
           } finally {
-            isWarm(each);
+            markWarm(each);
           }
         }),
       );
-      const addresses = this.#all.map(({ address }) => address);
-      return merge(ended, { addresses, clients, operations });
+      const addresses = this.#agents.map(({ address }) => address);
+      return mergeAgentResults(results, { addresses, clients, operations });
     } finally {
       signal.removeEventListener("abort", stop);
     }
   }
 
   close(): void {
-    for (const each of this.#all) each.close();
+    for (const agent of this.#agents) agent.close();
   }
 }
 
-type Asked = Pick<RunOptions, "clients" | "operations">;
+type RequestedTotals = Pick<RunOptions, "clients" | "operations">;
 
 /** Merges the results of the agents that finished. Throws the first error if none did. */
-function merge(
-  ended: readonly PromiseSettledResult<GeneratorPart>[],
-  { addresses, ...asked }: { readonly addresses: readonly string[] } & Asked,
-): Measured {
-  const there = ended.flatMap((each, i) => {
+function mergeAgentResults(
+  results: readonly PromiseSettledResult<GeneratorPart>[],
+  { addresses, ...requested }: { readonly addresses: readonly string[] } & RequestedTotals,
+): MeasuredOutcome {
+  const finished = results.flatMap((each, i) => {
     return each.status === "fulfilled" ? [{ part: each.value, agent: addresses[i]! }] : [];
   });
-  const lost = ended.flatMap((each) => (each.status === "rejected" ? [each.reason as Error] : []));
-  if (there.length === 0) throw lost[0]!;
-  const merged = mergeGenerators(
-    there.map(({ part }) => part),
-    asked,
+  const lost = results.flatMap((each) =>
+    each.status === "rejected" ? [each.reason as Error] : [],
   );
-  const lostAgents = addresses.filter((_, i) => ended[i]!.status === "rejected");
+  if (finished.length === 0) throw lost[0]!;
+  const merged = mergeGenerators(
+    finished.map(({ part }) => part),
+    requested,
+  );
+  const lostAgents = addresses.filter((_, i) => results[i]!.status === "rejected");
   const notes = lost.map(
     ({ message }) => `${message}; its operations are excluded from the results`,
   );
   return {
     ...merged,
-    generators: merged.generators!.map((each, i) => ({ agent: there[i]!.agent, ...each })),
+    generators: merged.generators!.map((each, i) => ({ agent: finished[i]!.agent, ...each })),
     lostAgents,
     partial: merged.partial || lost.length > 0,
     notes: [...merged.notes, ...notes],
@@ -149,7 +155,7 @@ function merge(
 }
 
 /** Aggregates the progress that the agents report while they run. */
-class LiveFigures {
+class ProgressAggregator {
   readonly #addresses: readonly string[];
   readonly #latest = new Map<number, Progress>();
   readonly #latencies = new Histogram();
@@ -159,7 +165,7 @@ class LiveFigures {
     this.#addresses = addresses;
   }
 
-  lose(agent: number): void {
+  markLost(agent: number): void {
     this.#latest.delete(agent);
     this.#lost.push(this.#addresses[agent]!);
   }
@@ -168,26 +174,26 @@ class LiveFigures {
     this.#latest.set(agent, progress);
     this.#latencies.add(decodeBase64(latencies));
     const all = [...this.#latest];
-    const sumOf = (name: "finished" | "total" | "opsPerSec") => {
-      return all.reduce((sum, [, each]) => sum + each[name], 0);
+    const sumField = (name: "finished" | "total" | "opsPerSec") => {
+      return all.reduce((sum, [, latest]) => sum + latest[name], 0);
     };
     const [slowest] = all.toSorted(([, a], [, b]) => a.opsPerSec - b.opsPerSec);
-    const [place, { opsPerSec }] = slowest!;
+    const [slowestIndex, { opsPerSec }] = slowest!;
     const p99 = formatNanoseconds(this.#latencies.valueAtPercentile(99));
     const lost = this.#lost.length === 0 ? "" : `, lost agents: ${this.#lost.join(", ")}`;
-    const slow = `slowest ${this.#addresses[place]} at ${formatRate(opsPerSec)} ops/s`;
+    const slow = `slowest ${this.#addresses[slowestIndex]} at ${formatRate(opsPerSec)} ops/s`;
     return {
-      finished: sumOf("finished"),
-      total: sumOf("total"),
-      opsPerSec: sumOf("opsPerSec"),
-      succeeded: all.reduce((sum, [, each]) => sum + (each.succeeded ?? each.finished), 0),
+      finished: sumField("finished"),
+      total: sumField("total"),
+      opsPerSec: sumField("opsPerSec"),
+      succeeded: all.reduce((sum, [, latest]) => sum + (latest.succeeded ?? latest.finished), 0),
       elapsedNs: progress.elapsedNs,
       more: `p99 ${p99}, ${slow}${lost}`,
     };
   }
 }
 
-function whyLost(details: string): string {
+function describeConnectionError(details: string): string {
   if (details.includes("does not implement")) {
     return (
       "the server at this address is not an agent, but perhaps a node: " +
@@ -199,24 +205,24 @@ function whyLost(details: string): string {
 }
 
 /** Callbacks for the reports of an agent while it runs. */
-interface Heard {
+interface AgentCallbacks {
   readonly onReport: (progress: Progress, latencies: string) => void;
   readonly onWarm: () => void;
 }
 
-type Waiting = PromiseWithResolvers<AgentAnswer>;
+type PendingResponse = PromiseWithResolvers<AgentResponse>;
 
 /** The connection to one agent. */
-class AgentLink {
+class AgentConnection {
   readonly address: string;
   /** Shortest measured round-trip time. */
-  tripMs = 0;
+  roundTripMs = 0;
   /** How far the agent's clock is ahead of this machine's clock. */
-  #aheadMs = 0;
+  #clockOffsetMs = 0;
   readonly #client: Client;
-  readonly #stream: ClientDuplexStream<AgentRequest, AgentAnswer>;
-  #waiting: Waiting | undefined;
-  #heard: Heard | undefined;
+  readonly #stream: ClientDuplexStream<AgentRequest, AgentResponse>;
+  #pending: PendingResponse | undefined;
+  #callbacks: AgentCallbacks | undefined;
   #lost: ClusterError | undefined;
 
   constructor(address: string, { credentials = grpcCredentials.createInsecure() }: Credentials) {
@@ -224,57 +230,63 @@ class AgentLink {
     this.#client = new Client(address, credentials, CHANNEL_OPTIONS);
     const { path, requestSerialize, responseDeserialize } = AGENT_SERVICE.Run;
     const stream = this.#client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
-    this.#stream = stream as ClientDuplexStream<AgentRequest, AgentAnswer>;
-    const end = (why: string) => {
-      this.#lost ??= new ClusterError("CLUSTER_UNAVAILABLE", `agent ${address}: ${why}`);
-      this.#waiting?.reject(this.#lost);
+    this.#stream = stream as ClientDuplexStream<AgentRequest, AgentResponse>;
+    const end = (reason: string) => {
+      this.#lost ??= new ClusterError("CLUSTER_UNAVAILABLE", `agent ${address}: ${reason}`);
+      this.#pending?.reject(this.#lost);
     };
     this.#stream.on("error", ({ details, message }: Error & { readonly details?: string }) => {
-      end(whyLost(details ?? message));
+      end(describeConnectionError(details ?? message));
     });
     this.#stream.on("end", () => end("the agent closed the connection"));
-    this.#stream.on("data", (answer: AgentAnswer) => this.#hear(answer));
+    this.#stream.on("data", (response: AgentResponse) => this.#handleResponse(response));
   }
 
   /** Checks the agent's version and measures its clock offset. */
-  async meet(): Promise<void> {
-    const { version } = await this.#ask({ kind: "hello", version: ringbenchVersion() }, "hello");
-    if (version !== ringbenchVersion()) {
-      const cure = "install the same version on all machines";
-      const what = `agent ${this.address} runs ringbench ${version}, but this machine runs`;
-      throw new ClusterError("CLUSTER_REFUSED", `${what} ${ringbenchVersion()}: ${cure}`);
+  async handshake(): Promise<void> {
+    const { version } = await this.#request(
+      { kind: "hello", version: getRingbenchVersion() },
+      "hello",
+    );
+    if (version !== getRingbenchVersion()) {
+      const advice = "install the same version on all machines";
+      const problem = `agent ${this.address} runs ringbench ${version}, but this machine runs`;
+      throw new ClusterError("CLUSTER_REFUSED", `${problem} ${getRingbenchVersion()}: ${advice}`);
     }
-    this.tripMs = Number.POSITIVE_INFINITY;
-    for (let i = 0; i < CLOCK_TRIES; i++) {
+    this.roundTripMs = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < CLOCK_PROBES; i++) {
       const sentMs = nowMs();
-      const { nowMs: theirsMs } = await this.#ask({ kind: "clock" }, "clock");
-      const tripMs = nowMs() - sentMs;
-      if (tripMs >= this.tripMs) continue;
-      this.tripMs = tripMs;
-      this.#aheadMs = theirsMs - (sentMs + tripMs / 2);
+      const { nowMs: agentNowMs } = await this.#request({ kind: "clock" }, "clock");
+      const roundTripMs = nowMs() - sentMs;
+      if (roundTripMs >= this.roundTripMs) continue;
+      this.roundTripMs = roundTripMs;
+      this.#clockOffsetMs = agentNowMs - (sentMs + roundTripMs / 2);
     }
   }
 
   async prepare(load: AgentLoad): Promise<void> {
-    await this.#ask({ kind: "prepare", load }, "ready");
+    await this.#request({ kind: "prepare", load }, "ready");
   }
 
   /** @param atMs the start time, by this machine's clock */
-  async begin(atMs: number, heard: Heard): Promise<GeneratorPart> {
-    this.#heard = heard;
-    const { part } = await this.#ask({ kind: "begin", atMs: atMs + this.#aheadMs }, "done");
+  async begin(atMs: number, callbacks: AgentCallbacks): Promise<GeneratorPart> {
+    this.#callbacks = callbacks;
+    const { part } = await this.#request(
+      { kind: "begin", atMs: atMs + this.#clockOffsetMs },
+      "done",
+    );
     return part;
   }
 
   measure(): void {
-    this.#tell({ kind: "measure" });
+    this.#send({ kind: "measure" });
   }
 
   stop(): void {
-    this.#tell({ kind: "stop" });
+    this.#send({ kind: "stop" });
   }
 
-  #tell(request: AgentRequest): void {
+  #send(request: AgentRequest): void {
     if (this.#lost === undefined) this.#stream.write(request);
   }
 
@@ -283,22 +295,24 @@ class AgentLink {
     this.#client.close();
   }
 
-  async #ask<Kind extends AgentAnswer["kind"]>(
+  async #request<Kind extends AgentResponse["kind"]>(
     request: AgentRequest,
     expected: Kind,
-  ): Promise<Extract<AgentAnswer, { kind: Kind }>> {
+  ): Promise<Extract<AgentResponse, { kind: Kind }>> {
     if (this.#lost !== undefined) throw this.#lost;
-    this.#waiting = Promise.withResolvers<AgentAnswer>();
+    this.#pending = Promise.withResolvers<AgentResponse>();
     this.#stream.write(request);
-    const answer = await this.#waiting.promise;
-    if (answer.kind === expected) return answer as Extract<AgentAnswer, { kind: Kind }>;
-    const why = answer.kind === "failed" ? answer.message : `unexpected response "${answer.kind}"`;
-    throw new ClusterError("CLUSTER_UNAVAILABLE", `agent ${this.address}: ${why}`);
+    const response = await this.#pending.promise;
+    if (response.kind === expected) return response as Extract<AgentResponse, { kind: Kind }>;
+    const reason =
+      response.kind === "failed" ? response.message : `unexpected response "${response.kind}"`;
+    throw new ClusterError("CLUSTER_UNAVAILABLE", `agent ${this.address}: ${reason}`);
   }
 
-  #hear(answer: AgentAnswer): void {
-    if (answer.kind === "progress") this.#heard?.onReport(answer.progress, answer.latencies);
-    else if (answer.kind === "warm") this.#heard?.onWarm();
-    else this.#waiting?.resolve(answer);
+  #handleResponse(response: AgentResponse): void {
+    if (response.kind === "progress")
+      this.#callbacks?.onReport(response.progress, response.latencies);
+    else if (response.kind === "warm") this.#callbacks?.onWarm();
+    else this.#pending?.resolve(response);
   }
 }

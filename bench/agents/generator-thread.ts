@@ -4,14 +4,14 @@ import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
 import { answerToOwnName } from "../../engines/conformance/own-name.ts";
 import type { Engine } from "../../engines/engine.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import {
-  type GeneratorAnswer,
+  createTakeOption,
+  type GeneratorResponse,
   type GeneratorTask,
   isStopped,
-  takerOf,
-  untilAllAreWarm,
-  untilAllBegin,
+  waitForBegin,
+  waitForWarmup,
 } from "./generators.ts";
 import { PartRunner } from "./load-part.ts";
 
@@ -19,22 +19,22 @@ answerToOwnName();
 
 const port = parentPort;
 assert(port !== null, "this file must be run as a worker thread");
-const answer = (it: GeneratorAnswer): void => port.postMessage(it);
+const reply = (response: GeneratorResponse): void => port.postMessage(response);
 
 port.on("message", async (task: GeneratorTask | "release" | "end") => {
   if (task === "release" || task === "end") {
     await attached?.engine.close();
     attached = undefined;
     if (task === "end") port.close();
-    else answer({ kind: "released" });
+    else reply({ kind: "released" });
     return;
   }
   try {
     const { part, control } = task;
-    const { engine, runner } = await attachedTo(task);
+    const { engine, runner } = await attachToEngine(task);
     runner.prepare(part);
-    answer({ kind: "ready" });
-    await untilAllBegin(control);
+    reply({ kind: "ready" });
+    await waitForBegin(control);
     const interrupt = new AbortController();
     const onProgress = (progress: { readonly finished: number }) => {
       control.finished[part.lane.index] = progress.finished;
@@ -42,17 +42,17 @@ port.on("message", async (task: GeneratorTask | "release" | "end") => {
     };
     if (isStopped(control)) interrupt.abort();
     const { signal } = interrupt;
-    const warmedUp = () => untilAllAreWarm(control);
+    const warmedUp = () => waitForWarmup(control);
     const result = await runner.run(part, {
       engine,
       signal,
       onProgress,
-      warmedUp,
-      ...takerOf(control),
+      warmupFinished: warmedUp,
+      ...createTakeOption(control),
     });
-    answer({ kind: "done", result });
+    reply({ kind: "done", result });
   } catch (error) {
-    answer({ kind: "failed", message: (error as Error).message });
+    reply({ kind: "failed", message: (error as Error).message });
   }
 });
 
@@ -64,10 +64,10 @@ interface Attached {
 
 let attached: Attached | undefined;
 
-async function attachedTo({ engine, handle }: GeneratorTask): Promise<Attached> {
+async function attachToEngine({ engine, handle }: GeneratorTask): Promise<Attached> {
   if (attached?.number !== handle.number) {
     await attached?.engine.close();
-    const module = await loadMeasured(engine);
+    const module = await loadMeasuredEngine(engine);
     const { number } = handle;
     attached = { number, engine: await module.attach!(handle), runner: new PartRunner() };
   }

@@ -19,8 +19,12 @@ import {
 } from "../../engines/threads/worker-entry.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
-import { hasOwnParts, type Measured, type SharedWorkload } from "../measure/shared-workload.ts";
-import { type LoadPart, PartRunner, partsOf } from "./load-part.ts";
+import {
+  hasFixedClientOperations,
+  type MeasuredOutcome,
+  type SharedWorkload,
+} from "../measure/shared-workload.ts";
+import { divideLoad, type LoadPart, PartRunner } from "./load-part.ts";
 import { type GeneratorPart, mergeGenerators } from "./merge-generators.ts";
 
 /** One thread's part of a run. */
@@ -35,78 +39,84 @@ export interface GeneratorTask {
 /** Shared memory through which the threads of a run synchronise. */
 export interface RunControl {
   /** Barriers, the warm-up counter and the stop flag, indexed by `Slot`. */
-  readonly words: Int32Array<SharedArrayBuffer>;
+  readonly flags: Int32Array<SharedArrayBuffer>;
   /** Number of operations that each generator has finished, for the combined progress report. */
   readonly finished: Float64Array<SharedArrayBuffer>;
   /**
    * Number of operations that no client has claimed yet. Absent if each client has a fixed quota.
    */
-  readonly left?: BigInt64Array<SharedArrayBuffer>;
+  readonly unclaimed?: BigInt64Array<SharedArrayBuffer>;
   /** Number of operations that a client claims at a time. */
-  readonly taken: number;
+  readonly claimSize: number;
 }
 
-const TAKEN_MAX = 256;
+const CLAIM_SIZE_MAX = 256;
 
 /**
  * Creates the shared state of a run. Clients claim operations on demand, so that the run does not
  * end with one slow thread working alone. Workloads that need a fixed quota per client are the
  * exception.
  */
-function controlOf({ operations, clients }: RunOptions, shared: SharedWorkload, cores: number) {
-  const words = new Int32Array(new SharedArrayBuffer(16));
+function createRunControl(
+  { operations, clients }: RunOptions,
+  shared: SharedWorkload,
+  cores: number,
+) {
+  const flags = new Int32Array(new SharedArrayBuffer(16));
   const finished = new Float64Array(new SharedArrayBuffer(8 * cores));
-  const taken = Math.min(TAKEN_MAX, Math.max(1, Math.floor(operations / clients / 16)));
-  if (operations === 0 || hasOwnParts(shared)) return { words, finished, taken };
-  const left = new BigInt64Array(new SharedArrayBuffer(8));
-  left[0] = BigInt(operations);
-  return { words, finished, taken, left };
+  const claimSize = Math.min(CLAIM_SIZE_MAX, Math.max(1, Math.floor(operations / clients / 16)));
+  if (operations === 0 || hasFixedClientOperations(shared)) return { flags, finished, claimSize };
+  const unclaimed = new BigInt64Array(new SharedArrayBuffer(8));
+  unclaimed[0] = BigInt(operations);
+  return { flags, finished, claimSize, unclaimed };
 }
 
 /** Returns the `take` option of RunOptions, which claims operations from the shared counter. */
-export function takerOf({ left, taken }: RunControl): { readonly take?: () => number } {
-  if (left === undefined) return {};
-  const asked = BigInt(taken);
-  return { take: () => Math.max(0, Math.min(taken, Number(Atomics.sub(left, 0, asked)))) };
+export function createTakeOption({ unclaimed, claimSize }: RunControl): {
+  readonly take?: () => number;
+} {
+  if (unclaimed === undefined) return {};
+  const claim = BigInt(claimSize);
+  return { take: () => Math.max(0, Math.min(claimSize, Number(Atomics.sub(unclaimed, 0, claim)))) };
 }
 
-const Place = { gate: 0, warm: 1, measure: 2, stop: 3 } as const;
+const Slot = { gate: 0, warm: 1, measure: 2, stop: 3 } as const;
 
-function open(words: Int32Array, place: number): void {
-  Atomics.store(words, place, 1);
-  Atomics.notify(words, place);
+function openBarrier(flags: Int32Array, slot: number): void {
+  Atomics.store(flags, slot, 1);
+  Atomics.notify(flags, slot);
 }
 
-async function pass(words: Int32Array, place: number): Promise<void> {
-  await Atomics.waitAsync(words, place, 0).value;
+async function waitAtBarrier(flags: Int32Array, slot: number): Promise<void> {
+  await Atomics.waitAsync(flags, slot, 0).value;
 }
 
 /** Resolves when all threads are ready to begin. */
-export function untilAllBegin({ words }: RunControl): Promise<void> {
-  return pass(words, Place.gate);
+export function waitForBegin({ flags }: RunControl): Promise<void> {
+  return waitAtBarrier(flags, Slot.gate);
 }
 
 /** Call after the warm-up. Resolves when all threads have finished their warm-up. */
-export async function untilAllAreWarm({ words, finished }: RunControl): Promise<void> {
-  if (Atomics.add(words, Place.warm, 1) + 1 === finished.length) open(words, Place.measure);
-  else await pass(words, Place.measure);
+export async function waitForWarmup({ flags, finished }: RunControl): Promise<void> {
+  if (Atomics.add(flags, Slot.warm, 1) + 1 === finished.length) openBarrier(flags, Slot.measure);
+  else await waitAtBarrier(flags, Slot.measure);
 }
 
-export function isStopped({ words }: RunControl): boolean {
-  return Atomics.load(words, Place.stop) === 1;
+export function isStopped({ flags }: RunControl): boolean {
+  return Atomics.load(flags, Slot.stop) === 1;
 }
 
 /** Sets the stop flag and opens all barriers, so that every thread finishes soon. */
-function stopAll({ words }: RunControl): void {
-  for (const place of [Place.stop, Place.gate, Place.measure]) open(words, place);
+function stopAll({ flags }: RunControl): void {
+  for (const slot of [Slot.stop, Slot.gate, Slot.measure]) openBarrier(flags, slot);
 }
 
-export type GeneratorAnswer =
+export type GeneratorResponse =
   | { readonly kind: "ready" | "released" }
   | { readonly kind: "done"; readonly result: GeneratorPart }
   | { readonly kind: "failed"; readonly message: string };
 
-const CODE = new URL(
+const THREAD_ENTRY = new URL(
   import.meta.url.endsWith(".ts") ? "./generator-thread.ts" : "./generator-thread.js",
   import.meta.url,
 );
@@ -116,7 +126,7 @@ export class GeneratorThreads {
   readonly #threads: Thread[] = [];
 
   /** Returns the thread with this index, starting it if necessary. */
-  at(index: number): Worker {
+  getOrStart(index: number): Worker {
     this.#threads[index] ??= newThread();
     return this.#threads[index].worker;
   }
@@ -124,9 +134,9 @@ export class GeneratorThreads {
   /** Resolves when all threads have detached from their engine. */
   async release(): Promise<void> {
     await Promise.all(
-      this.#threads.map(async ({ worker, gone }) => {
+      this.#threads.map(async ({ worker, gone: exited }) => {
         worker.postMessage("release");
-        await Promise.race([once(worker, "message"), gone]);
+        await Promise.race([once(worker, "message"), exited]);
       }),
     );
   }
@@ -134,7 +144,7 @@ export class GeneratorThreads {
   /** Resolves when all threads have detached from their engine and exited. */
   async end(): Promise<void> {
     for (const { worker } of this.#threads) worker.postMessage("end");
-    await Promise.all(this.#threads.splice(0).map(({ gone }) => gone));
+    await Promise.all(this.#threads.splice(0).map(({ gone: exited }) => exited));
   }
 }
 
@@ -158,11 +168,11 @@ export class Generators {
   }
 
   /** Like `runPhase`, but each thread builds the workload from its description. */
-  async run(options: RunOptions, shared: SharedWorkload): Promise<Measured> {
+  async run(options: RunOptions, shared: SharedWorkload): Promise<MeasuredOutcome> {
     const { engine, clock, timer, signal, watch } = options;
     const handle = engine.share!();
-    const control: RunControl = controlOf(options, shared, this.#cores);
-    const [own, ...others] = partsOf(options, shared, this.#cores);
+    const control: RunControl = createRunControl(options, shared, this.#cores);
+    const [own, ...others] = divideLoad(options, shared, this.#cores);
     const threads = others.map((part, i) => {
       return this.#start(i, { part, engine: this.#engine, handle, control });
     });
@@ -175,18 +185,18 @@ export class Generators {
     try {
       this.#runner.prepare(own!);
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
-      open(control.words, Place.gate);
+      openBarrier(control.flags, Slot.gate);
       const first = await this.#runner.run(own!, {
         engine,
         clock,
         timer,
         signal,
         ...(watch && { watch }),
-        ...takerOf(control),
-        warmedUp: () => untilAllAreWarm(control),
+        ...createTakeOption(control),
+        warmupFinished: () => waitForWarmup(control),
         onProgress: (progress) => {
           control.finished[0] = progress.finished;
-          options.onProgress?.(wholeOf(progress, control.finished));
+          options.onProgress?.(combineProgress(progress, control.finished));
         },
       });
       return mergeGenerators([first, ...(await results)], options);
@@ -202,20 +212,20 @@ export class Generators {
     index: number,
     task: GeneratorTask,
   ): { ready: Promise<void>; result: Promise<GeneratorPart> } {
-    const worker = this.#threads.at(index);
+    const worker = this.#threads.getOrStart(index);
     const ready = Promise.withResolvers<void>();
     const result = Promise.withResolvers<GeneratorPart>();
     const end = (error: Error) => result.reject(error);
     const onExit = () => end(new Error("a load generator thread exited unexpectedly"));
-    const hear = (answer: GeneratorAnswer) => {
-      if (answer.kind === "ready") ready.resolve();
-      else if (answer.kind === "done") result.resolve(answer.result);
-      else if (answer.kind === "failed") end(new Error(answer.message));
+    const onMessage = (response: GeneratorResponse) => {
+      if (response.kind === "ready") ready.resolve();
+      else if (response.kind === "done") result.resolve(response.result);
+      else if (response.kind === "failed") end(new Error(response.message));
     };
-    worker.on("message", hear).on("error", end).on("exit", onExit);
+    worker.on("message", onMessage).on("error", end).on("exit", onExit);
     worker.postMessage(task);
     const done = result.promise.finally(() => {
-      worker.off("message", hear).off("error", end).off("exit", onExit);
+      worker.off("message", onMessage).off("error", end).off("exit", onExit);
     });
     return { ready: ready.promise, result: done };
   }
@@ -233,41 +243,41 @@ interface Thread {
 }
 
 function newThread(): Thread {
-  const worker = new Worker(workerEntry(CODE), {
+  const worker = new Worker(workerEntry(THREAD_ENTRY), {
     execArgv: workerExecArgv(),
     env: workerEnvironment(),
     trackUnmanagedFds: false,
   });
-  const gone = new Promise((resolve) => worker.once("exit", resolve));
-  return { worker, gone };
+  const exited = new Promise((resolve) => worker.once("exit", resolve));
+  return { worker, gone: exited };
 }
 
 /**
  * Extrapolates the combined progress from this thread's. The other threads report only how many
  * operations they have finished.
  */
-function wholeOf(own: Progress, finished: Float64Array): Progress {
-  const all = finished.reduce((sum, each) => sum + each, 0);
-  const share = own.finished === 0 ? 1 : all / own.finished;
+function combineProgress(own: Progress, finished: Float64Array): Progress {
+  const all = finished.reduce((sum, count) => sum + count, 0);
+  const scale = own.finished === 0 ? 1 : all / own.finished;
   return {
     finished: all,
     elapsedNs: own.elapsedNs,
-    opsPerSec: own.opsPerSec * share,
-    succeeded: (own.succeeded ?? own.finished) * share,
+    opsPerSec: own.opsPerSec * scale,
+    succeeded: (own.succeeded ?? own.finished) * scale,
     total: Math.max(own.total === 0 ? 0 : all, own.total * finished.length),
   };
 }
 
 /** Creates the error for an engine that cannot be used from several threads. */
-export function cannotShare(engine: string): EngineError {
-  const why = "only one thread at a time can use it";
+export function createSingleThreadError(engine: string): EngineError {
+  const reason = "only one thread at a time can use it";
   return new EngineError(
     "ENGINE_UNSUPPORTED",
-    `engine ${engine}: ${why}; remove --cores, or choose another engine`,
+    `engine ${engine}: ${reason}; remove --cores, or choose another engine`,
   );
 }
 
 /** Whether the engine can be used from several threads. */
-export function canShare({ supports }: Pick<Engine, "supports">): boolean {
+export function supportsThreads({ supports }: Pick<Engine, "supports">): boolean {
   return (supports.threads ?? "none") !== "none";
 }

@@ -4,8 +4,8 @@
 import { systemClock } from "../../engines/storage/machine.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import type { Lane, Workload, WorkloadClient } from "../../workloads/workload.ts";
-import { shareOut } from "../measure/loop.ts";
-import type { Offer } from "../measure/offer.ts";
+import type { LoadModel } from "../measure/load-model.ts";
+import { divideOperations } from "../measure/loop.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
 import type { MeasuredStore } from "../measure/store.ts";
@@ -25,7 +25,7 @@ export interface LoadPart {
 }
 
 /** Divides the clients among `count` generators, in order, and the operations among the clients. */
-export function partsOf(
+export function divideLoad(
   options: RunOptions<MeasuredStore>,
   workload: SharedWorkload,
   count: number,
@@ -33,12 +33,12 @@ export function partsOf(
   const { clients: all, operations, warmupOperations } = options;
   const { latency, notFoundFails, maxSeconds, offer, spin, keepsFailed } = options;
   let next = 0;
-  return shareOut(all, count).map((clients, index) => {
+  return divideOperations(all, count).map((clients, index) => {
     const first = next;
     next += clients;
-    const shareOf = (total: number) => {
-      const shares = shareOut(total, all).slice(first, next);
-      return shares.reduce((sum, each) => sum + each, 0);
+    const countForPart = (total: number) => {
+      const shares = divideOperations(total, all).slice(first, next);
+      return shares.reduce((sum, quota) => sum + quota, 0);
     };
     return {
       workload,
@@ -47,29 +47,29 @@ export function partsOf(
       phase: {
         latency,
         notFoundFails,
-        operations: shareOf(operations),
-        warmupOperations: shareOf(warmupOperations),
+        operations: countForPart(operations),
+        warmupOperations: countForPart(warmupOperations),
         ...(maxSeconds === undefined ? {} : { maxSeconds }),
         ...(spin === true ? { spin } : {}),
         ...(keepsFailed === true ? { keepsFailed } : {}),
-        offer: partOf(offer, clients / all),
+        offer: scaleLoadModel(offer, clients / all),
       },
     };
   });
 }
 
-function partOf(offer: Offer, share: number): Offer {
-  if (offer.kind === "closed") return offer;
-  const { ratePerSec, change } = offer;
-  const changing = change && { change: { ...change, toPerSec: change.toPerSec * share } };
-  return { ...offer, ratePerSec: ratePerSec * share, ...changing };
+function scaleLoadModel(model: LoadModel, fraction: number): LoadModel {
+  if (model.kind === "closed") return model;
+  const { ratePerSec, change } = model;
+  const changing = change && { change: { ...change, toPerSec: change.toPerSec * fraction } };
+  return { ...model, ratePerSec: ratePerSec * fraction, ...changing };
 }
 
-type Surroundings = Pick<RunOptions<MeasuredStore>, "engine"> &
+type LocalRunOptions = Pick<RunOptions<MeasuredStore>, "engine"> &
   Partial<
     Pick<
       RunOptions,
-      "clock" | "timer" | "signal" | "watch" | "onProgress" | "status" | "warmedUp" | "take"
+      "clock" | "timer" | "signal" | "watch" | "onProgress" | "status" | "warmupFinished" | "take"
     >
   >;
 
@@ -83,8 +83,8 @@ export class PartRunner {
   /** Builds the workload and its clients, which may take some time. */
   prepare({ workload: shared, lane, clients }: LoadPart) {
     const key = JSON.stringify(shared);
-    const known = this.#running.get(key);
-    if (known !== undefined) return known;
+    const cached = this.#running.get(key);
+    if (cached !== undefined) return cached;
     const workload = makeWorkload(shared, lane);
     const runClients = Array.from({ length: clients.count }, (_, i) => {
       return workload.runClient(clients.first + i, clients.all);
@@ -93,7 +93,7 @@ export class PartRunner {
     return { workload, runClients };
   }
 
-  async run(part: LoadPart, surroundings: Surroundings): Promise<GeneratorPart> {
+  async run(part: LoadPart, localOptions: LocalRunOptions): Promise<GeneratorPart> {
     const before = performance.eventLoopUtilization();
     const { latencies, ...outcome } = await runPhase({
       clock: systemClock,
@@ -103,11 +103,11 @@ export class PartRunner {
       clients: part.clients.count,
       lane: part.lane,
       ...part.phase,
-      ...surroundings,
+      ...localOptions,
       ...this.prepare(part),
     });
     const busy = performance.eventLoopUtilization(before).utilization;
-    const isElsewhere = "isElsewhere" in surroundings.engine;
+    const isElsewhere = "isElsewhere" in localOptions.engine;
     return { outcome, latencies: latencies && encodeBase64(latencies), busy, isElsewhere };
   }
 }

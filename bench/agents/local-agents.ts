@@ -2,9 +2,9 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { firstLine } from "../stores/process-cluster.ts";
-import { childEnvironment } from "../system/child-environment.ts";
-import { killAtEnd } from "../system/reaper.ts";
+import { waitForFirstLine } from "../stores/process-cluster.ts";
+import { createChildEnvironment } from "../system/child-environment.ts";
+import { killOnExit } from "../system/reaper.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { Agents } from "./agents.ts";
 
@@ -29,8 +29,8 @@ export async function startLocalAgents(
   const args = [COMMAND, "agent", "--listen", "127.0.0.1:0", "--json", "--until-eof"];
   if (tls !== undefined) args.push("--cluster-tls", tls);
   const children: ChildProcess[] = Array.from({ length: count }, () => {
-    const child = spawn(process.execPath, args, { env: childEnvironment() });
-    killAtEnd(child, "process");
+    const child = spawn(process.execPath, args, { env: createChildEnvironment() });
+    killOnExit(child, "process");
     child.stderr.setEncoding("utf8").on("data", (text: string) => onOutput?.("stderr", text));
     return child;
   });
@@ -38,7 +38,9 @@ export async function startLocalAgents(
     for (const child of children) child.kill();
   };
   try {
-    const lines = await Promise.all(children.map((child) => firstLine(child.stdout!, child)));
+    const lines = await Promise.all(
+      children.map((child) => waitForFirstLine(child.stdout!, child)),
+    );
     const agents = await Agents.connect(lines.map((line) => JSON.parse(line).address));
     return {
       agents,

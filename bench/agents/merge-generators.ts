@@ -1,14 +1,14 @@
 // Merges the measurements of several concurrent load generators into one run with all their
 // clients.
 
-import { succeededOf } from "../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { decodeBase64, encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Interval, Loop, OperationResult } from "../../reports/model/result.ts";
 import { mergeCosts } from "../measure/costs.ts";
 import { encodeByName, HistogramMap, type IntervalPart } from "../measure/interval.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
-import type { Measured } from "../measure/shared-workload.ts";
+import type { MeasuredOutcome } from "../measure/shared-workload.ts";
 
 export interface GeneratorPart {
   readonly outcome: Omit<RunOutcome, "latencies">;
@@ -25,7 +25,7 @@ export interface GeneratorPart {
  * the store.
  */
 const BUSY_MIN = 0.95;
-const STORE_SHARE_MIN = 0.5;
+const STORE_FRACTION_MIN = 0.5;
 
 /**
  * Merges the results of all generators. The second argument holds the requested totals for the
@@ -36,18 +36,25 @@ const STORE_SHARE_MIN = 0.5;
 export function mergeGenerators(
   parts: readonly GeneratorPart[],
   { clients, operations }: Pick<RunOptions, "clients" | "operations">,
-): Measured {
+): MeasuredOutcome {
   const outcomes = parts.map(({ outcome }) => outcome);
   const { cutShortOf: _, ...first } = outcomes[0]!;
   const failed = outcomes.find(({ failure }) => failure !== undefined);
-  const invalidReason = outcomes.find((each) => each.invalidReason !== undefined)?.invalidReason;
-  const done = sum(outcomes.map((each) => each.operations));
-  const isCut = done < operations && outcomes.some((each) => each.cutShortOf !== undefined);
+  const invalidReason = outcomes.find(
+    (outcome) => outcome.invalidReason !== undefined,
+  )?.invalidReason;
+  const done = sum(outcomes.map((outcome) => outcome.operations));
+  const isCutShort =
+    done < operations && outcomes.some((outcome) => outcome.cutShortOf !== undefined);
   const all: Histogram = mergeHistograms(parts.map(({ latencies }) => latencies));
   const costs = outcomes.flatMap(({ watched }) => watched?.costs ?? []);
   const warmups = outcomes.map(({ warmup }) => warmup);
-  const inserts = outcomes.map((each) => {
-    return sum(each.perOperation.filter((it) => nameOf(it) === "INSERT").map(({ count }) => count));
+  const inserts = outcomes.map((outcome) => {
+    return sum(
+      outcome.perOperation
+        .filter((result) => getOperationName(result) === "INSERT")
+        .map(({ count }) => count),
+    );
   });
   return {
     ...first,
@@ -72,11 +79,11 @@ export function mergeGenerators(
     partial: outcomes.some(({ partial }) => partial),
     ...(failed === undefined ? {} : { failure: failed.failure }),
     ...(invalidReason === undefined ? {} : { invalidReason }),
-    ...(isCut ? { cutShortOf: operations } : {}),
+    ...(isCutShort ? { cutShortOf: operations } : {}),
     notes: [...new Set(outcomes.flatMap(({ notes }) => notes))],
     ...(costs.length === 0 ? {} : { watched: { ...first.watched, costs: mergeCosts(costs) } }),
-    generators: parts.map(generatorOf),
-    insertedInARow: parts.length * Math.min(...inserts),
+    generators: parts.map(summarizeGenerator),
+    contiguousInserts: parts.length * Math.min(...inserts),
   };
 }
 
@@ -98,13 +105,13 @@ function mergeLoops(loops: readonly Loop[], clients: number): Loop {
   };
 }
 
-function generatorOf({ outcome, busy, isElsewhere }: GeneratorPart) {
+function summarizeGenerator({ outcome, busy, isElsewhere }: GeneratorPart) {
   const { elapsedNs, perOperation } = outcome;
   const inStoreNs = sum(perOperation.map(({ count, service }) => count * (service?.mean ?? 0)));
   const isTimed = perOperation.some(({ service }) => service !== undefined);
-  const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_SHARE_MIN * elapsedNs);
+  const isOutside = isElsewhere || (isTimed && inStoreNs < STORE_FRACTION_MIN * elapsedNs);
   const isBottleneck = busy >= BUSY_MIN && isOutside;
-  const opsPerSec = elapsedNs > 0 ? (succeededOf(outcome) * 1e9) / elapsedNs : 0;
+  const opsPerSec = elapsedNs > 0 ? (countSucceeded(outcome) * 1e9) / elapsedNs : 0;
   return { opsPerSec, busy, isBottleneck };
 }
 
@@ -116,13 +123,14 @@ function mergeIntervals(all: readonly (readonly IntervalPart[])[]): Interval[] {
   return [true, false].flatMap((isWarmup) => {
     const parts = all.map((intervals) => intervals.filter(({ warmup }) => warmup === isWarmup));
     const longest = parts.reduce((a, b) => (b.length > a.length ? b : a));
-    const startOf = (part: readonly Interval[], i: number) => part[i]!.startMs - part[0]!.startMs;
+    const getOffsetMs = (part: readonly Interval[], i: number) =>
+      part[i]!.startMs - part[0]!.startMs;
     const groups = longest.map((): IntervalPart[] => []);
     for (const part of parts) {
       for (const [i, interval] of part.entries()) {
-        const middleMs = startOf(part, i) + interval.durationMs / 2;
-        const place = longest.findLastIndex((_, at) => startOf(longest, at) <= middleMs);
-        groups[place]!.push(interval);
+        const middleMs = getOffsetMs(part, i) + interval.durationMs / 2;
+        const groupIndex = longest.findLastIndex((_, at) => getOffsetMs(longest, at) <= middleMs);
+        groups[groupIndex]!.push(interval);
       }
     }
     return groups.filter((group) => group.length > 0).map(mergeInterval);
@@ -155,24 +163,28 @@ function mergeByName(parts: readonly Interval["serviceHistograms"][]): Histogram
 function mergePerOperation(
   outcomes: readonly Pick<RunOutcome, "perOperation">[],
 ): OperationResult[] {
-  const names = [...new Set(outcomes.flatMap((each) => each.perOperation.map(nameOf)))];
+  const names = [
+    ...new Set(outcomes.flatMap((outcome) => outcome.perOperation.map(getOperationName))),
+  ];
   return names.map((name) =>
     mergeOperation(
-      outcomes.flatMap((each) => each.perOperation.filter((it) => nameOf(it) === name)),
+      outcomes.flatMap((outcome) =>
+        outcome.perOperation.filter((result) => getOperationName(result) === name),
+      ),
     ),
   );
 }
 
-function nameOf({ operation }: OperationResult): string {
+function getOperationName({ operation }: OperationResult): string {
   return operation;
 }
 
 function mergeOperation(results: readonly OperationResult[]): OperationResult {
   const returns: Record<string, number> = {};
-  for (const [name, count] of results.flatMap((each) => Object.entries(each.returns))) {
+  for (const [name, count] of results.flatMap((result) => Object.entries(result.returns))) {
     returns[name] = (returns[name] ?? 0) + count;
   }
-  const merged = histogramOf(results);
+  const merged = mergeServiceTimes(results);
   const responses = mergeHistograms(results.map(({ responseHistogram }) => responseHistogram));
   return {
     operation: results[0]!.operation,
@@ -188,7 +200,7 @@ function mergeOperation(results: readonly OperationResult[]): OperationResult {
 }
 
 /** Merges the service time histograms of several results. */
-function histogramOf(results: readonly OperationResult[]): Histogram {
+function mergeServiceTimes(results: readonly OperationResult[]): Histogram {
   return mergeHistograms(results.map(({ serviceHistogram }) => serviceHistogram));
 }
 

@@ -14,13 +14,13 @@ import type { LoadPart } from "./load-part.ts";
 import type { GeneratorPart } from "./merge-generators.ts";
 
 /** A running cluster. */
-export interface ClusterPlace {
+export interface ClusterDestination {
   readonly addresses: readonly string[];
   readonly cluster: MeasuredCluster;
 }
 
 /** An external database that already holds the records. */
-export interface StorePlace {
+export interface StoreDestination {
   readonly store: Pick<StoreUse, "space" | "read" | "write" | "scans"> & {
     readonly address: string;
     /** Whether the runner has loaded the records, which proves that the store accepts writes. */
@@ -29,10 +29,10 @@ export interface StorePlace {
 }
 
 /** The cluster or database that receives the load. */
-export type LoadPlace = ClusterPlace | StorePlace;
+export type LoadDestination = ClusterDestination | StoreDestination;
 
 /** The load of one agent. */
-export type AgentLoad = LoadPlace & { readonly part: LoadPart };
+export type AgentLoad = LoadDestination & { readonly part: LoadPart };
 
 export type AgentRequest =
   | { readonly kind: "hello"; readonly version: string }
@@ -44,7 +44,7 @@ export type AgentRequest =
   | { readonly kind: "measure" }
   | { readonly kind: "stop" };
 
-export type AgentAnswer =
+export type AgentResponse =
   | { readonly kind: "hello"; readonly version: string }
   | { readonly kind: "clock"; readonly nowMs: number }
   | { readonly kind: "ready" }
@@ -54,23 +54,23 @@ export type AgentAnswer =
   | { readonly kind: "done"; readonly part: GeneratorPart }
   | { readonly kind: "failed"; readonly message: string };
 
-const asBytes = (message: unknown) => Buffer.from(JSON.stringify(message));
-const fromBytes = (bytes: Buffer) => JSON.parse(bytes.toString());
+const serialize = (message: unknown) => Buffer.from(JSON.stringify(message));
+const deserialize = (bytes: Buffer) => JSON.parse(bytes.toString());
 
 export const AGENT_SERVICE = {
   Run: {
     path: "/ringbench.v1.Agent/Run",
     requestStream: true,
     responseStream: true,
-    requestSerialize: asBytes,
-    requestDeserialize: fromBytes,
-    responseSerialize: asBytes,
-    responseDeserialize: fromBytes,
+    requestSerialize: serialize,
+    requestDeserialize: deserialize,
+    responseSerialize: serialize,
+    responseDeserialize: deserialize,
   },
 } as const;
 
 const count = z.int().nonnegative();
-const names = z.record(z.string(), count);
+const countsByName = z.record(z.string(), count);
 const consistency = z.object({
   level: z.string().optional(),
   count: count.optional(),
@@ -123,8 +123,8 @@ const clusterLoad = z.strictObject({
   part: partSchema,
   addresses: z.array(z.string().regex(/^([\w.-]+@)?[^\s/@]+:\d+$/)).min(1),
   cluster: z.strictObject({
-    nodes: names,
-    replicas: names,
+    nodes: countsByName,
+    replicas: countsByName,
     conflicts: z.string(),
     sloppy: z.boolean(),
     read: consistency,

@@ -3,7 +3,7 @@
 
 import { type Clock, systemClock } from "../../engines/storage/machine.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { oneLine, visibleText } from "../../reports/text/plain-text.ts";
+import { escapeControlCharacters, toSingleLine } from "../../reports/text/plain-text.ts";
 import { systemTimer, type Timer } from "../measure/timer.ts";
 import type { ExecuteTrial } from "../run/execute-trial.ts";
 
@@ -38,7 +38,7 @@ export interface CliContext {
 /** `npx` finds both local and global installations. */
 const PROGRAM = import.meta.filename.endsWith(".ts") ? "npm run -s ringbench --" : "npx ringbench";
 
-export function processContext(argv: readonly string[]): CliContext {
+export function createProcessContext(argv: readonly string[]): CliContext {
   const noColour = (process.env.NO_COLOR ?? "") !== "";
   return {
     program: PROGRAM,
@@ -58,27 +58,28 @@ export function processContext(argv: readonly string[]): CliContext {
 
 /**
  * Wraps a context so that control characters in printed text are escaped. The raw `stderr` stream
- * is not wrapped; code that writes to it directly must pass names through `terminalLine`.
+ * is not wrapped; code that writes to it directly must pass names through `sanitizeTerminalLine`.
  *
  * @param isData whether standard output is read by programs, and so stays unescaped
  */
-export function printingText(context: CliContext, isData: boolean): CliContext {
+export function withSanitizedOutput(context: CliContext, isData: boolean): CliContext {
   return {
     ...context,
-    out: (text) => context.out(isData ? text : withoutCommands(visibleText(text))),
-    warn: (line) => context.warn(terminalLine(line)),
+    out: (text) =>
+      context.out(isData ? text : escapeWorkflowCommands(escapeControlCharacters(text))),
+    warn: (line) => context.warn(sanitizeTerminalLine(line)),
   };
 }
 
-export function terminalLine(text: string): string {
-  return withoutCommands(oneLine(text));
+export function sanitizeTerminalLine(text: string): string {
+  return escapeWorkflowCommands(toSingleLine(text));
 }
 
 /**
  * Escapes GitHub workflow commands: lines that begin with `::` after any white space, and `##[`
  * anywhere.
  */
-function withoutCommands(text: string): string {
+function escapeWorkflowCommands(text: string): string {
   if (process.env.GITHUB_ACTIONS !== "true") return text;
   return text.replace(/^(\s*):(?=:)/gm, "$1\\u003a").replaceAll("##[", "##\\u005b");
 }

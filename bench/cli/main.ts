@@ -17,8 +17,8 @@ const problem =
     : `ENGINE_UNAVAILABLE: ${unsupported}`;
 if (problem === undefined) {
   const { runProgram } = await import("./program.ts");
-  const { VERBS } = await import("./commands.ts");
-  await runProgram(VERBS);
+  const { COMMANDS } = await import("./commands.ts");
+  await runProgram(COMMANDS);
 } else {
   process.stderr.write(`ringbench: ${problem}\n`);
   process.exitCode = 70;

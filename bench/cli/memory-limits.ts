@@ -1,16 +1,16 @@
 // Obtains permission to create cgroups, before a command measures with a memory limit.
 
 import fs from "node:fs";
-import { groupFor } from "../run/worker/trial-process.ts";
+import { createMemoryGroup } from "../run/worker/trial-process.ts";
 import { canLimitMemory, explainNoLimit } from "../system/memory-group.ts";
 import { type Exit, UsageError } from "../system/usage.ts";
-import { isLimited, startDelegated, startWithin } from "./restart.ts";
+import { isLimited, restartInCgroup, startDelegated } from "./restart.ts";
 
 /**
  * Rejects with UsageError if memory limits cannot be set. If the command had to be restarted to
  * gain that permission, resolves to the exit code of the restarted process.
  */
-export async function allowLimits(): Promise<Exit | undefined> {
+export async function enableMemoryLimits(): Promise<Exit | undefined> {
   const exit = await startDelegated();
   if (exit === undefined && !canLimitMemory()) throw new UsageError(explainNoLimit());
   return exit as Exit | undefined;
@@ -23,18 +23,18 @@ export async function allowLimits(): Promise<Exit | undefined> {
  *
  * @param dir the store's folder, if it has one
  */
-export async function limitCommand(
+export async function restartWithMemoryLimit(
   memoryBytes: number | undefined,
   dir: string | undefined,
 ): Promise<Exit | undefined> {
   if (memoryBytes === undefined || isLimited()) return undefined;
-  const exit = await allowLimits();
+  const exit = await enableMemoryLimits();
   if (exit !== undefined) return exit;
-  const isThere = dir !== undefined && fs.existsSync(dir);
-  const left = isThere ? { dir, changes: { inserted: 0, deleted: 0 } } : undefined;
-  const group = groupFor(memoryBytes, left)!;
+  const storeExists = dir !== undefined && fs.existsSync(dir);
+  const existingStore = storeExists ? { dir, changes: { inserted: 0, deleted: 0 } } : undefined;
+  const group = createMemoryGroup(memoryBytes, existingStore)!;
   try {
-    return (await startWithin(group)) as Exit;
+    return (await restartInCgroup(group)) as Exit;
   } finally {
     group.close();
   }

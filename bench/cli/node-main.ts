@@ -5,5 +5,5 @@ import module from "node:module";
 
 module.enableCompileCache?.();
 const { runProgram } = await import("./program.ts");
-const { nodeVerb } = await import("./commands/node.ts");
-await runProgram({ node: { about: "", load: async () => nodeVerb } });
+const { createNodeCommand } = await import("./commands/node.ts");
+await runProgram({ node: { about: "", load: async () => createNodeCommand } });

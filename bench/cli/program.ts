@@ -3,11 +3,11 @@
 import { Command, CommanderError, Help, type Option } from "commander";
 import { answerToOwnName } from "../../engines/conformance/own-name.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { quoted, unknownName } from "../../workloads/nearest.ts";
-import { failureOf } from "../run/failure.ts";
-import { ringbenchVersion, withPagePaths } from "../system/package-info.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
+import { toFailure } from "../run/failure.ts";
+import { getRingbenchVersion, resolveDocPaths } from "../system/package-info.ts";
 import { Exit, UsageError } from "../system/usage.ts";
-import { type CliContext, printingText, processContext } from "./context.ts";
+import { type CliContext, createProcessContext, withSanitizedOutput } from "./context.ts";
 import { explainDbBenchFlags } from "./flags/db-bench-names.ts";
 import { RepeatedFlags } from "./flags/repeated-flags.ts";
 import { explainBinding, explainYcsbCommand, explainYcsbFlag } from "./flags/ycsb-names.ts";
@@ -20,8 +20,8 @@ Exit codes: 0 success; 1 a check failed; 2 inconclusive; 64 usage error; 70 runt
 /** A command read from a file (`saved-command.ts`), to be run after the current command returns. */
 export interface NextCommand {
   /** The command's name, such as `ycsb load`. */
-  readonly verb: string;
-  wordsFor(command: Command): readonly string[];
+  readonly commandName: string;
+  toArgs(command: Command): readonly string[];
   /** Prefixes a message with the relevant position in the file. */
   locate(message: string): string;
   /** The result that the command reruns, if any; the new result is compared with it. */
@@ -31,27 +31,27 @@ export interface NextCommand {
 }
 
 /** Creates a command, which passes its exit code, or the command to run next, to `done`. */
-type MakeVerb = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
+type CommandFactory = (context: CliContext, done: (next: Exit | NextCommand) => void) => Command;
 
-interface Verb {
+interface CommandEntry {
   readonly about: string;
-  readonly load: () => Promise<MakeVerb>;
+  readonly load: () => Promise<CommandFactory>;
 }
 
 /** Commands by name, loaded on demand. */
-export type Verbs = Readonly<Record<string, Verb>>;
+export type CommandTable = Readonly<Record<string, CommandEntry>>;
 
 /** These commands print stored data, which is not escaped when the output is a file or a pipe. */
-const DATA_VERBS: ReadonlySet<string> = new Set(["get", "scan"]);
+const DATA_COMMANDS: ReadonlySet<string> = new Set(["get", "scan"]);
 
 /** Runs the command line of this process, and sets its exit code. */
-export async function runProgram(verbs: Verbs): Promise<void> {
+export async function runProgram(commands: CommandTable): Promise<void> {
   watchOutput();
   answerToOwnName({
     "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
   });
   const argv = process.argv.slice(2);
-  process.exitCode = await main(argv, processContext(argv), verbs);
+  process.exitCode = await main(argv, createProcessContext(argv), commands);
 }
 
 /** Handles write errors of standard output and error: a full disk, or a closed pipe. */
@@ -75,11 +75,11 @@ function watchOutput(): void {
 export async function main(
   argv: readonly string[],
   given: CliContext,
-  verbs: Verbs,
+  commands: CommandTable,
   from?: NextCommand,
 ): Promise<Exit> {
-  const isData = DATA_VERBS.has(argv[0]!) && process.stdout.isTTY !== true;
-  const context = { ...printingText(given, isData) };
+  const isData = DATA_COMMANDS.has(argv[0]!) && process.stdout.isTTY !== true;
+  const context = { ...withSanitizedOutput(given, isData) };
   let next = Exit.ok as Exit | NextCommand;
   const program = new Command("ringbench");
   const done = (given: Exit | NextCommand): void => {
@@ -89,53 +89,58 @@ export async function main(
     .description(
       "Compares key-value stores: storage engines, replicated clusters, other databases.",
     )
-    .version(ringbenchVersion(), "-V, --version", "print the version")
+    .version(getRingbenchVersion(), "-V, --version", "print the version")
     .helpCommand(false)
     // Arguments are omitted, so that most descriptions fit on one line.
     .configureHelp({ subcommandTerm: (child) => child.name() })
     .addHelpText("after", EXIT_CODES);
-  const chosen = argv.find((word) => word !== "--");
-  for (const [name, { about, load }] of Object.entries(verbs)) {
+  const chosen = argv.find((arg) => arg !== "--");
+  for (const [name, { about, load }] of Object.entries(commands)) {
     const child = name === chosen ? (await load())(context, done) : new Command(name);
     program.addCommand(child.description(about));
   }
-  const { words: asked, isWhole } = readHelpRequest(argv);
-  for (const command of commandsOf(program)) {
-    addSchemaFlag(command, verbOf(command));
-    quiet(command, context, isWhole ? (text) => text : shortenHelp(command));
+  const { args: userArgs, isFullHelp } = readHelpRequest(argv);
+  for (const command of walkCommands(program)) {
+    addSchemaFlag(command, getFullCommandName(command));
+    redirectParserOutput(command, context, isFullHelp ? (text) => text : shortenHelp(command));
   }
-  const repeated = new RepeatedFlags(commandsOf(program));
+  const repeated = new RepeatedFlags(walkCommands(program));
   program.hook("preAction", async (_, command) => {
     const notes = repeated.notes();
     // A saved command parses the flags a second time; the first pass has already printed the notes.
     if (notes.length === 0 || from !== undefined) return;
     // Reports list the settings of the recorded command, so it must not contain overridden values.
-    context.argv = [...verbOf(command).split(" "), ...command.args, ...repeated.toArgs()];
+    context.argv = [
+      ...getFullCommandName(command).split(" "),
+      ...command.args,
+      ...repeated.toArgs(),
+    ];
     await printOnce(context, notes);
   });
   try {
     if (argv.length === 0)
       throw new UsageError("no command given; run `ringbench --help` to list the commands");
-    const words = argv[0] === "ycsb" ? ycsbArguments(asked) : asked;
-    const filed = from?.wordsFor(commandOf(program, argv)) ?? [];
-    await program.parseAsync([...words, ...filed], { from: "user" });
+    const args = argv[0] === "ycsb" ? normalizeYcsbArgs(userArgs) : userArgs;
+    const savedArgs = from?.toArgs(findSelectedCommand(program, argv)) ?? [];
+    await program.parseAsync([...args, ...savedArgs], { from: "user" });
     if (typeof next === "number") return next;
     if (from !== undefined)
       throw new UsageError("a saved command cannot refer to a file with another saved command");
-    const { before, earlier, verb } = next;
+    const { before, earlier, commandName } = next;
     // The preparatory command runs silently, since the user did not request its results.
     const silent = { ...given, out: () => {} };
-    const ended = before && (await main(before.verb.split(" "), silent, verbs, before));
-    if (ended) return ended;
-    const again = { ...given, argv: context.argv, ...(earlier && { earlier }) };
-    return main(verb.split(" "), again, verbs, next);
+    const beforeExit =
+      before && (await main(before.commandName.split(" "), silent, commands, before));
+    if (beforeExit) return beforeExit;
+    const nextContext = { ...given, argv: context.argv, ...(earlier && { earlier }) };
+    return main(commandName.split(" "), nextContext, commands, next);
   } catch (error) {
     if (error instanceof CommanderError && error.exitCode === 0) return Exit.ok;
     if (error instanceof SchemaRequest) {
       await printSchema(context, error.document);
       return Exit.ok;
     }
-    const failure = failureOf(explainParseError(error, program, argv));
+    const failure = toFailure(explainParseError(error, program, argv));
     context.warn(from?.locate(failure.line) ?? failure.line);
     return failure.exit;
   }
@@ -151,19 +156,23 @@ async function printOnce(context: CliContext, notes: readonly string[]): Promise
   for (const note of notes) context.warn(note);
 }
 
-function* commandsOf(command: Command): Generator<Command> {
+function* walkCommands(command: Command): Generator<Command> {
   yield command;
-  for (const child of command.commands) yield* commandsOf(child);
+  for (const child of command.commands) yield* walkCommands(child);
 }
 
 /**
  * Makes the parser throw errors instead of printing them, so that `main` prints each as one line.
  */
-function quiet(command: Command, context: CliContext, shorten: (text: string) => string): void {
+function redirectParserOutput(
+  command: Command,
+  context: CliContext,
+  shorten: (text: string) => string,
+): void {
   command
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => context.out(withPagePaths(shorten(text))),
+      writeOut: (text) => context.out(resolveDocPaths(shorten(text))),
       writeErr: () => {},
       outputError: () => {},
     })
@@ -176,8 +185,8 @@ function quiet(command: Command, context: CliContext, shorten: (text: string) =>
  */
 function explainParseError(error: unknown, program: Command, argv: readonly string[]): unknown {
   if (!(error instanceof CommanderError)) return error;
-  const command = commandOf(program, argv);
-  const line = lineOf(error, command, argv);
+  const command = findSelectedCommand(program, argv);
+  const line = describeParseError(error, command, argv);
   return new UsageError(
     line ??
       error.message
@@ -187,7 +196,7 @@ function explainParseError(error: unknown, program: Command, argv: readonly stri
   );
 }
 
-function lineOf(
+function describeParseError(
   error: CommanderError,
   command: Command,
   argv: readonly string[],
@@ -202,29 +211,38 @@ function lineOf(
     case "commander.optionMissingArgument":
       return `${given} requires a value`;
     case "commander.missingMandatoryOptionValue":
-      return `${given} is required: ${descriptionOf(command, given)}`;
+      return `${given} is required: ${getFlagDescription(command, given)}`;
     case "commander.missingArgument":
-      return `${name} requires <${given}>: ${argumentOf(command, given)}`;
+      return `${name} requires <${given}>: ${getArgumentDescription(command, given)}`;
     case "commander.excessArguments": {
       const extra = command.args[command.registeredArguments.length] ?? "";
       const isBinding = command.parent?.name() === "ycsb" && /^[a-z][\w-]*$/.test(extra);
-      const fix = isBinding ? explainBinding(extra) : `see \`${helpOf(command)}\` for usage`;
-      return `unexpected ${quoted(extra)} after ${name}; ${fix}`;
+      const advice = isBinding
+        ? explainBinding(extra)
+        : `see \`${formatHelpCommand(command)}\` for usage`;
+      return `unexpected ${quoteInput(extra)} after ${name}; ${advice}`;
     }
     case "commander.help":
-      return `${name} requires a subcommand: ${verbsOf(command).join(", ")}`;
+      return `${name} requires a subcommand: ${listSubcommands(command).join(", ")}`;
     default:
       return undefined;
   }
 }
 
-const DB_BENCH_COMMAND = "to run db_bench's benchmarks, use `ringbench engines --benchmarks ...`";
+const DB_BENCH_ADVICE = "to run db_bench's benchmarks, use `ringbench engines --benchmarks ...`";
 
 function explainUnknownCommand(command: Command, given: string): string {
   const isDbBench = command.parent === null && /db[-_]bench$/.test(given);
-  const advice = isDbBench ? DB_BENCH_COMMAND : explainYcsbCommand(verbOf(command), given);
-  if (advice !== undefined) return `unknown command ${quoted(given)}; ${advice}`;
-  return unknownName("command", given, [...verbsOf(command), "--help"], helpOf(command));
+  const advice = isDbBench
+    ? DB_BENCH_ADVICE
+    : explainYcsbCommand(getFullCommandName(command), given);
+  if (advice !== undefined) return `unknown command ${quoteInput(given)}; ${advice}`;
+  return describeUnknownName(
+    "command",
+    given,
+    [...listSubcommands(command), "--help"],
+    formatHelpCommand(command),
+  );
 }
 
 /**
@@ -232,54 +250,57 @@ function explainUnknownCommand(command: Command, given: string): string {
  * else.
  */
 function explainUnknownFlag(command: Command, flag: string, argv: readonly string[]): string {
-  const known = flagsOf(command);
+  const known = listVisibleFlags(command);
   const isDbBench = command.parent === null && argv.some((arg) => /^--?benchmarks\b/.test(arg));
   const advice = isDbBench
-    ? DB_BENCH_COMMAND
-    : (explainYcsbFlag(verbOf(command), flag, known) ?? explainDbBenchFlags(command, flag, argv));
-  if (advice !== undefined) return `unknown flag ${quoted(flag)}; ${advice}`;
-  return unknownName("flag", flag, known, `${helpOf(command)} --all`);
+    ? DB_BENCH_ADVICE
+    : (explainYcsbFlag(getFullCommandName(command), flag, known) ??
+      explainDbBenchFlags(command, flag, argv));
+  if (advice !== undefined) return `unknown flag ${quoteInput(flag)}; ${advice}`;
+  return describeUnknownName("flag", flag, known, `${formatHelpCommand(command)} --all`);
 }
 
-function verbsOf(command: Command): string[] {
-  return command.commands.map((each) => each.name());
+function listSubcommands(command: Command): string[] {
+  return command.commands.map((candidate) => candidate.name());
 }
 
 /** Flags as users type them, in the long form if there is one. */
-function flagsOf(command: Command): string[] {
+function listVisibleFlags(command: Command): string[] {
   const shown = command.options.filter(({ hidden }) => !hidden);
   const flags = shown.map((option) => option.long ?? option.short ?? "");
   return [...flags.filter((flag) => flag !== ""), "--help"];
 }
 
 /** Returns the full name of a command, such as `ycsb run`. */
-export function verbOf(command: Command): string {
+export function getFullCommandName(command: Command): string {
   const { parent } = command;
-  return parent?.parent ? `${verbOf(parent)} ${command.name()}` : command.name();
+  return parent?.parent ? `${getFullCommandName(parent)} ${command.name()}` : command.name();
 }
 
 /** Returns the command line that prints a command's help, such as `ringbench ycsb run --help`. */
-function helpOf(command: Command): string {
-  const words = ["--help"];
-  for (let each: Command | null = command; each !== null; each = each.parent) {
-    words.unshift(each.name());
+function formatHelpCommand(command: Command): string {
+  const args = ["--help"];
+  for (let candidate: Command | null = command; candidate !== null; candidate = candidate.parent) {
+    args.unshift(candidate.name());
   }
-  return words.join(" ");
+  return args.join(" ");
 }
 
-function descriptionOf(command: Command, flags: string): string {
+function getFlagDescription(command: Command, flags: string): string {
   return command.options.find((option) => option.flags === flags)?.description ?? "";
 }
 
-function argumentOf(command: Command, given: string): string {
-  return command.registeredArguments.find((each) => each.name() === given)?.description ?? "";
+function getArgumentDescription(command: Command, given: string): string {
+  return (
+    command.registeredArguments.find((candidate) => candidate.name() === given)?.description ?? ""
+  );
 }
 
 /** Finds the command that the arguments select. */
-function commandOf(program: Command, argv: readonly string[]): Command {
+function findSelectedCommand(program: Command, argv: readonly string[]): Command {
   let command = program;
-  for (const word of argv) {
-    const child = command.commands.find((each) => each.name() === word);
+  for (const arg of argv) {
+    const child = command.commands.find((candidate) => candidate.name() === arg);
     if (child === undefined) break;
     command = child;
   }
@@ -294,20 +315,20 @@ const SHORT_FLAGS: readonly string[] = ["-P", "-p", "-s", "-l", "-t"];
  * Converts YCSB's single-dash long flags. Throws UsageError for an argument with one dash and
  * several letters that is not a YCSB flag.
  */
-function ycsbArguments(argv: readonly string[]): string[] {
-  return argv.map((word) => {
-    if (LONG_FLAGS.includes(word)) return `-${word}`;
+function normalizeYcsbArgs(argv: readonly string[]): string[] {
+  return argv.map((arg) => {
+    if (LONG_FLAGS.includes(arg)) return `-${arg}`;
     // Some users write "-pname=value" for "-p name=value".
-    if (!/^-[A-Za-z]{2,}/.test(word) || /^-[Pp]/.test(word)) return word;
+    if (!/^-[A-Za-z]{2,}/.test(arg) || /^-[Pp]/.test(arg)) return arg;
     const known = [...LONG_FLAGS, ...SHORT_FLAGS];
-    const advice = explainYcsbFlag("ycsb", word.split("=")[0]!, known);
-    if (advice !== undefined) throw new UsageError(`unknown flag ${quoted(word)}; ${advice}`);
-    throw new UsageError(unknownName("flag", word, known));
+    const advice = explainYcsbFlag("ycsb", arg.split("=")[0]!, known);
+    if (advice !== undefined) throw new UsageError(`unknown flag ${quoteInput(arg)}; ${advice}`);
+    throw new UsageError(describeUnknownName("flag", arg, known));
   });
 }
 
 /** Flags in the short help, by command. Commands not listed here show all flags. */
-const COMMON: Readonly<Record<string, readonly string[]>> = {
+const COMMON_FLAGS: Readonly<Record<string, readonly string[]>> = {
   choose: [
     ...["--reads", "--updates", "--inserts", "--scans", "--value", "--data", "--memory"],
     ...["--clients", "--durability", "--like", "--trace", "--need", "--engines", "--seconds"],
@@ -344,14 +365,14 @@ const EXAMPLES_MAX = 3;
 
 interface HelpRequest {
   /** The arguments without `--all`, which is only meaningful together with `--help`. */
-  readonly words: readonly string[];
-  readonly isWhole: boolean;
+  readonly args: readonly string[];
+  readonly isFullHelp: boolean;
 }
 
 function readHelpRequest(argv: readonly string[]): HelpRequest {
   const isHelp = argv.includes("--help") || argv.includes("-h");
-  if (!isHelp || !argv.includes("--all")) return { words: argv, isWhole: false };
-  return { words: argv.filter((word) => word !== "--all"), isWhole: true };
+  if (!isHelp || !argv.includes("--all")) return { args: argv, isFullHelp: false };
+  return { args: argv.filter((arg) => arg !== "--all"), isFullHelp: true };
 }
 
 /**
@@ -359,18 +380,22 @@ function readHelpRequest(argv: readonly string[]): HelpRequest {
  * everything. Returns a function that shortens the text after the flags.
  */
 function shortenHelp(command: Command): (text: string) => string {
-  const name = verbOf(command);
-  const common = COMMON[name];
+  const name = getFullCommandName(command);
+  const common = COMMON_FLAGS[name];
   if (common === undefined) return (text) => text;
-  const whole = new Help();
+  const fullHelp = new Help();
   const isCommon = ({ long, short }: Option) =>
     common.includes(long ?? "") || common.includes(short ?? "") || long === "--help";
-  command.configureHelp({ visibleOptions: (of) => whole.visibleOptions(of).filter(isCommon) });
+  command.configureHelp({
+    visibleOptions: (target) => fullHelp.visibleOptions(target).filter(isCommon),
+  });
   return (text) => {
     const [, examples] = /(?:^|\n)Examples:\n([\s\S]*?)(?:\n\n|\n?$)/.exec(text) ?? [];
     if (examples === undefined) return text;
     // An example may continue on a second line.
-    const few = examples.split(/\n(?= {2}\$)/).slice(0, EXAMPLES_MAX);
-    return `\nExamples:\n${few.join("\n")}\n\nAll flags: ringbench ${name} --help --all\n`;
+    const firstExamples = examples.split(/\n(?= {2}\$)/).slice(0, EXAMPLES_MAX);
+    return (
+      `\nExamples:\n${firstExamples.join("\n")}\n\nAll flags: ` + `ringbench ${name} --help --all\n`
+    );
   };
 }

@@ -5,7 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import path from "node:path";
-import { childEnvironment } from "../system/child-environment.ts";
+import { createChildEnvironment } from "../system/child-environment.ts";
 import {
   canLimitMemory,
   findDelegatedGroup,
@@ -13,26 +13,26 @@ import {
   type MemoryGroup,
   RUNNER_GROUP,
 } from "../system/memory-group.ts";
-import { killAtEnd } from "../system/reaper.ts";
+import { killOnExit } from "../system/reaper.ts";
 
 /**
  * Environment variable that is set in a process that systemd started with a delegated cgroup
  * subtree.
  */
-const DELEGATED = "RINGBENCH_DELEGATED";
+const DELEGATED_VARIABLE = "RINGBENCH_DELEGATED";
 /** Environment variable that is set in a process that was started in a memory-limited cgroup. */
-const LIMITED = "RINGBENCH_LIMITED";
+const LIMITED_VARIABLE = "RINGBENCH_LIMITED";
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** Whether this entire process runs under a memory limit set by `startWithin`. */
+/** Whether this entire process runs under a memory limit set by `restartInCgroup`. */
 export function isLimited(): boolean {
-  return process.env[LIMITED] !== undefined;
+  return process.env[LIMITED_VARIABLE] !== undefined;
 }
 
 /** Whether this process is a restart of a parent process with the same arguments. */
 export function isRestarted(): boolean {
-  return isLimited() || process.env[DELEGATED] !== undefined;
+  return isLimited() || process.env[DELEGATED_VARIABLE] !== undefined;
 }
 
 /**
@@ -42,14 +42,16 @@ export function isRestarted(): boolean {
  */
 export async function startDelegated(): Promise<number | undefined> {
   if (!canLimitMemory()) enableMemoryController();
-  if (process.env[DELEGATED] !== undefined || canLimitMemory()) return undefined;
+  if (process.env[DELEGATED_VARIABLE] !== undefined || canLimitMemory()) return undefined;
   if (!hasControlGroups()) return undefined;
   const isRoot = process.getuid?.() === 0;
   const scope = [...(isRoot ? [] : ["--user"]), "--scope", "--quiet", "-p", "Delegate=yes", "--"];
   if (spawnSync("systemd-run", [...scope, "true"], { stdio: "ignore" }).status !== 0) {
     return undefined;
   }
-  return (await restart((command) => ["systemd-run", ...scope, ...command], DELEGATED)) ?? 1;
+  return (
+    (await restart((command) => ["systemd-run", ...scope, ...command], DELEGATED_VARIABLE)) ?? 1
+  );
 }
 
 /**
@@ -57,10 +59,10 @@ export async function startDelegated(): Promise<number | undefined> {
  * count towards the limit. Resolves to the exit code of the new process, and rejects if it was
  * killed for exceeding the limit.
  */
-export async function startWithin(group: MemoryGroup): Promise<number> {
-  const code = await restart((command) => group.enter(command), LIMITED);
-  const why = code === undefined ? group.whyKilled() : undefined;
-  if (why !== undefined) throw new Error(why);
+export async function restartInCgroup(group: MemoryGroup): Promise<number> {
+  const code = await restart((command) => group.wrapCommand(command), LIMITED_VARIABLE);
+  const killReason = code === undefined ? group.describeOomKill() : undefined;
+  if (killReason !== undefined) throw new Error(killReason);
   return code ?? 1;
 }
 
@@ -79,9 +81,9 @@ async function restart(
     ...process.execArgv,
     ...process.argv.slice(1),
   ]);
-  const env = { ...childEnvironment(), [marker]: "1" };
+  const env = { ...createChildEnvironment(), [marker]: "1" };
   const child = spawn(program!, args, { stdio: "inherit", env });
-  killAtEnd(child, "process");
+  killOnExit(child, "process");
   // Forward signals, so that the new process can save its partial result.
   const forward = (signal: NodeJS.Signals) => void child.kill(signal);
   for (const signal of SIGNALS) process.on(signal, forward);
@@ -99,8 +101,8 @@ function enableMemoryController(): void {
   const parent = findDelegatedGroup();
   if (parent === undefined) return;
   try {
-    const own = listAncestors();
-    if (!listProcesses(parent).every((pid) => own.has(pid))) return;
+    const ownPids = listAncestors();
+    if (!listProcesses(parent).every((pid) => ownPids.has(pid))) return;
     const leaf = path.join(parent, RUNNER_GROUP);
     fs.mkdirSync(leaf, { recursive: true });
     for (const pid of listProcesses(parent)) moveTo(leaf, pid);

@@ -7,9 +7,9 @@ import { Random } from "../../workloads/random.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { Computation } from "../spec/computed.ts";
-import { namedModel } from "../staleness/latency-model.ts";
+import { getLatencyModel } from "../staleness/latency-model.ts";
 import { WarsSamples } from "../staleness/wars-samples.ts";
-import { emptyRow } from "../targets/empty-row.ts";
+import { createEmptyRow } from "../targets/empty-row.ts";
 import { computePlacement } from "./placement.ts";
 
 /** Enough samples to estimate the fraction of stale reads to a tenth of a percentage point. */
@@ -20,8 +20,8 @@ export async function executeComputed(
   { progress }: { readonly progress: RunProgress },
 ): Promise<Row> {
   progress.begin(run.workload.name, true);
-  const figures = await compute(run.computed!, new Random(run.seed));
-  const row = { ...emptyRow(run), figures };
+  const values = await compute(run.computed!, new Random(run.seed));
+  const row = { ...createEmptyRow(run), figures: values };
   progress.end(row);
   return row;
 }
@@ -33,10 +33,10 @@ async function compute(
   if (computed.kind === "placement") return computePlacement(computed, random);
   if (computed.kind === "staleness") {
     const { latency, n, r, w } = computed;
-    const model = namedModel(latency);
+    const model = getLatencyModel(latency);
     const options = { model, replicas: n, samples: SAMPLES, random, onDrawn: () => {} };
     const wars = new WarsSamples(options);
-    return { staleAtOnce: wars.misses(r, w).probability(0) };
+    return { staleAtOnce: wars.selectMisses(r, w).computeProbability(0) };
   }
   return { ...(await measureDetection({ ...computed, random })) };
 }

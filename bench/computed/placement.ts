@@ -27,7 +27,7 @@ type Evenness = Readonly<Record<"spread" | "efficiency", number>>;
 export function computePlacement(
   settings: PlacementSettings,
   random: RandomStream,
-  strategy = strategyOf(settings),
+  strategy = createStrategy(settings),
 ): Evenness {
   const { nodes, rings } = settings;
   const members = Array.from({ length: nodes }, (_, i): RingNode => {
@@ -37,14 +37,14 @@ export function computePlacement(
   for (let i = 0; i < rings; i++) {
     const rules = { replicas: { [CENTRE]: REPLICAS } };
     const { ring, imbalance } = plan(undefined, members, rules, strategy, random.split(i));
-    spread += spreadOf(ring) / rings;
+    spread += computeSpread(ring) / rings;
     efficiency += 1 / imbalance.replicas.heaviest / rings;
   }
   return { spread, efficiency };
 }
 
-function strategyOf({ strategy, nodes, tokens }: PlacementSettings): RingStrategy {
-  if (strategy === "plain-random") return plainRandom(tokens);
+function createStrategy({ strategy, nodes, tokens }: PlacementSettings): RingStrategy {
+  if (strategy === "plain-random") return createPlainRandomStrategy(tokens);
   if (strategy === "random-tokens") return randomTokens(tokens);
   return fixedPartitions(2 ** Math.ceil(Math.log2(nodes * tokens)));
 }
@@ -52,23 +52,23 @@ function strategyOf({ strategy, nodes, tokens }: PlacementSettings): RingStrateg
 /**
  * A baseline strategy that draws every token independently at random. Real clusters never use it.
  */
-function plainRandom(tokensPerNode: number): RingStrategy {
+function createPlainRandomStrategy(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",
     violations: walkViolations,
     place: (_current, nodes, _rules, random) => {
-      const ownerOf = new Map<number, number>();
-      while (ownerOf.size < nodes.length * tokensPerNode) {
+      const ownerByToken = new Map<number, number>();
+      while (ownerByToken.size < nodes.length * tokensPerNode) {
         const token = random.nextBelow(RING_POSITIONS);
-        if (!ownerOf.has(token)) ownerOf.set(token, ownerOf.size % nodes.length);
+        if (!ownerByToken.has(token)) ownerByToken.set(token, ownerByToken.size % nodes.length);
       }
-      const tokens = Uint32Array.from(ownerOf.keys()).sort();
-      return { tokens, owners: Uint16Array.from(tokens, (token) => ownerOf.get(token)!) };
+      const tokens = Uint32Array.from(ownerByToken.keys()).sort();
+      return { tokens, owners: Uint16Array.from(tokens, (token) => ownerByToken.get(token)!) };
     },
   };
 }
 
-function spreadOf(ring: Ring): number {
+function computeSpread(ring: Ring): number {
   const { length } = ring.nodes;
   const shares = new Float64Array(length);
   ring.owners.forEach((owner, vnode) => {

@@ -18,7 +18,7 @@ const SAMPLE_EVERY_NS = 2e7;
 /** A line may be read this much later than it was written. */
 const LINE_DELAY_NS = 5e8;
 /** A program may do untimed work for up to this fraction of a benchmark's reported time. */
-const UNTIMED_SHARE = 0.1;
+const UNTIMED_FRACTION = 0.1;
 
 const BUFFERED_NOTE =
   "CPU time and memory are unavailable: the program must flush its output after each line";
@@ -40,7 +40,11 @@ interface MonitorSystem {
   readonly readUsage: (pid: number) => ProcessUsage | undefined;
 }
 
-const REAL: MonitorSystem = { clock: rawClock, timer: systemTimer, readUsage: readProcessTree };
+const REAL_SYSTEM: MonitorSystem = {
+  clock: rawClock,
+  timer: systemTimer,
+  readUsage: readProcessTree,
+};
 
 export class ProgramMonitor {
   readonly #system: MonitorSystem;
@@ -55,7 +59,7 @@ export class ProgramMonitor {
   /** Whether benchmarks appeared to overlap, which shows that the program buffers its output. */
   #isBuffered = false;
 
-  constructor(system: MonitorSystem = REAL) {
+  constructor(system: MonitorSystem = REAL_SYSTEM) {
     this.#system = system;
   }
 
@@ -95,11 +99,11 @@ export class ProgramMonitor {
     this.#isBuffered ||= startNs + LINE_DELAY_NS < this.#previousEndNs;
     this.#previousEndNs = this.#endNs;
     this.#beginNs = undefined;
-    const kept = this.#samples.findLastIndex(({ atNs }) => atNs <= this.#waitEndNs);
-    this.#samples = this.#samples.slice(Math.max(0, kept));
+    const firstKept = this.#samples.findLastIndex(({ atNs }) => atNs <= this.#waitEndNs);
+    this.#samples = this.#samples.slice(Math.max(0, firstKept));
     return (row) => {
       if (this.#isBuffered) return { ...row, notes: [...row.notes, BUFFERED_NOTE] };
-      const isTooShort = passedNs > (1 + UNTIMED_SHARE) * reportedNs + LINE_DELAY_NS;
+      const isTooShort = passedNs > (1 + UNTIMED_FRACTION) * reportedNs + LINE_DELAY_NS;
       const reason = isTooShort ? describeClockMismatch(reportedNs, passedNs) : undefined;
       const notes = costs && reportedNs < COARSE_NS ? [...row.notes, COARSE_NOTE] : row.notes;
       return { ...row, notes, ...(costs && { costs }), ...markInvalid(reason) };
@@ -148,6 +152,6 @@ function interpolateCpuNs(samples: readonly Sample[], atNs: number): number {
   const before = samples.findLast((sample) => sample.atNs <= atNs);
   const after = samples.find((sample) => sample.atNs > atNs);
   if (before === undefined || after === undefined) return (before ?? after)!.cpuNs;
-  const share = (atNs - before.atNs) / (after.atNs - before.atNs);
-  return before.cpuNs + share * (after.cpuNs - before.cpuNs);
+  const fraction = (atNs - before.atNs) / (after.atNs - before.atNs);
+  return before.cpuNs + fraction * (after.cpuNs - before.cpuNs);
 }

@@ -98,7 +98,7 @@ export class DbBenchOutput {
     this.#listener = listener;
   }
 
-  line(text: string): void {
+  parseLine(text: string): void {
     const throughput = THROUGHPUT.exec(text);
     if (throughput?.[1] === "waitforcompaction") {
       if (this.#report === undefined) return;
@@ -111,10 +111,10 @@ export class DbBenchOutput {
     if (throughput !== null || skipped !== null || isBegin) this.end();
     if (isBegin) this.#listener.onBegin?.();
     if (throughput !== null) {
-      this.#report = reportOf(throughput);
+      this.#report = parseReport(throughput);
       this.#listener.onTimed?.("benchmark");
     } else if (skipped !== null) this.#listener.onSkipped?.(skipped[1]!);
-    else if (this.#report === undefined) this.#readHead(text);
+    else if (this.#report === undefined) this.#readHeader(text);
     else if (!readHistogram(this.#report, text)) {
       readStats(this.#report.stats, text);
       if (text.startsWith("Interval stall:")) this.end();
@@ -128,7 +128,7 @@ export class DbBenchOutput {
     if (ended !== undefined) this.#onReport(ended);
   }
 
-  #readHead(text: string): void {
+  #readHeader(text: string): void {
     const warning = /^WARNING: (.*)$/.exec(text);
     if (warning !== null) this.warnings.push(warning[1]!.trim());
     else if (/^-{8}/.test(text)) this.#isPastSettings = true;
@@ -144,7 +144,7 @@ export class DbBenchOutput {
  */
 const FINE_RATE_MIN = 10_000;
 
-function reportOf([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
+function parseReport([, name, rate, time, count, rest]: RegExpExecArray): NativeReport {
   const message = rest!.replace(MEGABYTES, "").trim();
   const megabytes = MEGABYTES.exec(rest!);
   const operations = Number(count);
@@ -155,13 +155,13 @@ function reportOf([, name, rate, time, count, rest]: RegExpExecArray): NativeRep
     operations,
     bytes: megabytes === null ? undefined : Math.round(Number(megabytes[1]) * seconds * UNITS.MB!),
     message: message.replace(/^\( *(.*?) *\)$/, "$1"),
-    found: foundOf(message),
+    found: parseFound(message),
     histograms: [],
     stats: {},
   };
 }
 
-function foundOf(message: string): NativeReport["found"] {
+function parseFound(message: string): NativeReport["found"] {
   const plain = /\((\d+) of (\d+) found\)/.exec(message);
   // Mixgraph counts gets and seeks together, so the hits of gets are unknown.
   return plain === null ? undefined : { hits: Number(plain[1]), reads: Number(plain[2]) };
@@ -197,9 +197,9 @@ function readHistogram(report: NativeReport, text: string): boolean {
 
 function readStats(stats: NativeStats, text: string): void {
   const compaction = /^Interval compaction: ([\d.]+) GB write/.exec(text);
-  if (compaction !== null) stats.compactionWrittenBytes = bytesOf(compaction[1]!, "GB");
+  if (compaction !== null) stats.compactionWrittenBytes = parseBytes(compaction[1]!, "GB");
   const ingest = /^Interval writes: .*ingest: ([\d.]+) (\w+),/.exec(text);
-  if (ingest !== null) stats.ingestedBytes = bytesOf(ingest[1]!, ingest[2]!);
+  if (ingest !== null) stats.ingestedBytes = parseBytes(ingest[1]!, ingest[2]!);
   const stalls = /^Stalls\(count\): .*interval (\d+) total count/.exec(text);
   if (stalls !== null) stats.stalls = Number(stalls[1]);
   const stall = /^Interval stall: (\d+):(\d+):([\d.]+) H:M:S/.exec(text);
@@ -209,11 +209,11 @@ function readStats(stats: NativeStats, text: string): void {
   }
 }
 
-function bytesOf(number: string, unit: string): number {
+function parseBytes(number: string, unit: string): number {
   return Math.round(Number(number) * (UNITS[unit] ?? Number.NaN));
 }
 
-const NS = 1000;
+const NS_PER_US = 1000;
 
 /**
  * Summarises one or several histograms. Returns undefined if they are empty.
@@ -223,36 +223,42 @@ const NS = 1000;
  * (HistogramStat::Percentile of RocksDB), so they equal those that it prints, and also give p95,
  * which it does not.
  */
-export function nativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
+export function computeNativeLatency(histograms: readonly NativeHistogram[]): Latency | undefined {
   const used = histograms.filter(({ count }) => count > 0);
   if (used.length === 0) return undefined;
-  const count = used.reduce((sum, each) => sum + each.count, 0);
+  const count = used.reduce((sum, histogram) => sum + histogram.count, 0);
   const buckets = mergeBuckets(used);
-  const min = Math.min(...used.map((each) => each.min));
-  const max = Math.max(...used.map((each) => each.max));
+  const min = Math.min(...used.map((histogram) => histogram.min));
+  const max = Math.max(...used.map((histogram) => histogram.max));
   const at = (percentile: number) =>
-    NS * Math.min(max, Math.max(min, percentileOf(buckets, count, percentile)));
+    NS_PER_US * Math.min(max, Math.max(min, interpolatePercentile(buckets, count, percentile)));
   return {
-    mean: (NS * used.reduce((sum, each) => sum + each.average * each.count, 0)) / count,
+    mean:
+      (NS_PER_US * used.reduce((sum, histogram) => sum + histogram.average * histogram.count, 0)) /
+      count,
     p50: at(50),
     p95: at(95),
     p99: at(99),
     p999: at(99.9),
-    max: NS * max,
+    max: NS_PER_US * max,
   };
 }
 
 /** Merges equal buckets of several histograms, in ascending order. */
 function mergeBuckets(histograms: readonly NativeHistogram[]): NativeBucket[] {
   const merged = new Map<number, NativeBucket>();
-  for (const bucket of histograms.flatMap((each) => each.buckets)) {
+  for (const bucket of histograms.flatMap((histogram) => histogram.buckets)) {
     const count = bucket.count + (merged.get(bucket.to)?.count ?? 0);
     merged.set(bucket.to, { ...bucket, count });
   }
   return [...merged.values()].sort((a, b) => a.to - b.to);
 }
 
-function percentileOf(buckets: readonly NativeBucket[], count: number, percentile: number): number {
+function interpolatePercentile(
+  buckets: readonly NativeBucket[],
+  count: number,
+  percentile: number,
+): number {
   const threshold = (count * percentile) / 100;
   let below = 0;
   for (const { from, to, count: inside } of buckets) {
@@ -262,19 +268,19 @@ function percentileOf(buckets: readonly NativeBucket[], count: number, percentil
   return buckets.at(-1)?.to ?? 0;
 }
 
-const TICK =
+const PROGRESS_LINE =
   /thread (\d+): \((\d+),(\d+)\) ops and \(([\d.]+),[\d.]+\) ops\/second in \(([\d.]+),([\d.]+)\)/;
 
 /**
  * Parses the progress of one benchmark: db_bench prints about one line per second and thread on
  * standard error, with the operations since the last line and since the start.
  */
-export class DbBenchTicks {
+export class DbBenchProgress {
   readonly #threads: number;
   readonly #expected: number;
   readonly #finished: number[];
   readonly #rates: number[];
-  readonly #intervals: Interval[] = [];
+  readonly #finishIntervals: Interval[] = [];
 
   constructor(threads: number, expected: number) {
     this.#threads = threads;
@@ -286,10 +292,10 @@ export class DbBenchTicks {
   /**
    * Returns the progress if the line is a progress line. Lines of a concurrent writer are ignored.
    */
-  line(text: string): Progress | undefined {
-    const tick = TICK.exec(text);
-    if (tick === null) return undefined;
-    const [thread, operations, all, rate, seconds, sinceStart] = tick.slice(1).map(Number);
+  parseLine(text: string): Progress | undefined {
+    const match = PROGRESS_LINE.exec(text);
+    if (match === null) return undefined;
+    const [thread, operations, all, rate, seconds, sinceStart] = match.slice(1).map(Number);
     if (thread! >= this.#threads) return undefined;
     this.#finished[thread!] = all!;
     this.#rates[thread!] = rate!;
@@ -307,16 +313,16 @@ export class DbBenchTicks {
    * Returns the intervals for the result row; empty with several threads, whose lines cover
    * different times.
    */
-  intervals(operations: number, seconds: number): Interval[] {
+  finishIntervals(operations: number, seconds: number): Interval[] {
     if (this.#threads > 1) return [];
-    const last = this.#intervals.at(-1);
+    const last = this.#finishIntervals.at(-1);
     const startMs = last === undefined ? 0 : last.startMs + last.durationMs;
-    const left = operations - this.#intervals.reduce((sum, each) => sum + each.operations, 0);
+    const left = operations - this.#finishIntervals.reduce((sum, each) => sum + each.operations, 0);
     if (left > 0 && 1000 * seconds > startMs) this.#add(startMs, 1000 * seconds - startMs, left);
-    return this.#intervals;
+    return this.#finishIntervals;
   }
 
   #add(startMs: number, durationMs: number, operations: number): void {
-    this.#intervals.push({ startMs, durationMs, warmup: false, operations, errors: 0 });
+    this.#finishIntervals.push({ startMs, durationMs, warmup: false, operations, errors: 0 });
   }
 }

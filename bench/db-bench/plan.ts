@@ -15,11 +15,11 @@
 import { DEFAULT_COMPRESSION_RATIO } from "../../workloads/buffers.ts";
 import { type DbBenchmark, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import {
-  MIXGRAPH_KEY_LAW,
-  MIXGRAPH_RANGE_LAW,
-  MIXGRAPH_SCAN_LAW,
-  MIXGRAPH_SHARES,
-  MIXGRAPH_VALUE_LAW,
+  MIXGRAPH_KEY_DISTRIBUTION,
+  MIXGRAPH_PROPORTIONS,
+  MIXGRAPH_RANGE_DISTRIBUTION,
+  MIXGRAPH_SCAN_DISTRIBUTION,
+  MIXGRAPH_VALUE_DISTRIBUTION,
 } from "../../workloads/db-bench/mixgraph.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import type { SuiteSettings } from "../run/suite.ts";
@@ -40,7 +40,7 @@ export interface PlannedBenchmark {
   readonly nativeName: string;
   readonly threads: number;
   /** Whether the benchmark is followed by a wait for its compactions to finish. */
-  readonly settles: boolean;
+  readonly waitsForCompactions: boolean;
 }
 
 /** One invocation of db_bench. */
@@ -63,38 +63,50 @@ export function planDbBench(
   dir: string,
   cacheBytes: number,
 ): PlannedProcess[] {
-  const common = commonFlags(settings, dir, cacheBytes);
-  const drafts: Draft[] = [];
+  const common = buildCommonFlags(settings, dir, cacheBytes);
+  const drafts: ProcessDraft[] = [];
   let filled = false;
-  const add = (benchmark: PlannedBenchmark, own: readonly string[], fresh: boolean): void => {
+  const add = (
+    benchmark: PlannedBenchmark,
+    specificFlags: readonly string[],
+    needsEmptyStore: boolean,
+  ): void => {
     const last = drafts.at(-1);
-    const joins = last?.own.join(" ") === own.join(" ") && !(fresh && last.usesExisting);
-    if (joins) last.benchmarks.push(benchmark);
-    else drafts.push({ own, usesExisting: !fresh, benchmarks: [benchmark] });
+    const sharesProcess =
+      last?.own.join(" ") === specificFlags.join(" ") && !(needsEmptyStore && last.usesExisting);
+    if (sharesProcess) last.benchmarks.push(benchmark);
+    else
+      drafts.push({ own: specificFlags, usesExisting: !needsEmptyStore, benchmarks: [benchmark] });
   };
   const benchmarks = settings.benchmarks.map(findDbBenchmark);
   for (const [i, benchmark] of benchmarks.entries()) {
-    const fresh = benchmark.store === "empty";
-    if (!fresh && !filled) {
-      const settles = !benchmark.unsettled;
-      const fill = { benchmark: undefined, nativeName: "filluniquerandom", threads: 1, settles };
+    const needsEmptyStore = benchmark.store === "empty";
+    if (!needsEmptyStore && !filled) {
+      const waitsForCompactions = !benchmark.unsettled;
+      const fill = {
+        benchmark: undefined,
+        nativeName: "filluniquerandom",
+        threads: 1,
+        waitsForCompactions,
+      };
       add(fill, [`--num=${settings.workload.records}`, "--threads=1"], true);
     }
-    const threads = threadsOf(benchmark, settings);
-    const own = ownFlags(benchmark, settings, threads);
+    const threads = countThreads(benchmark, settings);
+    const specificFlags = buildBenchmarkFlags(benchmark, settings, threads);
     const nativeName = NATIVE_NAMES[benchmark.name] ?? benchmark.name;
-    const settles = leavesWork(benchmark) && benchmarks[i + 1]?.unsettled !== true;
-    add({ benchmark, nativeName, threads, settles }, own, fresh);
-    filled = !fresh || benchmark.divisor === 1;
+    const waitsForCompactions =
+      mayLeaveCompactions(benchmark) && benchmarks[i + 1]?.unsettled !== true;
+    add({ benchmark, nativeName, threads, waitsForCompactions }, specificFlags, needsEmptyStore);
+    filled = !needsEmptyStore || benchmark.divisor === 1;
   }
-  return drafts.map(({ own, usesExisting, benchmarks }, i) => ({
+  return drafts.map(({ own: specificFlags, usesExisting, benchmarks }, i) => ({
     benchmarks,
     flags: [
-      `--benchmarks=${benchmarks.flatMap(nativeNames).join(",")}`,
+      `--benchmarks=${benchmarks.flatMap(listNativeBenchmarks).join(",")}`,
       `--use_existing_db=${usesExisting ? 1 : 0}`,
       // With 0, db_bench would use the current time.
       `--seed=${Math.max(1, settings.seed) + i * SEED_STEP}`,
-      ...own,
+      ...specificFlags,
       ...common,
     ],
   }));
@@ -106,17 +118,22 @@ const NATIVE_NAMES: Readonly<Record<string, string>> = { readafterwrites: "readr
  * Returns the entries of `--benchmarks` for one benchmark. The final `stats` prints the statistics
  * since the previous `stats`.
  */
-function nativeNames({ nativeName, settles }: PlannedBenchmark): string[] {
-  return settles ? [nativeName, "waitforcompaction", "stats"] : [nativeName, "stats"];
+function listNativeBenchmarks({ nativeName, waitsForCompactions }: PlannedBenchmark): string[] {
+  return waitsForCompactions ? [nativeName, "waitforcompaction", "stats"] : [nativeName, "stats"];
 }
 
 /** Whether compactions may still be pending after the benchmark. */
-function leavesWork({ kind, order, unsettled, writerBeside }: DbBenchmark): boolean {
+function mayLeaveCompactions({
+  kind,
+  order,
+  unsettled,
+  hasConcurrentWriter,
+}: DbBenchmark): boolean {
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
-  return !isReading || order === "mixgraph" || unsettled || writerBeside;
+  return !isReading || order === "mixgraph" || unsettled || hasConcurrentWriter;
 }
 
-interface Draft {
+interface ProcessDraft {
   /** The flags that are specific to these benchmarks, as opposed to the common flags. */
   readonly own: readonly string[];
   readonly usesExisting: boolean;
@@ -124,11 +141,11 @@ interface Draft {
 }
 
 /** Scans and compactions use a single thread, as in our suite. */
-function threadsOf(benchmark: DbBenchmark, settings: PlanSettings): number {
+function countThreads(benchmark: DbBenchmark, settings: PlanSettings): number {
   return benchmark.shape === "scan" || benchmark.shape === "compaction" ? 1 : settings.clients;
 }
 
-function commonFlags(settings: PlanSettings, dir: string, cacheBytes: number): string[] {
+function buildCommonFlags(settings: PlanSettings, dir: string, cacheBytes: number): string[] {
   return [
     `--db=${dir}`,
     `--key_size=${NATIVE_KEY_BYTES}`,
@@ -142,45 +159,49 @@ function commonFlags(settings: PlanSettings, dir: string, cacheBytes: number): s
     "--stats_dump_period_sec=0",
     // Make a seek read the record that it finds, not only its key, as our suite does.
     "--seek_nexts=1",
-    ...(settings.benchmarks.includes("mixgraph") ? mixgraphFlags() : []),
+    ...(settings.benchmarks.includes("mixgraph") ? buildMixgraphFlags() : []),
   ];
 }
 
-function mixgraphFlags(): string[] {
-  const range = MIXGRAPH_RANGE_LAW;
+function buildMixgraphFlags(): string[] {
+  const range = MIXGRAPH_RANGE_DISTRIBUTION;
   return [
     `--keyrange_num=${range.ranges}`,
     `--keyrange_dist_a=${range.a}`,
     `--keyrange_dist_b=${range.b}`,
     `--keyrange_dist_c=${range.c}`,
     `--keyrange_dist_d=${range.d}`,
-    `--key_dist_a=${MIXGRAPH_KEY_LAW.a}`,
-    `--key_dist_b=${MIXGRAPH_KEY_LAW.b}`,
-    `--value_k=${MIXGRAPH_VALUE_LAW.k}`,
-    `--value_sigma=${MIXGRAPH_VALUE_LAW.sigma}`,
-    `--mix_max_value_size=${MIXGRAPH_VALUE_LAW.max}`,
-    `--iter_k=${MIXGRAPH_SCAN_LAW.k}`,
-    `--iter_sigma=${MIXGRAPH_SCAN_LAW.sigma}`,
-    `--mix_max_scan_len=${MIXGRAPH_SCAN_LAW.max}`,
-    `--mix_get_ratio=${MIXGRAPH_SHARES.get}`,
-    `--mix_put_ratio=${MIXGRAPH_SHARES.put}`,
-    `--mix_seek_ratio=${MIXGRAPH_SHARES.scan}`,
+    `--key_dist_a=${MIXGRAPH_KEY_DISTRIBUTION.a}`,
+    `--key_dist_b=${MIXGRAPH_KEY_DISTRIBUTION.b}`,
+    `--value_k=${MIXGRAPH_VALUE_DISTRIBUTION.k}`,
+    `--value_sigma=${MIXGRAPH_VALUE_DISTRIBUTION.sigma}`,
+    `--mix_max_value_size=${MIXGRAPH_VALUE_DISTRIBUTION.max}`,
+    `--iter_k=${MIXGRAPH_SCAN_DISTRIBUTION.k}`,
+    `--iter_sigma=${MIXGRAPH_SCAN_DISTRIBUTION.sigma}`,
+    `--mix_max_scan_len=${MIXGRAPH_SCAN_DISTRIBUTION.max}`,
+    `--mix_get_ratio=${MIXGRAPH_PROPORTIONS.get}`,
+    `--mix_put_ratio=${MIXGRAPH_PROPORTIONS.put}`,
+    `--mix_seek_ratio=${MIXGRAPH_PROPORTIONS.scan}`,
   ];
 }
 
 /** Returns the flags that differ between benchmarks. db_bench counts operations per thread. */
-function ownFlags(benchmark: DbBenchmark, settings: PlanSettings, threads: number): string[] {
+function buildBenchmarkFlags(
+  benchmark: DbBenchmark,
+  settings: PlanSettings,
+  threads: number,
+): string[] {
   const { divisor, synced } = benchmark;
-  const wanted = settings.workload.operations / divisor;
-  const each = Math.max(1, Math.ceil(Math.floor(Math.max(1, wanted)) / threads));
+  const total = settings.workload.operations / divisor;
+  const perThread = Math.max(1, Math.ceil(Math.floor(Math.max(1, total)) / threads));
   // db_bench divides the number of keys by `divisor`, and the result must not be 0.
   const flags = [`--num=${Math.max(divisor, settings.workload.records)}`, `--threads=${threads}`];
   // `compact` ignores these flags, but passing them lets it share a process with adjacent
   // benchmarks, as it does with our engines.
-  flags.push(`--reads=${each}`, `--writes=${each}`, `--deletes=${each}`);
+  flags.push(`--reads=${perThread}`, `--writes=${perThread}`, `--deletes=${perThread}`);
   if (!synced && settings.durability === "memory") flags.push("--disable_wal=1");
   if (settings.durability === "sync" || settings.durability === "group") flags.push("--sync=1");
-  if (benchmark.writerBeside && settings.writerOpsPerSec !== undefined) {
+  if (benchmark.hasConcurrentWriter && settings.writerOpsPerSec !== undefined) {
     const bytes = settings.writerOpsPerSec * (NATIVE_KEY_BYTES + settings.workload.valueBytes);
     flags.push(`--benchmark_write_rate_limit=${Math.max(1, Math.round(bytes))}`);
   }

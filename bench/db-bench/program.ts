@@ -3,15 +3,15 @@
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
-import { childEnvironment } from "../system/child-environment.ts";
-import { killAtEnd } from "../system/reaper.ts";
+import { createChildEnvironment } from "../system/child-environment.ts";
+import { killOnExit } from "../system/reaper.ts";
 
-export interface Program {
+export interface BenchmarkProgram {
   /** The name that the program reports for itself. */
   readonly name: string;
   readonly version: string;
   /** The executable and its leading arguments, to which the flags are appended. */
-  readonly words: readonly string[];
+  readonly argv: readonly string[];
   /** Notes to add to each of the program's result rows. */
   readonly notes: readonly string[];
 }
@@ -19,16 +19,16 @@ export interface Program {
 const DB_BENCH = "db_bench";
 
 /** Returns the db_bench on the PATH, or undefined if it is missing or cannot be run. */
-export function findDbBench(): Program | undefined {
+export function findDbBench(): BenchmarkProgram | undefined {
   const { stdout, stderr, error } = spawnSync(DB_BENCH, ["--version"], { encoding: "utf8" });
   if (error !== undefined) return undefined;
   const version = /version (\S+)/.exec(`${stdout}\n${stderr}`)?.[1] ?? "of unknown version";
   const notes = ["its cache size does not include its 64 MB memtables"];
-  return { name: DB_BENCH, version: `RocksDB ${version}`, words: [DB_BENCH], notes };
+  return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes };
 }
 
 /** Returns db_bench's default block cache size, parsed from its help; undefined if not listed. */
-export function dbBenchCacheBytes(): number | undefined {
+export function readDbBenchCacheBytes(): number | undefined {
   const { stdout, stderr, error } = spawnSync(DB_BENCH, ["--help"], { encoding: "utf8" });
   if (error !== undefined) return undefined;
   const help = `${stdout}\n${stderr}`;
@@ -37,7 +37,7 @@ export function dbBenchCacheBytes(): number | undefined {
 }
 
 /** How long a rival program may take to print its version. */
-const VERSION_MS_MAX = 60_000;
+const VERSION_TIMEOUT_MS = 60_000;
 
 /**
  * Runs a rival program with --version to get its name and version. If that fails, returns a message
@@ -45,23 +45,23 @@ const VERSION_MS_MAX = 60_000;
  *
  * @param command a shell command, to which flags are appended
  */
-export function findRival(command: string): Program | string {
+export function findRival(command: string): BenchmarkProgram | string {
   // With `exec`, signals reach the program itself rather than a wrapping shell.
-  const words = ["/bin/sh", "-c", `exec ${command} "$@"`, "sh"];
-  const { status, stdout, stderr } = spawnSync(words[0]!, [...words.slice(1), "--version"], {
+  const argv = ["/bin/sh", "-c", `exec ${command} "$@"`, "sh"];
+  const { status, stdout, stderr } = spawnSync(argv[0]!, [...argv.slice(1), "--version"], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
-    timeout: VERSION_MS_MAX,
+    timeout: VERSION_TIMEOUT_MS,
   });
-  const said = `${stderr}\n${stdout}`.trim().split("\n")[0]!.trim();
+  const firstLine = `${stderr}\n${stdout}`.trim().split("\n")[0]!.trim();
   // The shell exits with 127 if the program is not found, and with 126 if it is not executable.
-  if (status === 127 || status === 126) return `cannot be started (${said}); check its path`;
-  const named = /^(\w[\w .()+-]*?) version (\S.*)$/m.exec(stdout);
-  if (status === 0 && named !== null) {
-    return { name: named[1]!, version: named[2]!.trim(), words, notes: [] };
+  if (status === 127 || status === 126) return `cannot be started (${firstLine}); check its path`;
+  const match = /^(\w[\w .()+-]*?) version (\S.*)$/m.exec(stdout);
+  if (status === 0 && match !== null) {
+    return { name: match[1]!, version: match[2]!.trim(), argv, notes: [] };
   }
-  const cure = 'a rival must print "NAME version VERSION", as db_bench does';
-  return `printed "${said}" for --version; ${cure}`;
+  const advice = 'a rival must print "NAME version VERSION", as db_bench does';
+  return `printed "${firstLine}" for --version; ${advice}`;
 }
 
 interface ProgramOptions {
@@ -79,41 +79,46 @@ interface ProgramOptions {
  * Resolves when the program has exited. Rejects with ENGINE_IO or ENGINE_NO_SPACE if it failed,
  * unless it was aborted.
  */
-export async function runProgram(program: Program, options: ProgramOptions): Promise<void> {
+export async function runProgram(
+  program: BenchmarkProgram,
+  options: ProgramOptions,
+): Promise<void> {
   const { signal } = options;
   if (signal.aborted) return;
-  const [first, ...words] = program.words;
-  const child = spawn(first!, [...words, ...options.flags], {
+  const [first, ...argv] = program.argv;
+  const child = spawn(first!, [...argv, ...options.flags], {
     stdio: ["ignore", "pipe", "pipe"],
-    env: childEnvironment(),
+    env: createChildEnvironment(),
   });
-  killAtEnd(child, "process");
+  killOnExit(child, "process");
   if (child.pid !== undefined) options.onStart(child.pid);
   const kill = () => child.kill("SIGKILL");
   signal.addEventListener("abort", kill);
-  let complaint = "";
+  let lastErrorLine = "";
   const onError = (line: string): void => {
-    if (line.trim() !== "" && !line.includes("ops/second")) complaint = line.trim();
+    if (line.trim() !== "" && !line.includes("ops/second")) lastErrorLine = line.trim();
     options.onErrorOutput(line);
   };
-  listen(child.stdout, options.onOutput);
-  listen(child.stderr, onError);
+  readLines(child.stdout, options.onOutput);
+  readLines(child.stderr, onError);
   try {
-    const ended = await new Promise<string | undefined>((resolve, reject) => {
+    const failure = await new Promise<string | undefined>((resolve, reject) => {
       child.on("error", reject);
-      child.on("close", (code, by) => {
-        resolve(code === 0 ? undefined : by === null ? `code ${code}` : `signal ${by}`);
+      child.on("close", (code, exitSignal) => {
+        resolve(
+          code === 0 ? undefined : exitSignal === null ? `code ${code}` : `signal ${exitSignal}`,
+        );
       });
     });
-    if (ended === undefined || signal.aborted) return;
-    const code = /no space left/i.test(complaint) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-    throw new EngineError(code, `${program.name} exited with ${ended}: ${complaint}`);
+    if (failure === undefined || signal.aborted) return;
+    const code = /no space left/i.test(lastErrorLine) ? "ENGINE_NO_SPACE" : "ENGINE_IO";
+    throw new EngineError(code, `${program.name} exited with ${failure}: ${lastErrorLine}`);
   } finally {
     signal.removeEventListener("abort", kill);
   }
 }
 
-function listen(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
+function readLines(stream: NodeJS.ReadableStream, onLine: (line: string) => void): void {
   let rest = "";
   stream.setEncoding("utf8");
   stream.on("data", (text: string) => {

@@ -4,10 +4,10 @@ import type { Durability, EngineStats } from "../../engines/engine.ts";
 import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
 import type { DbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
-import { type NativeHistogram, type NativeReport, nativeLatency } from "./output.ts";
+import { computeNativeLatency, type NativeHistogram, type NativeReport } from "./output.ts";
 import { NATIVE_KEY_BYTES } from "./plan.ts";
 
-export interface NativeRowFacts {
+export interface NativeRowInputs {
   /** Engine name for the row. */
   readonly engine: string;
   readonly version: string;
@@ -25,45 +25,49 @@ export interface NativeRowFacts {
   readonly notes: readonly string[];
 }
 
-const NS = 1000;
+const NS_PER_US = 1000;
 
 /** Our names for the operations of db_bench. A write is an insert or an update. */
-const NAMES: Readonly<Record<string, string>> = {
+const OPERATION_BY_NATIVE_NAME: Readonly<Record<string, string>> = {
   read: OPERATION_NAMES[OperationKind.read],
   seek: OPERATION_NAMES[OperationKind.scan],
   delete: OPERATION_NAMES[OperationKind.delete],
 };
 
-export function nativeRow(report: NativeReport, facts: NativeRowFacts): Row {
-  const { benchmark, threads } = facts;
+export function buildNativeRow(report: NativeReport, inputs: NativeRowInputs): Row {
+  const { benchmark, threads } = inputs;
   const { operations, seconds } = report;
-  const latency = latencyOf(report, benchmark);
+  const latency = computeLatency(report, benchmark);
   const settlingSeconds = isWriting(benchmark) ? report.settlingSeconds : undefined;
   return {
-    engine: facts.engine,
-    engineVersion: facts.version,
+    engine: inputs.engine,
+    engineVersion: inputs.version,
     external: true,
     benchmark: benchmark.name,
-    run: facts.run,
-    durability: facts.durability,
-    records: facts.records,
+    run: inputs.run,
+    durability: inputs.durability,
+    records: inputs.records,
     operations,
     concurrency: threads,
-    valueBytes: facts.valueBytes,
-    cacheBytes: facts.cacheBytes,
+    valueBytes: inputs.valueBytes,
+    cacheBytes: inputs.cacheBytes,
     loop: { kind: "closed", clients: threads },
     elapsedNs: seconds * 1e9,
     opsPerSec: seconds > 0 ? operations / seconds : 0,
-    ...(settlingSeconds === undefined ? {} : { settled: settledOf(report, settlingSeconds) }),
+    ...(settlingSeconds === undefined
+      ? {}
+      : { settled: computeSettledRate(report, settlingSeconds) }),
     ...(latency === undefined ? {} : { latencyNs: latency }),
     errors: 0,
     warmup: { operations: 0, ms: 0 },
     partial: false,
-    notes: notesOf(report, facts),
-    perOperation: operationsOf(report, benchmark),
-    intervals: facts.intervals,
-    ...(report.histograms.length === 0 ? {} : { latencyBuckets: bucketsOf(report, benchmark) }),
-    stats: { ...statsOf(report, facts) },
+    notes: buildNotes(report, inputs),
+    perOperation: buildOperationResults(report, benchmark),
+    intervals: inputs.intervals,
+    ...(report.histograms.length === 0
+      ? {}
+      : { latencyBuckets: toLatencyBuckets(report, benchmark) }),
+    stats: { ...toEngineStats(report, inputs) },
   };
 }
 
@@ -72,41 +76,44 @@ function isWriting({ kind, shape }: DbBenchmark): boolean {
   return shape !== "compaction" && kind !== read && kind !== scan;
 }
 
-function settledOf({ operations, seconds }: NativeReport, settlingSeconds: number): Row["settled"] {
+function computeSettledRate(
+  { operations, seconds }: NativeReport,
+  settlingSeconds: number,
+): Row["settled"] {
   return { ms: settlingSeconds * 1000, opsPerSec: operations / (seconds + settlingSeconds) };
 }
 
-function latencyOf(report: NativeReport, benchmark: DbBenchmark): Row["latencyNs"] {
-  const timed = nativeLatency(report.histograms);
+function computeLatency(report: NativeReport, benchmark: DbBenchmark): Row["latencyNs"] {
+  const timed = computeNativeLatency(report.histograms);
   if (timed !== undefined || benchmark.shape !== "compaction") return timed;
   const ns = report.seconds * 1e9;
   return { mean: ns, p50: ns, p95: ns, p99: ns, p999: ns, max: ns };
 }
 
-function nameOf({ what }: NativeHistogram, benchmark: DbBenchmark): string {
+function getOperationName({ what }: NativeHistogram, benchmark: DbBenchmark): string {
   const write = benchmark.store === "empty" ? OperationKind.insert : OperationKind.update;
-  return NAMES[what] ?? OPERATION_NAMES[write];
+  return OPERATION_BY_NATIVE_NAME[what] ?? OPERATION_NAMES[write];
 }
 
 /** One result per histogram; without histograms, one for the kind of the benchmark. */
-function operationsOf(report: NativeReport, benchmark: DbBenchmark): OperationResult[] {
+function buildOperationResults(report: NativeReport, benchmark: DbBenchmark): OperationResult[] {
   const { operations, histograms, found } = report;
   if (histograms.length === 0) {
     const operation =
       benchmark.shape === "compaction" ? "COMPACT" : OPERATION_NAMES[benchmark.kind];
-    return [{ operation, count: operations, returns: returnsOf(operation, operations, found) }];
+    return [{ operation, count: operations, returns: countOutcomes(operation, operations, found) }];
   }
   return histograms.map((histogram) => {
-    const operation = nameOf(histogram, benchmark);
+    const operation = getOperationName(histogram, benchmark);
     // For batches, the histogram has one entry per batch.
     const count = benchmark.shape === "batches" ? operations : histogram.count;
-    const service = nativeLatency([histogram]);
-    const returns = returnsOf(operation, count, found);
+    const service = computeNativeLatency([histogram]);
+    const returns = countOutcomes(operation, count, found);
     return { operation, count, returns, ...(service === undefined ? {} : { service }) };
   });
 }
 
-function returnsOf(
+function countOutcomes(
   operation: string,
   count: number,
   found: NativeReport["found"],
@@ -119,31 +126,32 @@ function returnsOf(
   return { OK: hits, ...(hits === count ? {} : { NOT_FOUND: count - hits }) };
 }
 
-function bucketsOf(
+function toLatencyBuckets(
   report: NativeReport,
   benchmark: DbBenchmark,
 ): NonNullable<Row["latencyBuckets"]> {
   return report.histograms.map((histogram) => {
     // Each put has the latency of its batch, but the histogram has only one entry per batch.
-    const each = benchmark.shape === "batches" ? report.operations / histogram.count : 1;
+    const operationsPerEntry =
+      benchmark.shape === "batches" ? report.operations / histogram.count : 1;
     const buckets = histogram.buckets.map(({ from, to, count }) => ({
-      fromNs: from * NS,
-      toNs: to * NS,
-      count: Math.round(count * each),
+      fromNs: from * NS_PER_US,
+      toNs: to * NS_PER_US,
+      count: Math.round(count * operationsPerEntry),
     }));
-    return { operation: nameOf(histogram, benchmark), buckets };
+    return { operation: getOperationName(histogram, benchmark), buckets };
   });
 }
 
-function notesOf(report: NativeReport, facts: NativeRowFacts): string[] {
-  const { benchmark } = facts;
+function buildNotes(report: NativeReport, inputs: NativeRowInputs): string[] {
+  const { benchmark } = inputs;
   const notes: string[] = [];
   if (benchmark.divisor > 1) {
     notes.push(`${report.operations} operations: 1/${benchmark.divisor} of the requested number`);
   }
   if (report.found !== undefined) {
     const { hits, reads } = report.found;
-    notes.push(`${hits} of ${reads} found${facts.threads > 1 ? " by one of its threads" : ""}`);
+    notes.push(`${hits} of ${reads} found${inputs.threads > 1 ? " by one of its threads" : ""}`);
   } else if (report.message !== "" && benchmark.divisor === 1) notes.push(report.message);
   if (report.histograms.length > 0) {
     notes.push(
@@ -151,8 +159,9 @@ function notesOf(report: NativeReport, facts: NativeRowFacts): string[] {
         "interpolated within histogram buckets",
     );
   }
-  if (benchmark.writerBeside) notes.push("one additional thread overwrote keys concurrently");
-  return [...notes, ...facts.notes];
+  if (benchmark.hasConcurrentWriter)
+    notes.push("one additional thread overwrote keys concurrently");
+  return [...notes, ...inputs.notes];
 }
 
 /** db_bench reports bytes in hundredths of a GB, which is too coarse for smaller amounts. */
@@ -162,36 +171,36 @@ const USER_BYTES_MIN = 100e6;
  * Returns the statistics that are available without --statistics, which would slow the benchmark
  * down.
  */
-function statsOf(report: NativeReport, facts: NativeRowFacts): EngineStats {
+function toEngineStats(report: NativeReport, inputs: NativeRowInputs): EngineStats {
   const { compactionWrittenBytes, ingestedBytes, stalls, stallNs } = report.stats;
-  const user = userBytesOf(report, facts);
-  const isReading = user === 0 && facts.benchmark.shape !== "compaction";
-  const log = facts.durability === "memory" ? 0 : ingestedBytes;
+  const userBytes = computeUserBytes(report, inputs);
+  const isReading = userBytes === 0 && inputs.benchmark.shape !== "compaction";
+  const log = inputs.durability === "memory" ? 0 : ingestedBytes;
   const measurable =
-    user !== undefined &&
-    user >= USER_BYTES_MIN &&
+    userBytes !== undefined &&
+    userBytes >= USER_BYTES_MIN &&
     log !== undefined &&
     compactionWrittenBytes !== undefined;
   return {
-    ...(user === undefined ? {} : { userBytesWritten: user }),
+    ...(userBytes === undefined ? {} : { userBytesWritten: userBytes }),
     ...(isReading && report.bytes !== undefined ? { userBytesRead: report.bytes } : {}),
     ...(measurable
       ? {
           bytesWritten: { log, table: compactionWrittenBytes },
-          writeAmplification: (log + compactionWrittenBytes) / user,
+          writeAmplification: (log + compactionWrittenBytes) / userBytes,
         }
       : {}),
     ...(stalls === undefined ? {} : { stalls }),
     ...(stallNs === undefined ? {} : { stallNs }),
-    files: facts.disk.files,
-    diskBytes: facts.disk.bytes,
+    files: inputs.disk.files,
+    diskBytes: inputs.disk.bytes,
   };
 }
 
 /** Bytes of written keys and values; undefined if sizes vary or there is another writer. */
-function userBytesOf(report: NativeReport, facts: NativeRowFacts): number | undefined {
-  const { benchmark, valueBytes } = facts;
-  if (benchmark.writerBeside || benchmark.order === "mixgraph") return undefined;
+function computeUserBytes(report: NativeReport, inputs: NativeRowInputs): number | undefined {
+  const { benchmark, valueBytes } = inputs;
+  if (benchmark.hasConcurrentWriter || benchmark.order === "mixgraph") return undefined;
   switch (benchmark.kind) {
     case OperationKind.insert:
     case OperationKind.update:

@@ -14,19 +14,19 @@ import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { measuredNow } from "../measure/result.ts";
+import { stampMeasuredAt } from "../measure/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
-import type { StoreBeside, StoreRun, SuiteSettings } from "../run/suite.ts";
+import type { ExternalStore, StoreRun, SuiteSettings } from "../run/suite.ts";
 import { ProgramMonitor } from "./monitor.ts";
-import { DbBenchOutput, DbBenchTicks, type NativeReport } from "./output.ts";
+import { DbBenchOutput, DbBenchProgress, type NativeReport } from "./output.ts";
 import { type PlannedBenchmark, type PlannedProcess, planDbBench } from "./plan.ts";
-import { type Program, runProgram } from "./program.ts";
-import { nativeRow } from "./row.ts";
+import { type BenchmarkProgram, runProgram } from "./program.ts";
+import { buildNativeRow } from "./row.ts";
 
 interface DbBenchStoreOptions {
   /** Engine name for the rows. */
   readonly name: string;
-  readonly program: Program;
+  readonly program: BenchmarkProgram;
   /**
    * Size of the block cache in bytes. The default is the same as for the engines it is compared
    * with.
@@ -34,7 +34,7 @@ interface DbBenchStoreOptions {
   readonly cacheBytes?: number | undefined;
 }
 
-export class DbBenchStore implements StoreBeside {
+export class DbBenchStore implements ExternalStore {
   readonly name: string;
   readonly #options: DbBenchStoreOptions;
   readonly #warnings = new Set<string>();
@@ -48,7 +48,7 @@ export class DbBenchStore implements StoreBeside {
     return [...this.#warnings];
   }
 
-  lackOf({ offer, waitForCompactions }: RunSettings): string | undefined {
+  findUnsupportedReason({ offer, waitForCompactions }: RunSettings): string | undefined {
     if (offer.kind === "open") return "it does not support open-loop load";
     if (waitForCompactions) return "it cannot make its writes wait for compactions";
     return offer.thinkMs === undefined ? undefined : "it does not support think time";
@@ -62,9 +62,9 @@ export class DbBenchStore implements StoreBeside {
     try {
       for (const planned of planDbBench(settings, dir, cacheBytes)) {
         if (run.signal.aborted) return;
-        const call = new Call({ store, settings, run, planned, dir });
-        yield* call.rows();
-        for (const warning of call.warnings) this.#warnings.add(warning);
+        const invocation = new Invocation({ store, settings, run, planned, dir });
+        yield* invocation.rows();
+        for (const warning of invocation.warnings) this.#warnings.add(warning);
       }
     } finally {
       run.dataDir.emptyDir(folder);
@@ -72,7 +72,7 @@ export class DbBenchStore implements StoreBeside {
   }
 }
 
-interface CallOptions {
+interface InvocationOptions {
   readonly store: DbBenchStoreOptions & { readonly cacheBytes: number };
   readonly settings: SuiteSettings;
   readonly run: StoreRun;
@@ -81,8 +81,8 @@ interface CallOptions {
 }
 
 /** One invocation of the program, from start to exit. */
-class Call {
-  readonly #options: CallOptions;
+class Invocation {
+  readonly #options: InvocationOptions;
   readonly #output: DbBenchOutput;
   readonly #monitor = new ProgramMonitor();
   /**
@@ -92,17 +92,17 @@ class Call {
   readonly #rows: (() => Row)[] = [];
   /** Index of the current benchmark. */
   #position = 0;
-  #ticks: DbBenchTicks;
+  #progressParser: DbBenchProgress;
   #wake: () => void = () => {};
 
-  constructor(options: CallOptions) {
+  constructor(options: InvocationOptions) {
     this.#options = options;
-    this.#output = new DbBenchOutput((report) => this.#reported(report), {
+    this.#output = new DbBenchOutput((report) => this.#handleReport(report), {
       onBegin: () => this.#monitor.noteBegin(),
       onTimed: (part) => this.#monitor.noteEnd(part),
-      onSkipped: (reason) => this.#skipped(reason),
+      onSkipped: (reason) => this.#handleSkip(reason),
     });
-    this.#ticks = this.#begin();
+    this.#progressParser = this.#beginBenchmark();
   }
 
   get warnings(): readonly string[] {
@@ -116,9 +116,9 @@ class Call {
       flags: planned.flags,
       signal: run.signal,
       onStart: (pid) => this.#monitor.start(pid),
-      onOutput: (line) => this.#output.line(line),
+      onOutput: (line) => this.#output.parseLine(line),
       onErrorOutput: (line) => {
-        const progress = this.#ticks.line(line);
+        const progress = this.#progressParser.parseLine(line);
         if (progress !== undefined) run.progress.update(progress);
       },
     }).finally(() => {
@@ -140,10 +140,10 @@ class Call {
     if (missing === undefined || run.signal.aborted) return;
     const { nativeName: name } = missing;
     const example = `${name} : 2.5 micros/op 400000 ops/sec 2.5 seconds 1000000 operations;`;
-    const cure = `it must print one in db_bench's format: "${example}"`;
+    const advice = `it must print one in db_bench's format: "${example}"`;
     throw new EngineError(
       "ENGINE_IO",
-      `${store.name} exited without printing a result line for ${name}; ${cure}`,
+      `${store.name} exited without printing a result line for ${name}; ${advice}`,
     );
   }
 
@@ -151,21 +151,21 @@ class Call {
     return this.#options.planned.benchmarks[this.#position];
   }
 
-  #begin(): DbBenchTicks {
+  #beginBenchmark(): DbBenchProgress {
     const current = this.#current;
-    if (current === undefined) return new DbBenchTicks(0, 0);
+    if (current === undefined) return new DbBenchProgress(0, 0);
     const { benchmark, threads } = current;
     const label = benchmark === undefined ? "fill" : benchmark.name;
     this.#options.run.progress.begin(
       `${this.#options.store.name} ${label}`,
       benchmark !== undefined,
     );
-    return new DbBenchTicks(threads, this.#options.settings.workload.operations);
+    return new DbBenchProgress(threads, this.#options.settings.workload.operations);
   }
 
-  #reported(report: NativeReport): void {
+  #handleReport(report: NativeReport): void {
     const benchmark = this.#current?.benchmark;
-    const row = benchmark === undefined ? undefined : this.#rowOf(report);
+    const row = benchmark === undefined ? undefined : this.#buildRow(report);
     // Before these benchmarks the program opens or empties its store, which is not part of the
     // reported time.
     const hasSetup = this.#position === 0 || benchmark?.store === "empty";
@@ -175,25 +175,25 @@ class Call {
     this.#wake();
   }
 
-  #skipped(reason: string): void {
+  #handleSkip(reason: string): void {
     const { run, store } = this.#options;
     const name = this.#current?.benchmark?.name ?? "fill";
-    run.progress.leftOut(`skipping ${store.name} ${name}: ${reason}`);
+    run.progress.reportSkipped(`skipping ${store.name} ${name}: ${reason}`);
     this.#advance(undefined);
   }
 
   #advance(row: Row | undefined): void {
     this.#options.run.progress.end(row);
     this.#position++;
-    this.#ticks = this.#begin();
+    this.#progressParser = this.#beginBenchmark();
   }
 
-  #rowOf(report: NativeReport): Row {
+  #buildRow(report: NativeReport): Row {
     const { benchmark, threads } = this.#current!;
     const { workload, durability } = this.#options.settings;
     const { records, valueBytes, conditions } = workload;
     const { name, program, cacheBytes } = this.#options.store;
-    const row = nativeRow(report, {
+    const row = buildNativeRow(report, {
       engine: name,
       version: program.version,
       benchmark: benchmark!,
@@ -203,15 +203,15 @@ class Call {
       valueBytes,
       cacheBytes,
       threads,
-      disk: folderFiles(this.#options.dir),
-      intervals: this.#ticks.intervals(report.operations, report.seconds),
-      notes: this.#notes(threads),
+      disk: measureDirectory(this.#options.dir),
+      intervals: this.#progressParser.finishIntervals(report.operations, report.seconds),
+      notes: this.#buildNotes(threads),
     });
     // A row is compared only with rows that have the same conditions.
-    return { ...row, ...measuredNow(), ...(conditions && { conditions }) };
+    return { ...row, ...stampMeasuredAt(), ...(conditions && { conditions }) };
   }
 
-  #notes(threads: number): string[] {
+  #buildNotes(threads: number): string[] {
     const { program } = this.#options.store;
     const { settings } = this.#output;
     const notes = [...program.notes];
@@ -226,7 +226,7 @@ class Call {
 /**
  * Counts the files in a directory and their total size, ignoring files that are deleted meanwhile.
  */
-function folderFiles(dir: string): { readonly files: number; readonly bytes: number } {
+function measureDirectory(dir: string): { readonly files: number; readonly bytes: number } {
   let files = 0;
   let bytes = 0;
   for (const name of nodeFileSystem.listSync(dir)) {

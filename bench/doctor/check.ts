@@ -20,7 +20,7 @@ export type CheckName =
   | "swap"
   | "memory pressure";
 
-export interface Check {
+export interface DoctorCheck {
   readonly name: CheckName;
   /** `unknown` means that the system does not report the value, or that it was not measured. */
   readonly state: "good" | "poor" | "unknown";
@@ -37,45 +37,50 @@ export interface Check {
  * Advisory checks: failing them does not make the machine unfit, but may explain differences
  * between results.
  */
-const ADVICE: ReadonlySet<CheckName> = new Set(["turbo", "hyper-threading", "cores", "mapped log"]);
+const ADVISORY_CHECKS: ReadonlySet<CheckName> = new Set([
+  "turbo",
+  "hyper-threading",
+  "cores",
+  "mapped log",
+]);
 
 /**
  * Checks that measure instead of reading a setting. Virtual machines and other systems may hide
  * every setting, so a verdict needs at least these.
  */
-const MEASURED: ReadonlySet<CheckName> = new Set(["CPU noise", "timer", "disk sync"]);
+const MEASURED_CHECKS: ReadonlySet<CheckName> = new Set(["CPU noise", "timer", "disk sync"]);
 
-export function good(name: CheckName, found: string): Check {
+export function createGoodCheck(name: CheckName, found: string): DoctorCheck {
   return { name, state: "good", found, cure: "" };
 }
 
-export function poor(name: CheckName, found: string, cure: string): Check {
-  return { name, state: "poor", found, cure };
+export function createPoorCheck(name: CheckName, found: string, advice: string): DoctorCheck {
+  return { name, state: "poor", found, cure: advice };
 }
 
-export function unknown(name: CheckName, found: string, cure = ""): Check {
-  return { name, state: "unknown", found, cure };
+export function createUnknownCheck(name: CheckName, found: string, advice = ""): DoctorCheck {
+  return { name, state: "unknown", found, cure: advice };
 }
 
 /** Whether this check alone makes the machine unfit for benchmarks. */
-export function isDecisive({ name, state }: Check): boolean {
-  return state === "poor" && !ADVICE.has(name);
+export function isDisqualifying({ name, state }: DoctorCheck): boolean {
+  return state === "poor" && !ADVISORY_CHECKS.has(name);
 }
 
 /** The overall verdict, as it appears in the JSON output. The last value means inconclusive. */
 export type Fitness = "fit" | "unfit" | "cannot tell";
 
-export function fitnessOf(checks: readonly Check[]): Fitness {
-  if (checks.some(isDecisive)) return "unfit";
+export function evaluateFitness(checks: readonly DoctorCheck[]): Fitness {
+  if (checks.some(isDisqualifying)) return "unfit";
   const isMeasured = (name: CheckName) =>
     checks.some((check) => check.name === name && check.state !== "unknown");
-  return [...MEASURED].every(isMeasured) ? "fit" : "cannot tell";
+  return [...MEASURED_CHECKS].every(isMeasured) ? "fit" : "cannot tell";
 }
 
 /** Sorts the checks from worst to best. The sort is stable. */
-export function worstFirst(checks: readonly Check[]): Check[] {
-  const rank = (check: Check) => {
-    if (isDecisive(check)) return 0;
+export function sortWorstFirst(checks: readonly DoctorCheck[]): DoctorCheck[] {
+  const rank = (check: DoctorCheck) => {
+    if (isDisqualifying(check)) return 0;
     return { poor: 1, unknown: 2, good: 3 }[check.state];
   };
   return [...checks].sort((a, b) => rank(a) - rank(b));

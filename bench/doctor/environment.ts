@@ -5,8 +5,8 @@ import os from "node:os";
 import path from "node:path";
 import type { Environment } from "../../reports/model/result.ts";
 import { measureClock } from "../measure/clock.ts";
-import { gitState, ringbenchVersion } from "../system/package-info.ts";
-import { type Check, good, poor, unknown } from "./check.ts";
+import { getGitState, getRingbenchVersion } from "../system/package-info.ts";
+import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 const GOVERNOR_FILE = "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor";
 const HUGE_PAGES_FILE = "/sys/kernel/mm/transparent_hugepage/enabled";
@@ -18,8 +18,8 @@ export function captureEnvironment(dataDir: string): Environment {
   const clock = measureClock();
   const governor = readLine(GOVERNOR_FILE);
   const hugePages = /\[(\w+)\]/.exec(readLine(HUGE_PAGES_FILE) ?? "")?.[1];
-  const fileSystem = fileSystemOf(dataDir);
-  const facts = {
+  const fileSystem = findFileSystemType(dataDir);
+  const info = {
     cpuModel: cpus[0]?.model.trim() || "unknown",
     cores: Math.max(1, os.availableParallelism()),
     memoryBytes: os.totalmem(),
@@ -30,17 +30,17 @@ export function captureEnvironment(dataDir: string): Environment {
     ...(fileSystem === undefined ? {} : { fileSystem }),
     node: process.version,
     v8: process.versions.v8,
-    ringbench: ringbenchVersion(),
-    ...gitState(),
+    ringbench: getRingbenchVersion(),
+    ...getGitState(),
     clockCostNs: clock.costNs,
     clockStepNs: clock.stepNs,
     loadAverage: os.loadavg()[0] ?? 0,
   };
-  return { ...facts, warnings: warningsOf(facts) };
+  return { ...info, warnings: listWarnings(info) };
 }
 
 /** Returns the bytes available to this user on the file system that contains `dir`. */
-export function freeBytesAt(dir: string): number {
+export function readFreeBytes(dir: string): number {
   const { bavail, bsize, frsize } = fs.statfsSync(dir);
   // Blocks are counted in units of `frsize` (statvfs(3)), which older versions of Node do not
   // report.
@@ -57,14 +57,14 @@ function readLine(file: string): string | undefined {
 }
 
 /** Returns the type of the file system that contains a path, or its nearest existing parent. */
-function fileSystemOf(target: string): string | undefined {
+function findFileSystemType(target: string): string | undefined {
   let mounts: string;
   try {
     mounts = fs.readFileSync(MOUNTS_FILE, "utf8");
   } catch {
     return undefined;
   }
-  const real = nearestExisting(path.resolve(target));
+  const real = findNearestExisting(path.resolve(target));
   let longest = -1;
   let type: string | undefined;
   for (const line of mounts.split("\n")) {
@@ -83,7 +83,7 @@ function fileSystemOf(target: string): string | undefined {
   return type;
 }
 
-function nearestExisting(target: string): string {
+function findNearestExisting(target: string): string {
   for (let dir = target; ; dir = path.dirname(dir)) {
     if (fs.existsSync(dir)) return fs.realpathSync(dir);
     if (dir === path.dirname(dir)) return dir;
@@ -92,7 +92,7 @@ function nearestExisting(target: string): string {
 
 // Checks of the environment, used both for the warnings of a report and by `doctor`.
 
-type Facts = Omit<Environment, "warnings">;
+type MachineInfo = Omit<Environment, "warnings">;
 
 /** File systems in memory, which do not survive a power failure. */
 const IN_MEMORY: ReadonlySet<string> = new Set(["tmpfs", "ramfs"]);
@@ -104,76 +104,76 @@ const OVERLAYS: ReadonlySet<string> = new Set(["overlay", "fuse.fuse-overlayfs"]
 const CLOCK_STEP_MAX_NS = 1000;
 
 /** Returns one warning for each reason to distrust the results. */
-function warningsOf(facts: Facts): string[] {
-  const warnings = environmentChecks(facts)
+function listWarnings(info: MachineInfo): string[] {
+  const warnings = runEnvironmentChecks(info)
     .filter(({ state }) => state === "poor")
     .map(({ found }) => found);
-  if (facts.gitDirty === true) warnings.push("the checkout has uncommitted changes");
+  if (info.gitDirty === true) warnings.push("the checkout has uncommitted changes");
   return warnings;
 }
 
-export function environmentChecks(facts: Facts): Check[] {
+export function runEnvironmentChecks(info: MachineInfo): DoctorCheck[] {
   return [
-    checkGovernor(facts),
-    checkLoadAverage(facts),
-    checkCores(facts),
-    checkFileSystem(facts),
-    checkClock(facts),
+    checkGovernor(info),
+    checkLoadAverage(info),
+    checkCores(info),
+    checkFileSystem(info),
+    checkClock(info),
   ];
 }
 
-function checkGovernor({ governor }: Facts): Check {
+function checkGovernor({ governor }: MachineInfo): DoctorCheck {
   if (governor === undefined)
-    return unknown("governor", "no CPU governor is visible on this system");
-  if (governor === "performance") return good("governor", governor);
-  return poor(
+    return createUnknownCheck("governor", "no CPU governor is visible on this system");
+  if (governor === "performance") return createGoodCheck("governor", governor);
+  return createPoorCheck(
     "governor",
     `the CPU governor is ${governor}: the clock rate varies with the load`,
     "echo performance | sudo tee /sys/devices/system/cpu/cpu*/cpufreq/scaling_governor",
   );
 }
 
-function checkLoadAverage({ loadAverage, cores }: Facts): Check {
+function checkLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
   const found = `load average ${loadAverage.toFixed(1)} on ${cores} cores`;
-  if (loadAverage <= cores / 2) return good("load average", found);
-  return poor(
+  if (loadAverage <= cores / 2) return createGoodCheck("load average", found);
+  return createPoorCheck(
     "load average",
     `the machine was busy before the run: ${found}`,
     "wait for it to fall, which takes a minute or two after other work ends; check with: uptime",
   );
 }
 
-function checkCores({ cores }: Facts): Check {
-  if (cores > 1) return good("cores", `${cores}`);
-  return poor(
+function checkCores({ cores }: MachineInfo): DoctorCheck {
+  if (cores > 1) return createGoodCheck("cores", `${cores}`);
+  return createPoorCheck(
     "cores",
     "only one core: the engines' background work competes with the load generator",
     "use a machine with at least two cores",
   );
 }
 
-function checkFileSystem({ fileSystem }: Facts): Check {
+function checkFileSystem({ fileSystem }: MachineInfo): DoctorCheck {
   if (fileSystem === undefined)
-    return unknown("file system", "cannot determine the file system type");
+    return createUnknownCheck("file system", "cannot determine the file system type");
   if (OVERLAYS.has(fileSystem)) {
-    return poor(
+    return createPoorCheck(
       "file system",
       `the data is on ${fileSystem}, not on a volume: writes are slower, and syncs may be ignored`,
       "mount a volume in the container (-v ringbench:/data), and select it with --dir",
     );
   }
-  if (!IN_MEMORY.has(fileSystem)) return good("file system", fileSystem);
-  return poor(
+  if (!IN_MEMORY.has(fileSystem)) return createGoodCheck("file system", fileSystem);
+  return createPoorCheck(
     "file system",
     `the data is on ${fileSystem}, which is in memory: durability levels have no effect there`,
     "use --dir to select a directory on a disk; list the file systems with: df -hT",
   );
 }
 
-function checkClock({ clockStepNs }: Facts): Check {
+function checkClock({ clockStepNs }: MachineInfo): DoctorCheck {
   const found = `the clock resolution is ${Math.round(clockStepNs)} ns`;
-  if (clockStepNs <= CLOCK_STEP_MAX_NS) return good("clock", found);
-  return poor(
+  if (clockStepNs <= CLOCK_STEP_MAX_NS) return createGoodCheck("clock", found);
+  return createPoorCheck(
     "clock",
     found,
     "echo tsc | sudo tee /sys/devices/system/clocksource/clocksource0/current_clocksource",

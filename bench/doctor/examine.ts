@@ -5,9 +5,9 @@
 // 3. Read the counters again. The difference shows the activity of other processes.
 
 import type { Environment } from "../../reports/model/result.ts";
-import type { Check } from "./check.ts";
-import { environmentChecks } from "./environment.ts";
-import { countedChecks, settingChecks, takeSample } from "./kernel-checks.ts";
+import type { DoctorCheck } from "./check.ts";
+import { runEnvironmentChecks } from "./environment.ts";
+import { runCounterChecks, runSettingChecks, takeSample } from "./kernel-checks.ts";
 import { checkLogMapping } from "./log-mapping.ts";
 import {
   checkFreeSpace,
@@ -17,7 +17,7 @@ import {
   type ExaminedMachine,
 } from "./measured-checks.ts";
 
-export interface Examination {
+export interface ExamineOptions {
   readonly machine: ExaminedMachine;
   readonly environment: Omit<Environment, "warnings">;
   /** An empty directory on the disk to measure. The checks leave files in it. */
@@ -27,16 +27,16 @@ export interface Examination {
   /** Ends the examination early; the remaining checks are unknown. */
   readonly signal: AbortSignal;
   /** Called before each measurement. */
-  readonly onStep: (what: string) => void;
+  readonly onStep: (description: string) => void;
 }
 
-export async function examine(examination: Examination): Promise<Check[]> {
-  const { machine, environment, dir, signal, onStep } = examination;
+export async function examineMachine(options: ExamineOptions): Promise<DoctorCheck[]> {
+  const { machine, environment, dir, signal, onStep } = options;
   const { clock, files } = machine;
   const startNs = clock.now();
   const before = takeSample(files);
-  const step = (what: string) => {
-    if (!signal.aborted) onStep(what);
+  const step = (description: string) => {
+    if (!signal.aborted) onStep(description);
   };
   step("timer latency");
   const timer = await checkTimer(machine, signal);
@@ -47,13 +47,13 @@ export async function examine(examination: Examination): Promise<Check[]> {
   const after = takeSample(files);
   // List the likely causes before the measurements that they affect.
   return [
-    ...countedChecks(before, after, clock.now() - startNs),
-    ...environmentChecks(environment),
-    ...settingChecks(files),
+    ...runCounterChecks(before, after, clock.now() - startNs),
+    ...runEnvironmentChecks(environment),
+    ...runSettingChecks(files),
     noise,
     timer,
     sync,
     checkLogMapping(files, dir),
-    checkFreeSpace(examination.freeBytes),
+    checkFreeSpace(options.freeBytes),
   ];
 }

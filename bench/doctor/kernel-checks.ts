@@ -3,22 +3,22 @@
 
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { formatBytes, formatCount, formatDigits } from "../../reports/text/format.ts";
-import { type Check, good, poor, unknown } from "./check.ts";
+import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 type SystemFiles = Pick<FileSystem, "readFileSync" | "listSync">;
 
 /** Largest acceptable CPU use of other processes, as a fraction of the machine's total CPU time. */
-const OTHERS_SHARE_MAX = 0.1;
+const OTHER_CPU_FRACTION_MAX = 0.1;
 /** Largest acceptable steal time, as a fraction of the CPU time that this machine requested. */
-const STOLEN_SHARE_MAX = 0.01;
-const MEMORY_STALL_SHARE_MAX = 0.01;
+const STOLEN_FRACTION_MAX = 0.01;
+const MEMORY_STALL_FRACTION_MAX = 0.01;
 /** Processes that use less than this many cores are not listed by name. */
 const NAMED_CORES_MIN = 0.02;
 const NAMED_MAX = 3;
 
-export function countedChecks(before: Sample, after: Sample, elapsedNs: number): Check[] {
+export function runCounterChecks(before: Sample, after: Sample, elapsedNs: number): DoctorCheck[] {
   return [
-    checkOthers(before, after),
+    checkOtherProcesses(before, after),
     checkStolen(before, after),
     checkQuota(before, after),
     checkSwap(before, after),
@@ -27,48 +27,52 @@ export function countedChecks(before: Sample, after: Sample, elapsedNs: number):
 }
 
 /** CPU time of all processes with the same name. */
-interface Load {
+interface ProcessLoad {
   readonly name: string;
   /** Process id of the busiest one. */
   readonly id: string;
   ticks: number;
 }
 
-function checkOthers(before: Sample, after: Sample): Check {
+function checkOtherProcesses(before: Sample, after: Sample): DoctorCheck {
   const name = "other processes";
   const total = (after.cpu?.total ?? 0) - (before.cpu?.total ?? 0);
   if (before.cpu === undefined || after.cpu === undefined || total <= 0) {
-    return unknown(name, "this system does not report CPU usage");
+    return createUnknownCheck(name, "this system does not report CPU usage");
   }
-  const ownTicks = ticksBetween(before, after, after.ownId ?? "");
+  const ownTicks = countProcessTicks(before, after, after.ownId ?? "");
   const othersTicks = Math.max(0, after.cpu.busy - before.cpu.busy - ownTicks);
   const ticksPerCore = total / after.cpu.cores;
-  const busiest = loadsBetween(before, after)
+  const busiest = computeProcessLoads(before, after)
     .filter(({ ticks }) => ticks / ticksPerCore >= NAMED_CORES_MIN)
     .slice(0, NAMED_MAX);
-  const names = busiest.map((load) => `${load.name} ${percent(load.ticks / ticksPerCore)}`);
-  const who = names.length === 0 ? "" : ` (in % of one core: ${names.join(", ")})`;
-  const found = `other processes use ${percent(othersTicks / total)} of all cores${who}`;
-  if (othersTicks / total <= OTHERS_SHARE_MAX) return good(name, found);
+  const names = busiest.map((load) => `${load.name} ${formatPercent(load.ticks / ticksPerCore)}`);
+  const details = names.length === 0 ? "" : ` (in % of one core: ${names.join(", ")})`;
+  const found = `other processes use ${formatPercent(othersTicks / total)} of all cores${details}`;
+  if (othersTicks / total <= OTHER_CPU_FRACTION_MAX) return createGoodCheck(name, found);
   if (busiest.length === 0) {
-    return poor(
+    return createPoorCheck(
       name,
       `${found}, but they are not visible from here`,
       "look for them outside the container",
     );
   }
   const ids = busiest.map(({ id }) => id).join(",");
-  return poor(name, found, `stop them or wait for them to finish; list them with: ps -fp ${ids}`);
+  return createPoorCheck(
+    name,
+    found,
+    `stop them or wait for them to finish; list them with: ps -fp ${ids}`,
+  );
 }
 
 /** Returns the CPU use of all other processes, grouped by name, the busiest first. */
-function loadsBetween(before: Sample, after: Sample): Load[] {
-  const busiestFirst = (a: Load, b: Load) => b.ticks - a.ticks;
+function computeProcessLoads(before: Sample, after: Sample): ProcessLoad[] {
+  const busiestFirst = (a: ProcessLoad, b: ProcessLoad) => b.ticks - a.ticks;
   const others = [...after.processes]
     .filter(([id]) => id !== after.ownId)
-    .map(([id, { name }]) => ({ name, id, ticks: ticksBetween(before, after, id) }))
+    .map(([id, { name }]) => ({ name, id, ticks: countProcessTicks(before, after, id) }))
     .sort(busiestFirst);
-  const loads = new Map<string, Load>();
+  const loads = new Map<string, ProcessLoad>();
   for (const other of others) {
     const load = loads.get(other.name);
     if (load === undefined) loads.set(other.name, other);
@@ -81,22 +85,23 @@ function loadsBetween(before: Sample, after: Sample): Load[] {
  * Returns the ticks that a process used between the samples. A process that is missing from
  * `before` started after it.
  */
-function ticksBetween(before: Sample, after: Sample, id: string): number {
+function countProcessTicks(before: Sample, after: Sample, id: string): number {
   const ticks = after.processes.get(id)?.ticks ?? 0;
   return Math.max(0, ticks - (before.processes.get(id)?.ticks ?? 0));
 }
 
-function checkStolen(before: Sample, after: Sample): Check {
+function checkStolen(before: Sample, after: Sample): DoctorCheck {
   const name = "stolen time";
   const stolen = (after.cpu?.stolen ?? 0) - (before.cpu?.stolen ?? 0);
-  const wanted = (after.cpu?.busy ?? 0) - (before.cpu?.busy ?? 0) + stolen;
-  if (before.cpu === undefined || after.cpu === undefined || wanted <= 0) {
-    return unknown(name, "not reported by this system");
+  const requested = (after.cpu?.busy ?? 0) - (before.cpu?.busy ?? 0) + stolen;
+  if (before.cpu === undefined || after.cpu === undefined || requested <= 0) {
+    return createUnknownCheck(name, "not reported by this system");
   }
   const found =
-    `${percent(stolen / wanted)} of the requested CPU time ` + "went to other virtual machines";
-  if (stolen / wanted <= STOLEN_SHARE_MAX) return good(name, found);
-  return poor(
+    `${formatPercent(stolen / requested)} of the requested CPU time ` +
+    "went to other virtual machines";
+  if (stolen / requested <= STOLEN_FRACTION_MAX) return createGoodCheck(name, found);
+  return createPoorCheck(
     name,
     found,
     "use a dedicated machine or dedicated cores; this cannot be " +
@@ -104,81 +109,94 @@ function checkStolen(before: Sample, after: Sample): Check {
   );
 }
 
-function checkQuota({ quota: before }: Sample, { quota: after }: Sample): Check {
+function checkQuota({ quota: before }: Sample, { quota: after }: Sample): DoctorCheck {
   const name = "CPU quota";
   if (before === undefined || after === undefined)
-    return unknown(name, "this system has no control groups");
+    return createUnknownCheck(name, "this system has no control groups");
   const times = after.timesThrottled - before.timesThrottled;
-  if (after.cores === Number.POSITIVE_INFINITY && times === 0) return good(name, "no limit");
+  if (after.cores === Number.POSITIVE_INFINITY && times === 0)
+    return createGoodCheck(name, "no limit");
   const limit = `${formatDigits(after.cores)} cores`;
-  if (times === 0) return good(name, `${limit}, never throttled`);
+  if (times === 0) return createGoodCheck(name, `${limit}, never throttled`);
   const found = `throttled ${formatCount(times)} times`;
-  const onHost =
+  const hostAdvice =
     "remove the container's CPU limit on its host: use --cpuset-cpus instead of --cpus";
   // In a container, the limit may belong to a control group that is visible only on the host.
-  if (after.file === "") return poor(name, found, onHost);
-  const cure = after.isOfContainer ? onHost : `echo ${after.lifted} | sudo tee ${after.file}`;
-  return poor(name, `${found}: the limit is ${limit}`, cure);
+  if (after.file === "") return createPoorCheck(name, found, hostAdvice);
+  const advice = after.isContainerLimit
+    ? hostAdvice
+    : `echo ${after.unlimitedValue} | sudo tee ${after.file}`;
+  return createPoorCheck(name, `${found}: the limit is ${limit}`, advice);
 }
 
-function checkSwap({ swap: before }: Sample, { swap: after }: Sample): Check {
+function checkSwap({ swap: before }: Sample, { swap: after }: Sample): DoctorCheck {
   const name = "swap";
   if (before === undefined || after === undefined)
-    return unknown(name, "not reported by this system");
-  const pages = after.movedPages - before.movedPages;
+    return createUnknownCheck(name, "not reported by this system");
+  const pages = after.swappedPages - before.swappedPages;
   const used = after.usedBytes === 0 ? "none in use" : `${formatBytes(after.usedBytes)} in use`;
   // Swapped pages have no effect until they are accessed.
-  if (pages === 0) return good(name, `${used}, no swapping`);
-  return poor(name, `${used}, ${formatCount(pages)} pages swapped in or out`, "sudo swapoff -a");
+  if (pages === 0) return createGoodCheck(name, `${used}, no swapping`);
+  return createPoorCheck(
+    name,
+    `${used}, ${formatCount(pages)} pages swapped in or out`,
+    "sudo swapoff -a",
+  );
 }
 
-function checkMemoryPressure(before: Sample, after: Sample, elapsedNs: number): Check {
+function checkMemoryPressure(before: Sample, after: Sample, elapsedNs: number): DoctorCheck {
   const name = "memory pressure";
   if (before.memoryStallNs === undefined || after.memoryStallNs === undefined) {
-    return unknown(name, "not reported by this system");
+    return createUnknownCheck(name, "not reported by this system");
   }
-  const share = (after.memoryStallNs - before.memoryStallNs) / elapsedNs;
-  const found = `processes waited for memory ${percent(share)} of the time`;
-  if (share <= MEMORY_STALL_SHARE_MAX) return good(name, found);
-  return poor(
+  const fraction = (after.memoryStallNs - before.memoryStallNs) / elapsedNs;
+  const found = `processes waited for memory ${formatPercent(fraction)} of the time`;
+  if (fraction <= MEMORY_STALL_FRACTION_MAX) return createGoodCheck(name, found);
+  return createPoorCheck(
     name,
     found,
     "stop the processes that use the most memory: ps -eo rss,pid,args --sort=-rss | head",
   );
 }
 
-function percent(share: number): string {
-  return `${formatDigits(100 * share)} %`;
+function formatPercent(fraction: number): string {
+  return `${formatDigits(100 * fraction)} %`;
 }
 
-const CPU = "/sys/devices/system/cpu";
+const CPU_SYSFS_DIR = "/sys/devices/system/cpu";
 
-export function settingChecks(files: SystemFiles): Check[] {
+export function runSettingChecks(files: SystemFiles): DoctorCheck[] {
   return [checkTurbo(files), checkHyperThreading(files)];
 }
 
-function checkTurbo(files: SystemFiles): Check {
+function checkTurbo(files: SystemFiles): DoctorCheck {
   // Intel's driver has a switch that disables turbo; all other drivers have one that enables it.
   const switches = [
-    { file: `${CPU}/intel_pstate/no_turbo`, on: "0", off: "1" },
-    { file: `${CPU}/cpufreq/boost`, on: "1", off: "0" },
+    { file: `${CPU_SYSFS_DIR}/intel_pstate/no_turbo`, on: "0", off: "1" },
+    { file: `${CPU_SYSFS_DIR}/cpufreq/boost`, on: "1", off: "0" },
   ];
   for (const { file, on, off } of switches) {
     const value = readText(files, file);
-    if (value === off) return good("turbo", "off");
+    if (value === off) return createGoodCheck("turbo", "off");
     if (value !== on) continue;
     const found = "on: the clock rate depends on the temperature and on how many cores are busy";
-    return poor("turbo", found, `echo ${off} | sudo tee ${file}`);
+    return createPoorCheck("turbo", found, `echo ${off} | sudo tee ${file}`);
   }
-  return unknown("turbo", "no turbo setting is visible on this system");
+  return createUnknownCheck("turbo", "no turbo setting is visible on this system");
 }
 
-function checkHyperThreading(files: SystemFiles): Check {
-  const active = readText(files, `${CPU}/smt/active`);
-  if (active === undefined) return unknown("hyper-threading", "not reported by this system");
-  if (active === "0") return good("hyper-threading", "off, or not visible on this system");
+function checkHyperThreading(files: SystemFiles): DoctorCheck {
+  const active = readText(files, `${CPU_SYSFS_DIR}/smt/active`);
+  if (active === undefined)
+    return createUnknownCheck("hyper-threading", "not reported by this system");
+  if (active === "0")
+    return createGoodCheck("hyper-threading", "off, or not visible on this system");
   const found = "on: two threads may share a core, and halve each other's speed";
-  return poor("hyper-threading", found, `echo off | sudo tee ${CPU}/smt/control`);
+  return createPoorCheck(
+    "hyper-threading",
+    found,
+    `echo off | sudo tee ${CPU_SYSFS_DIR}/smt/control`,
+  );
 }
 
 interface Sample {
@@ -187,7 +205,7 @@ interface Sample {
   readonly processes: ReadonlyMap<string, ProcessTicks>;
   readonly ownId?: string | undefined;
   readonly quota?: CpuQuota | undefined;
-  readonly swap?: { readonly movedPages: number; readonly usedBytes: number } | undefined;
+  readonly swap?: { readonly swappedPages: number; readonly usedBytes: number } | undefined;
   /** Time during which at least one process waited for memory. */
   readonly memoryStallNs?: number | undefined;
 }
@@ -212,12 +230,12 @@ interface CpuQuota {
   readonly cores: number;
   /** The file that sets this limit. Writing `unlimitedValue` to it removes the limit. */
   readonly file: string;
-  readonly lifted: string;
+  readonly unlimitedValue: string;
   /**
    * Whether the limit is on the topmost visible group. That implies a container, because the root
    * group of a machine cannot have a limit.
    */
-  readonly isOfContainer: boolean;
+  readonly isContainerLimit: boolean;
   readonly timesThrottled: number;
 }
 
@@ -227,12 +245,12 @@ interface CpuQuota {
  */
 export function takeSample(files: SystemFiles): Sample {
   return {
-    cpu: cpuTicks(files),
-    processes: processTicks(files),
+    cpu: readCpuTicks(files),
+    processes: readProcessTicks(files),
     ownId: readText(files, "/proc/self/stat")?.split(" ")[0],
-    quota: cpuQuota(files),
-    swap: swapUse(files),
-    memoryStallNs: memoryStall(files),
+    quota: readCpuQuota(files),
+    swap: readSwapUsage(files),
+    memoryStallNs: readMemoryStallNs(files),
   };
 }
 
@@ -246,12 +264,12 @@ function readText(files: SystemFiles, path: string): string | undefined {
 }
 
 /** Parses the number that follows `name` at the start of a line. */
-function numberAfter(text: string | undefined, name: string): number | undefined {
+function parseField(text: string | undefined, name: string): number | undefined {
   const match = new RegExp(`^${name}[ :]+(\\d+)`, "m").exec(text ?? "");
   return match === null ? undefined : Number(match[1]);
 }
 
-function cpuTicks(files: SystemFiles): CpuTicks | undefined {
+function readCpuTicks(files: SystemFiles): CpuTicks | undefined {
   const text = readText(files, "/proc/stat");
   const line = /^cpu +(.*)$/m.exec(text ?? "")?.[1];
   if (text === undefined || line === undefined) return undefined;
@@ -263,7 +281,7 @@ function cpuTicks(files: SystemFiles): CpuTicks | undefined {
   return { cores, total: busy + idle + ioWait + stolen, busy, stolen };
 }
 
-function processTicks(files: SystemFiles): Map<string, ProcessTicks> {
+function readProcessTicks(files: SystemFiles): Map<string, ProcessTicks> {
   const processes = new Map<string, ProcessTicks>();
   for (const id of files.listSync("/proc")) {
     if (!/^\d+$/.test(id)) continue;
@@ -283,26 +301,26 @@ function processTicks(files: SystemFiles): Map<string, ProcessTicks> {
  * A group's limit also applies to its descendants, so read every group from this process up to the
  * root.
  */
-function cpuQuota(files: SystemFiles): CpuQuota | undefined {
+function readCpuQuota(files: SystemFiles): CpuQuota | undefined {
   const groups = readText(files, "/proc/self/cgroup");
   if (groups === undefined) return undefined;
   let quota: CpuQuota = {
     cores: Number.POSITIVE_INFINITY,
     file: "",
-    lifted: "",
-    isOfContainer: false,
+    unlimitedValue: "",
+    isContainerLimit: false,
     timesThrottled: 0,
   };
   for (const line of groups.split("\n")) {
     const [, controllers = "", group = "/"] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
-    const isFirstVersion = controllers !== "";
-    if (isFirstVersion && !controllers.split(",").includes("cpu")) continue;
-    const root = isFirstVersion ? "/sys/fs/cgroup/cpu" : "/sys/fs/cgroup";
+    const isCgroupV1 = controllers !== "";
+    if (isCgroupV1 && !controllers.split(",").includes("cpu")) continue;
+    const root = isCgroupV1 ? "/sys/fs/cgroup/cpu" : "/sys/fs/cgroup";
     const names = group.split("/").filter((name) => name !== "");
     for (let depth = names.length; depth >= 0; depth--) {
       const dir = [root, ...names.slice(0, depth)].join("/");
-      const limit = isFirstVersion ? firstVersionLimit(files, dir) : limitOf(files, dir);
-      const throttled = numberAfter(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
+      const limit = isCgroupV1 ? readCgroupV1Limit(files, dir) : readCgroupV2Limit(files, dir);
+      const throttled = parseField(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
       const timesThrottled = quota.timesThrottled + throttled;
       const tighter = limit.cores < quota.cores ? { ...limit, isOfContainer: depth === 0 } : {};
       quota = { ...quota, ...tighter, timesThrottled };
@@ -315,34 +333,34 @@ function cpuQuota(files: SystemFiles): CpuQuota | undefined {
  * Reads a cgroup v2 limit, such as `max 100000` or `150000 100000`: the CPU time allowed per
  * period, then the period, in microseconds.
  */
-function limitOf(files: SystemFiles, dir: string) {
+function readCgroupV2Limit(files: SystemFiles, dir: string) {
   const file = `${dir}/cpu.max`;
   const [quota, period] = (readText(files, file) ?? "max").split(" ").map(Number);
-  return { cores: coresOf(quota, period), file, lifted: "max" };
+  return { cores: toCores(quota, period), file, lifted: "max" };
 }
 
-function firstVersionLimit(files: SystemFiles, dir: string) {
+function readCgroupV1Limit(files: SystemFiles, dir: string) {
   const file = `${dir}/cpu.cfs_quota_us`;
   const quota = Number(readText(files, file) ?? -1);
   const period = Number(readText(files, `${dir}/cpu.cfs_period_us`));
-  return { cores: coresOf(quota, period), file, lifted: "-1" };
+  return { cores: toCores(quota, period), file, lifted: "-1" };
 }
 
-function coresOf(quota = Number.NaN, period = Number.NaN): number {
+function toCores(quota = Number.NaN, period = Number.NaN): number {
   return quota > 0 && period > 0 ? quota / period : Number.POSITIVE_INFINITY;
 }
 
-function swapUse(files: SystemFiles): Sample["swap"] {
-  const moves = readText(files, "/proc/vmstat");
+function readSwapUsage(files: SystemFiles): Sample["swap"] {
+  const vmstat = readText(files, "/proc/vmstat");
   const memory = readText(files, "/proc/meminfo");
-  const movedIn = numberAfter(moves, "pswpin");
-  const movedOut = numberAfter(moves, "pswpout");
-  if (movedIn === undefined || movedOut === undefined) return undefined;
-  const usedKib = (numberAfter(memory, "SwapTotal") ?? 0) - (numberAfter(memory, "SwapFree") ?? 0);
-  return { movedPages: movedIn + movedOut, usedBytes: 1024 * usedKib };
+  const swappedIn = parseField(vmstat, "pswpin");
+  const swappedOut = parseField(vmstat, "pswpout");
+  if (swappedIn === undefined || swappedOut === undefined) return undefined;
+  const usedKib = (parseField(memory, "SwapTotal") ?? 0) - (parseField(memory, "SwapFree") ?? 0);
+  return { swappedPages: swappedIn + swappedOut, usedBytes: 1024 * usedKib };
 }
 
-function memoryStall(files: SystemFiles): number | undefined {
+function readMemoryStallNs(files: SystemFiles): number | undefined {
   const text = readText(files, "/proc/pressure/memory");
   const match = /^some .*total=(\d+)/m.exec(text ?? "");
   return match === null ? undefined : 1000 * Number(match[1]);

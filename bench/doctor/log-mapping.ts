@@ -4,7 +4,7 @@
 import path from "node:path";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { findMappingObstacle } from "../../engines/storage/mapped-tail.ts";
-import { type Check, good, poor, unknown } from "./check.ts";
+import { createGoodCheck, createPoorCheck, createUnknownCheck, type DoctorCheck } from "./check.ts";
 
 const EFFECT = "lsm, memory and hashlog use write(2), so their small puts are about half as fast";
 
@@ -22,7 +22,7 @@ const OBSTACLES = {
  *
  * @param dir an empty directory; the check leaves a file in it
  */
-export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string): Check {
+export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string): DoctorCheck {
   let isMapped: boolean | undefined;
   try {
     const file = files.openSync(path.join(dir, "log"), "create");
@@ -36,10 +36,11 @@ export function checkLogMapping(files: Pick<FileSystem, "openSync">, dir: string
   } catch {
     // The "disk sync" check already reports that the directory is not writable.
   }
-  if (isMapped === undefined) return unknown("mapped log", "could not be tested");
-  if (isMapped) return good("mapped log", "on: small writes at durability os make no system call");
+  if (isMapped === undefined) return createUnknownCheck("mapped log", "could not be tested");
+  if (isMapped)
+    return createGoodCheck("mapped log", "on: small writes at durability os make no system call");
   // ext2 and ext3 have the same magic number as ext4, so they are detected only when the mapping
   // fails.
   const { cause, fix } = OBSTACLES[findMappingObstacle(dir) ?? "file system"];
-  return poor("mapped log", `off (${cause}): ${EFFECT}`, fix);
+  return createPoorCheck("mapped log", `off (${cause}): ${EFFECT}`, fix);
 }

@@ -7,7 +7,13 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { formatBytes, formatDigits, formatNanoseconds } from "../../reports/text/format.ts";
 import type { Timer } from "../measure/timer.ts";
-import { type Check, type CheckName, good, poor, unknown } from "./check.ts";
+import {
+  type CheckName,
+  createGoodCheck,
+  createPoorCheck,
+  createUnknownCheck,
+  type DoctorCheck,
+} from "./check.ts";
 
 /** Dependencies of the measurements. */
 export interface ExaminedMachine {
@@ -56,7 +62,7 @@ export async function checkSync(
   machine: ExaminedMachine,
   signal: AbortSignal,
   dir: string,
-): Promise<Check> {
+): Promise<DoctorCheck> {
   const { clock, files } = machine;
   const block = new Uint8Array(SYNC_BYTES).fill(1);
   let times: Histogram;
@@ -77,37 +83,37 @@ export async function checkSync(
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const found = `cannot write to the directory (${code ?? message})`;
-    return unknown("disk sync", found, "use --dir to select another directory");
+    return createUnknownCheck("disk sync", found, "use --dir to select another directory");
   }
-  return signal.aborted ? notMeasured("disk sync") : judgeSync(times);
+  return signal.aborted ? createInterruptedCheck("disk sync") : evaluateSync(times);
 }
 
-function judgeSync(times: Histogram): Check {
+function evaluateSync(times: Histogram): DoctorCheck {
   const { p50, p99 } = times.summary();
   const found = `a write is durable after ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
   if (p50 < SYNC_MIN_NS) {
-    const why =
+    const reason =
       "no disk is this fast, so syncs are being ignored and durability levels have no effect";
-    return poor(
+    return createPoorCheck(
       "disk sync",
-      `${found}; ${why}`,
+      `${found}; ${reason}`,
       "use --dir to select a directory on another disk; list them with: df -hT",
     );
   }
   if (p99 > SYNC_SPREAD_MAX * p50) {
-    const cure =
+    const advice =
       "check for other writers (vmstat 1), or use --dir to select a directory on another disk";
-    return poor("disk sync", `${found}: the sync latency varies widely`, cure);
+    return createPoorCheck("disk sync", `${found}: the sync latency varies widely`, advice);
   }
-  if (p50 > SYNC_PROTECTED_NS) return good("disk sync", found);
-  const doubt = "this suggests a battery-backed cache, or a virtual disk that ignores syncs";
-  return good("disk sync", `${found}: ${doubt}`);
+  if (p50 > SYNC_PROTECTED_NS) return createGoodCheck("disk sync", found);
+  const caveat = "this suggests a battery-backed cache, or a virtual disk that ignores syncs";
+  return createGoodCheck("disk sync", `${found}: ${caveat}`);
 }
 
-export function checkFreeSpace(freeBytes: number): Check {
+export function checkFreeSpace(freeBytes: number): DoctorCheck {
   const found = `${formatBytes(freeBytes)} free`;
-  if (freeBytes >= FREE_MIN_BYTES) return good("free space", found);
-  return poor(
+  if (freeBytes >= FREE_MIN_BYTES) return createGoodCheck("free space", found);
+  return createPoorCheck(
     "free space",
     found,
     "free up space, or use --dir to select a directory on another disk; list them with: df -h",
@@ -115,31 +121,37 @@ export function checkFreeSpace(freeBytes: number): Check {
 }
 
 /** The work of `checkNoise`: pure arithmetic, independent of memory and garbage collection. */
-export function spin(): void {
+export function burnCpu(): void {
   let x = 1;
   for (let i = 0; i < 5_000_000; i++) x = (Math.imul(x, 1_664_525) + 1_013_904_223) | 0;
 }
 
-export async function checkNoise(machine: ExaminedMachine, signal: AbortSignal): Promise<Check> {
+export async function checkNoise(
+  machine: ExaminedMachine,
+  signal: AbortSignal,
+): Promise<DoctorCheck> {
   const name = "CPU noise";
-  const workNs = async () => {
+  const timeWork = async () => {
     const startNs = machine.clock.now();
     machine.work();
     return machine.clock.now() - startNs;
   };
-  await repeat(machine, signal, WARM_UP_COUNT, workNs);
-  const times = await repeat(machine, signal, WORK_COUNT, workNs);
-  if (signal.aborted) return notMeasured(name);
+  await repeat(machine, signal, WARM_UP_COUNT, timeWork);
+  const times = await repeat(machine, signal, WORK_COUNT, timeWork);
+  if (signal.aborted) return createInterruptedCheck(name);
   const variation = times.standardDeviation / times.mean;
   const found = `the time for a fixed amount of work varies by ${formatDigits(100 * variation)} %`;
-  if (variation <= NOISE_MAX) return good(name, found);
-  const cure =
+  if (variation <= NOISE_MAX) return createGoodCheck(name, found);
+  const advice =
     "fix the other failed checks first; otherwise the cause is another virtual machine on " +
     "this host, or thermal throttling";
-  return poor(name, found, cure);
+  return createPoorCheck(name, found, advice);
 }
 
-export async function checkTimer(machine: ExaminedMachine, signal: AbortSignal): Promise<Check> {
+export async function checkTimer(
+  machine: ExaminedMachine,
+  signal: AbortSignal,
+): Promise<DoctorCheck> {
   const { clock, timer } = machine;
   const lateness = await repeat(machine, signal, TIMER_COUNT, async () => {
     const dueNs = clock.now() + TIMER_NS;
@@ -147,11 +159,11 @@ export async function checkTimer(machine: ExaminedMachine, signal: AbortSignal):
     // Node rounds to milliseconds, so a timer may be up to 1 ms early.
     return Math.max(0, clock.now() - dueNs);
   });
-  if (signal.aborted) return notMeasured("timer");
+  if (signal.aborted) return createInterruptedCheck("timer");
   const { p50, p99 } = lateness.summary();
   const found = `late by ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
-  if (p99 <= LATENESS_MAX_NS) return good("timer", found);
-  return poor(
+  if (p99 <= LATENESS_MAX_NS) return createGoodCheck("timer", found);
+  return createPoorCheck(
     "timer",
     found,
     'threads are waiting for a core: see the checks "other processes" and "stolen time"',
@@ -178,6 +190,6 @@ async function repeat(
   return times;
 }
 
-function notMeasured(name: CheckName): Check {
-  return unknown(name, "interrupted before it was measured");
+function createInterruptedCheck(name: CheckName): DoctorCheck {
+  return createUnknownCheck(name, "interrupted before it was measured");
 }

@@ -7,20 +7,44 @@
 import type { Engine } from "../../engines/engine.ts";
 import type { MemoryDisk } from "../../engines/storage/memory-disk.ts";
 import { Random } from "../../workloads/random.ts";
-import { casesOf, DAMAGES, type Damage, type DamageName, damageOf, type Files } from "./damage.ts";
-import { FLUSH_EVERY, LIVES, live, type Need, WRITES, writeInNeed } from "./lives.ts";
-import type { CaseAnswer, FaultScope, LeftStore } from "./messages.ts";
-import { detected, judgePossible, judgeStore, type Verdict } from "./reading.ts";
-import { RecordedLives, type RecordedLoss, type Recorder } from "./recorded-lives.ts";
-import { readFiles, Stage, type StageOptions, takesFileSystem } from "./stage.ts";
-import { whyNoStrace } from "./strace.ts";
-import { type State, statesOf } from "./writes.ts";
+import {
+  checkPossibleValues,
+  checkStoreState,
+  createDetectedVerdict,
+  type Verdict,
+} from "./check-store.ts";
+import {
+  countDamageCases,
+  createDamage,
+  DAMAGES,
+  type Damage,
+  type DamageName,
+  type Files,
+} from "./damage.ts";
+import type { FaultCaseResult, FaultScope, StoreAfterFault } from "./messages.ts";
+import { type RecordedCrash, RecordedCycles, type Recorder } from "./recorded-cycles.ts";
+import {
+  readFiles,
+  StoreFixture,
+  type StoreFixtureOptions,
+  usesFileSystemOption,
+} from "./store-fixture.ts";
+import { findStraceProblem } from "./strace.ts";
+import {
+  type FaultyCycleResult,
+  runWriteCycles,
+  TOTAL_CYCLE_WRITES,
+  WRITES_PER_CYCLE,
+  WRITES_PER_FLUSH,
+  writeUnderFaults,
+} from "./write-cycles.ts";
+import { computeExpectedStates, type State } from "./writes.ts";
 
-interface Recording {
+interface RecorderOption {
   readonly record: Recorder;
 }
 
-interface Prepared {
+interface PreparedStore {
   /** The files as a kill after the last write leaves them. `clean` has them after a clean close. */
   readonly killed: Files;
   readonly clean: Files;
@@ -38,58 +62,61 @@ const RECOVERY_OPERATIONS_MAX = 36;
 const LATER_KEY = new TextEncoder().encode("written later");
 const LATER_VALUE = new TextEncoder().encode("after the recovery");
 
-const BY_RECORDING = "computed from the engine's writes and syncs, as recorded by strace";
-const BY_CALLS = "strace makes the engine's system calls fail";
-const IN_MEMORY = "the engine's disk is simulated in memory";
-const RECORDED: ReadonlySet<string> = new Set(["crash point", "power loss"]);
+const METHOD_RECORDING = "computed from the engine's writes and syncs, as recorded by strace";
+const METHOD_FAILING_CALLS = "strace makes the engine's system calls fail";
+const METHOD_MEMORY_DISK = "the engine's disk is simulated in memory";
+const RECORDED_FAULTS: ReadonlySet<string> = new Set(["crash point", "power loss"]);
 
 export class FaultCases {
-  readonly #stage: Stage;
+  readonly #fixture: StoreFixture;
   readonly #record: Recorder;
-  #recorded: RecordedLives | undefined;
+  #recorded: RecordedCycles | undefined;
   readonly #seed: number;
   /** The expected state of the store after each write, across all write cycles. */
   readonly #states: readonly State[];
   readonly #isSynced: boolean;
-  readonly #prepared: Prepared;
+  readonly #prepared: PreparedStore;
   /** Total number of file-modifying operations in all write cycles. */
   readonly #operations: number;
 
   private constructor(
-    stage: Stage,
-    options: StageOptions & Recording,
+    fixture: StoreFixture,
+    options: StoreFixtureOptions & RecorderOption,
     seed: number,
-    prepared: Prepared,
+    prepared: PreparedStore,
   ) {
     this.#record = options.record;
-    this.#stage = stage;
+    this.#fixture = fixture;
     this.#seed = seed;
-    this.#states = statesOf(WRITES, options.module.supports.atomicBatch);
+    this.#states = computeExpectedStates(TOTAL_CYCLE_WRITES, options.module.supports.atomicBatch);
     this.#isSynced = options.durability === "group" || options.durability === "sync";
     this.#prepared = prepared;
-    this.#operations = stage.disk?.operations ?? 0;
+    this.#operations = fixture.disk?.operations ?? 0;
   }
 
-  static async prepare(options: StageOptions & Recording, seed: number): Promise<FaultCases> {
-    const stage = new Stage(options, await takesFileSystem(options));
-    return new FaultCases(stage, options, seed, await prepareStore(stage));
+  static async prepare(
+    options: StoreFixtureOptions & RecorderOption,
+    seed: number,
+  ): Promise<FaultCases> {
+    const fixture = new StoreFixture(options, await usesFileSystemOption(options));
+    return new FaultCases(fixture, options, seed, await prepareStore(fixture));
   }
 
-  scopeOf(fault: string): FaultScope {
+  getScope(fault: string): FaultScope {
     const { clean, killed } = this.#prepared;
     if (Object.hasOwn(DAMAGES, fault)) {
-      const of = (files: Files) => casesOf(fault as DamageName, files);
-      return { possible: 2 * Math.max(of(clean), of(killed)) };
+      const countCases = (files: Files) => countDamageCases(fault as DamageName, files);
+      return { possible: 2 * Math.max(countCases(clean), countCases(killed)) };
     }
     const possible = Number.MAX_SAFE_INTEGER;
-    if (fault === "kill -9") return { possible, isOutside: true };
-    if (this.#stage.disk === undefined) {
-      const notTried = whyNoStrace();
+    if (fault === "kill -9") return { possible, hasExternalWriter: true };
+    if (this.#fixture.disk === undefined) {
+      const notTried = findStraceProblem();
       if (notTried !== undefined) return { possible: 0, notTried };
-      if (RECORDED.has(fault)) return { possible, how: BY_RECORDING };
-      return { possible, how: BY_CALLS, isOutside: true };
+      if (RECORDED_FAULTS.has(fault)) return { possible, how: METHOD_RECORDING };
+      return { possible, how: METHOD_FAILING_CALLS, hasExternalWriter: true };
     }
-    const how = IN_MEMORY;
+    const how = METHOD_MEMORY_DISK;
     return { possible: fault === "crash point" ? 2 * this.#operations : possible, how };
   }
 
@@ -98,33 +125,37 @@ export class FaultCases {
    * nothing. Rejects if the engine's system calls cannot be recorded, in which case no case of this
    * fault can run.
    */
-  async run(fault: string, n: number): Promise<CaseAnswer | undefined> {
+  async run(fault: string, n: number): Promise<FaultCaseResult | undefined> {
     const random = new Random(this.#seed).split(`${fault} ${n}`);
-    if (this.#stage.disk === undefined && RECORDED.has(fault)) {
+    if (this.#fixture.disk === undefined && RECORDED_FAULTS.has(fault)) {
       return this.#runRecorded(fault, random);
     }
-    if (fault === "crash point") return this.#crash(n, random);
-    if (fault === "power loss") return this.#losePower(random);
-    if (fault === "full disk") return this.#starve(random);
-    if (fault === "failing disk") return this.#fail(random);
-    return this.#damage(fault as DamageName, n, random);
+    if (fault === "crash point") return this.#runCrashCase(n, random);
+    if (fault === "power loss") return this.#runPowerLossCase(random);
+    if (fault === "full disk") return this.#runFullDiskCase(random);
+    if (fault === "failing disk") return this.#runFailingDiskCase(random);
+    return this.#runDamageCase(fault as DamageName, n, random);
   }
 
-  async #damage(fault: DamageName, n: number, random: Random): Promise<CaseAnswer | undefined> {
+  async #runDamageCase(
+    fault: DamageName,
+    n: number,
+    random: Random,
+  ): Promise<FaultCaseResult | undefined> {
     const { clean, killed, older } = this.#prepared;
     const isClean = n % 2 === 1;
     const files = isClean ? clean : killed;
-    const damage = damageOf(fault, Math.floor(n / 2), { files, older, random });
+    const damage = createDamage(fault, Math.floor(n / 2), { files, older, random });
     if (damage === undefined) return undefined;
     // An older version of the active log is a valid log of an earlier state, so it is not damage.
     if (fault === "older file" && this.#prepared.open.has(damage.file)) return undefined;
-    this.#stage.lay(damage.files);
-    const oldest = isClean ? WRITES : this.#oldestAfter(damage);
-    const verdict = await this.#openAndJudge((engine) => {
-      return judgeStore(engine, this.#states, (write) => write >= oldest);
+    this.#fixture.replaceFiles(damage.files);
+    const oldest = isClean ? TOTAL_CYCLE_WRITES : this.#findOldestAllowedWrite(damage);
+    const verdict = await this.#openAndCheck((engine) => {
+      return checkStoreState(engine, this.#states, (write) => write >= oldest);
     });
     const how = isClean ? "closed" : "killed";
-    return answer(verdict, `${how}, ${damage.what}`);
+    return toCaseResult(verdict, `${how}, ${damage.what}`);
   }
 
   /**
@@ -132,191 +163,211 @@ export class FaultCases {
    * after a kill. If the last write is intact after the damaged range, a crash cannot have caused
    * the damage, so the store must report it.
    */
-  #oldestAfter({ file, from, to }: Damage): number {
+  #findOldestAllowedWrite({ file, from, to }: Damage): number {
     const { open, sizes } = this.#prepared;
     const sizeAfter = (write: number) => sizes[write]!.get(file) ?? 0;
-    if (!open.has(file) || to <= sizeAfter(WRITES - 1)) return WRITES;
+    if (!open.has(file) || to <= sizeAfter(TOTAL_CYCLE_WRITES - 1)) return TOTAL_CYCLE_WRITES;
     return sizes.findLastIndex((_, write) => sizeAfter(write) <= from);
   }
 
   /** Simulates a crash at a file operation. Odd-numbered cases crash again during recovery. */
-  async #crash(n: number, random: Random): Promise<CaseAnswer | undefined> {
+  async #runCrashCase(n: number, random: Random): Promise<FaultCaseResult | undefined> {
     const at = 1 + Math.floor(n / 2);
     if (at > this.#operations) return undefined;
-    this.#stage.lay(new Map());
-    const disk = this.#stage.disk!;
+    this.#fixture.replaceFiles(new Map());
+    const disk = this.#fixture.disk!;
     disk.crashAt(at, random.nextBelow(3) / 2);
-    const done = await this.#writeAll(() => disk.hasCrashed);
-    let what = `killed at file operation ${at}`;
+    const progress = await this.#writeAll(() => disk.hasCrashed);
+    let description = `killed at file operation ${at}`;
     if (n % 2 === 1) {
       const again = 1 + random.nextBelow(RECOVERY_OPERATIONS_MAX);
-      what += `, and again at operation ${again} of the recovery`;
-      this.#stage.kill();
+      description += `, and again at operation ${again} of the recovery`;
+      this.#fixture.kill();
       disk.crashAt(again, random.nextBelow(3) / 2);
-      const opened = this.#stage.open().then((engine) => engine.close());
+      const opened = this.#fixture.open().then((engine) => engine.close());
       await opened.catch(() => {});
     }
-    this.#stage.kill();
-    return this.#judgeLeft(done, done.acknowledged, what);
+    this.#fixture.kill();
+    return this.#checkLeftover(progress, progress.acknowledged, description);
   }
 
-  async #losePower(random: Random): Promise<CaseAnswer> {
-    this.#stage.lay(new Map());
-    const disk = this.#stage.disk!;
+  async #runPowerLossCase(random: Random): Promise<FaultCaseResult> {
+    this.#fixture.replaceFiles(new Map());
+    const disk = this.#fixture.disk!;
     const at = 1 + random.nextBelow(this.#operations);
     disk.crashAt(at, random.nextBelow(3) / 2);
-    const done = await this.#writeAll(() => disk.hasCrashed);
-    this.#stage.losePower(random);
-    const sure = this.#isSynced ? done.acknowledged : done.flushed;
+    const progress = await this.#writeAll(() => disk.hasCrashed);
+    this.#fixture.losePower(random);
+    const lastRequiredWrite = this.#isSynced ? progress.acknowledged : progress.flushed;
     const after = this.#isSynced ? "acknowledged" : "flushed";
-    const what = `power lost at file operation ${at}, after write ${sure} was ${after}`;
-    return this.#judgeLeft(done, sure, what);
+    const description =
+      `power lost at file operation ${at}, after write ` + `${lastRequiredWrite} was ${after}`;
+    return this.#checkLeftover(progress, lastRequiredWrite, description);
   }
 
-  async #runRecorded(fault: string, random: Random): Promise<CaseAnswer> {
-    this.#recorded ??= new RecordedLives(this.#record, new Random(this.#seed));
-    if (fault === "power loss") return this.#loseRecorded(this.#recorded.losePower(random));
-    const { files, sure, what } = this.#recorded.kill(random);
-    this.#stage.lay(files);
-    return this.#judgeLeft({ asked: sure + 1, acknowledged: sure, flushed: 0 }, sure, what);
+  async #runRecorded(fault: string, random: Random): Promise<FaultCaseResult> {
+    this.#recorded ??= new RecordedCycles(this.#record, new Random(this.#seed));
+    if (fault === "power loss")
+      return this.#checkRecordedPowerLoss(this.#recorded.losePower(random));
+    const { files, lastRequiredWrite, what: description } = this.#recorded.kill(random);
+    this.#fixture.replaceFiles(files);
+    return this.#checkLeftover(
+      { asked: lastRequiredWrite + 1, acknowledged: lastRequiredWrite, flushed: 0 },
+      lastRequiredWrite,
+      description,
+    );
   }
 
-  async #loseRecorded({ files, sure, what }: RecordedLoss): Promise<CaseAnswer> {
-    this.#stage.lay(files);
+  async #checkRecordedPowerLoss({
+    files,
+    lastRequiredWrite,
+    what: description,
+  }: RecordedCrash): Promise<FaultCaseResult> {
+    this.#fixture.replaceFiles(files);
     // Any subset of the writes after the last sync may have reached the disk, not only a prefix.
-    const possible = this.#states[sure]!.map((write, key) => [
+    const possible = this.#states[lastRequiredWrite]!.map((write, key) => [
       write,
-      ...this.#states.slice(sure + 1).map((state) => state[key]!),
+      ...this.#states.slice(lastRequiredWrite + 1).map((state) => state[key]!),
     ]);
-    const verdict = await this.#openAndJudge((engine) => judgePossible(engine, possible));
-    if (verdict.outcome === "detected") return answer({ ...verdict, outcome: "missingKey" }, what);
-    return answer(verdict, what);
+    const verdict = await this.#openAndCheck((engine) => checkPossibleValues(engine, possible));
+    if (verdict.outcome === "detected")
+      return toCaseResult({ ...verdict, outcome: "missingKey" }, description);
+    return toCaseResult(verdict, description);
   }
 
   /** Makes the disk run out of space until a randomly chosen write. */
-  #starve(random: Random): Promise<CaseAnswer> {
-    const roomBytes = random.nextBelow(20_000);
-    const freedAt = random.nextBelow(WRITES);
-    return this.#writeInNeed(
+  #runFullDiskCase(random: Random): Promise<FaultCaseResult> {
+    const freeBytes = random.nextBelow(20_000);
+    const freedAt = random.nextBelow(TOTAL_CYCLE_WRITES);
+    return this.#runWithDiskFaults(
       random,
-      `${roomBytes} bytes of free space until write ${freedAt}`,
+      `${freeBytes} bytes of free space until write ${freedAt}`,
       (disk, n) => {
-        if (n === 0) disk.capacityBytes = roomBytes + usedBytes(this.#stage.files());
+        if (n === 0) disk.capacityBytes = freeBytes + usedBytes(this.#fixture.files());
         if (n === freedAt) disk.capacityBytes = Number.POSITIVE_INFINITY;
       },
     );
   }
 
   /** Makes a few file operations fail. Each failed operation has no effect or a partial effect. */
-  #fail(random: Random): Promise<CaseAnswer> {
+  #runFailingDiskCase(random: Random): Promise<FaultCaseResult> {
     const kinds = [undefined, "write", "sync", "read", "rename"] as const;
     const only = kinds[random.nextBelow(kinds.length)];
-    const first = random.nextBelow(WRITES);
-    const what = `EIO for ${only ?? "any operation"} starting at write ${first}`;
-    return this.#writeInNeed(random, what, (disk, n) => {
+    const first = random.nextBelow(TOTAL_CYCLE_WRITES);
+    const description = `EIO for ${only ?? "any operation"} starting at write ${first}`;
+    return this.#runWithDiskFaults(random, description, (disk, n) => {
       if (n < first || n > first + 2) return;
       const writtenShare = random.nextBelow(3) / 2;
       disk.failAt(1 + random.nextBelow(4), { writtenShare, ...(only && { only }) });
     });
   }
 
-  async #writeInNeed(
+  async #runWithDiskFaults(
     random: Random,
-    what: string,
-    hurt: (disk: MemoryDisk, write: number) => void,
-  ): Promise<CaseAnswer> {
-    this.#stage.lay(new Map());
-    const engine = await this.#stage.open();
-    const disk = this.#stage.disk!;
-    const need = await writeInNeed(engine, (n) => hurt(disk, n));
+    description: string,
+    injectFault: (disk: MemoryDisk, write: number) => void,
+  ): Promise<FaultCaseResult> {
+    this.#fixture.replaceFiles(new Map());
+    const engine = await this.#fixture.open();
+    const disk = this.#fixture.disk!;
+    const faultyCycle = await writeUnderFaults(engine, (n) => injectFault(disk, n));
     // Simulate a power loss only if all data must be durable: after a successful close, or at a
     // durability that syncs every write.
-    if (need.isClosed || this.#isSynced) this.#stage.losePower(random);
-    else this.#stage.kill();
+    if (faultyCycle.isClosed || this.#isSynced) this.#fixture.losePower(random);
+    else this.#fixture.kill();
     disk.capacityBytes = Number.POSITIVE_INFINITY;
-    return this.#judgeNeed(need, what);
+    return this.#checkAfterDiskFaults(faultyCycle, description);
   }
 
   /** Reopens the store after all faults have been removed, and checks that nothing was lost. */
-  async #judgeNeed({ possible, open }: Need, what: string): Promise<CaseAnswer> {
-    const again = await this.#openAndJudge((opened) => judgePossible(opened, possible));
-    const isLie = ({ outcome }: Verdict) => outcome !== "recovered" && outcome !== "detected";
-    if (isLie(open)) return answer(open, what);
-    const after = `${what}, then reopened`;
-    if (again.outcome === "detected") return answer({ ...again, outcome: "missingKey" }, after);
-    return answer(again, after);
+  async #checkAfterDiskFaults(
+    { possible, open }: FaultyCycleResult,
+    description: string,
+  ): Promise<FaultCaseResult> {
+    const again = await this.#openAndCheck((opened) => checkPossibleValues(opened, possible));
+    const isWrongData = ({ outcome }: Verdict) => outcome !== "recovered" && outcome !== "detected";
+    if (isWrongData(open)) return toCaseResult(open, description);
+    const after = `${description}, then reopened`;
+    if (again.outcome === "detected")
+      return toCaseResult({ ...again, outcome: "missingKey" }, after);
+    return toCaseResult(again, after);
   }
 
   /** Checks a store that another process has left behind. */
-  judgeLeft({ dir, what, ...left }: LeftStore): Promise<CaseAnswer> {
-    this.#stage.lay(readFiles(dir));
-    if ("need" in left) return this.#judgeNeed(left.need, what);
+  checkLeftover({ dir, what: description, ...left }: StoreAfterFault): Promise<FaultCaseResult> {
+    this.#fixture.replaceFiles(readFiles(dir));
+    if ("faultyCycle" in left) return this.#checkAfterDiskFaults(left.faultyCycle, description);
     const { acknowledged } = left;
     // One more write may have been applied without being acknowledged.
-    const done = { asked: acknowledged + 1, acknowledged, flushed: 0 };
-    return this.#judgeLeft(done, acknowledged, what);
+    const progress = { asked: acknowledged + 1, acknowledged, flushed: 0 };
+    return this.#checkLeftover(progress, acknowledged, description);
   }
 
   /** Runs all write cycles, starting from an empty store, until the simulated disk crashes. */
-  async #writeAll(isOver: () => boolean): Promise<Done> {
-    const done = { asked: 0, acknowledged: 0, flushed: 0 };
+  async #writeAll(isOver: () => boolean): Promise<WriteProgress> {
+    const progress = { asked: 0, acknowledged: 0, flushed: 0 };
     try {
-      await live(this.#stage, {
-        onAsked: (n) => {
-          done.asked = n;
+      await runWriteCycles(this.#fixture, {
+        onIssued: (n) => {
+          progress.asked = n;
         },
         onAcknowledged: async (n, engine) => {
-          done.acknowledged = n;
-          if (this.#isSynced || n % FLUSH_EVERY !== 0) return;
+          progress.acknowledged = n;
+          if (this.#isSynced || n % WRITES_PER_FLUSH !== 0) return;
           await engine.flush();
-          done.flushed = n;
+          progress.flushed = n;
         },
         onClosed: () => {
-          done.flushed = done.acknowledged;
+          progress.flushed = progress.acknowledged;
         },
       });
     } catch (error) {
       if (!isOver()) throw error;
     }
-    return done;
+    return progress;
   }
 
-  async #judgeLeft(done: Done, sure: number, what: string): Promise<CaseAnswer> {
-    const states = statesOf(done.asked, this.#stage.supports.atomicBatch);
-    const verdict = await this.#openAndJudge(async (engine) => {
-      const found = await judgeStore(engine, states, (write) => write >= sure);
+  async #checkLeftover(
+    progress: WriteProgress,
+    lastRequiredWrite: number,
+    description: string,
+  ): Promise<FaultCaseResult> {
+    const states = computeExpectedStates(progress.asked, this.#fixture.supports.atomicBatch);
+    const verdict = await this.#openAndCheck(async (engine) => {
+      const found = await checkStoreState(engine, states, (write) => write >= lastRequiredWrite);
       await engine.put(LATER_KEY, LATER_VALUE);
       return found;
     });
     // Check that a write made after recovery survives: it must not be appended after the remains of
     // a torn write.
-    const next = await this.#openAndJudge(async (engine) => {
+    const next = await this.#openAndCheck(async (engine) => {
       const value = await engine.get(LATER_KEY);
-      const isThere = value !== undefined && Buffer.compare(value, LATER_VALUE) === 0;
-      return isThere
+      const isPresent = value !== undefined && Buffer.compare(value, LATER_VALUE) === 0;
+      return isPresent
         ? { outcome: "recovered" }
         : { outcome: "missingKey", seen: "a write made after the recovery is missing" };
     });
     const isFine = ["recovered", "prefix"].includes(verdict.outcome);
     if (isFine && next.outcome !== "recovered") {
-      const after = `${what}, then reopened a second time`;
-      return answer({ ...next, outcome: "missingKey" }, after);
+      const after = `${description}, then reopened a second time`;
+      return toCaseResult({ ...next, outcome: "missingKey" }, after);
     }
     // An unacknowledged write may or may not be present.
-    if (verdict.outcome === "prefix") return answer({ outcome: "recovered" }, what);
+    if (verdict.outcome === "prefix") return toCaseResult({ outcome: "recovered" }, description);
     // No file was damaged, so a store that refuses to open counts as having lost its data.
-    if (verdict.outcome === "detected") return answer({ ...verdict, outcome: "missingKey" }, what);
-    return answer(verdict, what);
+    if (verdict.outcome === "detected")
+      return toCaseResult({ ...verdict, outcome: "missingKey" }, description);
+    return toCaseResult(verdict, description);
   }
 
-  async #openAndJudge(judge: (engine: Engine) => Promise<Verdict>): Promise<Verdict> {
+  async #openAndCheck(check: (engine: Engine) => Promise<Verdict>): Promise<Verdict> {
     let engine: Engine;
     try {
-      engine = await this.#stage.open();
+      engine = await this.#fixture.open();
     } catch (error) {
-      return detected(error);
+      return createDetectedVerdict(error);
     }
-    const verdict = await judge(engine);
+    const verdict = await check(engine);
     // Ignore errors from `close`: the check covers only what reads return.
     await engine.close().catch(() => {});
     return verdict;
@@ -327,7 +378,7 @@ function usedBytes(files: Files): number {
   return [...files.values()].reduce((sum, { length }) => sum + length, 0);
 }
 
-interface Done {
+interface WriteProgress {
   /** The last write that was issued, whether or not it was acknowledged. */
   asked: number;
   acknowledged: number;
@@ -335,34 +386,41 @@ interface Done {
   flushed: number;
 }
 
-function answer({ outcome, seen, isInvented = false }: Verdict, what: string): CaseAnswer {
-  return { outcome, what: seen === undefined ? what : `${what}: ${seen}`, isInvented };
+function toCaseResult(
+  { outcome, seen, hasUnwrittenValue = false }: Verdict,
+  description: string,
+): FaultCaseResult {
+  return {
+    outcome,
+    what: seen === undefined ? description : `${description}: ${seen}`,
+    hasUnwrittenValue,
+  };
 }
 
 /**
  * Returns the size of a file without the zeros that our engines preallocate. Records end at
  * multiples of 4 bytes.
  */
-function dataBytesOf(bytes: Uint8Array): number {
+function countDataBytes(bytes: Uint8Array): number {
   const last = bytes.findLastIndex((byte) => byte !== 0);
   return Math.min(bytes.length, 4 * Math.ceil((last + 1) / 4));
 }
 
-async function prepareStore(stage: Stage): Promise<Prepared> {
+async function prepareStore(fixture: StoreFixture): Promise<PreparedStore> {
   // Only our own engines run on the in-memory disk. In the files of other engines, trailing zeros
   // may be data.
-  const sizeOf = stage.disk === undefined ? ({ length }: Uint8Array) => length : dataBytesOf;
+  const getSize = fixture.disk === undefined ? ({ length }: Uint8Array) => length : countDataBytes;
   const sizes: ReadonlyMap<string, number>[] = [new Map()];
   let [before, now, older]: Files[] = [new Map(), new Map(), new Map()];
   let open = new Set<string>();
   let killed: Files = new Map();
-  stage.lay(new Map());
-  await live(stage, {
+  fixture.replaceFiles(new Map());
+  await runWriteCycles(fixture, {
     onAcknowledged: (n) => {
       before = now!;
-      now = stage.files();
-      sizes.push(new Map([...now].map(([name, bytes]) => [name, sizeOf(bytes)])));
-      if (n === LIVES[0]! + LIVES[1]!) older = now;
+      now = fixture.files();
+      sizes.push(new Map([...now].map(([name, bytes]) => [name, getSize(bytes)])));
+      if (n === WRITES_PER_CYCLE[0]! + WRITES_PER_CYCLE[1]!) older = now;
     },
     onEnd: () => {
       killed = now!;
@@ -373,5 +431,5 @@ async function prepareStore(stage: Stage): Promise<Prepared> {
       open = new Set([...killed].filter(isChanged).map(([name]) => name));
     },
   });
-  return { killed, clean: stage.files(), older: older!, open, sizes };
+  return { killed, clean: fixture.files(), older: older!, open, sizes };
 }

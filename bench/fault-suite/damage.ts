@@ -18,7 +18,7 @@ export interface Damage {
 
 const BLOCK_BYTES = 512;
 
-interface Place {
+interface DamageSite {
   readonly name: string;
   readonly bytes: Uint8Array;
   /** Index of the case among those that are possible for this file. */
@@ -35,21 +35,21 @@ type Change = Pick<Damage, "from" | "to" | "what"> & { readonly bytes: Uint8Arra
  * would change nothing.
  */
 interface DamageKind {
-  readonly countOf: (bytes: Uint8Array) => number;
-  readonly change: (place: Place) => Change | undefined;
+  readonly countCases: (bytes: Uint8Array) => number;
+  readonly change: (site: DamageSite) => Change | undefined;
 }
 
-const blocksOf = (bytes: Uint8Array) => Math.ceil(bytes.length / BLOCK_BYTES);
+const countBlocks = (bytes: Uint8Array) => Math.ceil(bytes.length / BLOCK_BYTES);
 
 function replaceBlock(
-  { bytes, nth }: Place,
+  { bytes, nth }: DamageSite,
   what: string,
-  by: (block: Uint8Array) => Uint8Array,
+  replace: (block: Uint8Array) => Uint8Array,
 ): Change | undefined {
   const from = nth * BLOCK_BYTES;
   const changed = bytes.slice();
   const block = changed.subarray(from, from + BLOCK_BYTES);
-  block.set(by(block).subarray(0, block.length));
+  block.set(replace(block).subarray(0, block.length));
   if (Buffer.compare(changed, bytes) === 0) return undefined;
   const to = from + block.length;
   return { from, to, what: `${what} at byte ${from} of ${bytes.length}`, bytes: changed };
@@ -57,7 +57,7 @@ function replaceBlock(
 
 export const DAMAGES = {
   "changed byte": {
-    countOf: (bytes) => bytes.length,
+    countCases: (bytes) => bytes.length,
     change: ({ bytes, nth, random }) => {
       const changed = bytes.slice();
       changed[nth]! ^= 1 + random.nextBelow(255);
@@ -66,14 +66,14 @@ export const DAMAGES = {
     },
   },
   "cut file": {
-    countOf: (bytes) => bytes.length,
+    countCases: (bytes) => bytes.length,
     change: ({ bytes, nth }) => {
       const what = `truncated to ${nth} of ${bytes.length} bytes`;
       return { from: nth, to: bytes.length, what, bytes: bytes.subarray(0, nth) };
     },
   },
   "swapped blocks": {
-    countOf: (bytes) => Math.max(0, blocksOf(bytes) - 1),
+    countCases: (bytes) => Math.max(0, countBlocks(bytes) - 1),
     change: ({ bytes, nth }) => {
       const from = nth * BLOCK_BYTES;
       const changed = bytes.slice();
@@ -86,24 +86,24 @@ export const DAMAGES = {
     },
   },
   "zeroed block": {
-    countOf: blocksOf,
-    change: (place) => replaceBlock(place, "zeros", (block) => new Uint8Array(block.length)),
+    countCases: countBlocks,
+    change: (site) => replaceBlock(site, "zeros", (block) => new Uint8Array(block.length)),
   },
   "repeated block": {
-    countOf: (bytes) => Math.max(0, blocksOf(bytes) - 1),
-    change: (place) => {
-      const { bytes, nth } = place;
+    countCases: (bytes) => Math.max(0, countBlocks(bytes) - 1),
+    change: (site) => {
+      const { bytes, nth } = site;
       const before = bytes.slice(nth * BLOCK_BYTES, (nth + 1) * BLOCK_BYTES);
-      const next = { ...place, nth: nth + 1 };
+      const next = { ...site, nth: nth + 1 };
       return replaceBlock(next, "a copy of the previous block", () => before);
     },
   },
   "missing file": {
-    countOf: () => 1,
+    countCases: () => 1,
     change: ({ bytes }) => ({ from: 0, to: bytes.length, what: "deleted", bytes: undefined }),
   },
   "older file": {
-    countOf: () => 1,
+    countCases: () => 1,
     change: ({ bytes, older }) => {
       if (older === undefined || Buffer.compare(older, bytes) === 0) return undefined;
       return { from: 0, to: bytes.length, what: "replaced with an earlier version", bytes: older };
@@ -114,18 +114,20 @@ export const DAMAGES = {
 export type DamageName = keyof typeof DAMAGES;
 
 /** Lock files, which are recreated each time the store is opened. */
-const LOCKS = /(?:^|\/)(?:LOCK.*|lock\.mdb|.*-shm)$/;
+const LOCK_FILES = /(?:^|\/)(?:LOCK.*|lock\.mdb|.*-shm)$/;
 
-function damageableFiles(files: Files): readonly string[] {
-  return [...files.keys()].filter((name) => !LOCKS.test(name)).sort();
+function listDamageableFiles(files: Files): readonly string[] {
+  return [...files.keys()].filter((name) => !LOCK_FILES.test(name)).sort();
 }
 
-export function casesOf(kind: DamageName, files: Files): number {
-  const counts = damageableFiles(files).map((name) => DAMAGES[kind].countOf(files.get(name)!));
+export function countDamageCases(kind: DamageName, files: Files): number {
+  const counts = listDamageableFiles(files).map((name) =>
+    DAMAGES[kind].countCases(files.get(name)!),
+  );
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-interface Asked {
+interface DamageInputs {
   readonly files: Files;
   readonly older: Files;
   readonly random: RandomLike;
@@ -136,24 +138,28 @@ interface Asked {
  * damaged as often as large ones until their cases are exhausted. Within a file, consecutive cases
  * are spread over its entire length.
  */
-export function damageOf(kind: DamageName, n: number, asked: Asked): Damage | undefined {
-  const { countOf, change }: DamageKind = DAMAGES[kind];
-  const { files, older, random } = asked;
-  const all = damageableFiles(files)
-    .map((name) => ({ name, count: countOf(files.get(name)!) }))
+export function createDamage(
+  kind: DamageName,
+  n: number,
+  inputs: DamageInputs,
+): Damage | undefined {
+  const { countCases, change }: DamageKind = DAMAGES[kind];
+  const { files, older, random } = inputs;
+  const all = listDamageableFiles(files)
+    .map((name) => ({ name, count: countCases(files.get(name)!) }))
     .sort((a, b) => a.count - b.count);
   let left = n;
-  let done = 0;
+  let casesPerFile = 0;
   for (let i = 0; i < all.length; i++) {
-    const alive = all.length - i;
-    const round = (all[i]!.count - done) * alive;
-    if (left >= round) {
-      left -= round;
-      done = all[i]!.count;
+    const remainingFiles = all.length - i;
+    const casesInRound = (all[i]!.count - casesPerFile) * remainingFiles;
+    if (left >= casesInRound) {
+      left -= casesInRound;
+      casesPerFile = all[i]!.count;
       continue;
     }
-    const { name, count } = all[i + (left % alive)]!;
-    const nth = spread(done + Math.floor(left / alive), count);
+    const { name, count } = all[i + (left % remainingFiles)]!;
+    const nth = permute(casesPerFile + Math.floor(left / remainingFiles), count);
     const bytes = files.get(name)!;
     const changed = change({ name, bytes, nth, random, older: older.get(name) });
     if (changed === undefined) return undefined;
@@ -167,12 +173,12 @@ export function damageOf(kind: DamageName, n: number, asked: Asked): Damage | un
 }
 
 /** Maps `i` through a permutation of 0 to `count` - 1 whose stride follows the golden ratio. */
-function spread(i: number, count: number): number {
+function permute(i: number, count: number): number {
   let step = Math.max(1, Math.round(count * 0.618));
-  while (divisor(step, count) !== 1) step++;
+  while (gcd(step, count) !== 1) step++;
   return (i * step) % count;
 }
 
-function divisor(a: number, b: number): number {
-  return b === 0 ? a : divisor(b, a % b);
+function gcd(a: number, b: number): number {
+  return b === 0 ? a : gcd(b, a % b);
 }

@@ -3,9 +3,9 @@
 // running.
 
 import { type Child, HangFailure } from "../../engines/conformance/process.ts";
-import { ENGINE_WORKS, SUITE_WORKS } from "./messages.ts";
+import { ENGINE_RUNNING, SUITE_RUNNING } from "./messages.ts";
 
-export interface Limits {
+export interface FaultSuiteLimits {
   /** Time allowed for Node to start, load the engine and create the first store. */
   readonly startMs: number;
   /** Time allowed for a running engine to respond. */
@@ -14,16 +14,20 @@ export interface Limits {
   readonly failuresMax: number;
 }
 
-export const LIMITS: Limits = { startMs: 60_000, hangMs: 2000, failuresMax: 20 };
+export const FAULT_SUITE_LIMITS: FaultSuiteLimits = {
+  startMs: 60_000,
+  hangMs: 2000,
+  failuresMax: 20,
+};
 
 export class EngineChild {
   readonly #child: Child;
-  readonly #limits: Limits;
-  #isAtWork = false;
+  readonly #limits: FaultSuiteLimits;
+  #isEngineRunning = false;
   /** A process that the child runs under strace, and that would otherwise outlive it. */
-  #watchedPid: number | undefined;
+  #tracedPid: number | undefined;
 
-  constructor(child: Child, limits: Limits) {
+  constructor(child: Child, limits: FaultSuiteLimits) {
     this.#child = child;
     this.#limits = limits;
   }
@@ -33,15 +37,15 @@ export class EngineChild {
    * suite or the engine is running.
    */
   get answers(): readonly string[] {
-    return this.#child.lines.filter((line) => workerIn(line) === undefined);
+    return this.#child.lines.filter((line) => parseStatusLine(line) === undefined);
   }
 
   /**
    * Whether the engine is running, rather than the suite's own code. Only then is a failure
    * attributed to the engine.
    */
-  get isAtWork(): boolean {
-    return this.#isAtWork;
+  get isEngineRunning(): boolean {
+    return this.#isEngineRunning;
   }
 
   /**
@@ -49,49 +53,49 @@ export class EngineChild {
    * too long, another ConformanceFailure if the process has exited, and StartTimeoutError if the
    * engine did not start in time.
    */
-  async nextAnswer(startMs = this.#limits.startMs): Promise<string> {
+  async readResponse(startMs = this.#limits.startMs): Promise<string> {
     for (;;) {
       const line = await this.#nextLine(startMs);
-      const worker = workerIn(line);
-      if (worker === undefined) return line;
-      this.#isAtWork = worker.isEngine;
-      this.#watchedPid = worker.pid;
+      const status = parseStatusLine(line);
+      if (status === undefined) return line;
+      this.#isEngineRunning = status.isEngine;
+      this.#tracedPid = status.pid;
     }
   }
 
-  tell(question: object): void {
-    this.#child.tell(JSON.stringify(question));
+  send(request: object): void {
+    this.#child.tell(JSON.stringify(request));
   }
 
   async kill(): Promise<void> {
-    if (this.#watchedPid !== undefined) killIfThere(this.#watchedPid);
+    if (this.#tracedPid !== undefined) killIfRunning(this.#tracedPid);
     await this.#child.kill();
   }
 
   async #nextLine(startMs: number): Promise<string> {
-    if (this.#isAtWork) return this.#child.nextLine(this.#limits.hangMs);
+    if (this.#isEngineRunning) return this.#child.nextLine(this.#limits.hangMs);
     try {
       return await this.#child.nextLine(startMs);
     } catch (error) {
-      throw error instanceof HangFailure ? new NotReady(startMs) : error;
+      throw error instanceof HangFailure ? new StartTimeoutError(startMs) : error;
     }
   }
 }
 
-function workerIn(line: string) {
-  const [who, pid] = line.split(" by ");
-  if (who !== SUITE_WORKS && who !== ENGINE_WORKS) return undefined;
-  return { isEngine: who === ENGINE_WORKS, pid: pid === undefined ? undefined : Number(pid) };
+function parseStatusLine(line: string) {
+  const [state, pid] = line.split(" by ");
+  if (state !== SUITE_RUNNING && state !== ENGINE_RUNNING) return undefined;
+  return { isEngine: state === ENGINE_RUNNING, pid: pid === undefined ? undefined : Number(pid) };
 }
 
-export class NotReady extends Error {
+export class StartTimeoutError extends Error {
   constructor(startMs: number) {
     super(`the engine did not start and create its first store within ${startMs / 1000} s`);
     this.name = "StartTimeoutError";
   }
 }
 
-function killIfThere(pid: number): void {
+function killIfRunning(pid: number): void {
   try {
     process.kill(pid, "SIGKILL");
   } catch (error) {

@@ -9,121 +9,121 @@ import { say } from "../../engines/conformance/say.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { FAULT_NAMES } from "../../reports/model/fault-kinds.ts";
 import { FaultCases } from "./cases.ts";
-import { liveWatched, writeInNeed } from "./lives.ts";
 import {
-  ENGINE_WORKS,
-  type EngineAnswer,
-  type EngineQuestion,
+  type CaseRequest,
+  type CaseResponse,
+  ENGINE_RUNNING,
   type EngineTask,
   OPENED,
-  SUITE_WORKS,
+  SUITE_RUNNING,
 } from "./messages.ts";
-import { markWrite, NotRecorded, type Recorder, recordOnce } from "./recorded-lives.ts";
-import { Stage, type StageOptions } from "./stage.ts";
+import { markWrite, type Recorder, RecordingError, recordOnce } from "./recorded-cycles.ts";
+import { StoreFixture, type StoreFixtureOptions } from "./store-fixture.ts";
+import { runRecordedCycles, writeUnderFaults } from "./write-cycles.ts";
 import { applyWrite } from "./writes.ts";
 
-async function tryCases(asked: EngineTask): Promise<void> {
-  const { task: _, specifier, ...task } = asked;
+async function serveCases(engineTask: EngineTask): Promise<void> {
+  const { task: _, specifier, ...task } = engineTask;
   const module = await loadEngine(specifier);
   // The recording is stored next to this process's directory, not inside it, so that a replacement
   // process can reuse it.
   const record: Recorder = (recorded, name, start) => {
     const dir = `${task.dir}-${name}`;
-    const watched = JSON.stringify({ ...asked, task: recorded, dir });
-    say(SUITE_WORKS);
+    const tracedTask = JSON.stringify({ ...engineTask, task: recorded, dir });
+    say(SUITE_RUNNING);
     try {
-      return recordOnce(dir, [process.execPath, process.argv[1]!, watched], start);
+      return recordOnce(dir, [process.execPath, process.argv[1]!, tracedTask], start);
     } finally {
-      say(ENGINE_WORKS);
+      say(ENGINE_RUNNING);
     }
   };
   const cases = await FaultCases.prepare({ module, ...task, record }, task.seed);
-  say(JSON.stringify(Object.fromEntries(FAULT_NAMES.map((name) => [name, cases.scopeOf(name)]))));
-  say(ENGINE_WORKS);
+  say(JSON.stringify(Object.fromEntries(FAULT_NAMES.map((name) => [name, cases.getScope(name)]))));
+  say(ENGINE_RUNNING);
   for await (const line of createInterface({ input: process.stdin })) {
-    const question = JSON.parse(line) as EngineQuestion;
+    const request = JSON.parse(line) as CaseRequest;
     try {
-      const answer =
-        "fault" in question
-          ? await cases.run(question.fault, question.n)
-          : await cases.judgeLeft(question);
-      sayAnswer(answer ?? null);
+      const response =
+        "fault" in request
+          ? await cases.run(request.fault, request.n)
+          : await cases.checkLeftover(request);
+      sendResponse(response ?? null);
     } catch (error) {
-      if (!(error instanceof NotRecorded)) throw error;
-      sayAnswer({ notTried: error.message });
+      if (!(error instanceof RecordingError)) throw error;
+      sendResponse({ notTried: error.message });
     }
   }
   process.exit(0);
 }
 
-function sayAnswer(answer: EngineAnswer): void {
-  say(JSON.stringify(answer));
+function sendResponse(response: CaseResponse): void {
+  say(JSON.stringify(response));
 }
 
 /**
  * Prints the number of each acknowledged write. The parent kills this process long before the loop
  * ends.
  */
-async function writeOn(task: EngineTask): Promise<void> {
-  const stage = new Stage(await load(task), false);
-  say(ENGINE_WORKS);
-  const engine = await stage.open();
+async function writeUntilKilled(task: EngineTask): Promise<void> {
+  const fixture = new StoreFixture(await load(task), false);
+  say(ENGINE_RUNNING);
+  const engine = await fixture.open();
   for (let n = 1; n < 1e6; n++) {
     await applyWrite(engine, n);
     say(String(n));
   }
 }
 
-async function liveOnce(task: EngineTask): Promise<void> {
+async function runTracedCycles(task: EngineTask): Promise<void> {
   const options = await load(task);
-  sayWatched();
-  await liveWatched(options, (what, write) => {
+  reportTracedProcess();
+  await runRecordedCycles(options, (what, write) => {
     markWrite(task.dir, what, write);
-    sayWatched();
+    reportTracedProcess();
   });
   process.exit(0);
 }
 
 async function recover(task: EngineTask): Promise<void> {
-  const stage = new Stage(await load(task), false);
-  sayWatched();
-  await (await stage.open()).close();
+  const fixture = new StoreFixture(await load(task), false);
+  reportTracedProcess();
+  await (await fixture.open()).close();
   process.exit(0);
 }
 
-async function writeOnce(task: EngineTask): Promise<void> {
-  const stage = new Stage(await load(task), false);
-  say(ENGINE_WORKS);
-  const engine = await stage.open();
+async function runFaultyCycle(task: EngineTask): Promise<void> {
+  const fixture = new StoreFixture(await load(task), false);
+  say(ENGINE_RUNNING);
+  const engine = await fixture.open();
   say(OPENED);
-  say(JSON.stringify(await writeInNeed(engine, () => say(ENGINE_WORKS))));
+  say(JSON.stringify(await writeUnderFaults(engine, () => say(ENGINE_RUNNING))));
   process.exit(0);
 }
 
-function sayWatched(): void {
-  say(`${ENGINE_WORKS} by ${process.pid}`);
+function reportTracedProcess(): void {
+  say(`${ENGINE_RUNNING} by ${process.pid}`);
 }
 
 /**
  * Loads the engine, including its native library, which most engines load only when they open their
  * first store.
  */
-async function load({ specifier, ...task }: EngineTask): Promise<StageOptions> {
+async function load({ specifier, ...task }: EngineTask): Promise<StoreFixtureOptions> {
   const options = { module: await loadEngine(specifier), ...task };
   const dir = `${task.dir}-first`;
-  await (await new Stage({ ...options, dir }, false).open()).close();
+  await (await new StoreFixture({ ...options, dir }, false).open()).close();
   fs.rmSync(dir, { recursive: true, force: true });
   return options;
 }
 
 const TASKS = {
-  try: tryCases,
-  write: writeOn,
+  try: serveCases,
+  write: writeUntilKilled,
   // Runs all write cycles under strace, to record their system calls.
-  live: liveOnce,
+  live: runTracedCycles,
   recover,
   // Runs one write cycle while the disk is full or failing.
-  "write in need": writeOnce,
+  "write in need": runFaultyCycle,
 } as const satisfies Readonly<Record<EngineTask["task"], unknown>>;
 
 answerToOwnName();

@@ -1,8 +1,8 @@
 // Messages between the fault suite and its engine processes.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
-import type { Need } from "./lives.ts";
-import type { Outcome } from "./reading.ts";
+import type { Outcome } from "./check-store.ts";
+import type { FaultyCycleResult } from "./write-cycles.ts";
 
 export interface EngineTask {
   /**
@@ -27,8 +27,8 @@ export interface EngineTask {
  * process repeats its line as a heartbeat, so that it is not treated as hung. A process that runs
  * under strace appends ` by PID`.
  */
-export const SUITE_WORKS = "suite works";
-export const ENGINE_WORKS = "engine works";
+export const SUITE_RUNNING = "suite works";
+export const ENGINE_RUNNING = "engine works";
 
 /** The line that a process prints once it has opened its store. */
 export const OPENED = "opened";
@@ -38,26 +38,26 @@ export const OPENED = "opened";
  * `acknowledged` is the number of the last acknowledged write; after injected I/O errors, the other
  * variant lists the values that each key may hold.
  */
-export type LeftStore = { readonly dir: string; readonly what: string } & (
+export type StoreAfterFault = { readonly dir: string; readonly what: string } & (
   | { readonly acknowledged: number }
-  | { readonly need: Need }
+  | { readonly faultyCycle: FaultyCycleResult }
 );
 
-export type EngineQuestion = { readonly fault: string; readonly n: number } | LeftStore;
+export type CaseRequest = { readonly fault: string; readonly n: number } | StoreAfterFault;
 
-export interface CaseAnswer {
+export interface FaultCaseResult {
   readonly outcome: Outcome;
   /** Describes the injected fault and what was observed. */
   readonly what: string;
   /** Whether a read returned a value that was never written. */
-  readonly isInvented?: boolean;
+  readonly hasUnwrittenValue?: boolean;
 }
 
 /**
  * The response to a request: null if the case does not exist, or `NotTried` if no case of this
  * fault can run.
  */
-export type EngineAnswer = CaseAnswer | NotTried | null;
+export type CaseResponse = FaultCaseResult | NotTried | null;
 
 export interface NotTried {
   readonly notTried: string;
@@ -76,5 +76,5 @@ export interface FaultScope {
    * Whether a separate process writes the store (outside.ts), so that the engine process only
    * checks the result.
    */
-  readonly isOutside?: boolean;
+  readonly hasExternalWriter?: boolean;
 }

@@ -20,18 +20,18 @@ const STRACE = [
 const WRITES = ["write", "pwrite64", "writev", "pwritev", "pwritev2"];
 const SYNCS = ["fsync", "fdatasync", "sync_file_range", "msync"];
 const READS = ["read", "pread64", "readv", "preadv", "preadv2"];
-const NAMES = ["rename", "renameat", "renameat2", "unlink", "unlinkat"];
+const RENAMES_AND_UNLINKS = ["rename", "renameat", "renameat2", "unlink", "unlinkat"];
 
-export const CALLS = {
+export const SYSCALLS_BY_KIND = {
   write: WRITES,
   sync: SYNCS,
   read: READS,
-  rename: NAMES,
+  rename: RENAMES_AND_UNLINKS,
   /** Calls that need free disk space. */
   grow: [...WRITES, "fallocate"],
 } as const satisfies Readonly<Record<string, readonly string[]>>;
 
-export type CallKind = keyof typeof CALLS;
+export type CallKind = keyof typeof SYSCALLS_BY_KIND;
 
 export interface Call {
   readonly name: string;
@@ -45,11 +45,11 @@ export interface Call {
 }
 
 /** Returns the reason why strace cannot be used on this machine, or undefined if it can. */
-export function whyNoStrace(): string | undefined {
+export function findStraceProblem(): string | undefined {
   if (process.platform !== "linux") return "it needs strace, which is only available on Linux";
   const inject = "inject=getpid:error=EIO:when=1..2";
-  const words = [...STRACE.slice(1), "-o", "/dev/null", "-e", "trace=getpid", "-e", inject, "true"];
-  const { error, status, stderr } = spawnSync("strace", words, { encoding: "utf8" });
+  const args = [...STRACE.slice(1), "-o", "/dev/null", "-e", "trace=getpid", "-e", inject, "true"];
+  const { error, status, stderr } = spawnSync("strace", args, { encoding: "utf8" });
   if (error !== undefined)
     return "it needs strace to trace the engine's system calls; install strace";
   return status === 0
@@ -58,12 +58,12 @@ export function whyNoStrace(): string | undefined {
 }
 
 /** Returns a command prefix that records all file-related system calls in the file `trace`. */
-export function throughRecorder(trace: string): string[] {
-  const names = new Set(Object.values(CALLS).flat());
+export function buildRecordingPrefix(trace: string): string[] {
+  const names = new Set(Object.values(SYSCALLS_BY_KIND).flat());
   // Print the path of each file descriptor, and up to 4096 bytes of each string, so that paths are
   // not truncated.
-  const shown = ["-y", "-s", "4096"];
-  return [...STRACE, "--seccomp-bpf", ...shown, "-e", `trace=${[...names]}`, "-o", trace];
+  const outputFlags = ["-y", "-s", "4096"];
+  return [...STRACE, "--seccomp-bpf", ...outputFlags, "-e", `trace=${[...names]}`, "-o", trace];
 }
 
 /**
@@ -77,18 +77,18 @@ export function readCalls(trace: string, dir: string, mark: string): Call[] {
   const tail = dir.split(path.sep).slice(-3).join(path.sep);
   const counts = new Map<string, number>();
   const all: Call[] = [];
-  let isAfter = false;
+  let isAfterMark = false;
   for (const line of fs.readFileSync(trace, "latin1").split("\n")) {
     const [, thread, name = ""] = /^(\d+) +(\w+)\(/.exec(line) ?? [];
     if (name === "") continue;
-    if (!isAfter) isAfter = name === "write" && line.includes(`, "${mark}\\n"`);
+    if (!isAfterMark) isAfterMark = name === "write" && line.includes(`, "${mark}\\n"`);
     const at = line.indexOf(tail);
     if (at < 0) continue;
     const [, file = ""] = /^\/?([^>"]*)/.exec(line.slice(at + tail.length)) ?? [];
     const counter = `${thread} ${name}`;
     const nth = (counts.get(counter) ?? 0) + 1;
     counts.set(counter, nth);
-    if (isAfter) all.push({ name, nth, file });
+    if (isAfterMark) all.push({ name, nth, file });
   }
   return all;
 }
@@ -111,19 +111,19 @@ interface Injection {
 /**
  * Returns a command prefix that injects errors into the system calls on these files below `dir`.
  */
-export function throughFaults(
+export function buildInjectionPrefix(
   { calls, error, first, last }: Injection,
   dir: string,
   files: readonly string[],
 ): string[] {
-  const names = new Set(files.flatMap((file) => [file, ...nextNames(file)]));
+  const names = new Set(files.flatMap((file) => [file, ...listNextFileNames(file)]));
   const paths = [...names].flatMap((file) => ["-P", path.join(dir, file)]);
   const inject = `inject=${calls}:error=${error}:when=${first}..${last}`;
   const output = ["-o", "/dev/null"];
   return [...STRACE, "--seccomp-bpf", ...output, ...paths, "-e", `trace=${calls}`, "-e", inject];
 }
 
-function nextNames(file: string): string[] {
+function listNextFileNames(file: string): string[] {
   const [, before, number, after] = /^(.*?)(\d{4,})(\D*)$/.exec(file) ?? [];
   if (number === undefined) return [];
   return Array.from({ length: NEXT_FILES }, (_, i) => {

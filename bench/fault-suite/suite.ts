@@ -14,23 +14,23 @@ import type { Durability, EngineModule, EngineOptions } from "../../engines/engi
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import type { FaultRow } from "../../reports/model/fault-result.ts";
-import { EngineChild, type Limits, NotReady } from "./engine-child.ts";
-import type { CaseAnswer, EngineQuestion, EngineTask, FaultScope, NotTried } from "./messages.ts";
-import { OutsideCases, PROGRAM } from "./outside.ts";
+import { EngineChild, type FaultSuiteLimits, StartTimeoutError } from "./engine-child.ts";
+import { ENGINE_PROCESS_PATH, ExternalWriterCases } from "./external-writer.ts";
+import type { CaseRequest, EngineTask, FaultCaseResult, FaultScope, NotTried } from "./messages.ts";
 
 const INTERRUPTED = "the run was interrupted";
-const TIME_OVER = "the time limit was reached; increase --time";
+const TIME_LIMIT_REACHED = "the time limit was reached; increase --time";
 /**
  * Notes on the cases that a fault excludes, because no engine could distinguish them from an intact
  * store.
  */
-const NOT_AMONG: Partial<Record<FaultName, string>> = {
+const EXCLUDED_CASE_NOTES: Partial<Record<FaultName, string>> = {
   "older file":
     "rolling back an open log, or the entire directory, to an earlier state is undetectable, " +
     "so these cases are not counted",
 };
 
-export interface TriedEngine {
+export interface FaultSuiteEngine {
   /** The name shown in the result rows. Two modules may have the same name. */
   readonly name: string;
   readonly specifier: string;
@@ -46,8 +46,8 @@ export interface FaultSuiteOptions {
    * The time budget per engine and fault, including a share of the engine's startup. The last case
    * may overrun it.
    */
-  readonly secondsEach: number;
-  readonly limits: Limits;
+  readonly secondsPerFault: number;
+  readonly limits: FaultSuiteLimits;
   /** The maximum number of cases per engine and fault; unlimited by default. */
   readonly casesMax?: number;
   /** The number of a single case to run. By default, all cases run in order. */
@@ -57,7 +57,7 @@ export interface FaultSuiteOptions {
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Returns the command that reproduces a case. */
-  readonly commandOf: (engine: string, fault: FaultName, n: number) => string;
+  readonly formatReproCommand: (engine: string, fault: FaultName, n: number) => string;
   readonly onRow: (row: FaultRow) => void;
 }
 
@@ -66,33 +66,33 @@ type Counts = Pick<
   | ("cases" | "detected" | "recovered" | "prefix" | "wrongValue" | "missingKey")
   | ("resurrected" | "crash" | "hang")
 >;
-type Counted = Exclude<keyof Counts, "cases">;
+type CountedOutcome = Exclude<keyof Counts, "cases">;
 
-interface Seen extends Omit<CaseAnswer, "outcome"> {
-  readonly outcome: Counted;
+interface ObservedCase extends Omit<FaultCaseResult, "outcome"> {
+  readonly outcome: CountedOutcome;
 }
 
-const HARMLESS: ReadonlySet<Counted> = new Set(["detected", "recovered", "prefix"]);
+const HARMLESS: ReadonlySet<CountedOutcome> = new Set(["detected", "recovered", "prefix"]);
 
 /** Runs all faults against one engine. Rejects if its initial store cannot be created in time. */
-export async function hurtEngine(
-  engine: TriedEngine,
+export async function runFaultSuiteOnEngine(
+  engine: FaultSuiteEngine,
   options: FaultSuiteOptions,
 ): Promise<FaultRow[]> {
-  const patient = new Patient(engine, options);
+  const runner = new EngineFaultRunner(engine, options);
   const rows: FaultRow[] = [];
   try {
-    if (!(await patient.isReady()))
-      throw new Error(`cannot create the initial store: ${TIME_OVER}`);
+    if (!(await runner.ensureStarted()))
+      throw new Error(`cannot create the initial store: ${TIME_LIMIT_REACHED}`);
     for (const [i, fault] of options.faults.entries()) {
       if (options.signal.aborted) break;
-      const row = await patient.rowOf(fault, options.faults.length - i);
+      const row = await runner.runFault(fault, options.faults.length - i);
       rows.push(row);
       options.onRow(row);
     }
     return rows;
   } finally {
-    await patient.close();
+    await runner.close();
   }
 }
 
@@ -113,56 +113,65 @@ class Tally {
    * The number of skipped cases, which would change nothing or be indistinguishable from an intact
    * store.
    */
-  idle = 0;
+  skipped = 0;
   example: FaultRow["example"];
-  #isInvented = false;
+  #exampleHasUnwrittenValue = false;
 
   /**
    * @param isAlwaysExample whether to keep the case as the example even if its outcome is harmless
    */
-  add({ outcome, what, isInvented = false }: Seen, isTold: boolean, command: () => string): void {
+  add(
+    { outcome, what, hasUnwrittenValue = false }: ObservedCase,
+    isAlwaysExample: boolean,
+    command: () => string,
+  ): void {
     this.counts.cases++;
     this.counts[outcome]++;
-    if (HARMLESS.has(outcome) && !isTold) return;
+    if (HARMLESS.has(outcome) && !isAlwaysExample) return;
     // Keep the first example, except that a value that was never written replaces a less serious
     // one.
-    if (this.example !== undefined && (!isInvented || this.#isInvented)) return;
-    this.#isInvented = isInvented;
+    if (this.example !== undefined && (!hasUnwrittenValue || this.#exampleHasUnwrittenValue))
+      return;
+    this.#exampleHasUnwrittenValue = hasUnwrittenValue;
     this.example = { what, command: command() };
   }
 }
 
 /** Runs the fault cases of one engine, and manages the child process that executes them. */
-class Patient {
-  readonly #engine: TriedEngine;
+class EngineFaultRunner {
+  readonly #engine: FaultSuiteEngine;
   readonly #options: FaultSuiteOptions;
   readonly #dir: string;
-  readonly #outside: OutsideCases;
+  readonly #externalWriter: ExternalWriterCases;
   /** The deadline for all faults of this engine. */
   readonly #endNs: number;
   #child: EngineChild | undefined;
   #scopes: Readonly<Record<string, FaultScope>> = {};
 
-  constructor(engine: TriedEngine, options: FaultSuiteOptions) {
+  constructor(engine: FaultSuiteEngine, options: FaultSuiteOptions) {
     this.#engine = engine;
     this.#options = options;
-    this.#endNs = options.clock.now() + options.faults.length * options.secondsEach * 1e9;
+    this.#endNs = options.clock.now() + options.faults.length * options.secondsPerFault * 1e9;
     // Resolve symbolic links, because strace prints real paths.
     this.#dir = fs.realpathSync(fs.mkdtempSync(path.join(options.dir, "engine-")));
-    this.#outside = new OutsideCases(this.#taskIn(this.#dir), options.dir, options.limits);
+    this.#externalWriter = new ExternalWriterCases(
+      this.#createTask(this.#dir),
+      options.dir,
+      options.limits,
+    );
   }
 
-  async rowOf(fault: FaultName, faultsLeft: number): Promise<FaultRow> {
+  async runFault(fault: FaultName, faultsLeft: number): Promise<FaultRow> {
     const { clock, durability, only } = this.#options;
     const tally = new Tally();
-    let end: string | undefined = TIME_OVER;
-    if (await this.isReady()) {
+    let end: string | undefined = TIME_LIMIT_REACHED;
+    if (await this.ensureStarted()) {
       const now = clock.now();
-      end = await this.#tryCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
+      end = await this.#runCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
     }
     const { possible } = this.#scopes[fault]!;
-    const idle = only === undefined ? tally.idle : 0;
-    const note = this.#noteOf(fault, tally, end);
+    const idle = only === undefined ? tally.skipped : 0;
+    const note = this.#formatNote(fault, tally, end);
     return {
       engine: this.#engine.name,
       engineVersion: this.#engine.module.version(),
@@ -176,13 +185,13 @@ class Patient {
   }
 
   async close(): Promise<void> {
-    await this.#end();
+    await this.#stopChild();
     fs.rmSync(this.#dir, { recursive: true, force: true });
   }
 
   /** Returns the reason for stopping early, or undefined if all cases ran. */
-  async #tryCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
-    const { clock, signal, casesMax, only, limits, commandOf } = this.#options;
+  async #runCases(fault: FaultName, endNs: number, tally: Tally): Promise<string | undefined> {
+    const { clock, signal, casesMax, only, limits, formatReproCommand } = this.#options;
     const { specifier } = this.#engine;
     const { counts } = tally;
     const { possible } = this.#scopes[fault]!;
@@ -190,11 +199,12 @@ class Patient {
     const last = only === undefined ? possible : Math.min(only + 1, possible);
     for (let n = first; n < last && counts.cases !== casesMax; n++) {
       if (signal.aborted) return INTERRUPTED;
-      if (!(await this.isReady()) || (n > first && clock.now() > endNs)) return TIME_OVER;
-      const seen = await this.#try(fault, n);
-      if (seen === undefined) tally.idle++;
+      if (!(await this.ensureStarted()) || (n > first && clock.now() > endNs))
+        return TIME_LIMIT_REACHED;
+      const seen = await this.#runCase(fault, n);
+      if (seen === undefined) tally.skipped++;
       else if ("notTried" in seen) return seen.notTried;
-      else tally.add(seen, only !== undefined, () => commandOf(specifier, fault, n));
+      else tally.add(seen, only !== undefined, () => formatReproCommand(specifier, fault, n));
       if (counts.crash + counts.hang < limits.failuresMax) continue;
       return `the remaining cases were skipped after ${limits.failuresMax} crashes and hangs`;
     }
@@ -202,25 +212,25 @@ class Patient {
   }
 
   /** @param end the reason for stopping early, if any */
-  #noteOf(fault: FaultName, { counts, idle }: Tally, end: string | undefined): string {
+  #formatNote(fault: FaultName, { counts, skipped }: Tally, end: string | undefined): string {
     const { how, notTried = end, possible } = this.#scopes[fault]!;
-    const notes = [NOT_AMONG[fault]];
-    if (counts.cases > 0) notes.unshift(how, end === TIME_OVER ? undefined : end);
+    const notes = [EXCLUDED_CASE_NOTES[fault]];
+    if (counts.cases > 0) notes.unshift(how, end === TIME_LIMIT_REACHED ? undefined : end);
     else if (notTried !== undefined) notes.unshift(`not tried: ${notTried}`);
-    else if (idle > 0)
+    else if (skipped > 0)
       notes.unshift("no cases: each would be indistinguishable from an intact store");
     else if (possible === 0) notes.unshift("no cases: no file of the store is large enough");
     return notes.filter((note) => note !== undefined).join("; ");
   }
 
   /** Resolves to undefined if the case does not exist. */
-  async #try(fault: FaultName, n: number): Promise<Seen | NotTried | undefined> {
+  async #runCase(fault: FaultName, n: number): Promise<ObservedCase | NotTried | undefined> {
     try {
-      const question = this.#scopes[fault]!.isOutside
-        ? await this.#outside.play(fault, n)
+      const request = this.#scopes[fault]!.hasExternalWriter
+        ? await this.#externalWriter.runWriter(fault, n)
         : { fault, n };
-      if (question === undefined || "notTried" in question) return question;
-      return await this.#ask(question);
+      if (request === undefined || "notTried" in request) return request;
+      return await this.#sendRequest(request);
     } catch (error) {
       if (!(error instanceof ConformanceFailure)) throw error;
       if (error instanceof EndFailure && error.isAsked) return { notTried: INTERRUPTED };
@@ -229,12 +239,12 @@ class Patient {
     }
   }
 
-  async #ask(question: EngineQuestion): Promise<CaseAnswer | NotTried | undefined> {
+  async #sendRequest(request: CaseRequest): Promise<FaultCaseResult | NotTried | undefined> {
     try {
-      this.#child!.tell(question);
-      return JSON.parse(await this.#child!.nextAnswer()) ?? undefined;
+      this.#child!.send(request);
+      return JSON.parse(await this.#child!.readResponse()) ?? undefined;
     } catch (error) {
-      await this.#end();
+      await this.#stopChild();
       throw error;
     }
   }
@@ -243,7 +253,7 @@ class Patient {
    * Starts the engine process unless it is running. Returns false if the deadline has passed, or
    * passes during startup.
    */
-  async isReady(): Promise<boolean> {
+  async ensureStarted(): Promise<boolean> {
     const { clock, dir: tempDir, limits } = this.#options;
     const leftMs = (this.#endNs - clock.now()) / 1e6;
     if (leftMs <= 0) return false;
@@ -251,25 +261,25 @@ class Patient {
     const dir = path.join(this.#dir, "cases");
     fs.rmSync(dir, { recursive: true, force: true });
     fs.mkdirSync(dir, { recursive: true });
-    const task = { ...this.#taskIn(dir), task: "try" };
-    this.#child = new EngineChild(launch(task, tempDir, PROGRAM), limits);
+    const task = { ...this.#createTask(dir), task: "try" };
+    this.#child = new EngineChild(launch(task, tempDir, ENGINE_PROCESS_PATH), limits);
     try {
-      const scopes = await this.#child.nextAnswer(Math.min(leftMs, limits.startMs));
+      const scopes = await this.#child.readResponse(Math.min(leftMs, limits.startMs));
       this.#scopes = JSON.parse(scopes);
       return true;
     } catch (error) {
-      await this.#end();
-      if (error instanceof NotReady && leftMs < limits.startMs) return false;
+      await this.#stopChild();
+      if (error instanceof StartTimeoutError && leftMs < limits.startMs) return false;
       throw error;
     }
   }
 
-  async #end(): Promise<void> {
+  async #stopChild(): Promise<void> {
     await this.#child?.kill();
     this.#child = undefined;
   }
 
-  #taskIn(dir: string): Omit<EngineTask, "task"> {
+  #createTask(dir: string): Omit<EngineTask, "task"> {
     const { durability, seed } = this.#options;
     const { specifier, settings } = this.#engine;
     return { specifier, durability, settings, seed, dir };

@@ -30,10 +30,10 @@ export const FOREIGN = -1;
 type Change = readonly [key: number, isDelete: boolean];
 
 /** Returns the changes of write `n` (1-based): a single put or delete, or a batch of them. */
-export function changesOf(n: number, batches: boolean): readonly Change[] {
+export function getWriteChanges(n: number, supportsBatches: boolean): readonly Change[] {
   const key = (n * 7 + Math.floor(n / KEYS) * 3) % KEYS;
   if (n % 6 === 5) return [[key, true]];
-  if (!batches || n % 9 !== 4) return [[key, false]];
+  if (!supportsBatches || n % 9 !== 4) return [[key, false]];
   return [
     [key, false],
     [(key + 11) % KEYS, false],
@@ -41,7 +41,7 @@ export function changesOf(n: number, batches: boolean): readonly Change[] {
   ];
 }
 
-function valueFor(write: number): Uint8Array {
+function createValue(write: number): Uint8Array {
   const text = `value of write ${write}. `;
   const length = write % LARGE_EVERY === 0 ? LARGE_BYTES : text.length + ((write * 53) % 180);
   return encoder.encode(text.padEnd(length, "abcdefghijklmnopqrstuvwxyz, "));
@@ -51,34 +51,35 @@ function valueFor(write: number): Uint8Array {
  * Returns the number of the write that produced `value`: 0 for no value, and FOREIGN if no write
  * produced it.
  */
-export function writeOf(value: Uint8Array | undefined): number {
+export function identifyWrite(value: Uint8Array | undefined): number {
   if (value === undefined) return 0;
   const write = Number(/^value of write (\d+)\. /.exec(decoder.decode(value.subarray(0, 40)))?.[1]);
   if (!Number.isSafeInteger(write)) return FOREIGN;
-  return Buffer.compare(value, valueFor(write)) === 0 ? write : FOREIGN;
+  return Buffer.compare(value, createValue(write)) === 0 ? write : FOREIGN;
 }
 
 /** Applies write `n` to the engine. */
 export function applyWrite(engine: Engine, n: number): MaybePromise<void> {
-  const changes = changesOf(n, engine.supports.atomicBatch);
+  const changes = getWriteChanges(n, engine.supports.atomicBatch);
   const [[key, isDelete]] = changes as [Change];
   if (changes.length === 1) {
-    return isDelete ? engine.delete(KEY_BYTES[key]!) : engine.put(KEY_BYTES[key]!, valueFor(n));
+    return isDelete ? engine.delete(KEY_BYTES[key]!) : engine.put(KEY_BYTES[key]!, createValue(n));
   }
   const batch = new WriteBatch();
-  for (const [each, isGone] of changes) {
-    if (isGone) batch.delete(KEY_BYTES[each]!);
-    else batch.put(KEY_BYTES[each]!, valueFor(n));
+  for (const [batchKey, isBatchDelete] of changes) {
+    if (isBatchDelete) batch.delete(KEY_BYTES[batchKey]!);
+    else batch.put(KEY_BYTES[batchKey]!, createValue(n));
   }
   return engine.batch(batch);
 }
 
 /** Returns the expected state after each of the writes 0 to `last`. State 0 is the empty store. */
-export function statesOf(last: number, batches: boolean): readonly State[] {
+export function computeExpectedStates(last: number, supportsBatches: boolean): readonly State[] {
   const states: State[] = [KEY_NAMES.map(() => 0)];
   for (let n = 1; n <= last; n++) {
     const state = [...states[n - 1]!];
-    for (const [key, isDelete] of changesOf(n, batches)) state[key] = isDelete ? 0 : n;
+    for (const [key, isDelete] of getWriteChanges(n, supportsBatches))
+      state[key] = isDelete ? 0 : n;
     states.push(state);
   }
   return states;

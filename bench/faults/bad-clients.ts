@@ -8,19 +8,19 @@ import http2 from "node:http2";
 import net from "node:net";
 import { systemTimer } from "../measure/timer.ts";
 
-const SILENT = 300;
-const EVERY_NS = 10e6;
+const STALLED_CONNECTIONS = 300;
+const INTERVAL_NS = 10e6;
 const METHOD = "/ringbench.v1.KeyValue/Get";
-const HUGE = Buffer.from([0, 0x40, 0, 0, 0]);
-const NOISE = Buffer.from([0, 0, 0, 0, 3, 0xff, 0xff, 0xff]);
+const OVERSIZED_MESSAGE_HEADER = Buffer.from([0, 0x40, 0, 0, 0]);
+const MALFORMED_MESSAGE = Buffer.from([0, 0, 0, 0, 3, 0xff, 0xff, 0xff]);
 
 const [address = ""] = process.argv.slice(2);
 const { hostname, port } = new URL(`http://${address}`);
 
-function stayBehind(): void {
+function holdStalledConnection(): void {
   const socket = net.connect(Number(port), hostname);
   socket.on("error", () => {});
-  socket.on("close", () => systemTimer.after(EVERY_NS, stayBehind));
+  socket.on("close", () => systemTimer.after(INTERVAL_NS, holdStalledConnection));
   socket.write("PRI * HT");
 }
 
@@ -30,16 +30,16 @@ function sendNoise(): void {
   socket.end("\xff".repeat(2000), "latin1");
 }
 
-function session(): http2.ClientHttp2Session {
+function openSession(): http2.ClientHttp2Session {
   const opened = http2.connect(`http://${address}`);
   opened.on("error", () => {});
   return opened;
 }
 
-let current = session();
+let current = openSession();
 
-function ask(body: Buffer): void {
-  if (current.closed || current.destroyed) current = session();
+function sendRequest(body: Buffer): void {
+  if (current.closed || current.destroyed) current = openSession();
   const stream = current.request({
     ":method": "POST",
     ":path": METHOD,
@@ -51,11 +51,11 @@ function ask(body: Buffer): void {
   stream.end(body);
 }
 
-for (let i = 0; i < SILENT; i++) stayBehind();
-const goOn = (): void => {
+for (let i = 0; i < STALLED_CONNECTIONS; i++) holdStalledConnection();
+const sendBadTraffic = (): void => {
   sendNoise();
-  ask(HUGE);
-  ask(NOISE);
-  systemTimer.after(EVERY_NS, goOn);
+  sendRequest(OVERSIZED_MESSAGE_HEADER);
+  sendRequest(MALFORMED_MESSAGE);
+  systemTimer.after(INTERVAL_NS, sendBadTraffic);
 };
-goOn();
+sendBadTraffic();

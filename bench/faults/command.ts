@@ -9,17 +9,17 @@ import fs from "node:fs";
 import path from "node:path";
 import { formatCommand } from "../../reports/text/format.ts";
 import type { Timer } from "../measure/timer.ts";
-import { killAtEnd } from "../system/reaper.ts";
+import { killOnExit } from "../system/reaper.ts";
 import { StoreError } from "../system/store-error.ts";
-import { commandWithoutPasswords, outputWithoutPasswords } from "../system/without-passwords.ts";
+import { redactCommand, redactCommandOutput } from "../system/without-passwords.ts";
 
 /** The time limit of a command. */
-const COMMAND_SECONDS = 60;
+const TIMEOUT_SECONDS = 60;
 /** The time between SIGTERM and SIGKILL. */
 const GRACE_SECONDS = 5;
-const COMPLAINT_BYTES = 4096;
+const STDERR_BYTES_MAX = 4096;
 
-interface CommandWorld {
+interface CommandDeps {
   readonly timer: Timer;
   /** An existing directory. */
   readonly dir: string;
@@ -32,18 +32,18 @@ export class RunningCommand {
   readonly #timer: Timer;
   #cancelKill: (() => void) | undefined;
 
-  constructor(words: readonly string[], { timer, dir }: CommandWorld) {
+  constructor(argv: readonly string[], { timer, dir }: CommandDeps) {
     const file = path.join(dir, "stderr");
-    const errors = fs.openSync(file, "w+");
+    const stderrFd = fs.openSync(file, "w+");
     fs.rmSync(file);
     this.#timer = timer;
-    this.#child = start(words, errors);
-    this.ended = this.#watch(words, errors);
+    this.#child = start(argv, stderrFd);
+    this.ended = this.#watch(argv, stderrFd);
   }
 
   /** Ensures that the command is killed if it is still running when this process exits. */
-  tieToProcess(): void {
-    killAtEnd(this.#child, "group");
+  killOnExit(): void {
+    killOnExit(this.#child, "group");
   }
 
   /** Sends SIGTERM to the command's process group, and SIGKILL after the grace period. */
@@ -57,42 +57,42 @@ export class RunningCommand {
     signalGroup(this.#child, "SIGKILL");
   }
 
-  async #watch(words: readonly string[], errors: number): Promise<void> {
-    const name = formatCommand(commandWithoutPasswords(words));
-    let isLate = false;
-    const cancel = this.#timer.after(COMMAND_SECONDS * 1e9, () => {
-      isLate = true;
+  async #watch(argv: readonly string[], stderrFd: number): Promise<void> {
+    const name = formatCommand(redactCommand(argv));
+    let hasTimedOut = false;
+    const cancel = this.#timer.after(TIMEOUT_SECONDS * 1e9, () => {
+      hasTimedOut = true;
       this.stop();
     });
     try {
-      const how = await howEnded(this.#child);
-      if (how === undefined && !isLate) return;
-      const what = isLate ? `timed out after ${COMMAND_SECONDS} s` : how;
-      const said = outputWithoutPasswords(firstLineOf(errors), words);
-      const why = said === "" ? "" : `: ${said}`;
+      const failure = await waitForExit(this.#child);
+      if (failure === undefined && !hasTimedOut) return;
+      const what = hasTimedOut ? `timed out after ${TIMEOUT_SECONDS} s` : failure;
+      const stderrLine = redactCommandOutput(readFirstLine(stderrFd), argv);
+      const why = stderrLine === "" ? "" : `: ${stderrLine}`;
       throw new StoreError("STORE_COMMAND", `\`${name}\` ${what}${why}`);
     } finally {
       cancel();
       // Child processes of a stopped command may have outlived it.
       if (this.#cancelKill !== undefined) this.kill();
       this.#cancelKill?.();
-      fs.closeSync(errors);
+      fs.closeSync(stderrFd);
     }
   }
 }
 
 /** Starts a command without waiting for it, for use when this process is about to exit. */
-export function startAlone(words: readonly string[]): void {
-  start(words, "ignore").on("error", () => {});
+export function startDetachedCommand(argv: readonly string[]): void {
+  start(argv, "ignore").on("error", () => {});
 }
 
 /** Starts the command in its own process group, so that Ctrl-C in a terminal does not reach it. */
-function start([program, ...args]: readonly string[], errors: number | "ignore"): ChildProcess {
-  return spawn(program!, args, { stdio: ["ignore", "ignore", errors], detached: true });
+function start([program, ...args]: readonly string[], stderrFd: number | "ignore"): ChildProcess {
+  return spawn(program!, args, { stdio: ["ignore", "ignore", stderrFd], detached: true });
 }
 
 /** Resolves to a description of the failure, or to undefined if the command succeeded. */
-function howEnded(child: ChildProcess): Promise<string | undefined> {
+function waitForExit(child: ChildProcess): Promise<string | undefined> {
   return new Promise((resolve) => {
     child.once("error", ({ code }: NodeJS.ErrnoException) => {
       const why = code === "ENOENT" ? "program not found" : "the file is not executable";
@@ -115,8 +115,8 @@ function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
   }
 }
 
-function firstLineOf(file: number): string {
-  const bytes = Buffer.alloc(COMPLAINT_BYTES);
+function readFirstLine(file: number): string {
+  const bytes = Buffer.alloc(STDERR_BYTES_MAX);
   const text = bytes.toString("utf8", 0, fs.readSync(file, bytes, 0, bytes.length, 0));
   return text.trim().split("\n")[0]!.trim();
 }

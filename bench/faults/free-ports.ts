@@ -14,9 +14,9 @@ export const HOST = "127.0.0.1";
  */
 export const PORTS_DIR = `/tmp/ringbench-ports-${process.getuid?.()}`;
 const PORT_MAX = 65_535;
-const LOOK_EVERY_NS = 50e6;
+const POLL_INTERVAL_NS = 50e6;
 /** The number of failed attempts after which `onWait` is called. */
-const LOOKS_IN_SILENCE = 40;
+const ATTEMPTS_BEFORE_NOTICE = 40;
 
 /**
  * Takes a lock that must be held from the search for free ports until the nodes listen there.
@@ -26,7 +26,7 @@ const LOOKS_IN_SILENCE = 40;
  *   minutes to open.
  */
 export async function lockPorts(timer: Timer, onWait?: () => void): Promise<FolderLock> {
-  for (let looks = 1; ; looks++) {
+  for (let attempts = 1; ; attempts++) {
     try {
       nodeFileSystem.makeDirSync(PORTS_DIR);
       return nodeFileSystem.lockSync(PORTS_DIR);
@@ -35,13 +35,13 @@ export async function lockPorts(timer: Timer, onWait?: () => void): Promise<Fold
       // File systems without locks must not prevent starting a cluster.
       if (!isHeld) return { release: () => {} };
     }
-    if (looks === LOOKS_IN_SILENCE) onWait?.();
-    await new Promise<void>((resolve) => void timer.after(LOOK_EVERY_NS, resolve));
+    if (attempts === ATTEMPTS_BEFORE_NOTICE) onWait?.();
+    await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_NS, resolve));
   }
 }
 
 /** Returns the ports that are in use. */
-export async function takenPorts(ports: readonly number[]): Promise<number[]> {
+export async function findPortsInUse(ports: readonly number[]): Promise<number[]> {
   const taken: number[] = [];
   for (const port of ports) if (!(await isFree(port))) taken.push(port);
   return taken;
@@ -51,21 +51,21 @@ export async function takenPorts(ports: readonly number[]): Promise<number[]> {
  * Returns `count` consecutive ports, starting at `first`. Rejects with ClusterError
  * CLUSTER_SETTINGS if any of them is in use.
  */
-export async function portsFrom(first: number, count: number): Promise<number[]> {
+export async function requirePortRange(first: number, count: number): Promise<number[]> {
   const ports = Array.from({ length: count }, (_, i) => first + i);
-  const taken = await takenPorts(ports.filter((port) => port <= PORT_MAX));
+  const taken = await findPortsInUse(ports.filter((port) => port <= PORT_MAX));
   if (taken.length === 0 && first + count - 1 <= PORT_MAX) return ports;
   const why =
     taken.length === 0
       ? `the highest port is ${PORT_MAX}`
       : `these are in use: ${taken.join(", ")}`;
-  const cure = "choose another first port, or omit it to use the next free ports";
+  const advice = "choose another first port, or omit it to use the next free ports";
   const what = `the cluster requires ports ${first} to ${first + count - 1}`;
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}, but ${why}; ${cure}`);
+  throw new ClusterError("CLUSTER_SETTINGS", `${what}, but ${why}; ${advice}`);
 }
 
 /** Returns the first `count` free ports at or above `first`. */
-export async function freePorts(first: number, count: number): Promise<number[]> {
+export async function findFreePorts(first: number, count: number): Promise<number[]> {
   const ports: number[] = [];
   for (let port = first; ports.length < count && port <= PORT_MAX; port++) {
     if (await isFree(port)) ports.push(port);

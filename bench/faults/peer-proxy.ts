@@ -15,62 +15,62 @@ const CONNECTION_OPTIONS = { agent: false, noDelay: true };
  * Returns the port of the link to the peer that listens on `peerPort`, or undefined for an unknown
  * peer.
  */
-type LinkTo = (peerPort: number) => Promise<number> | undefined;
+type FindLinkPort = (peerPort: number) => Promise<number> | undefined;
 
 export class PeerProxy {
   readonly #server: http.Server;
   readonly #tunnels = new Set<Duplex>();
 
-  private constructor(linkTo: LinkTo) {
+  private constructor(findLinkPort: FindLinkPort) {
     this.#server = http.createServer(async (request, response) => {
       const { method, headers, url } = request;
       // Requests to a proxy carry an absolute URL.
-      const to = URL.canParse(url!) ? new URL(url!) : undefined;
-      const port = to && (await linkTo(Number(to.port)));
+      const targetUrl = URL.canParse(url!) ? new URL(url!) : undefined;
+      const port = targetUrl && (await findLinkPort(Number(targetUrl.port)));
       if (port === undefined) {
         response.destroy();
         return;
       }
-      const onward = http.request({
+      const upstreamRequest = http.request({
         host: HOST,
         port,
-        path: to!.pathname + to!.search,
+        path: targetUrl!.pathname + targetUrl!.search,
         method,
         headers,
         ...CONNECTION_OPTIONS,
       });
-      onward.on("error", () => response.destroy());
-      response.on("close", () => onward.destroy());
-      onward.on("response", (answer) => {
-        answer.on("error", () => response.destroy());
-        response.writeHead(answer.statusCode!, answer.headers);
+      upstreamRequest.on("error", () => response.destroy());
+      response.on("close", () => upstreamRequest.destroy());
+      upstreamRequest.on("response", (upstreamResponse) => {
+        upstreamResponse.on("error", () => response.destroy());
+        response.writeHead(upstreamResponse.statusCode!, upstreamResponse.headers);
         response.flushHeaders();
-        answer.pipe(response);
+        upstreamResponse.pipe(response);
       });
-      request.pipe(onward);
+      request.pipe(upstreamRequest);
     });
     this.#server.keepAliveTimeout = 0;
-    this.#server.on("connect", async ({ url }, near, head) => {
-      this.#tunnels.add(near);
-      near.on("close", () => this.#tunnels.delete(near));
-      near.on("error", () => near.destroy());
-      const port = await linkTo(Number(url!.slice(url!.lastIndexOf(":") + 1)));
-      if (port === undefined || near.destroyed) {
-        near.destroy();
+    this.#server.on("connect", async ({ url }, clientSocket, head) => {
+      this.#tunnels.add(clientSocket);
+      clientSocket.on("close", () => this.#tunnels.delete(clientSocket));
+      clientSocket.on("error", () => clientSocket.destroy());
+      const port = await findLinkPort(Number(url!.slice(url!.lastIndexOf(":") + 1)));
+      if (port === undefined || clientSocket.destroyed) {
+        clientSocket.destroy();
         return;
       }
-      const far = net.connect({ host: HOST, port, noDelay: true });
-      far.on("error", () => near.destroy());
-      far.on("close", () => near.destroy());
-      near.on("close", () => far.destroy());
-      near.write("HTTP/1.1 200 OK\r\n\r\n");
-      far.write(head);
-      near.pipe(far).pipe(near);
+      const upstreamSocket = net.connect({ host: HOST, port, noDelay: true });
+      upstreamSocket.on("error", () => clientSocket.destroy());
+      upstreamSocket.on("close", () => clientSocket.destroy());
+      clientSocket.on("close", () => upstreamSocket.destroy());
+      clientSocket.write("HTTP/1.1 200 OK\r\n\r\n");
+      upstreamSocket.write(head);
+      clientSocket.pipe(upstreamSocket).pipe(clientSocket);
     });
   }
 
-  static async open(linkTo: LinkTo): Promise<PeerProxy> {
-    const proxy = new PeerProxy(linkTo);
+  static async open(findLinkPort: FindLinkPort): Promise<PeerProxy> {
+    const proxy = new PeerProxy(findLinkPort);
     await new Promise<void>((resolve) => proxy.#server.listen(0, HOST, resolve));
     return proxy;
   }
@@ -82,7 +82,7 @@ export class PeerProxy {
   async close(): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.#server.closeAllConnections();
-    for (const near of this.#tunnels) near.destroy();
+    for (const clientSocket of this.#tunnels) clientSocket.destroy();
     await closed;
   }
 }

@@ -4,11 +4,11 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/timer.ts";
-import { Cuts } from "./cuts.ts";
 import { HOST } from "./free-ports.ts";
+import { ServerPartitions } from "./server-partitions.ts";
 import { TcpProxy } from "./tcp-proxy.ts";
 
-export interface LinkWorld {
+export interface ServerLinkDeps {
   readonly clock: Clock;
   readonly timer: Timer;
   /** Prints a one-line warning for the user. */
@@ -20,30 +20,30 @@ interface Link {
   readonly proxy: Promise<TcpProxy>;
 }
 
-export class ServerLinks extends Cuts {
+export class ServerLinks extends ServerPartitions {
   readonly #ports: ReadonlyMap<string, number>;
-  readonly #world: LinkWorld;
+  readonly #deps: ServerLinkDeps;
   readonly #links = new Map<string, Link>();
 
   /** @param ports the port on which each server listens, by server name */
-  constructor(ports: ReadonlyMap<string, number>, world: LinkWorld) {
+  constructor(ports: ReadonlyMap<string, number>, deps: ServerLinkDeps) {
     super();
     this.#ports = ports;
-    this.#world = world;
+    this.#deps = deps;
   }
 
   /** Returns the proxy port through which `from` reaches `to`, and opens the proxy on first use. */
-  async portFor(from: string, to: string): Promise<number> {
+  async getLinkPort(from: string, to: string): Promise<number> {
     const key = `${from} ${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
       const target = { host: HOST, port: this.#ports.get(to)! };
-      const proxy = TcpProxy.open({ ...this.#world, target, random: new Random(1) });
+      const proxy = TcpProxy.open({ ...this.#deps, target, random: new Random(1) });
       link = { ends: [from, to], proxy };
       this.#links.set(key, link);
     }
     const proxy = await link.proxy;
-    proxy.set({ isCut: this.areApart(from, to) });
+    proxy.set({ isCut: this.arePartitioned(from, to) });
     return proxy.port;
   }
 
@@ -52,9 +52,9 @@ export class ServerLinks extends Cuts {
     await Promise.all(proxies.map((proxy) => proxy.close()));
   }
 
-  protected async setAll(): Promise<void> {
+  protected async applyPartitions(): Promise<void> {
     for (const { ends, proxy } of this.#links.values()) {
-      (await proxy).set({ isCut: this.areApart(...ends) });
+      (await proxy).set({ isCut: this.arePartitioned(...ends) });
     }
   }
 }

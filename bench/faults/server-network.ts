@@ -15,22 +15,22 @@
 import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { StoreError } from "../system/store-error.ts";
-import { Cuts } from "./cuts.ts";
+import { ServerPartitions } from "./server-partitions.ts";
 
 /** A prefix in the address range that is reserved for network benchmarks (RFC 2544). */
-const NETWORK = "198.19";
-const NETWORKS = 256;
+const NETWORK_PREFIX = "198.19";
+const NETWORK_COUNT = 256;
 /** The last octet of this process's address. */
-const OWN = 254;
-const HOLD = "echo ready; read -r _";
-const TRIAL = ["--net", "ip", "link", "add", "switch", "type", "bridge"];
+const OWN_HOST_OCTET = 254;
+const HOLDER_SCRIPT = "echo ready; read -r _";
+const PROBE_ARGS = ["--net", "ip", "link", "add", "switch", "type", "bridge"];
 
 /**
  * Returns the reason why network namespaces cannot be used on this machine, with advice, or
  * undefined if they can.
  */
-export function networkMisfit(): string | undefined {
-  const { error, status } = spawnSync("unshare", TRIAL, { stdio: "ignore" });
+export function findNamespaceProblem(): string | undefined {
+  const { error, status } = spawnSync("unshare", PROBE_ARGS, { stdio: "ignore" });
   if (error === undefined && status === 0) return undefined;
   const what =
     "partitioning these servers requires network namespaces, and " +
@@ -38,102 +38,112 @@ export function networkMisfit(): string | undefined {
   return `${what}: pause them instead, or run ringbench as root`;
 }
 
-export class ServerNetwork extends Cuts {
+export class ServerNetwork extends ServerPartitions {
   readonly #names: readonly string[];
   readonly #holders: readonly ChildProcess[];
-  readonly #number: number;
+  readonly #networkNumber: number;
 
   private constructor(names: readonly string[], holders: ChildProcess[], number: number) {
     super();
     this.#names = names;
     this.#holders = holders;
-    this.#number = number;
+    this.#networkNumber = number;
   }
 
   /** Rejects with STORE_UNSUPPORTED if network namespaces are not available. */
   static async open(names: readonly string[]): Promise<ServerNetwork> {
-    const reason = networkMisfit();
+    const reason = findNamespaceProblem();
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
     const holders = [undefined, ...names].map(() => {
-      return spawn("unshare", ["--net", "sh", "-c", HOLD], {
+      return spawn("unshare", ["--net", "sh", "-c", HOLDER_SCRIPT], {
         stdio: ["pipe", "pipe", "ignore"],
         detached: true,
       });
     });
     try {
       await Promise.all(holders.map(({ stdout }) => once(stdout!, "data")));
-      const number = await connectTo(holders[0]!);
+      const number = await connectToBridge(holders[0]!);
       const network = new ServerNetwork(names, holders, number);
       await network.#connectAll();
       return network;
     } catch (error) {
-      await endAll(holders);
+      await stopHolders(holders);
       throw error;
     }
   }
 
-  hostOf(name: string): string {
-    return `${NETWORK}.${this.#number}.${this.#seatOf(name)}`;
+  getHost(name: string): string {
+    return `${NETWORK_PREFIX}.${this.#networkNumber}.${this.#getHolderIndex(name)}`;
   }
 
   /** Wraps `command` so that it runs in the namespace of the named server. */
-  commandFor(name: string, command: readonly string[]): string[] {
-    return ["nsenter", `--net=${pathOf(this.#holders[this.#seatOf(name)]!)}`, ...command];
+  wrapCommand(name: string, command: readonly string[]): string[] {
+    return [
+      "nsenter",
+      `--net=${getNamespacePath(this.#holders[this.#getHolderIndex(name)]!)}`,
+      ...command,
+    ];
   }
 
   async close(): Promise<void> {
     if (this.#holders[0]!.exitCode !== null) return;
     // The kernel would also delete the link with the namespace, but only after a delay.
-    await ip([`link delete ${deviceOf(this.#number)}`]);
-    await endAll(this.#holders);
+    await runIp([`link delete ${formatDeviceName(this.#networkNumber)}`]);
+    await stopHolders(this.#holders);
   }
 
   /** Returns the server's index in `#holders`. It starts at 1, because holder 0 is the bridge's. */
-  #seatOf(name: string): number {
+  #getHolderIndex(name: string): number {
     return this.#names.indexOf(name) + 1;
   }
 
   async #connectAll(): Promise<void> {
-    const [middle, ...others] = this.#holders as [ChildProcess, ...ChildProcess[]];
-    const cables = others.map(({ pid }, i) => {
+    const [bridgeHolder, ...serverHolders] = this.#holders as [ChildProcess, ...ChildProcess[]];
+    const vethCommands = serverHolders.map(({ pid }, i) => {
       return [
-        `link add s${i + 1} type veth peer name eth0 address ${hardwareOf(i + 1)} netns ${pid}`,
+        `link add s${i + 1} type veth peer name eth0 address ` +
+          `${formatMacAddress(i + 1)} netns ${pid}`,
         `link set s${i + 1} master switch up`,
       ];
     });
     const start = ["link add switch type bridge", "link set switch up"];
-    await ip([...start, "link set host master switch up", ...cables.flat()], middle);
-    const plugs = this.#names.map((name) => {
-      const address = `addr add ${this.hostOf(name)}/24 dev eth0`;
-      return ip([address, "link set lo up", "link set eth0 up"], this.#holders[this.#seatOf(name)]);
+    await runIp([...start, "link set host master switch up", ...vethCommands.flat()], bridgeHolder);
+    const interfaceSetups = this.#names.map((name) => {
+      const address = `addr add ${this.getHost(name)}/24 dev eth0`;
+      return runIp(
+        [address, "link set lo up", "link set eth0 up"],
+        this.#holders[this.#getHolderIndex(name)],
+      );
     });
-    await Promise.all(plugs);
+    await Promise.all(interfaceSetups);
   }
 
-  protected async setAll(): Promise<void> {
-    const each = this.#names.map((name) => {
+  protected async applyPartitions(): Promise<void> {
+    const updates = this.#names.map((name) => {
       const peers = this.#names.filter((peer) => peer !== name);
       const lines = peers.map((peer) => {
-        const hardware = hardwareOf(this.areApart(name, peer) ? 0 : this.#seatOf(peer));
-        return `neigh replace ${this.hostOf(peer)} lladdr ${hardware} nud permanent dev eth0`;
+        const macAddress = formatMacAddress(
+          this.arePartitioned(name, peer) ? 0 : this.#getHolderIndex(peer),
+        );
+        return `neigh replace ${this.getHost(peer)} lladdr ${macAddress} nud permanent dev eth0`;
       });
-      return ip(lines, this.#holders[this.#seatOf(name)]);
+      return runIp(lines, this.#holders[this.#getHolderIndex(name)]);
     });
-    await Promise.all(each);
+    await Promise.all(updates);
   }
 }
 
 /** Returns the name of this process's end of the veth pair. */
-function deviceOf(network: number): string {
+function formatDeviceName(network: number): string {
   return `ringbench${network}`;
 }
 
 /** Returns the MAC address of a server. No server has index 0, so frames sent there are dropped. */
-function hardwareOf(seat: number): string {
-  return `02:00:00:00:00:${seat.toString(16).padStart(2, "0")}`;
+function formatMacAddress(index: number): string {
+  return `02:00:00:00:00:${index.toString(16).padStart(2, "0")}`;
 }
 
-function pathOf({ pid }: Pick<ChildProcess, "pid">): string {
+function getNamespacePath({ pid }: Pick<ChildProcess, "pid">): string {
   return `/proc/${pid}/ns/net`;
 }
 
@@ -141,35 +151,36 @@ function pathOf({ pid }: Pick<ChildProcess, "pid">): string {
  * Connects this process to the bridge with a veth pair. Resolves to the first unused network
  * number.
  */
-async function connectTo({ pid }: ChildProcess): Promise<number> {
+async function connectToBridge({ pid }: ChildProcess): Promise<number> {
   for (let number = 0; ; number++) {
-    const device = deviceOf(number);
+    const device = formatDeviceName(number);
     try {
-      await ip([`link add ${device} type veth peer name host netns ${pid}`]);
+      await runIp([`link add ${device} type veth peer name host netns ${pid}`]);
     } catch (error) {
       // Another run is using this network number.
-      if (number < NETWORKS - 1 && /exists/.test((error as Error).message)) continue;
+      if (number < NETWORK_COUNT - 1 && /exists/.test((error as Error).message)) continue;
       throw error;
     }
-    const address = `addr add ${NETWORK}.${number}.${OWN}/24 dev ${device}`;
-    await ip([address, `link set ${device} up`]);
+    const address = `addr add ${NETWORK_PREFIX}.${number}.${OWN_HOST_OCTET}/24 dev ${device}`;
+    await runIp([address, `link set ${device} up`]);
     return number;
   }
 }
 
 /**
- * Runs a batch of `ip` commands in the holder's namespace, or by default in that of this process.
+ * Runs a batch of `runIp` commands in the holder's namespace, or by default in that of this
+ * process.
  */
-function ip(lines: readonly string[], holder?: ChildProcess): Promise<void> {
-  const words = [`--net=${pathOf(holder ?? process)}`, "ip", "-batch", "-"];
+function runIp(lines: readonly string[], holder?: ChildProcess): Promise<void> {
+  const args = [`--net=${getNamespacePath(holder ?? process)}`, "ip", "-batch", "-"];
   return new Promise((resolve, reject) => {
-    const child = execFile("nsenter", words, (error, _, complaint) => {
+    const child = execFile("nsenter", args, (error, _, stderr) => {
       if (error === null) resolve();
       else
         reject(
           new StoreError(
             "STORE_UNSUPPORTED",
-            `cannot set up the network for the servers: ${complaint}`,
+            `cannot set up the network for the servers: ${stderr}`,
           ),
         );
     });
@@ -177,7 +188,7 @@ function ip(lines: readonly string[], holder?: ChildProcess): Promise<void> {
   });
 }
 
-async function endAll(holders: readonly ChildProcess[]): Promise<void> {
+async function stopHolders(holders: readonly ChildProcess[]): Promise<void> {
   const ends = holders.map(async (holder) => {
     if (holder.exitCode !== null) return;
     const ended = once(holder, "exit");

@@ -30,7 +30,7 @@ interface WireFaults {
 
 const NO_FAULTS: WireFaults = { delayMs: 0, jitterMs: 0, bytesPerSecond: 0, isCut: false };
 
-export interface TcpProxyParts {
+export interface TcpProxyOptions {
   readonly target: { readonly host: string; readonly port: number };
   readonly clock: Clock;
   readonly timer: Timer;
@@ -38,20 +38,20 @@ export interface TcpProxyParts {
 }
 
 export class TcpProxy {
-  readonly #parts: TcpProxyParts;
+  readonly #options: TcpProxyOptions;
   readonly #server: net.Server;
   readonly #wires = new Set<Wire>();
   readonly #sockets = new Set<net.Socket>();
   faults: WireFaults = NO_FAULTS;
 
-  private constructor(parts: TcpProxyParts) {
-    this.#parts = parts;
-    this.#server = net.createServer(HALF_OPEN, (near) => this.#connect(near));
+  private constructor(options: TcpProxyOptions) {
+    this.#options = options;
+    this.#server = net.createServer(HALF_OPEN, (clientSocket) => this.#connect(clientSocket));
   }
 
   /** Listens on a local port; 0 selects a free one. */
-  static async open(parts: TcpProxyParts, port = 0): Promise<TcpProxy> {
-    const proxy = new TcpProxy(parts);
+  static async open(options: TcpProxyOptions, port = 0): Promise<TcpProxy> {
+    const proxy = new TcpProxy(options);
     await new Promise<void>((resolve, reject) => {
       proxy.#server.once("error", reject);
       proxy.#server.listen(port, "127.0.0.1", resolve);
@@ -66,7 +66,7 @@ export class TcpProxy {
   /** Replaces the faults. Data that is already queued keeps its delay. */
   set(faults: Partial<WireFaults>): void {
     this.faults = { ...NO_FAULTS, ...faults };
-    for (const wire of this.#wires) wire.wake();
+    for (const wire of this.#wires) wire.forwardDueData();
   }
 
   /** Ends all connections with a reset. */
@@ -84,16 +84,16 @@ export class TcpProxy {
     await new Promise<void>((resolve) => this.#server.close(() => resolve()));
   }
 
-  #connect(near: net.Socket): void {
-    const { host, port } = this.#parts.target;
-    const far = net.connect({ ...HALF_OPEN, host, port });
+  #connect(clientSocket: net.Socket): void {
+    const { host, port } = this.#options.target;
+    const targetSocket = net.connect({ ...HALF_OPEN, host, port });
     for (const [from, to] of [
-      [near, far],
-      [far, near],
+      [clientSocket, targetSocket],
+      [targetSocket, clientSocket],
     ] as const) {
       from.setNoDelay(true);
       this.#sockets.add(from);
-      const wire = new Wire(from, to, this.#parts, () => this.faults);
+      const wire = new Wire(from, to, this.#options, () => this.faults);
       this.#wires.add(wire);
       from.on("error", () => to.destroy());
       from.on("close", () => {
@@ -108,24 +108,29 @@ export class TcpProxy {
 class Wire {
   readonly #from: net.Socket;
   readonly #to: net.Socket;
-  readonly #parts: TcpProxyParts;
+  readonly #options: TcpProxyOptions;
   readonly #faults: () => WireFaults;
-  readonly #pieces: { readonly bytes: Buffer; readonly dueNs: number }[] = [];
+  readonly #queue: { readonly bytes: Buffer; readonly dueNs: number }[] = [];
   #waitingBytes = 0;
   /** Departure time of the last forwarded byte. */
   #lastNs = 0;
   #hasEnded = false;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(from: net.Socket, to: net.Socket, parts: TcpProxyParts, faults: () => WireFaults) {
+  constructor(
+    from: net.Socket,
+    to: net.Socket,
+    options: TcpProxyOptions,
+    faults: () => WireFaults,
+  ) {
     this.#from = from;
     this.#to = to;
-    this.#parts = parts;
+    this.#options = options;
     this.#faults = faults;
-    from.on("data", (bytes: Buffer) => this.#take(bytes));
+    from.on("data", (bytes: Buffer) => this.#enqueue(bytes));
     from.on("end", () => {
       this.#hasEnded = true;
-      this.wake();
+      this.forwardDueData();
     });
     // After an orderly end, waiting data is still forwarded.
     from.on("close", () => {
@@ -133,36 +138,36 @@ class Wire {
     });
   }
 
-  #take(bytes: Buffer): void {
-    const { clock, random } = this.#parts;
+  #enqueue(bytes: Buffer): void {
+    const { clock, random } = this.#options;
     const { delayMs, jitterMs, bytesPerSecond } = this.#faults();
     const wireNs = bytesPerSecond === 0 ? 0 : (bytes.length / bytesPerSecond) * 1e9;
     const delayNs = (delayMs + jitterMs * random.nextDouble()) * 1e6;
     // I1: a chunk never overtakes the previous one.
     const dueNs = Math.max(clock.now() + delayNs, this.#lastNs) + wireNs;
     this.#lastNs = dueNs;
-    this.#pieces.push({ bytes, dueNs });
+    this.#queue.push({ bytes, dueNs });
     this.#waitingBytes += bytes.length;
     if (this.#waitingBytes > BUFFER_BYTES) this.#from.pause();
-    this.wake();
+    this.forwardDueData();
   }
 
   /** Forwards the data that is due. */
-  wake(): void {
+  forwardDueData(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     if (this.#faults().isCut) return;
-    const { clock, timer } = this.#parts;
+    const { clock, timer } = this.#options;
     const nowNs = clock.now();
-    while (this.#pieces.length > 0 && this.#pieces[0]!.dueNs <= nowNs) {
-      const { bytes } = this.#pieces.shift()!;
+    while (this.#queue.length > 0 && this.#queue[0]!.dueNs <= nowNs) {
+      const { bytes } = this.#queue.shift()!;
       this.#waitingBytes -= bytes.length;
       this.#to.write(bytes);
     }
     if (this.#waitingBytes <= BUFFER_BYTES) this.#from.resume();
-    const next = this.#pieces[0];
+    const next = this.#queue[0];
     if (next !== undefined) {
-      this.#cancelTimer = timer.after(next.dueNs - nowNs, () => this.wake());
+      this.#cancelTimer = timer.after(next.dueNs - nowNs, () => this.forwardDueData());
     } else if (this.#hasEnded) this.#to.end();
   }
 }

@@ -75,8 +75,8 @@ export interface QuorumOutput {
  */
 export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promise<Result> {
   [spec, options] = copyArguments(spec, options);
-  const { Call } = await import("./call.ts");
-  const call = new Call(options, ["keep", "allowCommands"]);
+  const { LibraryCall } = await import("./call.ts");
+  const call = new LibraryCall(options, ["keep", "allowCommands"]);
   const { createMethod } = await import("./experiment.ts");
   return (await call.measure(createMethod(spec, options))).result;
 }
@@ -89,8 +89,8 @@ export async function run(spec: ExperimentSpec, options: RunOptions = {}): Promi
  */
 export async function plan(spec: ExperimentSpec, options: RunOptions = {}): Promise<Plan> {
   [spec, options] = copyArguments(spec, options);
-  const { Call } = await import("./call.ts");
-  const call = new Call(options, ["keep", "allowCommands"]);
+  const { LibraryCall } = await import("./call.ts");
+  const call = new LibraryCall(options, ["keep", "allowCommands"]);
   const { createMethod } = await import("./experiment.ts");
   return call.plan(createMethod(spec, options));
 }
@@ -105,11 +105,11 @@ export async function choose(
   options: Omit<RunOptions, "allowCommands"> = {},
 ): Promise<ChooseOutput> {
   [spec, options] = copyArguments(spec, options);
-  const { Call } = await import("./call.ts");
+  const { LibraryCall } = await import("./call.ts");
   const { CHOOSE_FIELDS } = await import("../methods/choose/spec.ts");
   const { prepareChoose } = await import("../methods/choose/method.ts");
   const { hasFailed } = await import("../methods/choose/answers.ts");
-  const call = new Call(options, ["keep"], CHOOSE_FIELDS.all);
+  const call = new LibraryCall(options, ["keep"], CHOOSE_FIELDS.all);
   const { dir, keep } = options;
   const { result, details } = await call.measure(
     (session) => prepareChoose(CHOOSE_FIELDS.parse(spec), { dir, keep }, session),
@@ -133,10 +133,10 @@ export async function choose(
  */
 export async function quorum(spec: QuorumSpec, options: BenchOptions = {}): Promise<QuorumOutput> {
   [spec, options] = copyArguments(spec, options);
-  const { Call } = await import("./call.ts");
+  const { LibraryCall } = await import("./call.ts");
   const { QUORUM_FIELDS } = await import("../methods/quorum/spec.ts");
   const { prepareQuorum } = await import("../methods/quorum/method.ts");
-  const call = new Call(options, [], QUORUM_FIELDS.all);
+  const call = new LibraryCall(options, [], QUORUM_FIELDS.all);
   const { result, details } = await call.measure((session) => {
     return prepareQuorum(QUORUM_FIELDS.parse(spec), { dir: options.dir }, session);
   });

@@ -8,7 +8,7 @@ import { EngineError } from "../../engines/errors.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { nodeProblem } from "../../engines/storage/node-version.ts";
 import { findPlatformProblem } from "../../engines/storage/platform.ts";
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { systemTimer } from "../measure/timer.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { Method } from "../run/benchmark.ts";
@@ -16,7 +16,7 @@ import type { BenchContext } from "../run/context.ts";
 import type { BenchEvent } from "../run/events.ts";
 import { describeFailedRows } from "../run/failed-rows.ts";
 import { type Outcome, planBenchmark, runBenchmark } from "../run/lifecycle.ts";
-import { type Field, specName } from "../spec/fields.ts";
+import { type Field, getSpecName } from "../spec/fields.ts";
 import { checkCanLimitMemory } from "../system/memory-group.ts";
 import { Exit } from "../system/usage.ts";
 import { BenchError, createUsageError } from "./error.ts";
@@ -43,7 +43,7 @@ interface Options {
 /** Settles when all calls so far have ended. */
 let queue: Promise<unknown> = Promise.resolve();
 
-export class Call {
+export class LibraryCall {
   readonly #options: Options;
   readonly #names: readonly string[];
   /** Aborted, with the error as its reason, if `onEvent` throws. */
@@ -58,7 +58,7 @@ export class Call {
     const known: readonly OptionName[] = ["signal", "onEvent", "out", "dir", ...extra];
     checkOptions(options, known);
     this.#options = options;
-    this.#names = [...known, ...fields.map(specName)];
+    this.#names = [...known, ...fields.map(getSpecName)];
   }
 
   /**
@@ -114,7 +114,7 @@ export class Call {
     return value;
   }
 
-  #failLate(error: unknown): void {
+  #handleListenerRejection(error: unknown): void {
     if (this.#hasEnded) throw error;
     this.#listenerFailure.abort(error);
   }
@@ -134,7 +134,8 @@ export class Call {
         try {
           const returned: unknown = failure.signal.aborted ? undefined : onEvent?.(event);
           // An async listener is not awaited, but its rejection fails a call that is still running.
-          if (returned instanceof Promise) returned.catch((error) => this.#failLate(error));
+          if (returned instanceof Promise)
+            returned.catch((error) => this.#handleListenerRejection(error));
         } catch (error) {
           failure.abort(error);
         }
@@ -149,7 +150,7 @@ function checkOptions(options: unknown, known: readonly OptionName[]): void {
   }
   for (const [name, value] of Object.entries(options)) {
     const option = known.find((each) => each === name);
-    if (option === undefined) throw createUsageError(unknownName("option", name, known));
+    if (option === undefined) throw createUsageError(describeUnknownName("option", name, known));
     if (value === undefined) continue;
     if (option === "signal" && !(value instanceof AbortSignal)) {
       throw createUsageError("the option signal must be an AbortSignal, such as controller.signal");

@@ -1,8 +1,12 @@
 // Exposes the verdicts of a report as data. All ranking logic is shared with the report.
 
-import { measuredOf } from "../../reports/analysis/computed.ts";
-import { comparisonSets, labelResults, subjectsOf } from "../../reports/analysis/groups.ts";
-import { type SetVerdict, setVerdict } from "../../reports/analysis/verdict.ts";
+import { omitComputedRows } from "../../reports/analysis/computed.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../reports/analysis/groups.ts";
+import { computeSetVerdict, type SetVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { createUsageError } from "./error.ts";
 import { listResults } from "./results.ts";
@@ -44,7 +48,7 @@ export interface Comparison {
 export function compare(results: Result | readonly Result[], ...others: never[]): Comparison[] {
   if (others.length > 0)
     throw createUsageError("pass several results as one array: compare([a, b])");
-  const measured = listResults(results).map(measuredOf);
+  const measured = listResults(results).map(omitComputedRows);
   if (measured.some(({ choices = {} }) => Object.keys(choices).length > 0)) {
     // These commands stop sampling as soon as the outcome is clear, which invalidates a test that
     // assumes a fixed number of runs.
@@ -52,8 +56,8 @@ export function compare(results: Result | readonly Result[], ...others: never[])
       "a result of choose or start already has verdicts; read its `choices` field",
     );
   }
-  const sets = comparisonSets(measured, subjectsOf(measured, labelResults(measured)));
-  return sets.map((set) => toComparison(setVerdict(set)));
+  const sets = buildComparisonSets(measured, listReportSubjects(measured, labelResults(measured)));
+  return sets.map((set) => toComparison(computeSetVerdict(set)));
 }
 
 function toComparison({ set, metric, places, text, compare }: SetVerdict): Comparison {
@@ -64,8 +68,8 @@ function toComparison({ set, metric, places, text, compare }: SetVerdict): Compa
       return { a: a.subject.name, b: b.subject.name, ...compared };
     });
   });
-  const ranking = places.map((place) => {
-    return place.map(({ group, figure }) => ({ name: group.subject.name, median: figure.median }));
+  const ranking = places.map((rank) => {
+    return rank.map(({ group, summary }) => ({ name: group.subject.name, median: summary.median }));
   });
   const [first = []] = ranking;
   return {

@@ -1,6 +1,6 @@
 // Converts a spec object to an experiment, using the same parser and validation as for a file.
 
-import { namedIn } from "../methods/experiment/earlier-result.ts";
+import { listCodeAndAddresses } from "../methods/experiment/earlier-result.ts";
 import {
   type ExperimentDetails,
   type ExperimentOptions,
@@ -8,7 +8,7 @@ import {
 } from "../methods/experiment/method.ts";
 import type { Method } from "../run/benchmark.ts";
 import { parseExperiment } from "../spec/experiment-file.ts";
-import { inFile } from "../spec/experiment-input.ts";
+import { withFileContext } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";
 import { checkCodeUnchanged } from "./loaded-code.ts";
 
@@ -17,9 +17,9 @@ export function createMethod(
   { dir, keep, allowCommands }: Pick<ExperimentOptions, "dir" | "keep" | "allowCommands">,
 ): Method<ExperimentDetails> {
   return async (session) => {
-    const experiment = await inFile(undefined, () => parseExperiment(serialize(spec)));
+    const experiment = await withFileContext(undefined, () => parseExperiment(serialize(spec)));
     // Check before planning, which loads the modules even if it later fails.
-    checkCodeUnchanged(namedIn(experiment).code.map((engine) => ({ engine })));
+    checkCodeUnchanged(listCodeAndAddresses(experiment).code.map((engine) => ({ engine })));
     const options = { title: "Experiment", dir, keep, allowCommands };
     return prepareExperiment(experiment, options, session);
   };
@@ -45,20 +45,20 @@ function serialize(spec: unknown): string {
 function checkValue(value: unknown, path: string, parents: readonly unknown[]): void {
   if (typeof value === "string" || typeof value === "boolean" || Number.isFinite(value)) return;
   if (parents.includes(value)) throw new UsageError(`${path}: circular reference`);
-  const within = [...parents, value];
+  const ancestors = [...parents, value];
   if (Array.isArray(value)) {
-    for (const [i, each] of value.entries()) checkValue(each, `${path}[${i}]`, within);
+    for (const [i, child] of value.entries()) checkValue(child, `${path}[${i}]`, ancestors);
   } else if (isPlainObject(value)) {
-    for (const [name, each] of Object.entries(value)) {
-      if (each !== undefined) checkValue(each, path === "" ? name : `${path}.${name}`, within);
+    for (const [name, child] of Object.entries(value)) {
+      if (child !== undefined) checkValue(child, path === "" ? name : `${path}.${name}`, ancestors);
     }
   } else {
-    const isNamed = value === null || value === undefined || typeof value === "number";
-    const found = isNamed ? String(value) : `a value of type ${typeof value}`;
+    const isPrintable = value === null || value === undefined || typeof value === "number";
+    const found = isPrintable ? String(value) : `a value of type ${typeof value}`;
     // Engines run in separate processes, so a function or an instance cannot be passed to them.
-    const hint = /(^|\.)engine\b/.test(path) ? "; specify a custom engine by its path" : "";
+    const advice = /(^|\.)engine\b/.test(path) ? "; specify a custom engine by its path" : "";
     throw new UsageError(
-      `${path}: expected a string, a number, a list or a plain object, got ${found}${hint}`,
+      `${path}: expected a string, a number, a list or a plain object, got ${found}${advice}`,
     );
   }
 }

@@ -2,7 +2,7 @@
 // the old code of an engine, and record the hash of the new one.
 
 import path from "node:path";
-import { hashCode, modulePath } from "../plan/user-modules.ts";
+import { hashCode, toModulePath } from "../plan/user-modules.ts";
 import { UsageError } from "../system/usage.ts";
 
 /** The hash of each user module at the time when a benchmark first referred to it. */
@@ -11,10 +11,11 @@ const firstHashes = new Map<string, string>();
 /** Throws UsageError if a module of these runs has changed since an earlier benchmark. */
 export function checkCodeUnchanged(runs: Parameters<typeof hashCode>[0]): void {
   for (const { path: name, sha256 } of hashCode(runs)) {
-    const file = path.resolve(modulePath(name));
+    const file = path.resolve(toModulePath(name));
     if (!firstHashes.has(file)) firstHashes.set(file, sha256);
     if (firstHashes.get(file) === sha256) continue;
-    const what = `${name} has changed since this process loaded it, and Node caches the old code`;
-    throw new UsageError(`${what}; start a new process`);
+    const problem =
+      `${name} has changed since this process loaded it, ` + "and Node caches the old code";
+    throw new UsageError(`${problem}; start a new process`);
   }
 }

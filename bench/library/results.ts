@@ -13,9 +13,9 @@ export function readResult(path: string): Promise<Result> {
   return translateErrors(async () => {
     if (typeof path !== "string") throw createUsageError("readResult requires a path");
     const { parseAnyResult } = await import("../../reports/model/published.ts");
-    const { resultFile } = await import("../system/folders.ts");
+    const { resolveResultFile } = await import("../system/folders.ts");
     const { readInput } = await import("../system/input-file.ts");
-    const file = resultFile(path);
+    const file = resolveResultFile(path);
     return parseAnyResult(readInput(file), file);
   });
 }
@@ -44,9 +44,9 @@ export function listResults(given: Result | readonly Result[]): readonly Result[
   const results = [given].flat() as (Result | undefined)[];
   const isResult = (each: Result | undefined) => Array.isArray(each?.rows) && "environment" in each;
   if (results.length > 0 && results.every(isResult)) return results as Result[];
-  const hint = "await `run` or `readResult` first";
+  const advice = "await `run` or `readResult` first";
   throw createUsageError(
-    `the first argument must be a result, or a non-empty list of results; ${hint}`,
+    `the first argument must be a result, or a non-empty list of results; ${advice}`,
   );
 }
 

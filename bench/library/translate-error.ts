@@ -1,7 +1,7 @@
 // Converts any error to a BenchError, whose message names fields and options instead of flags.
 
 import type { Result } from "../../reports/model/result.ts";
-import { failureOf } from "../run/failure.ts";
+import { toFailure } from "../run/failure.ts";
 import { BenchError } from "./error.ts";
 
 /** @param names the camel-case names of the call's spec fields and options */
@@ -11,7 +11,7 @@ export function translateError(
   result?: Result,
 ): BenchError {
   if (error instanceof BenchError) return error;
-  const { code, exit, line } = failureOf(error);
+  const { code, exit, line } = toFailure(error);
   const message = line.replace(/(?<![\w"/-])--([a-z][\w-]*)/g, (flag, name: string) => {
     const field = name.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
     return names.includes(field) ? `\`${field}\`` : flag;

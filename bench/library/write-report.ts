@@ -6,8 +6,8 @@ import { isDeepStrictEqual } from "node:util";
 import { nodeFileSystem, wallClockMs } from "../../engines/storage/machine.ts";
 import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { timestampName } from "../measure/result.ts";
-import { updateClaims } from "../methods/claims/evaluate.ts";
+import { formatTimestampName } from "../measure/result.ts";
+import { updateClaims } from "../methods/claims/reevaluate.ts";
 import { saveReport } from "../run/save-report.ts";
 import { checkFolder } from "../system/folders.ts";
 import { readInput } from "../system/input-file.ts";
@@ -19,10 +19,10 @@ export function writeNewReport(results: readonly Result[], given?: string): Prom
   for (const [i, result] of results.entries()) {
     const file = path.join(dir, results.length > 1 ? `result-${i + 1}.json` : "result.json");
     if (!nodeFileSystem.existsSync(file)) continue;
-    const [held, own] = [readInput(file), JSON.stringify(result)].map((text) => {
+    const [existing, incoming] = [readInput(file), JSON.stringify(result)].map((text) => {
       return parseAnyResult(text, file);
     });
-    if (isDeepStrictEqual(held, own)) continue;
+    if (isDeepStrictEqual(existing, incoming)) continue;
     throw new UsageError(
       `${file} contains a different result; choose another folder, or remove the file`,
     );
@@ -31,7 +31,7 @@ export function writeNewReport(results: readonly Result[], given?: string): Prom
 }
 
 function findFreeFolder(): string {
-  const base = path.join("results", timestampName(wallClockMs()));
+  const base = path.join("results", formatTimestampName(wallClockMs()));
   let dir = base;
   for (let i = 2; nodeFileSystem.existsSync(dir); i++) dir = `${base}-${i}`;
   return dir;

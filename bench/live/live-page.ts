@@ -7,7 +7,7 @@ import type { Row } from "../../reports/model/result.ts";
 import type { RunProgress } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { ExecuteRun } from "../run/execute-run.ts";
-import { evenRing } from "../stores/measured-cluster.ts";
+import { planEvenRing } from "../stores/measured-cluster.ts";
 
 const HOST = "127.0.0.1";
 const POLICY = "default-src 'self' 'unsafe-inline'";
@@ -21,16 +21,16 @@ export interface LivePage {
 /** Listens on a free port. */
 export async function openLivePage(state: LiveExperiment): Promise<LivePage> {
   const page = fs.readFileSync(new URL("./live-page.html", import.meta.url));
-  const answers: Readonly<Record<string, () => readonly [string, string | Uint8Array]>> = {
+  const routes: Readonly<Record<string, () => readonly [string, string | Uint8Array]>> = {
     "/": () => ["text/html; charset=utf-8", page],
     "/state.json": () => ["application/json", JSON.stringify(state)],
   };
   const server: Server = createServer((request, response) => {
-    const answer = answers[request.url ?? ""];
-    const isFound = answer !== undefined && request.method === "GET";
-    const [type, body] = isFound ? answer() : ["text/plain", "not found\n"];
-    const rest = { "cache-control": "no-store", "content-security-policy": POLICY };
-    response.writeHead(isFound ? 200 : 404, { "content-type": type, ...rest });
+    const route = routes[request.url ?? ""];
+    const isFound = route !== undefined && request.method === "GET";
+    const [type, body] = isFound ? route() : ["text/plain", "not found\n"];
+    const headers = { "cache-control": "no-store", "content-security-policy": POLICY };
+    response.writeHead(isFound ? 200 : 404, { "content-type": type, ...headers });
     response.end(body);
   });
   await new Promise<void>((resolve, reject) => {
@@ -51,7 +51,7 @@ export async function openLivePage(state: LiveExperiment): Promise<LivePage> {
 /** Maximum number of rates kept per run, one for every 100 ms. */
 const RATES_MAX = 600;
 
-interface Current {
+interface ActiveRun {
   label: string;
   finished: number;
   total: number;
@@ -68,7 +68,7 @@ interface Current {
 export class LiveExperiment {
   readonly #title: string;
   readonly #runs: number;
-  readonly #current = new Set<Current>();
+  readonly #current = new Set<ActiveRun>();
   readonly #rows: object[] = [];
   #ended = 0;
 
@@ -79,21 +79,21 @@ export class LiveExperiment {
   }
 
   /** Wraps `execute` to observe its runs. */
-  watching(execute: ExecuteRun): ExecuteRun {
+  observe(execute: ExecuteRun): ExecuteRun {
     return async (run, options) => {
-      const current: Current = {
+      const current: ActiveRun = {
         label: run.workload.name,
         finished: 0,
         total: 0,
         opsPerSec: 0,
         rates: [],
-        ...(run.cluster === undefined ? {} : { ring: partsOf(run.cluster) }),
+        ...(run.cluster === undefined ? {} : { ring: listRingRanges(run.cluster) }),
       };
       this.#current.add(current);
       try {
-        const progress = heardBy(current, options.progress);
+        const progress = trackProgress(current, options.progress);
         const row = await execute(run, { ...options, progress });
-        this.#rows.push(figuresOf(row));
+        this.#rows.push(summariseRow(row));
         return row;
       } finally {
         this.#current.delete(current);
@@ -110,7 +110,7 @@ export class LiveExperiment {
   }
 }
 
-function heardBy(current: Current, progress: RunProgress): RunProgress {
+function trackProgress(current: ActiveRun, progress: RunProgress): RunProgress {
   return {
     begin: (label, timed) => {
       Object.assign(current, { label, finished: 0, total: 0, opsPerSec: 0 });
@@ -124,18 +124,20 @@ function heardBy(current: Current, progress: RunProgress): RunProgress {
       progress.update(state);
     },
     end: (row) => progress.end(row),
-    leftOut: (line) => progress.leftOut(line),
+    reportSkipped: (line) => progress.reportSkipped(line),
   };
 }
 
-function partsOf(cluster: NonNullable<PlannedRun["cluster"]>): NonNullable<Current["ring"]> {
-  const { nodes, tokens, owners } = evenRing(cluster.nodes, cluster.replicas);
+function listRingRanges(
+  cluster: NonNullable<PlannedRun["cluster"]>,
+): NonNullable<ActiveRun["ring"]> {
+  const { nodes, tokens, owners } = planEvenRing(cluster.nodes, cluster.replicas);
   return [...tokens].map((token, vnode) => {
     return { until: token / 2 ** 32, node: nodes[owners[vnode]!]!.id };
   });
 }
 
-function figuresOf(row: Row): object {
+function summariseRow(row: Row): object {
   const { engine, benchmark, run, opsPerSec, errors, latencyNs, staleness, failure } = row;
   return {
     engine,

@@ -68,14 +68,14 @@ export function analyzeSeries(
 ): SeriesChanges {
   const { likeOtava, keepsOutliers } = settings;
   const outliers = likeOtava || keepsOutliers ? [] : findOutliers(values, settings);
-  const leftOut = new Set(outliers);
-  const indexes = [...values.keys()].filter((index) => !leftOut.has(index));
+  const excluded = new Set(outliers);
+  const indexes = [...values.keys()].filter((index) => !excluded.has(index));
   const kept = indexes.map((index) => values[index]!);
-  const points = merge(kept, weakPoints(kept, settings), settings);
+  const points = mergeSegments(kept, findCandidatePoints(kept, settings), settings);
   return { points: points.map((point) => ({ ...point, index: indexes[point.index]! })), outliers };
 }
 
-function weakPoints(values: readonly number[], settings: ChangePointSettings): number[] {
+function findCandidatePoints(values: readonly number[], settings: ChangePointSettings): number[] {
   const { windowLength, maxP } = settings;
   const lenient = { ...settings, maxP: maxP < 0.05 ? maxP * 10 : Math.min(maxP * 2, 1) };
   const found: number[] = [];
@@ -95,19 +95,19 @@ function splitWindow(
   settings: ChangePointSettings,
 ): number[] {
   const bounds = [start, end];
-  const splits = [bestSplit(values, start, end, settings.minSegment)];
+  const splits = [findBestSplit(values, start, end, settings.minSegment)];
   for (;;) {
-    const part = farthest(splits);
-    const split = splits[part];
+    const segment = findStrongestSplit(splits);
+    const split = splits[segment];
     if (split === undefined) break;
-    const [from, to] = [bounds[part]!, bounds[part + 1]!];
-    if (judge(values, from, split.index, to, settings).p > settings.maxP) break;
-    bounds.splice(part + 1, 0, split.index);
+    const [from, to] = [bounds[segment]!, bounds[segment + 1]!];
+    if (testSplit(values, from, split.index, to, settings).p > settings.maxP) break;
+    bounds.splice(segment + 1, 0, split.index);
     const halves = [
-      bestSplit(values, from, split.index, settings.minSegment),
-      bestSplit(values, split.index, to, settings.minSegment),
+      findBestSplit(values, from, split.index, settings.minSegment),
+      findBestSplit(values, split.index, to, settings.minSegment),
     ];
-    splits.splice(part, 1, ...halves);
+    splits.splice(segment, 1, ...halves);
   }
   return bounds.slice(1, -1);
 }
@@ -116,11 +116,11 @@ function splitWindow(
  * Returns the index of the segment whose split has the greatest distance, or -1 if no segment can
  * be split.
  */
-function farthest(splits: readonly (Split | undefined)[]): number {
+function findStrongestSplit(splits: readonly (Split | undefined)[]): number {
   let best = -1;
-  for (const [part, split] of splits.entries()) {
+  for (const [segment, split] of splits.entries()) {
     if (split !== undefined && !(split.distance <= (splits[best]?.distance ?? -Infinity))) {
-      best = part;
+      best = segment;
     }
   }
   return best;
@@ -132,7 +132,7 @@ function farthest(splits: readonly (Split | undefined)[]): number {
  * two sides minus the mean distances within them, weighted by size. The sums over pairs are updated
  * incrementally, so the time is quadratic in the length.
  */
-function bestSplit(
+function findBestSplit(
   values: readonly number[],
   from: number,
   to: number,
@@ -153,7 +153,7 @@ function bestSplit(
     for (let index = from + minSegment; index <= last - minSegment; index++) {
       const [left, right] = [withinLeft[index - from]!, withinRight[index - from]!];
       const across = withinLeft[last - from]! - left - right;
-      const distance = weighted(across, left, right, index - from, last - index);
+      const distance = computeEnergyDistance(across, left, right, index - from, last - index);
       const isTie = distance === best?.distance && index < best.index;
       if (best === undefined || distance > best.distance || isTie) best = { index, distance };
     }
@@ -161,49 +161,55 @@ function bestSplit(
   return best;
 }
 
-function weighted(across: number, left: number, right: number, n: number, m: number): number {
-  const ofLeft = n > 1 ? ((2 * m) / ((n + m) * (n - 1))) * left : 0;
-  const ofRight = m > 1 ? ((2 * n) / ((n + m) * (m - 1))) * right : 0;
-  return (2 / (n + m)) * across - ofLeft - ofRight;
+function computeEnergyDistance(
+  across: number,
+  left: number,
+  right: number,
+  n: number,
+  m: number,
+): number {
+  const leftTerm = n > 1 ? ((2 * m) / ((n + m) * (n - 1))) * left : 0;
+  const rightTerm = m > 1 ? ((2 * n) / ((n + m) * (m - 1))) * right : 0;
+  return (2 / (n + m)) * across - leftTerm - rightTerm;
 }
 
 /** Drops the weakest point until all remaining ones pass against the adjacent segments. */
-function merge(
+function mergeSegments(
   values: readonly number[],
-  weak: readonly number[],
+  candidates: readonly number[],
   settings: ChangePointSettings,
 ): ChangePoint[] {
-  const bounds = [0, ...weak, values.length];
-  const judgeAt = (i: number) => {
-    return judge(values, bounds[i]!, bounds[i + 1]!, bounds[i + 2]!, settings);
+  const bounds = [0, ...candidates, values.length];
+  const testAt = (i: number) => {
+    return testSplit(values, bounds[i]!, bounds[i + 1]!, bounds[i + 2]!, settings);
   };
-  const points = weak.map((_, i) => judgeAt(i));
+  const points = candidates.map((_, i) => testAt(i));
   for (;;) {
-    const dropped = weakest(points, bounds, settings);
+    const dropped = findWeakestPoint(points, bounds, settings);
     if (dropped === -1) return points;
     points.splice(dropped, 1);
     bounds.splice(dropped + 1, 1);
     // Otava tests the next two points again, although the segment of the previous one has grown.
     const touched = settings.likeOtava ? [dropped, dropped + 1] : [dropped - 1, dropped];
-    for (const i of touched) if (points[i] !== undefined) points[i] = judgeAt(i);
+    for (const i of touched) if (points[i] !== undefined) points[i] = testAt(i);
   }
 }
 
 /** Index of the next point to drop, by largest p, then by smallest change; -1 when all pass. */
-function weakest(
+function findWeakestPoint(
   points: readonly ChangePoint[],
   bounds: readonly number[],
   { maxP, minMagnitude, minSegment }: ChangePointSettings,
 ): number {
   // Points found in different windows may be close together. A segment that is too short is not a
   // level, whatever its p-value.
-  const doubts = points.map(({ p }, i) => {
+  const pValues = points.map(({ p }, i) => {
     const shorter = Math.min(bounds[i + 1]! - bounds[i]!, bounds[i + 2]! - bounds[i + 1]!);
     return shorter < minSegment ? 1 + p : p;
   });
-  const doubt = Math.max(...doubts);
-  if (doubt >= maxP) return doubts.indexOf(doubt);
-  const magnitudes = points.map(magnitudeOf);
+  const largestP = Math.max(...pValues);
+  if (largestP >= maxP) return pValues.indexOf(largestP);
+  const magnitudes = points.map(computeMagnitude);
   const magnitude = Math.min(...magnitudes);
   return magnitude <= minMagnitude ? magnitudes.indexOf(magnitude) : -1;
 }
@@ -212,16 +218,16 @@ function weakest(
  * Returns the change relative to the smaller level, so that a rise and its reversal have the same
  * magnitude.
  */
-function magnitudeOf({ meanBefore, meanAfter }: ChangePoint): number {
-  const part = (from: number, to: number) => (from === 0 ? 0 : Math.abs(to / from - 1));
-  return Math.max(part(meanBefore, meanAfter), part(meanAfter, meanBefore));
+function computeMagnitude({ meanBefore, meanAfter }: ChangePoint): number {
+  const relativeChange = (from: number, to: number) => (from === 0 ? 0 : Math.abs(to / from - 1));
+  return Math.max(relativeChange(meanBefore, meanAfter), relativeChange(meanAfter, meanBefore));
 }
 
 /**
  * Compares the two sides of a split with Student's t-test. Otava uses the standard deviation of a
  * population instead of a sample, which makes p too small, especially for short sides.
  */
-function judge(
+function testSplit(
   values: readonly number[],
   from: number,
   index: number,
@@ -231,10 +237,10 @@ function judge(
   const [n, m] = [index - from, to - index];
   const [left, right] = [spread(values, from, index), spread(values, index, to)];
   const degreesOfFreedom = n + m - 2;
-  const squares = likeOtava
+  const sumSquares = likeOtava
     ? ((n - 1) / n) * left.squares + ((m - 1) / m) * right.squares
     : left.squares + right.squares;
-  const error = Math.sqrt((squares / degreesOfFreedom) * (1 / n + 1 / m));
+  const error = Math.sqrt((sumSquares / degreesOfFreedom) * (1 / n + 1 / m));
   const change = right.mean - left.mean;
   const p =
     degreesOfFreedom === 0 || change === 0 ? 1 : twoSidedP(change / error, degreesOfFreedom);
@@ -246,9 +252,9 @@ function spread(values: readonly number[], from: number, to: number) {
   let sum = 0;
   for (let i = from; i < to; i++) sum += values[i]!;
   const mean = sum / (to - from);
-  let squares = 0;
-  for (let i = from; i < to; i++) squares += (values[i]! - mean) ** 2;
-  return { mean, squares };
+  let sumSquares = 0;
+  for (let i = from; i < to; i++) sumSquares += (values[i]! - mean) ** 2;
+  return { mean, squares: sumSquares };
 }
 
 /** Confidence level of the range that `estimateChangeRange` returns. */
@@ -264,31 +270,33 @@ const CONFIDENCE = 0.95;
  *
  * @param values a series with two levels, whose change was detected at `index`
  */
-export function likelyPlaces(values: readonly number[], index: number): [number, number] {
-  const spreads = values.map((_, place) => {
-    return place === 0 ? Number.POSITIVE_INFINITY : spreadAround(values, place);
+export function estimateChangeRange(values: readonly number[], index: number): [number, number] {
+  const residuals = values.map((_, position) => {
+    return position === 0 ? Number.POSITIVE_INFINITY : computeResidual(values, position);
   });
-  const least = Math.min(...spreads);
-  const weights = spreads.map((spread) => {
-    return spread === least ? 1 : (least / spread) ** ((values.length - 2) / 2);
+  const least = Math.min(...residuals);
+  const weights = residuals.map((residual) => {
+    return residual === least ? 1 : (least / residual) ** ((values.length - 2) / 2);
   });
   const total = weights.reduce((sum, weight) => sum + weight);
-  const places = weights.map((_, place) => place).sort((a, b) => weights[b]! - weights[a]!);
+  const positions = weights
+    .map((_, position) => position)
+    .sort((a, b) => weights[b]! - weights[a]!);
   let [first, last, sum] = [index, index, 0];
-  for (const place of places) {
+  for (const position of positions) {
     if (sum >= CONFIDENCE * total) break;
-    sum += weights[place]!;
-    first = Math.min(first, place);
-    last = Math.max(last, place);
+    sum += weights[position]!;
+    first = Math.min(first, position);
+    last = Math.max(last, position);
   }
   return [first, last];
 }
 
-function spreadAround(values: readonly number[], place: number): number {
-  return squares(values.slice(0, place)) + squares(values.slice(place));
+function computeResidual(values: readonly number[], position: number): number {
+  return sumSquares(values.slice(0, position)) + sumSquares(values.slice(position));
 }
 
-function squares(values: readonly number[]): number {
+function sumSquares(values: readonly number[]): number {
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
   return values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
 }

@@ -49,7 +49,7 @@ const STALE_NS = 1e6;
 export class SparseClock implements Clock {
   readonly #clock: Clock;
   #stride = 1;
-  #left = 0;
+  #callsUntilRead = 0;
   #lastNs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
@@ -57,10 +57,10 @@ export class SparseClock implements Clock {
   }
 
   now(): number {
-    if (--this.#left > 0) return this.#lastNs;
+    if (--this.#callsUntilRead > 0) return this.#lastNs;
     const nowNs = this.#clock.now();
     this.#stride = nowNs - this.#lastNs > STALE_NS ? 1 : Math.min(STRIDE_MAX, 2 * this.#stride);
-    this.#left = this.#stride;
+    this.#callsUntilRead = this.#stride;
     this.#lastNs = nowNs;
     return nowNs;
   }

@@ -23,11 +23,11 @@ import {
   type LoopOptions,
   type OperationLoop,
   type SettledBatch,
-  Sleepers,
-  Waiting,
+  SleepingClients,
+  WaitingClients,
 } from "./loop.ts";
 import type { Recorder } from "./recorder.ts";
-import { isSeveralSteps, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
+import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
 export class ClosedLoop implements OperationLoop {
@@ -37,20 +37,20 @@ export class ClosedLoop implements OperationLoop {
   readonly #clients: readonly WorkloadClient[];
   readonly #operations: Operation[];
   readonly #quotas: Float64Array;
-  readonly #take: LoopOptions["take"];
+  readonly #takeQuota: LoopOptions["take"];
   readonly #sentNs: Float64Array;
   readonly #doneNs: Float64Array;
-  readonly #answers: Int8Array;
+  readonly #results: Int8Array;
   /** Set for clients that are retrying their current operation. */
   readonly #retrying: Uint8Array;
   /** The first `#readyCount` clients are ready; a round takes them all and fills `#spare`. */
   #ready: Int32Array;
   #spare: Int32Array;
   #readyCount = 0;
-  readonly #waiting: Waiting;
-  readonly #sleeping: Sleepers;
+  readonly #waiting: WaitingClients;
+  readonly #sleeping: SleepingClients;
   readonly #thinkNs: number;
-  readonly #turns: Turns;
+  readonly #scheduler: StepScheduler;
   #stopping = false;
   #finished = 0;
   #resolve: (() => void) | undefined;
@@ -65,20 +65,20 @@ export class ClosedLoop implements OperationLoop {
     this.#clients = options.clients;
     this.#operations = Array.from({ length: count }, newOperation);
     const { take } = options;
-    this.#take = take;
+    this.#takeQuota = take;
     this.#quotas = Float64Array.from(options.quotas, (quota) => take?.() ?? quota);
     this.#sentNs = new Float64Array(count);
     this.#doneNs = new Float64Array(count);
-    this.#answers = new Int8Array(count);
+    this.#results = new Int8Array(count);
     this.#retrying = new Uint8Array(count);
     this.#ready = new Int32Array(count);
     this.#spare = new Int32Array(count);
-    this.#sleeping = new Sleepers(options.timer);
+    this.#sleeping = new SleepingClients(options.timer);
     this.#thinkNs = options.thinkNs ?? 0;
-    this.#waiting = new Waiting(count, this.#settled);
+    this.#waiting = new WaitingClients(count, this.#onSettled);
     const { clock, timer, sliceNs } = options;
     const waiting = this.#waiting;
-    this.#turns = new Turns({ clock, timer, waiting, sliceNs, run: this.#runRounds });
+    this.#scheduler = new StepScheduler({ clock, timer, waiting, sliceNs, run: this.#runRounds });
     for (let client = 0; client < count; client++) this.#makeReady(client);
   }
 
@@ -94,35 +94,35 @@ export class ClosedLoop implements OperationLoop {
     this.#stopping = true;
     if (this.#sleeping.size === 0) return;
     this.#sleeping.cancelAll();
-    this.#turns.wake();
+    this.#scheduler.wake();
   }
 
   run(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-      this.#turns.begin();
+      this.#scheduler.begin();
     });
   }
 
   readonly #runRounds = (): void => {
     try {
-      this.#rounds();
+      this.#sendRounds();
     } catch (error) {
       this.#reject?.(error);
     }
   };
 
   /** Runs rounds until a client has to wait, the time slice ends, or no client is ready. */
-  #rounds(): void {
+  #sendRounds(): void {
     const single = this.#clients.length === 1;
     // Checked before each send too: a promise settled since the last round may have been fatal, and
     // a client that always waits would otherwise continue forever.
     while (this.#readyCount > 0 && !this.#stopping && this.#target.fatal === undefined) {
-      const nowNs = single ? this.#sendAlone() : this.#round();
+      const nowNs = single ? this.#sendSingleClient() : this.#sendRound();
       if (this.#target.fatal !== undefined) break;
-      if (nowNs >= this.#turns.sliceEndNs) {
-        this.#turns.yieldToEventLoop();
+      if (nowNs >= this.#scheduler.sliceEndNs) {
+        this.#scheduler.yieldToEventLoop();
         return;
       }
       if (this.#waiting.outstanding > 0) break;
@@ -130,7 +130,7 @@ export class ClosedLoop implements OperationLoop {
     const fatal = this.#target.fatal !== undefined;
     const idle = this.#waiting.outstanding + this.#sleeping.size === 0;
     if (fatal || idle) this.#end();
-    else if (this.#readyCount > 0 && !this.#stopping) this.#turns.letMicrotasksRun();
+    else if (this.#readyCount > 0 && !this.#stopping) this.#scheduler.letMicrotasksRun();
   }
 
   #end(): void {
@@ -141,7 +141,7 @@ export class ClosedLoop implements OperationLoop {
   }
 
   /** The tight loop for a single client. Returns the last reading of the clock. */
-  #sendAlone(): number {
+  #sendSingleClient(): number {
     const clock = this.#clock;
     const target = this.#target;
     const recorder = this.#recorder;
@@ -149,7 +149,7 @@ export class ClosedLoop implements OperationLoop {
     const operation = this.#operations[0]!;
     // With a think time, every operation must go through `#conclude`, which starts the pause.
     const finishFromKind = this.#thinkNs > 0 ? 0 : target.finishFromKind;
-    const sliceEndNs = this.#turns.sliceEndNs;
+    const sliceEndNs = this.#scheduler.sliceEndNs;
     let left = this.#quotas[0]!;
     let doneNs = 0;
     this.#readyCount = 0;
@@ -157,19 +157,19 @@ export class ClosedLoop implements OperationLoop {
       if (this.#retrying[0] === 0) client.next(operation);
       else this.#retrying[0] = 0;
       const sentNs = clock.now();
-      const answer = target.start(0, operation);
+      const result = target.start(0, operation);
       doneNs = clock.now();
-      if (answer === PENDING) {
+      if (result === PENDING) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
         this.#waiting.add(0, target.pending);
         return doneNs;
       }
-      recorder.record(operation.kind, answer, sentNs, sentNs, doneNs);
-      if (answer > 1 || operation.kind >= finishFromKind) {
+      recorder.record(operation.kind, result, sentNs, sentNs, doneNs);
+      if (result > 1 || operation.kind >= finishFromKind) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;
-        if (!this.#conclude(0, answer, doneNs)) return doneNs;
+        if (!this.#conclude(0, result, doneNs)) return doneNs;
         left = this.#quotas[0]!;
         if (target.fatal !== undefined) break;
       } else {
@@ -184,7 +184,7 @@ export class ClosedLoop implements OperationLoop {
   }
 
   /** Sends one operation for each of several clients. Returns the last reading of the clock. */
-  #round(): number {
+  #sendRound(): number {
     const count = this.#readyCount;
     const ready = this.#ready;
     this.#ready = this.#spare;
@@ -194,8 +194,8 @@ export class ClosedLoop implements OperationLoop {
     const lastNs = this.#send(ready, count);
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
-      const answer = this.#answers[client]!;
-      if (answer !== PENDING) this.#record(client, answer as Outcome, this.#doneNs[client]!);
+      const result = this.#results[client]!;
+      if (result !== PENDING) this.#record(client, result as Outcome, this.#doneNs[client]!);
     }
     return lastNs;
   }
@@ -215,9 +215,9 @@ export class ClosedLoop implements OperationLoop {
     for (let i = 0; i < count; i++) {
       const client = ready[i]!;
       this.#sentNs[client] = nowNs;
-      const answer = target.start(client, this.#operations[client]!);
-      this.#answers[client] = answer;
-      if (answer === PENDING) this.#waiting.add(client, target.pending);
+      const result = target.start(client, this.#operations[client]!);
+      this.#results[client] = result;
+      if (result === PENDING) this.#waiting.add(client, target.pending);
       nowNs = clock.now();
       this.#doneNs[client] = nowNs;
     }
@@ -254,8 +254,8 @@ export class ClosedLoop implements OperationLoop {
   }
 
   #hasMore(client: number): boolean {
-    if (this.#quotas[client]! === 0 && this.#take !== undefined) {
-      this.#quotas[client] = this.#take();
+    if (this.#quotas[client]! === 0 && this.#takeQuota !== undefined) {
+      this.#quotas[client] = this.#takeQuota();
     }
     return this.#quotas[client]! > 0;
   }
@@ -264,7 +264,7 @@ export class ClosedLoop implements OperationLoop {
     if (this.#stopping) return;
     this.#sleeping.add(client, delayNs, () => {
       this.#makeReady(client);
-      this.#turns.wake();
+      this.#scheduler.wake();
     });
   }
 
@@ -272,22 +272,22 @@ export class ClosedLoop implements OperationLoop {
     if (this.#quotas[client]! > 0) this.#ready[this.#readyCount++] = client;
   }
 
-  readonly #settled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
+  readonly #onSettled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
     const nowNs = this.#clock.now();
     try {
       for (let i = 0; i < batch.count; i++) {
         const client = batch.clients[i]!;
         const operation = this.#operations[client]!;
-        const answer = failed
+        const result = failed
           ? this.#target.fail(client, operation, value)
           : this.#target.resume(client, operation, value);
-        if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#record(client, answer, isSeveralSteps(operation) ? this.#clock.now() : nowNs);
+        if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+        else this.#record(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
       }
     } catch (error) {
       this.#reject?.(error);
     }
-    this.#turns.wake();
+    this.#scheduler.wake();
   };
 }
 
@@ -298,12 +298,12 @@ const SLICE_NS = 4e6;
  * Number of microtask rounds that a store's own promise chain may need to respond within one
  * event-loop tick. A client that waits longer is waiting for the disk or the network.
  */
-const HOPS = 4;
+const MICROTASK_HOPS = 4;
 
-interface TurnsOptions {
+interface StepSchedulerOptions {
   readonly clock: Clock;
   readonly timer: Timer;
-  readonly waiting: Waiting;
+  readonly waiting: WaitingClients;
   /** Length of a time slice, after which the loop yields to the event loop. Default: 4 ms. */
   readonly sliceNs?: number | undefined;
   /** Sends rounds of operations, and schedules the next step if there is more to do. */
@@ -318,18 +318,18 @@ interface TurnsOptions {
  * I1. `#scheduled` is true exactly while a call of `#step` is queued or a chain of `#hop` runs.
  * I2. While operations are sent, the event loop runs at least once per slice plus one round.
  */
-class Turns {
+class StepScheduler {
   /** End of the current time slice, after which the event loop must run. */
   sliceEndNs = 0;
   readonly #clock: Clock;
   readonly #timer: Timer;
-  readonly #waiting: Waiting;
+  readonly #waiting: WaitingClients;
   readonly #run: () => void;
   readonly #sliceNs: number;
   #scheduled = false;
   #hopsLeft = 0;
 
-  constructor(options: TurnsOptions) {
+  constructor(options: StepSchedulerOptions) {
     this.#clock = options.clock;
     this.#timer = options.timer;
     this.#waiting = options.waiting;
@@ -340,7 +340,7 @@ class Turns {
   /** Begins a new time slice and runs a step immediately. */
   readonly begin = (): void => {
     this.sliceEndNs = this.#clock.now() + this.#sliceNs;
-    this.#turn();
+    this.#step();
   };
 
   /** Schedules a step after the other batches that settle in this round of microtasks. */
@@ -348,7 +348,7 @@ class Turns {
     if (this.#scheduled) return;
     this.#scheduled = true;
     if (this.#clock.now() >= this.sliceEndNs) this.#timer.nextTurn(this.begin);
-    else this.#timer.microtask(this.#turn);
+    else this.#timer.microtask(this.#step);
   }
 
   /** Schedules a step after the event loop has run. */
@@ -362,17 +362,17 @@ class Turns {
   letMicrotasksRun(): void {
     assert(!this.#scheduled, "a step is already queued (invariant I1)");
     this.#scheduled = true;
-    this.#hopsLeft = HOPS;
+    this.#hopsLeft = MICROTASK_HOPS;
     this.#timer.microtask(this.#hop);
   }
 
-  readonly #turn = (): void => {
+  readonly #step = (): void => {
     this.#scheduled = false;
     this.#run();
   };
 
   readonly #hop = (): void => {
-    if (this.#waiting.outstanding === 0) this.#turn();
+    if (this.#waiting.outstanding === 0) this.#step();
     else if (--this.#hopsLeft > 0) this.#timer.microtask(this.#hop);
     else this.#timer.nextTurn(this.begin);
   };

@@ -37,21 +37,21 @@ export interface Costs {
 }
 
 /** Access to the resource counters of a process: its CPU time, and its files under /proc/self. */
-export interface ProcessAccounts {
+export interface ProcessCounters {
   /** User and system time in microseconds, as `process.cpuUsage` returns them. */
   cpuUsage(): { readonly user: number; readonly system: number };
   readonly files: Pick<FileSystem, "readFileSync">;
 }
 
-const MEMORY = "/proc/self/status";
-const DEVICE = "/proc/self/io";
+const STATUS_PATH = "/proc/self/status";
+const IO_PATH = "/proc/self/io";
 
 /** The counters of this process, including the memory-mapped writes of this thread. */
-export const ownAccounts: ProcessAccounts = {
+export const ownProcessCounters: ProcessCounters = {
   cpuUsage: () => process.cpuUsage(),
   files: {
     readFileSync: (path) => {
-      if (path === DEVICE) countMappedWrites();
+      if (path === IO_PATH) countMappedWrites();
       return nodeFileSystem.readFileSync(path);
     },
   },
@@ -63,66 +63,66 @@ interface DeviceBytes {
   readonly read: number;
   readonly written: number;
   /** Upper bound for the written bytes; undefined if the system does not report write calls. */
-  readonly most: number | undefined;
+  readonly writtenMax: number | undefined;
 }
 
 /** Measures resource usage from its construction until `end`, which may be called repeatedly. */
 export class CostMeter {
-  readonly #accounts: ProcessAccounts;
-  readonly #cpuFromNs: number;
-  readonly #deviceFrom: DeviceBytes | undefined;
+  readonly #counters: ProcessCounters;
+  readonly #cpuAtStartNs: number;
+  readonly #deviceAtStart: DeviceBytes | undefined;
   #anonymousBytes: number | undefined;
   #sharedBytes: number | undefined;
 
-  constructor(accounts: ProcessAccounts = ownAccounts) {
-    this.#accounts = accounts;
+  constructor(counters: ProcessCounters = ownProcessCounters) {
+    this.#counters = counters;
     this.sample();
-    this.#deviceFrom = this.#deviceBytes();
-    this.#cpuFromNs = this.#cpuNs();
+    this.#deviceAtStart = this.#readDeviceBytes();
+    this.#cpuAtStartNs = this.#cpuNs();
   }
 
   /** Updates the peak memory. Call it about ten times per second; it takes about 30 µs. */
   sample(): void {
-    const memory = parseMemory(this.#read(MEMORY));
+    const memory = parseMemory(this.#read(STATUS_PATH));
     if (memory === undefined) return;
     this.#anonymousBytes = Math.max(this.#anonymousBytes ?? 0, memory.anonymousBytes);
     this.#sharedBytes = Math.max(this.#sharedBytes ?? 0, memory.sharedBytes);
   }
 
   end(): Costs {
-    const cpuNs = this.#cpuNs() - this.#cpuFromNs;
-    const device = this.#deviceBytes();
+    const cpuNs = this.#cpuNs() - this.#cpuAtStartNs;
+    const device = this.#readDeviceBytes();
     this.sample();
-    return { cpuNs, ...this.#memoryCosts(), ...deviceCosts(this.#deviceFrom, device) };
+    return { cpuNs, ...this.#getMemoryCosts(), ...computeDeviceCosts(this.#deviceAtStart, device) };
   }
 
-  #memoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
+  #getMemoryCosts(): Pick<Costs, "peakAnonymousBytes" | "peakSharedBytes"> {
     if (this.#anonymousBytes === undefined || this.#sharedBytes === undefined) return {};
     return { peakAnonymousBytes: this.#anonymousBytes, peakSharedBytes: this.#sharedBytes };
   }
 
   #cpuNs(): number {
-    const { user, system } = this.#accounts.cpuUsage();
+    const { user, system } = this.#counters.cpuUsage();
     return 1000 * (user + system);
   }
 
-  #deviceBytes(): DeviceBytes | undefined {
-    const text = this.#read(DEVICE);
-    const read = numberOf(text, "read_bytes");
-    const written = numberOf(text, "write_bytes");
-    const cancelled = numberOf(text, "cancelled_write_bytes");
+  #readDeviceBytes(): DeviceBytes | undefined {
+    const text = this.#read(IO_PATH);
+    const read = parseField(text, "read_bytes");
+    const written = parseField(text, "write_bytes");
+    const cancelled = parseField(text, "cancelled_write_bytes");
     if (read === undefined || written === undefined || cancelled === undefined) return undefined;
-    const passed = numberOf(text, "wchar");
-    const calls = numberOf(text, "syscw");
-    const isKnown = passed !== undefined && calls !== undefined;
-    const most = isKnown ? passed + PAGE_BYTES * calls : undefined;
-    return { read, written: written - cancelled, most };
+    const writeCallBytes = parseField(text, "wchar");
+    const calls = parseField(text, "syscw");
+    const isKnown = writeCallBytes !== undefined && calls !== undefined;
+    const writtenMax = isKnown ? writeCallBytes + PAGE_BYTES * calls : undefined;
+    return { read, written: written - cancelled, writtenMax };
   }
 
   /** Returns undefined if the file does not exist, as on macOS, or is not readable. */
   #read(path: string): string | undefined {
     try {
-      return new TextDecoder().decode(this.#accounts.files.readFileSync(path));
+      return new TextDecoder().decode(this.#counters.files.readFileSync(path));
     } catch {
       return undefined;
     }
@@ -138,28 +138,32 @@ export interface ResidentMemory {
  * Parses /proc/PID/status. Returns undefined if it has no memory fields, as for an exited process.
  */
 export function parseMemory(status: string | undefined): ResidentMemory | undefined {
-  const anonymous = numberOf(status, "RssAnon");
-  const file = numberOf(status, "RssFile");
-  const shared = numberOf(status, "RssShmem");
+  const anonymous = parseField(status, "RssAnon");
+  const file = parseField(status, "RssFile");
+  const shared = parseField(status, "RssShmem");
   if (anonymous === undefined || file === undefined || shared === undefined) return undefined;
   return { anonymousBytes: 1024 * anonymous, sharedBytes: 1024 * (file + shared) };
 }
 
-function deviceCosts(from: DeviceBytes | undefined, to: DeviceBytes | undefined): Partial<Costs> {
+function computeDeviceCosts(
+  from: DeviceBytes | undefined,
+  to: DeviceBytes | undefined,
+): Partial<Costs> {
   if (from === undefined || to === undefined) return {};
-  const most = to.most === undefined ? Number.POSITIVE_INFINITY : to.most - (from.most ?? 0);
+  const writtenMax =
+    to.writtenMax === undefined ? Number.POSITIVE_INFINITY : to.writtenMax - (from.writtenMax ?? 0);
   return {
     deviceBytesRead: to.read - from.read,
     // Deleting a file cancels writes made before this measurement, just as later deletes cancel
     // writes made during it. In a long measurement both errors are small, because the kernel writes
     // dirty pages back within half a minute.
-    deviceBytesWritten: Math.max(0, Math.min(most, to.written - from.written)),
-    deviceSource: DEVICE,
+    deviceBytesWritten: Math.max(0, Math.min(writtenMax, to.written - from.written)),
+    deviceSource: IO_PATH,
   };
 }
 
 /** Parses the number in a line of the form "name: 123". */
-function numberOf(text: string | undefined, name: string): number | undefined {
+function parseField(text: string | undefined, name: string): number | undefined {
   const match = new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text ?? "");
   return match === null ? undefined : Number(match[1]);
 }
@@ -186,10 +190,10 @@ export function mergeCosts(all: readonly RowCosts[]): RowCosts {
  * Scales the counters, but not the memory peaks, to attribute a fraction of shared work to one
  * workload.
  */
-export function scaleCosts(costs: RowCosts, part: number): RowCosts {
+export function scaleCosts(costs: RowCosts, fraction: number): RowCosts {
   const scaled = Object.entries(costs).map(([name, value]) => {
-    const isSpent = typeof value === "number" && !PEAKS.includes(name);
-    return [name, isSpent ? Math.round(value * part) : value];
+    const isCounter = typeof value === "number" && !PEAKS.includes(name);
+    return [name, isCounter ? Math.round(value * fraction) : value];
   });
   return Object.fromEntries(scaled) as RowCosts;
 }

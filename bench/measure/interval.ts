@@ -74,7 +74,7 @@ export function encodeInterval(raw: RawInterval, isPart: boolean): IntervalPart 
     services.add(name, service);
     if (response !== undefined) responses.add(name, response);
   }
-  const all = allOperations(raw);
+  const all = computeOverallLatencies(raw);
   return {
     ...interval,
     ...(all === undefined ? {} : { latencyNs: all.summary() }),
@@ -91,21 +91,21 @@ export function encodeByName(services: HistogramMap, responses: HistogramMap): P
   const max = (histogram: Histogram) => histogram.max;
   return {
     ...(services.size > 0 && {
-      serviceHistograms: services.mapped(encodeBase64),
-      serviceMaxNs: services.mapped(max),
+      serviceHistograms: services.mapValues(encodeBase64),
+      serviceMaxNs: services.mapValues(max),
     }),
     ...(responses.size > 0 && {
-      responseHistograms: responses.mapped(encodeBase64),
-      responseMaxNs: responses.mapped(max),
+      responseHistograms: responses.mapValues(encodeBase64),
+      responseMaxNs: responses.mapValues(max),
     }),
   };
 }
 
 /** Returns the overall latencies (response times in open loop), or undefined if there are none. */
-export function allOperations({ series }: RawInterval): Histogram | undefined {
-  const counted = series.filter(({ counts }) => counts);
+export function computeOverallLatencies({ series }: RawInterval): Histogram | undefined {
+  const counted = series.filter(({ counts: isInOverall }) => isInOverall);
   const all = counted.map(({ response, service }) => response ?? service);
-  return all.length === 0 ? undefined : sumOf(all);
+  return all.length === 0 ? undefined : sumHistograms(all);
 }
 
 export class HistogramMap {
@@ -133,13 +133,15 @@ export class HistogramMap {
   }
 
   /** Applies `read` to each histogram, and returns the results by name. */
-  mapped<T>(read: (histogram: Histogram) => T): Record<string, T> {
-    return Object.fromEntries([...this.#byName].map(([name, each]) => [name, read(each)]));
+  mapValues<T>(read: (histogram: Histogram) => T): Record<string, T> {
+    return Object.fromEntries(
+      [...this.#byName].map(([name, histogram]) => [name, read(histogram)]),
+    );
   }
 }
 
 /** Returns the sum of the histograms. A single histogram is returned as is, not copied. */
-export function sumOf(histograms: readonly Histogram[]): Histogram {
+export function sumHistograms(histograms: readonly Histogram[]): Histogram {
   if (histograms.length === 1) return histograms[0]!;
   const sum = new Histogram();
   for (const histogram of histograms) sum.add(histogram);

@@ -8,36 +8,36 @@ import type { Row } from "../../reports/model/result.ts";
 export type LatencyBuckets = NonNullable<Row["latencyBuckets"]>;
 
 /** Upper limits in nanoseconds, inclusive, up to more than a day. */
-const BUCKET_LIMITS_NS: readonly number[] = limitsUpTo(1e14);
+const BUCKET_LIMITS_NS: readonly number[] = computeBucketLimits(1e14);
 
 /** Returns the buckets stored in a row, or else computes them from its per-operation histograms. */
-export function latencyBuckets(row: Row): LatencyBuckets {
+export function getLatencyBuckets(row: Row): LatencyBuckets {
   if (row.latencyBuckets !== undefined) return row.latencyBuckets;
   return row.perOperation.flatMap(({ operation, serviceHistogram }) =>
     serviceHistogram === undefined
       ? []
-      : [{ operation, buckets: bucketsOf(decodeBase64(serviceHistogram)) }],
+      : [{ operation, buckets: toBuckets(decodeBase64(serviceHistogram)) }],
   );
 }
 
 /** Assigns each histogram cell to the bucket that contains the cell's midpoint. */
-function bucketsOf(histogram: Histogram): LatencyBuckets[number]["buckets"] {
+function toBuckets(histogram: Histogram): LatencyBuckets[number]["buckets"] {
   const buckets: LatencyBuckets[number]["buckets"] = [];
-  let at = 0;
+  let index = 0;
   for (const { lowestValue, highestValue, count } of histogram.recordedCells()) {
     const middle = (lowestValue + highestValue) / 2;
-    while (at < BUCKET_LIMITS_NS.length - 1 && middle > BUCKET_LIMITS_NS[at]!) at++;
-    const toNs = BUCKET_LIMITS_NS[at]!;
+    while (index < BUCKET_LIMITS_NS.length - 1 && middle > BUCKET_LIMITS_NS[index]!) index++;
+    const toNs = BUCKET_LIMITS_NS[index]!;
     const last = buckets.at(-1);
     if (last?.toNs === toNs) last.count += count;
-    else buckets.push({ fromNs: at === 0 ? 0 : BUCKET_LIMITS_NS[at - 1]!, toNs, count });
+    else buckets.push({ fromNs: index === 0 ? 0 : BUCKET_LIMITS_NS[index - 1]!, toNs, count });
   }
   return buckets;
 }
 
-function limitsUpTo(most: number): number[] {
+function computeBucketLimits(maxNs: number): number[] {
   const limits = [1, 2];
-  for (let limit = 3; limits.at(-1)! < most; limit *= 1.5) {
+  for (let limit = 3; limits.at(-1)! < maxNs; limit *= 1.5) {
     let digits = Math.floor(limit);
     let unit = 1;
     while (digits / 10 > 10) {

@@ -47,13 +47,13 @@ export class Lateness {
   #idealNs = 0;
 
   /** @param earliestNs the earliest time at which the generator could have started the operation */
-  add(dueNs: number, couldNs: number, sentNs: number): void {
-    this.#idealNs = Math.max(dueNs, this.#idealNs) + Math.max(0, sentNs - couldNs);
+  add(dueNs: number, earliestNs: number, sentNs: number): void {
+    this.#idealNs = Math.max(dueNs, this.#idealNs) + Math.max(0, sentNs - earliestNs);
     this.histogram.record(this.#idealNs - dueNs);
   }
 }
 
-export interface Generator {
+export interface GeneratorLateness {
   /** Lateness of every operation in nanoseconds. */
   readonly lateness: Histogram;
   /** Lateness without delayed wake-ups; the same histogram if the generator does not sleep. */
@@ -66,8 +66,8 @@ export interface Generator {
  * @param generator the lateness of an open loop; undefined in closed loop
  * @param response the overall response times; undefined if nothing was recorded
  */
-export function judgeLateness(
-  generator: Generator | undefined,
+export function evaluateLateness(
+  generator: GeneratorLateness | undefined,
   response: Latency | undefined,
 ): LatenessVerdict {
   if (generator === undefined || generator.lateness.totalCount === 0) return { invalid: false };
@@ -76,8 +76,8 @@ export function judgeLateness(
   if (response === undefined) return { latenessNs, invalid: false };
   if (latenessNs.p99 / response.p99 <= LATENESS_SHARE_MAX) return { latenessNs, invalid: false };
   const workNs = workLateness.valueAtPercentile(99);
-  const share = workNs / response.p99;
-  if (share <= LATENESS_SHARE_MAX || workNs <= RESOLUTION_NS) {
+  const fraction = workNs / response.p99;
+  if (fraction <= LATENESS_SHARE_MAX || workNs <= RESOLUTION_NS) {
     const late = formatNanoseconds(latenessNs.p99);
     const note =
       `response times below about ${late} are not meaningful: that is the load generator's ` +
@@ -85,9 +85,11 @@ export function judgeLateness(
     return { latenessNs, invalid: false, note };
   }
   const own = formatNanoseconds(workNs);
-  const [part, allowed] = [share, LATENESS_SHARE_MAX].map((each) => `${Math.round(each * 100)} %`);
+  const [actual, allowed] = [fraction, LATENESS_SHARE_MAX].map(
+    (value) => `${Math.round(value * 100)} %`,
+  );
   const invalidReason =
-    `the load generator was the bottleneck: its own lateness (p99 ${own}) is ${part} of the ` +
+    `the load generator was the bottleneck: its own lateness (p99 ${own}) is ${actual} of the ` +
     `response time (p99 ${formatNanoseconds(response.p99)}), more than ${allowed}`;
   return { latenessNs, invalid: true, invalidReason };
 }

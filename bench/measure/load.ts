@@ -44,7 +44,7 @@ export async function loadInBatches({
     const opsPerSec = ((finished - reported.finished) * 1e9) / (ns - reported.ns);
     const progress = { finished, total, elapsedNs: ns - startNs, opsPerSec };
     onProgress?.(progress);
-    watch?.beat(ns, progress);
+    watch?.onHeartbeat(ns, progress);
     reported = { ns, finished };
     // The engine's own threads need the event loop as well.
     await new Promise<void>((resolve) => timer.nextTurn(resolve));

@@ -39,10 +39,10 @@ export interface OperationLoop {
 }
 
 /** Divides operations among clients as evenly as possible; the first clients get the remainder. */
-export function shareOut(operations: number, clients: number): number[] {
-  const each = Math.floor(operations / clients);
+export function divideOperations(operations: number, clients: number): number[] {
+  const perClient = Math.floor(operations / clients);
   const rest = operations % clients;
-  return Array.from({ length: clients }, (_, client) => each + (client < rest ? 1 : 0));
+  return Array.from({ length: clients }, (_, client) => perClient + (client < rest ? 1 : 0));
 }
 
 /** Clients that waited for the same promise, in the order in which they began to wait. */
@@ -89,7 +89,7 @@ class Batch implements SettledBatch {
  * I2. A batch is in the pool, or its promise is unsettled, or it is being passed to `onSettled`.
  * I3. `outstanding` is the sum of the clients in batches that are not in the pool.
  */
-export class Waiting {
+export class WaitingClients {
   readonly #capacity: number;
   readonly #onSettled: OnSettled;
   readonly #pool: Batch[] = [];
@@ -131,7 +131,7 @@ export class Waiting {
 }
 
 /** Logical clients that sleep before a retry, or before their next operation. */
-export class Sleepers {
+export class SleepingClients {
   readonly #timer: Timer;
   /** Cancels the sleep of each client. */
   readonly #cancels = new Map<number, () => void>();
@@ -177,22 +177,25 @@ interface PhaseSize {
  * Returns the total number of operations (0 if unlimited), and the quota of each client that has
  * work.
  */
-export function quotasOf(size: PhaseSize): { readonly total: number; readonly quotas: number[] } {
+export function computeQuotas(size: PhaseSize): {
+  readonly total: number;
+  readonly quotas: number[];
+} {
   const { workload, phase, operations, clients } = size;
   if (phase === "run" && operations === 0) {
     return { total: 0, quotas: new Array<number>(clients).fill(Number.POSITIVE_INFINITY) };
   }
   if (phase === "run") {
     const count = Math.max(1, Math.min(clients, operations));
-    return { total: operations, quotas: shareOut(operations, count) };
+    return { total: operations, quotas: divideOperations(operations, count) };
   }
-  const loads = loadCounts(workload, clients);
+  const loads = computeLoadCounts(workload, clients);
   const total = loads.reduce((sum, count) => sum + count, 0);
   const count = Math.max(1, Math.min(clients, total));
-  return { total, quotas: count === clients ? loads : loadCounts(workload, count) };
+  return { total, quotas: count === clients ? loads : computeLoadCounts(workload, count) };
 }
 
 /** Number of records that each client loads. */
-function loadCounts(workload: Workload, clients: number): number[] {
+function computeLoadCounts(workload: Workload, clients: number): number[] {
   return Array.from({ length: clients }, (_, client) => workload.loadCount(client, clients));
 }

@@ -25,12 +25,12 @@ import {
   type LoopOptions,
   type OperationLoop,
   type SettledBatch,
-  Sleepers,
-  Waiting,
+  SleepingClients,
+  WaitingClients,
 } from "./loop.ts";
 import type { Recorder } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
-import { isSeveralSteps, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
+import { isMultiStep, newOperation, type Outcome, PENDING, type Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
 
 /** Length of a time slice: how long the loop sends before it yields to the event loop. */
@@ -44,7 +44,7 @@ const TIMER_SLACK_NS = 1.2e6;
 const SPIN_NS = 2e5;
 const SPIN_AT_ONCE_NS = 5e3;
 /** Number of microtask rounds that a store may need to respond within one event-loop tick. */
-const HOPS = 4;
+const MICROTASK_HOPS = 4;
 
 type Queued = "nothing" | "microtask" | "nextTurn" | "timer";
 
@@ -78,8 +78,8 @@ export class OpenLoop implements OperationLoop {
   readonly #dueNs: Float64Array;
   readonly #sentNs: Float64Array;
   readonly #freeNs: Float64Array;
-  readonly #waiting: Waiting;
-  readonly #sleeping: Sleepers;
+  readonly #waiting: WaitingClients;
+  readonly #sleeping: SleepingClients;
   /** Time at which the store last returned control of the thread. */
   #heldUntilNs = 0;
   /** Time at which the generator last woke up. */
@@ -110,8 +110,8 @@ export class OpenLoop implements OperationLoop {
     this.#dueNs = new Float64Array(count);
     this.#sentNs = new Float64Array(count);
     this.#freeNs = new Float64Array(count);
-    this.#sleeping = new Sleepers(options.timer);
-    this.#waiting = new Waiting(count, this.#settled);
+    this.#sleeping = new SleepingClients(options.timer);
+    this.#waiting = new WaitingClients(count, this.#onSettled);
   }
 
   /** Lateness of the generator in nanoseconds, for every operation after the warm-up. */
@@ -149,12 +149,12 @@ export class OpenLoop implements OperationLoop {
     return new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
-      this.#turn();
+      this.#step();
     });
   }
 
-  readonly #turn = (): void => {
-    this.#noteWoken();
+  readonly #step = (): void => {
+    this.#recordWakeUp();
     this.#queued = "nothing";
     try {
       this.#sendDue();
@@ -181,7 +181,7 @@ export class OpenLoop implements OperationLoop {
       if (nowNs >= sliceEndNs) break;
     }
     if (this.#waiting.outstanding > alreadyWaiting) this.#letMicrotasksRun();
-    else this.#rest(nowNs);
+    else this.#waitForNext(nowNs);
   }
 
   /** Sends one due operation. Returns the last reading of the clock. */
@@ -189,20 +189,20 @@ export class OpenLoop implements OperationLoop {
     const operation = this.#operations[client]!;
     this.#clients[client]!.next(operation);
     const sentNs = this.#clock.now();
-    const couldNs = Math.max(dueNs, this.#freeNs[client]!, this.#heldUntilNs);
-    this.#lateness.add(dueNs, couldNs, sentNs);
-    if (this.#sleeps) this.#workLateness.add(dueNs, Math.max(couldNs, this.#wokenNs), sentNs);
+    const earliestNs = Math.max(dueNs, this.#freeNs[client]!, this.#heldUntilNs);
+    this.#lateness.add(dueNs, earliestNs, sentNs);
+    if (this.#sleeps) this.#workLateness.add(dueNs, Math.max(earliestNs, this.#wokenNs), sentNs);
     this.#dueNs[client] = dueNs;
     return this.#start(client, sentNs);
   }
 
   #start(client: number, sentNs: number): number {
     this.#sentNs[client] = sentNs;
-    const answer = this.#target.start(client, this.#operations[client]!);
+    const result = this.#target.start(client, this.#operations[client]!);
     const doneNs = this.#clock.now();
     this.#heldUntilNs = doneNs;
-    if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-    else this.#conclude(client, answer, doneNs);
+    if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+    else this.#conclude(client, result, doneNs);
     return doneNs;
   }
 
@@ -237,18 +237,18 @@ export class OpenLoop implements OperationLoop {
     });
   }
 
-  readonly #settled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
+  readonly #onSettled = (batch: SettledBatch, value: unknown, failed: boolean): void => {
     const nowNs = this.#clock.now();
-    this.#noteWoken();
+    this.#recordWakeUp();
     try {
       for (let i = 0; i < batch.count; i++) {
         const client = batch.clients[i]!;
         const operation = this.#operations[client]!;
-        const answer = failed
+        const result = failed
           ? this.#target.fail(client, operation, value)
           : this.#target.resume(client, operation, value);
-        if (answer === PENDING) this.#waiting.add(client, this.#target.pending);
-        else this.#conclude(client, answer, isSeveralSteps(operation) ? this.#clock.now() : nowNs);
+        if (result === PENDING) this.#waiting.add(client, this.#target.pending);
+        else this.#conclude(client, result, isMultiStep(operation) ? this.#clock.now() : nowNs);
       }
     } catch (error) {
       this.#reject?.(error);
@@ -257,7 +257,7 @@ export class OpenLoop implements OperationLoop {
   };
 
   /** Records the end of a sleep, whether the timer fired or a response arrived first. */
-  #noteWoken(): void {
+  #recordWakeUp(): void {
     if (this.#sleeps && this.#queued === "timer") this.#wokenNs = this.#clock.now();
   }
 
@@ -267,13 +267,13 @@ export class OpenLoop implements OperationLoop {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
     this.#queued = "microtask";
-    this.#timer.microtask(this.#turn);
+    this.#timer.microtask(this.#step);
   }
 
   #letMicrotasksRun(): void {
     assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     this.#queued = "microtask";
-    this.#hopsLeft = HOPS;
+    this.#hopsLeft = MICROTASK_HOPS;
     this.#timer.microtask(this.#hop);
   }
 
@@ -285,11 +285,11 @@ export class OpenLoop implements OperationLoop {
     // The store was running in the intervening microtasks, for example to commit grouped writes.
     this.#heldUntilNs = this.#clock.now();
     this.#queued = "nothing";
-    this.#rest(this.#heldUntilNs);
+    this.#waitForNext(this.#heldUntilNs);
   };
 
   /** Waits until the next operation is due, or a waiting client gets its response. */
-  #rest(nowNs: number): void {
+  #waitForNext(nowNs: number): void {
     assert(this.#queued === "nothing", "a step is already queued (invariant I2)");
     const dueNs = this.#stopping ? Number.POSITIVE_INFINITY : this.#dispatch.dueNs();
     const fatal = this.#target.fatal;
@@ -302,11 +302,11 @@ export class OpenLoop implements OperationLoop {
     const waitNs = dueNs - nowNs;
     if (this.#spin || (!this.#sleeps && waitNs <= 2 * this.#slackNs)) {
       this.#queued = "nextTurn";
-      this.#timer.nextTurn(this.#turn);
+      this.#timer.nextTurn(this.#step);
       return;
     }
     this.#queued = "timer";
     const earlyNs = this.#sleeps ? 0 : this.#slackNs;
-    this.#cancelTimer = this.#timer.after(waitNs - earlyNs, this.#turn);
+    this.#cancelTimer = this.#timer.after(waitNs - earlyNs, this.#step);
   }
 }

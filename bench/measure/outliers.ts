@@ -72,9 +72,9 @@ export function findOutliers(values: readonly number[], settings: OutlierSetting
  */
 function isClustered(spike: Spike, all: readonly Spike[], settings: OutlierSettings): boolean {
   const windowLength = 2 * settings.minSegment - 1;
-  const alike = all.filter(({ side }) => side === spike.side).map(({ index }) => index);
-  return alike.some((first) => {
-    const inside = alike.filter((index) => index >= first && index < first + windowLength);
+  const sameSide = all.filter(({ side }) => side === spike.side).map(({ index }) => index);
+  return sameSide.some((first) => {
+    const inside = sameSide.filter((index) => index >= first && index < first + windowLength);
     return inside.length >= settings.minSegment && inside.includes(spike.index);
   });
 }
@@ -84,9 +84,9 @@ function findLargestSpikes(values: readonly number[], settings: OutlierSettings)
   const { minSegment, minMagnitude } = settings;
   if (values.length < 2 * minSegment) return [];
   // The median of this many values is unaffected by the longest possible run of spikes.
-  const reach = 2 * minSegment - 1;
+  const radius = 2 * minSegment - 1;
   const levels = values.map((_, i) => {
-    const sides = [values.slice(Math.max(0, i - reach), i), values.slice(i + 1, i + 1 + reach)];
+    const sides = [values.slice(Math.max(0, i - radius), i), values.slice(i + 1, i + 1 + radius)];
     return sides.filter((side) => side.length >= minSegment).map(median);
   });
   const nearest = levels.map((both, i) => {
@@ -96,24 +96,29 @@ function findLargestSpikes(values: readonly number[], settings: OutlierSettings)
   const excesses = distances.map((excess, i) => {
     const step = Math.max(...levels[i]!) - Math.min(...levels[i]!);
     if (excess <= Math.max(step / 2, minMagnitude * Math.abs(nearest[i]!))) return 0;
-    if (runLength(values, i, nearest[i]!, minSegment) >= minSegment) return 0;
-    return excess > SPIKE_DISTANCES * noiseAround(distances, i) ? excess : 0;
+    if (countRunLength(values, i, nearest[i]!, minSegment) >= minSegment) return 0;
+    return excess > SPIKE_DISTANCES * estimateNoise(distances, i) ? excess : 0;
   });
   return excesses.flatMap((excess, index) => {
-    const around = excesses.slice(Math.max(0, index - reach), index + 1 + reach);
+    const around = excesses.slice(Math.max(0, index - radius), index + 1 + radius);
     const side = Math.sign(values[index]! - nearest[index]!);
     return excess > 0 && excess === Math.max(...around) ? [{ index, excess, side }] : [];
   });
 }
 
 /** Counts the adjacent values that are at least half as far from `level` on the same side. */
-function runLength(values: readonly number[], index: number, level: number, max: number): number {
-  const isAlike = (i: number) => {
+function countRunLength(
+  values: readonly number[],
+  index: number,
+  level: number,
+  max: number,
+): number {
+  const isSimilar = (i: number) => {
     return i >= 0 && i < values.length && (values[i]! - level) / (values[index]! - level) >= 0.5;
   };
   let length = 1;
-  for (let i = index - 1; length < max && isAlike(i); i--) length++;
-  for (let i = index + 1; length < max && isAlike(i); i++) length++;
+  for (let i = index - 1; length < max && isSimilar(i); i--) length++;
+  for (let i = index + 1; length < max && isSimilar(i); i++) length++;
   return length;
 }
 
@@ -121,10 +126,10 @@ function runLength(values: readonly number[], index: number, level: number, max:
  * Returns the median distance on the noisier side of `index`, since the noise may change with the
  * level.
  */
-function noiseAround(distances: readonly number[], index: number): number {
+function estimateNoise(distances: readonly number[], index: number): number {
   const lastStart = Math.max(0, distances.length - NOISE_VALUES);
-  const sides = [index - NOISE_VALUES, index + 1].map((wanted) => {
-    const start = Math.min(Math.max(0, wanted), lastStart);
+  const sides = [index - NOISE_VALUES, index + 1].map((idealStart) => {
+    const start = Math.min(Math.max(0, idealStart), lastStart);
     return median(distances.slice(start, start + NOISE_VALUES));
   });
   return Math.max(...sides);

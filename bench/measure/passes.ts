@@ -7,8 +7,8 @@ import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { formatCount, formatRate } from "../../reports/text/format.ts";
 import { OperationKind, type Workload, type WorkloadClient } from "../../workloads/workload.ts";
-import { shareOut } from "./loop.ts";
-import type { Offer } from "./offer.ts";
+import type { LoadModel } from "./load-model.ts";
+import { divideOperations } from "./loop.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "./phase.ts";
 import { Recorder } from "./recorder.ts";
 import { Stopwatch } from "./stopwatch.ts";
@@ -43,9 +43,9 @@ class Pass {
   #reportNs: number;
   #timeIsUp = false;
   #clients: number;
-  #resting = 0;
-  #turn: Promise<void> | undefined;
-  readonly #unfollow: (() => void) | undefined;
+  #yielding = 0;
+  #nextTick: Promise<void> | undefined;
+  readonly #untrack: (() => void) | undefined;
 
   /**
    * Starts the measurement.
@@ -55,7 +55,7 @@ class Pass {
   constructor(options: PassOptions, clients: number) {
     this.#options = options;
     this.#clients = clients;
-    this.#unfollow = options.timer.follow?.(() => this.#clients - this.#resting);
+    this.#untrack = options.timer.trackInFlight?.(() => this.#clients - this.#yielding);
     options.watch?.begin(options.engine);
     options.watch?.beginMeasurement();
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
@@ -68,57 +68,57 @@ class Pass {
   /**
    * Whether the pass was interrupted or reached its time limit, so that no further step may begin.
    */
-  get over(): boolean {
+  get isOver(): boolean {
     return this.#timeIsUp || this.#options.signal.aborted;
   }
 
   /** Call after each step. If it returns a promise, await it to let the event loop run. */
-  beat(nowNs: number): Promise<void> | undefined {
-    if (this.#turn === undefined && nowNs < this.#reportNs) return undefined;
-    this.#resting++;
-    this.#turn ??= this.#report(nowNs);
-    return this.#turn;
+  checkpoint(nowNs: number): Promise<void> | undefined {
+    if (this.#nextTick === undefined && nowNs < this.#reportNs) return undefined;
+    this.#yielding++;
+    this.#nextTick ??= this.#report(nowNs);
+    return this.#nextTick;
   }
 
   /** Call when a client has no further steps. */
-  left(): void {
+  removeClient(): void {
     this.#clients--;
   }
 
   async #report(nowNs: number): Promise<void> {
     const { expected, maxSeconds, onProgress, watch, timer } = this.#options;
     this.#reportNs = nowNs + REPORT_NS;
-    this.recorder.beat(nowNs);
+    this.recorder.onHeartbeat(nowNs);
     const elapsedNs = nowNs - this.#stopwatch.startNs;
     const finished = this.recorder.operations;
     const opsPerSec = (finished * 1e9) / elapsedNs;
     const progress = { finished, total: expected, elapsedNs, opsPerSec };
     onProgress?.(progress);
-    watch?.beat(nowNs, progress, () => this.recorder.recentP99Ns());
+    watch?.onHeartbeat(nowNs, progress, () => this.recorder.getRecentP99Ns());
     if (maxSeconds !== undefined && elapsedNs >= maxSeconds * 1e9) this.#timeIsUp = true;
     await new Promise<void>((resolve) => timer.nextTurn(resolve));
-    this.#turn = undefined;
-    this.#resting = 0;
+    this.#nextTick = undefined;
+    this.#yielding = 0;
   }
 
   /** Ends the measurement and returns its outcome. */
-  outcome(clients: number, notes: readonly string[]): RunOutcome {
+  finish(clients: number, notes: readonly string[]): RunOutcome {
     const { expected, signal, watch } = this.#options;
-    this.#unfollow?.();
+    this.#untrack?.();
     const endNs = this.#stopwatch.stop();
     const watched = watch?.end();
     const recording = this.recorder.finish(endNs);
-    const short = recording.operations < expected;
-    const cut = this.#timeIsUp && !signal.aborted && short;
-    const ended =
+    const isShort = recording.operations < expected;
+    const isCutShort = this.#timeIsUp && !signal.aborted && isShort;
+    const timeLimitNote =
       "stopped at the time limit after " + `${recording.operations} of ${expected} operations`;
     return {
       ...recording,
       ...this.#stopwatch.check(recording),
       loop: { kind: "closed", clients },
-      partial: signal.aborted && short,
-      ...(cut ? { cutShortOf: expected } : {}),
-      notes: [...notes, ...(cut ? [ended] : [])],
+      partial: signal.aborted && isShort,
+      ...(isCutShort ? { cutShortOf: expected } : {}),
+      notes: [...notes, ...(isCutShort ? [timeLimitNote] : [])],
       ...(watched === undefined ? {} : { watched }),
     };
   }
@@ -141,15 +141,15 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
   const pass = new Pass(options, 1);
   const reader = new Reader(engine.scan({ reverse, limit }));
   try {
-    while (!pass.over) {
+    while (!pass.isOver) {
       const sentNs = clock.now();
       const next = reader.read();
       const count = typeof next === "number" ? next : await next;
       const doneNs = clock.now();
       if (count === 0) break;
       pass.recorder.recordShared(OperationKind.scan, count, sentNs, doneNs);
-      const turn = pass.beat(doneNs);
-      if (turn !== undefined) await turn;
+      const tick = pass.checkpoint(doneNs);
+      if (tick !== undefined) await tick;
     }
   } finally {
     await reader.close();
@@ -157,7 +157,7 @@ export async function runScanPass(options: ScanPassOptions): Promise<RunOutcome>
   const note =
     "each scanned record counts as one operation; its latency is the latency of its chunk " +
     "divided by the number of records in the chunk";
-  return pass.outcome(1, [note]);
+  return pass.finish(1, [note]);
 }
 
 class Reader {
@@ -202,17 +202,17 @@ interface BatchPassOptions extends PassOptions {
 export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcome> {
   const { workload, expected, batchSize } = options;
   const clients = Math.max(1, Math.min(options.clients, Math.ceil(expected / batchSize)));
-  const quotas = shareOut(expected, clients);
-  const each = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
+  const quotas = divideOperations(expected, clients);
+  const writer = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
   const pass = new Pass(options, clients);
-  const writers = each.map(({ quota, client }) => writeBatches(pass, options, client, quota));
+  const writers = writer.map(({ quota, client }) => writeBatches(pass, options, client, quota));
   // Even after a failure, all writers must finish before the store is closed.
   const ended = await Promise.allSettled(
-    writers.map((writer) => writer.finally(() => pass.left())),
+    writers.map((writer) => writer.finally(() => pass.removeClient())),
   );
-  for (const each of ended) if (each.status === "rejected") throw each.reason;
+  for (const writer of ended) if (writer.status === "rejected") throw writer.reason;
   const note = `${batchSize} puts per batch; each put is recorded with the latency of its batch`;
-  return pass.outcome(clients, [note]);
+  return pass.finish(clients, [note]);
 }
 
 async function writeBatches(
@@ -225,7 +225,7 @@ async function writeBatches(
   const { recorder } = pass;
   const operation = newOperation();
   const batch = new WriteBatch();
-  for (let left = quota; left > 0 && !pass.over; left -= batch.count) {
+  for (let left = quota; left > 0 && !pass.isOver; left -= batch.count) {
     batch.clear();
     const size = Math.min(left, batchSize);
     for (let i = 0; i < size; i++) {
@@ -239,12 +239,12 @@ async function writeBatches(
     for (let i = 0; i < size; i++) {
       recorder.record(operation.kind, Outcome.ok, sentNs, sentNs, doneNs);
     }
-    const turn = pass.beat(doneNs);
-    if (turn !== undefined) await turn;
+    const tick = pass.checkpoint(doneNs);
+    if (tick !== undefined) await tick;
   }
 }
 
-const BEAT_NS = 1e8;
+const HEARTBEAT_NS = 1e8;
 
 /**
  * Compacts the entire store as a single operation (db_bench's compact). It cannot be interrupted.
@@ -258,22 +258,22 @@ export async function runCompaction(
   const stopwatch = new Stopwatch(clock, timer.reference);
   const { startNs } = stopwatch;
   let cancel = () => {};
-  const beat = (): void => {
+  const heartbeat = (): void => {
     const nowNs = clock.now();
     const progress = { finished: 0, total: 1, elapsedNs: nowNs - startNs, opsPerSec: 0 };
     options.onProgress?.(progress);
-    watch?.beat(nowNs, progress);
-    cancel = timer.after(BEAT_NS, beat);
+    watch?.onHeartbeat(nowNs, progress);
+    cancel = timer.after(HEARTBEAT_NS, heartbeat);
   };
-  beat();
+  heartbeat();
   let doneNs = startNs;
-  const unfollow = timer.follow?.(() => Number.POSITIVE_INFINITY);
+  const untrack = timer.trackInFlight?.(() => Number.POSITIVE_INFINITY);
   try {
     await engine.compact();
     doneNs = stopwatch.stop();
   } finally {
     cancel();
-    unfollow?.();
+    untrack?.();
   }
   const elapsedNs = doneNs - startNs;
   const watched = watch?.end();
@@ -309,7 +309,7 @@ const SLICE_NS = 1e5;
  * threads that share a core. An asynchronous put has to wait for the readers' slice to end, so
  * slices are short. Switching costs a few percent of the time.
  */
-export async function runBesideWriter(
+export async function runWithConcurrentWriter(
   options: RunOptions,
   writer: Workload,
   writerOpsPerSec: number | undefined,
@@ -319,19 +319,21 @@ export async function runBesideWriter(
   const stopReaders = () => readers.abort();
   options.signal.addEventListener("abort", stopReaders);
   if (options.signal.aborted) stopReaders();
-  const writing = runPhase(writerOptions(options, writer, writerOpsPerSec, ended.signal));
+  const writing = runPhase(createWriterOptions(options, writer, writerOpsPerSec, ended.signal));
   // If the writer fails, stop the readers. Its error is reported after both have finished.
   writing.catch(stopReaders);
   try {
     const outcome = await runPhase({ ...options, sliceNs: SLICE_NS, signal: readers.signal });
     ended.abort();
-    const beside = await writing;
-    const rate = beside.elapsedNs > 0 ? (beside.operations * 1e9) / beside.elapsedNs : 0;
+    const writerOutcome = await writing;
+    const rate =
+      writerOutcome.elapsedNs > 0 ? (writerOutcome.operations * 1e9) / writerOutcome.elapsedNs : 0;
     const limit = writerOpsPerSec === undefined ? "unlimited" : `limited to ${writerOpsPerSec}/s`;
     const note =
-      `one concurrent writer overwrote ${formatCount(beside.operations)} keys at ` +
+      `one concurrent writer overwrote ${formatCount(writerOutcome.operations)} keys at ` +
       `${formatRate(rate)} ops/s (${limit})`;
-    const failed = beside.errors === 0 ? [] : [`${beside.errors} of the writer's puts failed`];
+    const failed =
+      writerOutcome.errors === 0 ? [] : [`${writerOutcome.errors} of the writer's puts failed`];
     return { ...outcome, notes: [...outcome.notes, note, ...failed] };
   } finally {
     ended.abort();
@@ -340,14 +342,14 @@ export async function runBesideWriter(
   }
 }
 
-function writerOptions(
+function createWriterOptions(
   options: RunOptions,
   workload: Workload,
   opsPerSec: number | undefined,
   signal: AbortSignal,
 ): RunOptions {
   const { engine, clock, timer } = options;
-  const offer: Offer =
+  const offer: LoadModel =
     opsPerSec === undefined
       ? { kind: "closed" }
       : { kind: "open", arrivals: "constant", ratePerSec: opsPerSec, schedule: "shared" };

@@ -20,16 +20,16 @@ const EARLY_NS = 1e6;
  * A pause checks for requests in flight on every event-loop tick for this long, and then polls at
  * this interval.
  */
-const REQUEST_NS = 1e6;
+const DRAIN_POLL_NS = 1e6;
 /** Poll interval while a loop cannot be paused, which it reports as Infinity requests. */
-const ENDLESS_NS = 2e7;
+const UNPAUSABLE_POLL_NS = 2e7;
 
 export class PausableTime implements Clock, Timer {
   readonly reference: ReferenceClocks | undefined;
   readonly #clock: Clock;
   readonly #timer: Timer;
-  readonly #senders = new Set<() => number>();
-  #held: (() => void)[] = [];
+  readonly #inFlightCounters = new Set<() => number>();
+  #heldCallbacks: (() => void)[] = [];
   #isRunning = true;
   /** Total time spent in earlier pauses. `#pausedAtNs` is the start of the current pause. */
   #pausesNs = 0;
@@ -53,12 +53,12 @@ export class PausableTime implements Clock, Timer {
 
   microtask(callback: () => void): void {
     if (this.#isRunning) this.#timer.microtask(callback);
-    else this.#held.push(callback);
+    else this.#heldCallbacks.push(callback);
   }
 
   nextTurn(callback: () => void): void {
     if (this.#isRunning) this.#timer.nextTurn(callback);
-    else this.#held.push(callback);
+    else this.#heldCallbacks.push(callback);
   }
 
   after(delayNs: number, callback: () => void): () => void {
@@ -67,7 +67,7 @@ export class PausableTime implements Clock, Timer {
     const fire = (): void => {
       if (isCancelled) return;
       const leftNs = dueNs - this.now();
-      if (!this.#isRunning) this.#held.push(fire);
+      if (!this.#isRunning) this.#heldCallbacks.push(fire);
       else if (leftNs > EARLY_NS) cancel = this.#timer.after(leftNs, fire);
       else callback();
     };
@@ -78,9 +78,9 @@ export class PausableTime implements Clock, Timer {
     };
   }
 
-  follow(underWay: () => number): () => void {
-    this.#senders.add(underWay);
-    return () => this.#senders.delete(underWay);
+  trackInFlight(countInFlight: () => number): () => void {
+    this.#inFlightCounters.add(countInFlight);
+    return () => this.#inFlightCounters.delete(countInFlight);
   }
 
   /**
@@ -91,19 +91,19 @@ export class PausableTime implements Clock, Timer {
    */
   async pause(beforeStop?: () => void): Promise<boolean> {
     const generation = ++this.#generation;
-    while (this.#underWay() === Number.POSITIVE_INFINITY) {
-      await this.#wait(ENDLESS_NS);
+    while (this.#countInFlight() === Number.POSITIVE_INFINITY) {
+      await this.#wait(UNPAUSABLE_POLL_NS);
       if (generation !== this.#generation) return false;
     }
     this.#isRunning = false;
     // A callback that is already queued may still send requests in the next event-loop tick.
     const startNs = this.#clock.now();
     do {
-      const isLong = this.#clock.now() - startNs > REQUEST_NS;
-      if (isLong) await this.#wait(REQUEST_NS);
+      const isLong = this.#clock.now() - startNs > DRAIN_POLL_NS;
+      if (isLong) await this.#wait(DRAIN_POLL_NS);
       else await new Promise<void>((resolve) => this.#timer.nextTurn(resolve));
       if (generation !== this.#generation) return false;
-    } while (this.#underWay() > 0);
+    } while (this.#countInFlight() > 0);
     assert(!this.#isRunning, "cannot stop the clock while callbacks are running (invariant I1)");
     beforeStop?.();
     this.#pausedAtNs ??= this.#clock.now();
@@ -116,13 +116,13 @@ export class PausableTime implements Clock, Timer {
     if (this.#pausedAtNs !== undefined) this.#pausesNs += this.#clock.now() - this.#pausedAtNs;
     this.#pausedAtNs = undefined;
     this.#isRunning = true;
-    const held = this.#held;
-    this.#held = [];
+    const held = this.#heldCallbacks;
+    this.#heldCallbacks = [];
     for (const callback of held) this.#timer.nextTurn(callback);
   }
 
-  #underWay(): number {
-    return [...this.#senders].reduce((sum, underWay) => sum + underWay(), 0);
+  #countInFlight(): number {
+    return [...this.#inFlightCounters].reduce((sum, countInFlight) => sum + countInFlight(), 0);
   }
 
   #wait(delayNs: number): Promise<void> {

@@ -19,19 +19,19 @@ import {
 } from "../../workloads/workload.ts";
 import { SparseClock } from "./clock.ts";
 import { ClosedLoop } from "./closed-loop.ts";
-import { judgeLateness } from "./lateness.ts";
-import { type OperationLoop, quotasOf, shareOut } from "./loop.ts";
-import { dispatchOf, type Offer } from "./offer.ts";
+import { evaluateLateness } from "./lateness.ts";
+import { createDispatch, type LoadModel } from "./load-model.ts";
+import { computeQuotas, divideOperations, type OperationLoop } from "./loop.ts";
 import { OpenLoop } from "./open-loop.ts";
 import type { Progress } from "./progress.ts";
 import { Recorder, type Recording } from "./recorder.ts";
 import type { Dispatch } from "./schedule.ts";
 import type { OperationStatus } from "./series.ts";
 import { Stopwatch } from "./stopwatch.ts";
-import { type InsertRetry, type MeasuredStore, targetOf } from "./store.ts";
+import { createStoreDriver, type InsertRetry, type MeasuredStore } from "./store.ts";
 import type { Target } from "./target.ts";
 import type { Timer } from "./timer.ts";
-import type { Watch, Watched } from "./watch.ts";
+import type { Watch, WatchedFields } from "./watch.ts";
 
 const HEARTBEAT_NS = 1e8;
 
@@ -40,7 +40,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly workload: Workload;
   readonly phase: "load" | "run";
   /** The load model: open or closed loop. */
-  readonly offer: Offer;
+  readonly offer: LoadModel;
   /** Number of logical clients, limited to the number of operations. */
   readonly clients: number;
   /**
@@ -86,7 +86,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /**
    * Awaited between warm-up and measurement in closed loop, as a barrier for several generators.
    */
-  readonly warmedUp?: () => Promise<void>;
+  readonly warmupFinished?: () => Promise<void>;
   /** Called before the first operation, when all load generators are ready. */
   readonly onBegin?: () => void;
   /** Called at the end of the warm-up, if there is one. */
@@ -118,7 +118,7 @@ export interface RunOutcome extends Recording {
   readonly invalidReason?: string;
   readonly notes: string[];
   /** Events and statistics of the engine, if a `watch` was passed. */
-  readonly watched?: Watched | undefined;
+  readonly watched?: WatchedFields | undefined;
 }
 
 /**
@@ -133,7 +133,7 @@ export function runPhase(options: RunOptions<MeasuredStore>): Promise<RunOutcome
 }
 
 /** A snapshot of the progress of a phase. */
-interface Mark {
+interface ProgressSnapshot {
   readonly ns: number;
   readonly finished: number;
   readonly succeeded: number;
@@ -151,29 +151,29 @@ class Phase {
   readonly #target: Target;
   readonly #notes: string[] = [];
   #loop: OperationLoop | undefined;
-  #open: OpenLoop | undefined;
+  #openLoop: OpenLoop | undefined;
   /** Number of operations in a separate warm-up loop. */
-  #warmedUp = 0;
+  #warmupFinished = 0;
   #timeIsUp = false;
   #cancelHeartbeat: (() => void) | undefined;
-  #reported: Mark = { ns: 0, finished: 0, succeeded: 0 };
-  #statusMark: Mark = this.#reported;
+  #reported: ProgressSnapshot = { ns: 0, finished: 0, succeeded: 0 };
+  #statusSnapshot: ProgressSnapshot = this.#reported;
 
   constructor(options: RunOptions<MeasuredStore>) {
     this.#options = options;
     const { workload, phase } = options;
     this.#clock = options.latency ? options.clock : new SparseClock(options.clock);
-    const { total, quotas } = quotasOf(options);
+    const { total, quotas } = computeQuotas(options);
     const count = quotas.length;
     this.#total = total;
     this.#quotas = quotas;
-    const clientOf = (client: number) => {
+    const createClient = (client: number) => {
       if (phase === "load") return workload.loadClient(client, count);
       return options.runClients?.[client] ?? workload.runClient(client, count);
     };
     // Create the clients before the stopwatch starts: the first client generates the workload's
     // values, which must not be timed.
-    this.#clients = Array.from({ length: count }, (_, client) => clientOf(client));
+    this.#clients = Array.from({ length: count }, (_, client) => createClient(client));
     this.#stopwatch = new Stopwatch(options.clock, options.timer.reference);
     this.#startNs = this.#stopwatch.startNs;
     this.#recorder = new Recorder({
@@ -191,15 +191,19 @@ class Phase {
     });
     const parts = { workload, clients: count, clock: this.#clock, recorder: this.#recorder };
     const { engine, insertRetry, replaces = false } = options;
-    this.#target = targetOf(engine, { ...parts, replaces, ...(insertRetry && { insertRetry }) });
+    this.#target = createStoreDriver(engine, {
+      ...parts,
+      replaces,
+      ...(insertRetry && { insertRetry }),
+    });
   }
 
   async run(): Promise<RunOutcome> {
     const onAbort = () => this.#loop?.stop();
     this.#options.signal.addEventListener("abort", onAbort);
     this.#reported = { ns: this.#startNs, finished: 0, succeeded: 0 };
-    this.#statusMark = this.#reported;
-    this.#beat();
+    this.#statusSnapshot = this.#reported;
+    this.#heartbeat();
     try {
       if (this.#options.offer.kind === "closed") await this.#runClosed();
       else await this.#runOpen();
@@ -209,46 +213,48 @@ class Phase {
       this.#cancelHeartbeat?.();
       this.#options.signal.removeEventListener("abort", onAbort);
     }
-    return this.#outcome();
+    return this.#finish();
   }
 
   async #runClosed(): Promise<void> {
     const warmup = this.#options.warmupOperations;
-    const isWarmingUp = warmup > 0 && !this.#over();
+    const isWarmingUp = warmup > 0 && !this.#isOver();
     if (isWarmingUp) {
-      await this.#drive(new ClosedLoop(this.#loopOptions(shareOut(warmup, this.#clients.length))));
-      this.#warmedUp = this.#loop!.finished;
+      await this.#drive(
+        new ClosedLoop(this.#createLoopOptions(divideOperations(warmup, this.#clients.length))),
+      );
+      this.#warmupFinished = this.#loop!.finished;
       this.#loop = undefined;
     }
-    await this.#options.warmedUp?.();
+    await this.#options.warmupFinished?.();
     if (isWarmingUp) this.#recorder.beginMeasurement(this.#options.clock.now());
-    if (this.#over()) return;
+    if (this.#isOver()) return;
     const { take } = this.#options;
-    await this.#drive(new ClosedLoop({ ...this.#loopOptions(this.#quotas), take }));
+    await this.#drive(new ClosedLoop({ ...this.#createLoopOptions(this.#quotas), take }));
   }
 
   async #runOpen(): Promise<void> {
-    if (this.#over()) return;
+    if (this.#isOver()) return;
     const loop = new OpenLoop({
-      ...this.#loopOptions(this.#quotas),
-      dispatch: this.#dispatch(),
+      ...this.#createLoopOptions(this.#quotas),
+      dispatch: this.#createSchedule(),
       spin: this.#options.spin === true,
       warmup: {
         operations: this.#options.warmupOperations,
         ended: (nowNs) => this.#recorder.beginMeasurement(nowNs),
       },
     });
-    this.#open = loop;
+    this.#openLoop = loop;
     await this.#drive(loop);
   }
 
   async #drive(loop: OperationLoop): Promise<void> {
     this.#loop = loop;
-    const end = this.#options.timer.follow?.(() => loop.outstanding);
+    const end = this.#options.timer.trackInFlight?.(() => loop.outstanding);
     await loop.run().finally(end);
   }
 
-  #loopOptions(quotas: readonly number[]) {
+  #createLoopOptions(quotas: readonly number[]) {
     const { offer } = this.#options;
     return {
       clock: this.#clock,
@@ -262,48 +268,51 @@ class Phase {
     };
   }
 
-  #dispatch(): Dispatch {
+  #createSchedule(): Dispatch {
     const { offer, workload, warmupOperations, clock, lane = ONLY_LANE } = this.#options;
     assert(offer.kind === "open", "only an open loop has a schedule");
-    const warmups = shareOut(warmupOperations, this.#clients.length);
+    const warmups = divideOperations(warmupOperations, this.#clients.length);
     const quotas = this.#quotas.map((quota, client) => quota + warmups[client]!);
     const startNs = clock.now() + (1e9 / offer.ratePerSec) * (lane.index / lane.count);
-    return dispatchOf(offer, { startNs, quotas, seed: workload.seed + lane.index });
+    return createDispatch(offer, { startNs, quotas, seed: workload.seed + lane.index });
   }
 
-  #over(): boolean {
+  #isOver(): boolean {
     return this.#timeIsUp || this.#options.signal.aborted;
   }
 
   /** Called about ten times per second, provided that the load loop lets the event loop run. */
-  readonly #beat = (): void => {
+  readonly #heartbeat = (): void => {
     const nowNs = this.#options.clock.now();
     const { maxSeconds, status } = this.#options;
-    this.#recorder.beat(nowNs);
-    if (maxSeconds !== undefined && nowNs - this.#recorder.partFromNs >= maxSeconds * 1e9) {
+    this.#recorder.onHeartbeat(nowNs);
+    if (maxSeconds !== undefined && nowNs - this.#recorder.partStartNs >= maxSeconds * 1e9) {
       this.#timeIsUp = true;
       this.#loop?.stop();
     }
     const { succeeded } = this.#recorder;
-    const mark = { ns: nowNs, finished: this.#finished(), succeeded };
-    const statusAgeNs = nowNs + HEARTBEAT_NS / 10 - this.#statusMark.ns;
+    const snapshot = { ns: nowNs, finished: this.#countFinished(), succeeded };
+    const statusAgeNs = nowNs + HEARTBEAT_NS / 10 - this.#statusSnapshot.ns;
     if (status !== undefined && statusAgeNs >= status.intervalNs) {
       this.#recorder.rotate(nowNs);
-      status.print(this.#progress(mark, this.#statusMark), this.#recorder.takeStatus());
-      this.#statusMark = mark;
+      status.print(
+        this.#computeProgress(snapshot, this.#statusSnapshot),
+        this.#recorder.takeStatus(),
+      );
+      this.#statusSnapshot = snapshot;
     }
-    const progress = this.#progress(mark, this.#reported);
+    const progress = this.#computeProgress(snapshot, this.#reported);
     this.#options.onProgress?.(progress);
-    this.#options.watch?.beat(nowNs, progress, () => this.#recorder.recentP99Ns());
-    this.#reported = mark;
-    this.#cancelHeartbeat = this.#options.timer.after(HEARTBEAT_NS, this.#beat);
+    this.#options.watch?.onHeartbeat(nowNs, progress, () => this.#recorder.getRecentP99Ns());
+    this.#reported = snapshot;
+    this.#cancelHeartbeat = this.#options.timer.after(HEARTBEAT_NS, this.#heartbeat);
   };
 
-  #finished(): number {
-    return this.#warmedUp + (this.#loop?.finished ?? 0);
+  #countFinished(): number {
+    return this.#warmupFinished + (this.#loop?.finished ?? 0);
   }
 
-  #progress(now: Mark, since: Mark): StatusProgress {
+  #computeProgress(now: ProgressSnapshot, since: ProgressSnapshot): StatusProgress {
     const seconds = (now.ns - since.ns) / 1e9;
     const rate = (count: number) => (seconds > 0 ? count / seconds : 0);
     return {
@@ -316,7 +325,7 @@ class Phase {
     };
   }
 
-  #outcome(): RunOutcome {
+  #finish(): RunOutcome {
     const nowNs = this.#stopwatch.stop();
     const interrupted = this.#options.signal.aborted;
     const watched = this.#options.watch?.end();
@@ -324,19 +333,19 @@ class Phase {
     if (recording.operations === 0 && this.#timeIsUp) {
       this.#notes.push("the time limit was reached during the warm-up, so nothing was measured");
     }
-    const cut = this.#timeIsUp && !interrupted && recording.operations < this.#total;
-    if (cut && recording.operations > 0) {
+    const isCutShort = this.#timeIsUp && !interrupted && recording.operations < this.#total;
+    if (isCutShort && recording.operations > 0) {
       this.#notes.push(
         `stopped at the time limit after ${recording.operations} of ${this.#total} operations`,
       );
     }
-    const backlog = this.#open?.backlog ?? 0;
+    const backlog = this.#openLoop?.backlog ?? 0;
     if (backlog > 0) {
       this.#notes.push(
         `${backlog} operations were due but had not been sent when the time limit was reached`,
       );
     }
-    const loop = this.#loopResult(recording);
+    const loop = this.#createLoopResult(recording);
     const failure = this.#target.fatal;
     const unfinished = this.#total === 0 || recording.operations < this.#total;
     return {
@@ -345,18 +354,18 @@ class Phase {
       loop,
       partial: failure !== undefined || (interrupted && unfinished),
       ...(failure === undefined ? {} : { failure }),
-      ...(cut ? { cutShortOf: this.#total } : {}),
+      ...(isCutShort ? { cutShortOf: this.#total } : {}),
       notes: [...this.#notes, ...(this.#target.notes?.() ?? [])],
       watched,
     };
   }
 
-  #loopResult(recording: Recording): LoopResult {
+  #createLoopResult(recording: Recording): LoopResult {
     const { offer } = this.#options;
     const clients = this.#clients.length;
     if (offer.kind === "closed") return { ...offer, clients };
     const { arrivals, ratePerSec, change } = offer;
-    const { note, ...verdict } = judgeLateness(this.#open, recording.latencyNs);
+    const { note, ...verdict } = evaluateLateness(this.#openLoop, recording.latencyNs);
     if (note !== undefined) this.#notes.push(note);
     const changing = change === undefined ? {} : { change };
     return { kind: "open", arrivals, ratePerSec, ...changing, clients, ...verdict };

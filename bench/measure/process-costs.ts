@@ -5,7 +5,7 @@ import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import {
   CostMeter,
   type Costs,
-  type ProcessAccounts,
+  type ProcessCounters,
   parseMemory,
   type ResidentMemory,
 } from "./costs.ts";
@@ -16,10 +16,10 @@ const TICK_US = 10_000;
  * Indexes of the user and system time among the fields after the process name. The name itself may
  * contain spaces and parentheses.
  */
-const USER_TICKS = 11;
-const SYSTEM_TICKS = 12;
+const USER_TICKS_INDEX = 11;
+const SYSTEM_TICKS_INDEX = 12;
 /** The next two fields are the user and system time of reaped children (proc_pid_stat(5)). */
-const CHILDREN_SYSTEM_TICKS = 14;
+const CHILDREN_SYSTEM_TICKS_INDEX = 14;
 
 function splitStat(bytes: Uint8Array): string[] {
   const text = new TextDecoder().decode(bytes);
@@ -37,14 +37,14 @@ export interface ProcessUsage extends ResidentMemory {
  */
 export function readProcessTree(
   pid: number,
-  files: ProcessAccounts["files"] = nodeFileSystem,
+  files: ProcessCounters["files"] = nodeFileSystem,
 ): ProcessUsage | undefined {
-  const read = (name: string) => unlessGone(() => files.readFileSync(`/proc/${pid}/${name}`));
+  const read = (name: string) => tryRead(() => files.readFileSync(`/proc/${pid}/${name}`));
   const decode = (name: string) => new TextDecoder().decode(read(name));
   const stat = read("stat");
   const memory = parseMemory(decode("status"));
   if (stat === undefined || memory === undefined) return undefined;
-  const ticks = splitStat(stat).slice(USER_TICKS, CHILDREN_SYSTEM_TICKS + 1);
+  const ticks = splitStat(stat).slice(USER_TICKS_INDEX, CHILDREN_SYSTEM_TICKS_INDEX + 1);
   const usage = { ...memory, cpuNs: 0 };
   for (const count of ticks) usage.cpuNs += 1000 * TICK_US * Number(count);
   for (const child of decode(`task/${pid}/children`).match(/\d+/g) ?? []) {
@@ -59,17 +59,17 @@ export function readProcessTree(
 /**
  * Returns the resource counters of another process. `cpuUsage` throws after the process has exited.
  */
-export function accountsOf(
+export function createProcessCounters(
   pid: number,
-  system: ProcessAccounts["files"] = nodeFileSystem,
-): ProcessAccounts {
+  system: ProcessCounters["files"] = nodeFileSystem,
+): ProcessCounters {
   const readFileSync = (path: string) =>
     system.readFileSync(path.replace("/proc/self/", `/proc/${pid}/`));
   return {
     files: { readFileSync },
     cpuUsage: () => {
-      const figures = splitStat(readFileSync("/proc/self/stat"));
-      const [user, system] = [figures[USER_TICKS], figures[SYSTEM_TICKS]];
+      const fields = splitStat(readFileSync("/proc/self/stat"));
+      const [user, system] = [fields[USER_TICKS_INDEX], fields[SYSTEM_TICKS_INDEX]];
       return { user: TICK_US * Number(user), system: TICK_US * Number(system) };
     },
   };
@@ -80,8 +80,8 @@ export class ProcessCosts {
   /** Undefined if one of the processes had already exited. */
   readonly #meters: readonly CostMeter[] | undefined;
 
-  constructor(processes: readonly ProcessAccounts[]) {
-    this.#meters = unlessGone(() => processes.map((each) => new CostMeter(each)));
+  constructor(processes: readonly ProcessCounters[]) {
+    this.#meters = tryRead(() => processes.map((counters) => new CostMeter(counters)));
   }
 
   sample(): void {
@@ -94,13 +94,13 @@ export class ProcessCosts {
    * because its usage is then unknown.
    */
   end(): Costs | undefined {
-    const all = unlessGone(() => this.#meters?.map((meter) => meter.end())) ?? [];
+    const all = tryRead(() => this.#meters?.map((meter) => meter.end())) ?? [];
     const [first, ...others] = all;
-    return first && others.reduce(sumOf, first);
+    return first && others.reduce(addCosts, first);
   }
 }
 
-function sumOf(a: Costs, b: Costs): Costs {
+function addCosts(a: Costs, b: Costs): Costs {
   const sum: Record<string, number | string> = {};
   for (const [name, value] of Object.entries(a)) {
     const other = b[name as keyof Costs];
@@ -110,7 +110,7 @@ function sumOf(a: Costs, b: Costs): Costs {
   return sum as unknown as Costs;
 }
 
-function unlessGone<T>(read: () => T): T | undefined {
+function tryRead<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

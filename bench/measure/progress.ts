@@ -29,8 +29,13 @@ export interface RunProgress {
   update(progress: Progress): void;
   end(row: Row | undefined): void;
   /** Called with a message that names a skipped benchmark and the reason. */
-  leftOut(line: string): void;
+  reportSkipped(line: string): void;
 }
 
 /** Discards all progress reports. */
-export const SILENT: RunProgress = { begin() {}, update() {}, end() {}, leftOut() {} };
+export const SILENT_PROGRESS: RunProgress = {
+  begin() {},
+  update() {},
+  end() {},
+  reportSkipped() {},
+};

@@ -22,7 +22,7 @@ import type { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Latency, OperationResult } from "../../reports/model/result.ts";
 import { OPERATION_NAMES, type OperationKind } from "../../workloads/workload.ts";
 import {
-  allOperations,
+  computeOverallLatencies,
   encodeInterval,
   type IntervalPart,
   isIntervalOver,
@@ -37,8 +37,8 @@ import {
 import { OUTCOME_NAMES, Outcome } from "./target.ts";
 
 /** Measurements other than workload operations. Their indexes follow those of OperationKind. */
-export const Extra = { verify: 6, scanPerRecord: 7 } as const;
-export type Extra = (typeof Extra)[keyof typeof Extra];
+export const ExtraMeasurement = { verify: 6, scanPerRecord: 7 } as const;
+export type ExtraMeasurement = (typeof ExtraMeasurement)[keyof typeof ExtraMeasurement];
 
 const NAMES: readonly string[] = [...OPERATION_NAMES, "VERIFY", "SCAN-LATENCY-PER-RECORD"];
 
@@ -60,7 +60,7 @@ export interface RecorderOptions {
   readonly onMeasurement?: (() => void) | undefined;
 }
 
-const OUTCOMES = OUTCOME_NAMES.length;
+const OUTCOME_COUNT = OUTCOME_NAMES.length;
 const ERROR_SAMPLES_MAX = 5;
 /**
  * Larger than the number of short intervals, so that no interval is encoded during a short run. A
@@ -94,7 +94,7 @@ export class Recorder {
   readonly #series: (LatencySeries | undefined)[];
   readonly #stepSeries: (LatencySeries | undefined)[];
   /** Number of operations by kind and outcome, which YCSB prints as "Return=OK" and so on. */
-  readonly #returns = new Float64Array(NAMES.length * OUTCOMES);
+  readonly #returns = new Float64Array(NAMES.length * OUTCOME_COUNT);
   readonly #intervals: IntervalPart[] = [];
   readonly #rawIntervals: RawInterval[] = [];
   readonly #errorSamples: string[] = [];
@@ -108,7 +108,7 @@ export class Recorder {
   #failedNs = 0;
   /** Number of operations that succeeded up to the last rotation, including the warm-up. */
   #succeeded = 0;
-  #warming: boolean;
+  #isWarmingUp: boolean;
   #warmup = { operations: 0, ms: 0 };
   /** The last recorded error, of any type. */
   lastError: unknown;
@@ -119,13 +119,15 @@ export class Recorder {
     this.#openLoop = options.openLoop;
     this.#notFoundFails = options.notFoundFails;
     this.#isPart = options.isPart === true;
-    this.#warming = options.warmup === true;
+    this.#isWarmingUp = options.warmup === true;
     this.#startNs = options.startNs;
     this.#measuredFromNs = options.startNs;
     this.#intervalStartNs = options.startNs;
     this.#list = new SeriesList(options.openLoop, options.status === true);
-    this.#series = new Array<LatencySeries | undefined>(NAMES.length * OUTCOMES).fill(undefined);
-    this.#stepSeries = new Array<LatencySeries | undefined>(NAMES.length * OUTCOMES).fill(
+    this.#series = new Array<LatencySeries | undefined>(NAMES.length * OUTCOME_COUNT).fill(
+      undefined,
+    );
+    this.#stepSeries = new Array<LatencySeries | undefined>(NAMES.length * OUTCOME_COUNT).fill(
       undefined,
     );
   }
@@ -138,7 +140,7 @@ export class Recorder {
     sentNs: number,
     doneNs: number,
   ): void {
-    const index = kind * OUTCOMES + outcome;
+    const index = kind * OUTCOME_COUNT + outcome;
     this.#returns[index] = this.#returns[index]! + 1;
     this.#intervalOperations++;
     if (outcome >= Outcome.error) {
@@ -146,8 +148,8 @@ export class Recorder {
       this.#failedNs += doneNs - sentNs;
     }
     if (!this.#latency) return;
-    const isAnswer = outcome < Outcome.error;
-    const series = this.#series[index] ?? this.#newSeries(this.#series, index, isAnswer);
+    const isInOverall = outcome < Outcome.error;
+    const series = this.#series[index] ?? this.#newSeries(this.#series, index, isInOverall);
     series.service.record(doneNs - sentNs);
     if (this.#openLoop) series.response!.record(doneNs - intendedNs);
   }
@@ -157,23 +159,23 @@ export class Recorder {
    * read-modify-write.
    */
   recordStep(kind: OperationKind, outcome: Outcome, sentNs: number, doneNs: number): void {
-    this.#recordBeside(kind * OUTCOMES + outcome, sentNs, sentNs, doneNs);
+    this.#recordSecondary(kind * OUTCOME_COUNT + outcome, sentNs, sentNs, doneNs);
   }
 
   recordExtra(
-    extra: Extra,
+    extra: ExtraMeasurement,
     outcome: Outcome,
     intendedNs: number,
     sentNs: number,
     doneNs: number,
   ): void {
     if (outcome >= Outcome.error) this.#intervalErrors++;
-    this.#recordBeside(extra * OUTCOMES + outcome, intendedNs, sentNs, doneNs);
+    this.#recordSecondary(extra * OUTCOME_COUNT + outcome, intendedNs, sentNs, doneNs);
   }
 
   /** Records `count` operations that together took `doneNs - sentNs`, dividing the time equally. */
   recordShared(kind: OperationKind, count: number, sentNs: number, doneNs: number): void {
-    const index = kind * OUTCOMES + Outcome.ok;
+    const index = kind * OUTCOME_COUNT + Outcome.ok;
     this.#returns[index] = this.#returns[index]! + count;
     this.#intervalOperations += count;
     if (!this.#latency) return;
@@ -190,18 +192,18 @@ export class Recorder {
   }
 
   /** Start of the current part, either the warm-up or the measurement. */
-  get partFromNs(): number {
+  get partStartNs(): number {
     return this.#measuredFromNs;
   }
 
   /** Ends the warm-up, and excludes everything recorded so far from the metrics. */
   beginMeasurement(nowNs: number): void {
     assert(
-      this.#warming,
+      this.#isWarmingUp,
       "the measurement must begin exactly once, after a warm-up (invariant I1)",
     );
     this.rotate(nowNs);
-    this.#warming = false;
+    this.#isWarmingUp = false;
     this.#warmup = { operations: this.#operations, ms: (nowNs - this.#startNs) / 1e6 };
     this.#operations = 0;
     this.#errors = 0;
@@ -212,7 +214,7 @@ export class Recorder {
   }
 
   /** Ends the current interval if it is long enough. Call it about ten times per second. */
-  beat(nowNs: number): void {
+  onHeartbeat(nowNs: number): void {
     if (isIntervalOver(this.#startNs, this.#intervalStartNs, nowNs)) this.rotate(nowNs);
   }
 
@@ -222,7 +224,7 @@ export class Recorder {
     this.#rawIntervals.push({
       startMs: (this.#intervalStartNs - this.#startNs) / 1e6,
       durationMs: (nowNs - this.#intervalStartNs) / 1e6,
-      warmup: this.#warming,
+      warmup: this.#isWarmingUp,
       operations: this.#intervalOperations,
       errors: this.#intervalErrors,
       series: this.#list.takeInterval(),
@@ -247,9 +249,11 @@ export class Recorder {
   }
 
   /** 99th percentile of the last completed interval; undefined without one or without latencies. */
-  recentP99Ns(): number | undefined {
+  getRecentP99Ns(): number | undefined {
     const raw = this.#rawIntervals.at(-1);
-    return raw === undefined ? undefined : allOperations(raw)?.valuesAtPercentiles([99])[0];
+    return raw === undefined
+      ? undefined
+      : computeOverallLatencies(raw)?.valuesAtPercentiles([99])[0];
   }
 
   /** Copies of the histograms since the last call, up to the last rotation. */
@@ -260,9 +264,9 @@ export class Recorder {
   /** Ends the last interval. The recorder must not be used afterwards. */
   finish(nowNs: number): Recording {
     if (this.#intervalOperations > 0) this.rotate(nowNs);
-    if (this.#warming) this.beginMeasurement(nowNs);
+    if (this.#isWarmingUp) this.beginMeasurement(nowNs);
     while (this.#rawIntervals.length > 0) this.#encodeOldest();
-    const totals = this.#list.totals();
+    const totals = this.#list.computeTotals();
     return {
       elapsedNs: nowNs - this.#measuredFromNs,
       operations: this.#operations,
@@ -271,7 +275,7 @@ export class Recorder {
       errorSamples: this.#errorSamples,
       latencies: totals.all,
       latencyNs: totals.all?.summary(),
-      perOperation: operationResults(NAMES, this.#returns, totals),
+      perOperation: buildOperationResults(NAMES, this.#returns, totals),
       intervals: this.#intervals,
       warmup: this.#warmup,
     };
@@ -283,7 +287,7 @@ export class Recorder {
     if (!raw.warmup) this.#list.addToTotals(raw.series);
   }
 
-  #recordBeside(index: number, intendedNs: number, sentNs: number, doneNs: number): void {
+  #recordSecondary(index: number, intendedNs: number, sentNs: number, doneNs: number): void {
     this.#returns[index] = this.#returns[index]! + 1;
     if (!this.#latency) return;
     const series = this.#stepSeries[index] ?? this.#newSeries(this.#stepSeries, index, false);
@@ -292,19 +296,22 @@ export class Recorder {
   }
 
   #newSeries(table: (LatencySeries | undefined)[], index: number, counts: boolean): LatencySeries {
-    const outcome = index % OUTCOMES;
-    const kind = (index - outcome) / OUTCOMES;
-    const series = this.#list.find(this.#nameOf(NAMES[kind]!, outcome as Outcome), counts);
+    const outcome = index % OUTCOME_COUNT;
+    const kind = (index - outcome) / OUTCOME_COUNT;
+    const series = this.#list.findOrCreate(
+      this.#getSeriesName(NAMES[kind]!, outcome as Outcome),
+      counts,
+    );
     table[index] = series;
     return series;
   }
 
-  #nameOf(operation: string, outcome: Outcome): string {
+  #getSeriesName(operation: string, outcome: Outcome): string {
     if (outcome === Outcome.ok) return operation;
     if (outcome === Outcome.notFound && !this.#notFoundFails) return operation;
     // As in YCSB, value checks are recorded under one name, whether they pass or fail.
-    if (operation === NAMES[Extra.verify]) return operation;
-    return failureName(operation);
+    if (operation === NAMES[ExtraMeasurement.verify]) return operation;
+    return toFailureName(operation);
   }
 }
 
@@ -314,30 +321,30 @@ export class Recorder {
  * @param names the operation names, indexed by kind
  * @param counts the number of each outcome of each kind, at index `kind * OUTCOME_COUNT + outcome`
  */
-function operationResults(
+function buildOperationResults(
   names: readonly string[],
   counts: Float64Array,
   totals: SeriesTotals,
 ): OperationResult[] {
   const results: OperationResult[] = [];
   for (const [kind, name] of names.entries()) {
-    const returns = returnsOf(kind, counts);
-    const count = Object.values(returns).reduce((sum, each) => sum + each, 0);
+    const returns = countOutcomes(kind, counts);
+    const count = Object.values(returns).reduce((sum, value) => sum + value, 0);
     if (count === 0) continue;
-    results.push(operationResult(name, count, returns, totals));
-    const failed = failureName(name);
+    results.push(buildOperationResult(name, count, returns, totals));
+    const failed = toFailureName(name);
     const failures = totals.services.get(failed)?.totalCount ?? 0;
-    if (failures > 0) results.push(operationResult(failed, failures, {}, totals));
+    if (failures > 0) results.push(buildOperationResult(failed, failures, {}, totals));
   }
   return results;
 }
 
 /** Returns YCSB's name for the failures of an operation. */
-function failureName(operation: string): string {
+function toFailureName(operation: string): string {
   return `${operation}-FAILED`;
 }
 
-function returnsOf(kind: number, counts: Float64Array): Record<string, number> {
+function countOutcomes(kind: number, counts: Float64Array): Record<string, number> {
   const returns: Record<string, number> = {};
   for (const [outcome, name] of OUTCOME_NAMES.entries()) {
     const count = counts[kind * OUTCOME_NAMES.length + outcome]!;
@@ -346,7 +353,7 @@ function returnsOf(kind: number, counts: Float64Array): Record<string, number> {
   return returns;
 }
 
-function operationResult(
+function buildOperationResult(
   operation: string,
   count: number,
   returns: Record<string, number>,

@@ -3,20 +3,20 @@
 
 import type { Capabilities, Durability, Engine, EngineStats } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { succeededOf } from "../../reports/analysis/latencies.ts";
-import { withEnvironment } from "../../reports/analysis/provenance.ts";
+import { countSucceeded } from "../../reports/analysis/latencies.ts";
+import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Result, Row } from "../../reports/model/result.ts";
-import { compactionLeftText } from "../../reports/text/format.ts";
-import { jsonWithoutPasswords, withoutPasswords } from "../system/without-passwords.ts";
+import { describePendingCompaction } from "../../reports/text/format.ts";
+import { redactPasswords, toRedactedJson } from "../system/without-passwords.ts";
 import { mergeCosts } from "./costs.ts";
-import { steadinessOf } from "./levels.ts";
 import type { RunOutcome } from "./phase.ts";
-import { statsDelta } from "./stats-delta.ts";
+import { computeStatsDelta } from "./stats-delta.ts";
+import { evaluateSteadiness } from "./steady-state.ts";
 import type { StoreModule } from "./store.ts";
 
-export interface ResultFacts {
+export interface ResultInputs {
   readonly kind: Result["kind"];
   readonly title: string;
   /** Milliseconds since the epoch. */
@@ -42,44 +42,44 @@ export interface ResultFacts {
   readonly modules?: Result["modules"];
 }
 
-export function makeResult(facts: ResultFacts): Result {
-  const { engineDefaults = {} } = facts;
+export function makeResult(inputs: ResultInputs): Result {
+  const { engineDefaults = {} } = inputs;
   return {
     schemaVersion: RESULT_SCHEMA_VERSION,
-    kind: facts.kind,
-    title: facts.title,
-    startedAt: new Date(facts.startedAtMs).toISOString(),
-    finishedAt: new Date(facts.finishedAtMs ?? wallClockMs()).toISOString(),
-    ...(facts.sessions && { sessions: facts.sessions }),
-    partial: facts.partial,
-    command: ["ringbench", ...facts.argv.map(withoutPasswords)],
-    seed: facts.seed,
-    environment: facts.environment,
-    ...(facts.experiment === undefined
+    kind: inputs.kind,
+    title: inputs.title,
+    startedAt: new Date(inputs.startedAtMs).toISOString(),
+    finishedAt: new Date(inputs.finishedAtMs ?? wallClockMs()).toISOString(),
+    ...(inputs.sessions && { sessions: inputs.sessions }),
+    partial: inputs.partial,
+    command: ["ringbench", ...inputs.argv.map(redactPasswords)],
+    seed: inputs.seed,
+    environment: inputs.environment,
+    ...(inputs.experiment === undefined
       ? {}
-      : { experiment: JSON.parse(jsonWithoutPasswords(facts.experiment)) }),
+      : { experiment: JSON.parse(toRedactedJson(inputs.experiment)) }),
     ...(Object.keys(engineDefaults).length > 0 && { engineDefaults }),
-    ...(facts.modules === undefined ? {} : { modules: facts.modules }),
+    ...(inputs.modules === undefined ? {} : { modules: inputs.modules }),
     // The config is plain data that may contain store addresses anywhere, so strip passwords from
     // all of it.
-    config: JSON.parse(jsonWithoutPasswords(facts.config)),
-    skipped: facts.skipped.map(({ engine, reason }) => ({ engine, reason })),
-    rows: facts.rows.map((row) => withEnvironment(row, facts.environment)),
-    ...(facts.choices === undefined ? {} : { choices: facts.choices }),
-    ...(facts.answer === undefined ? {} : { answer: facts.answer }),
-    ...(facts.claims === undefined ? {} : { claims: facts.claims }),
-    ...(facts.repeats === undefined ? {} : { repeats: facts.repeats }),
-    ...(facts.agreement === undefined ? {} : { agreement: facts.agreement }),
+    config: JSON.parse(toRedactedJson(inputs.config)),
+    skipped: inputs.skipped.map(({ engine, reason }) => ({ engine, reason })),
+    rows: inputs.rows.map((row) => addEnvironmentHash(row, inputs.environment)),
+    ...(inputs.choices === undefined ? {} : { choices: inputs.choices }),
+    ...(inputs.answer === undefined ? {} : { answer: inputs.answer }),
+    ...(inputs.claims === undefined ? {} : { claims: inputs.claims }),
+    ...(inputs.repeats === undefined ? {} : { repeats: inputs.repeats }),
+    ...(inputs.agreement === undefined ? {} : { agreement: inputs.agreement }),
   };
 }
 
 /** Returns the current time as the `measuredAt` of a row that has just finished in real time. */
-export function measuredNow(): Pick<Row, "measuredAt"> {
+export function stampMeasuredAt(): Pick<Row, "measuredAt"> {
   return { measuredAt: new Date(wallClockMs()).toISOString() };
 }
 
 /** Formats a time as a folder name that sorts by time and is valid on every file system. */
-export function timestampName(ms: number): string {
+export function formatTimestampName(ms: number): string {
   return new Date(ms)
     .toISOString()
     .replace(/\.\d+Z$/, "Z")
@@ -112,7 +112,7 @@ export type Settle = (
   isUnsettled?: boolean,
 ) => Promise<Settling | undefined>;
 
-interface RowFacts {
+interface RowInputs {
   readonly module: Pick<StoreModule, "name" | "version" | "cluster">;
   readonly engine: Pick<Engine, "stats" | "supports">;
   /** The engine's statistics before the measurement; absent if it was opened for this row. */
@@ -132,11 +132,11 @@ interface RowFacts {
   /** Bytes still to be compacted when the measurement began, despite waiting for compactions. */
   readonly leftBytes?: number | undefined;
   /** Whether faults were injected, in which case no steady state is expected. */
-  readonly isDisturbed?: boolean;
+  readonly hasFaults?: boolean;
 }
 
 /** Describes how this engine's durability differs from the usual meaning of its level. */
-function durabilityNote(
+function describeDurability(
   durability: Durability,
   { osOnceFlushed, weakSyncOn = [] }: Capabilities,
   platform: string,
@@ -162,55 +162,55 @@ function durabilityNote(
 }
 
 export function makeRow(
-  facts: RowFacts,
+  inputs: RowInputs,
   outcome: RunOutcome & Pick<Row, "generators" | "lostAgents">,
   platform: string = process.platform,
 ): Row {
   const { elapsedNs, operations, loop, generators, lostAgents = [] } = outcome;
-  const succeeded = succeededOf(outcome);
-  const isChanging = facts.isDisturbed === true || (loop.kind === "open" && "change" in loop);
-  const note = durabilityNote(
-    facts.durability,
-    facts.engine.supports,
+  const succeeded = countSucceeded(outcome);
+  const isChanging = inputs.hasFaults === true || (loop.kind === "open" && "change" in loop);
+  const note = describeDurability(
+    inputs.durability,
+    inputs.engine.supports,
     platform,
-    facts.isKept === true,
+    inputs.isKept === true,
   );
-  const stats = statsDelta(facts.statsBefore ?? {}, facts.engine.stats());
+  const stats = computeStatsDelta(inputs.statsBefore ?? {}, inputs.engine.stats());
   const row: Row = {
-    engine: facts.module.name,
-    engineVersion: facts.module.version(),
-    benchmark: facts.benchmark,
-    run: facts.run,
-    durability: facts.durability,
+    engine: inputs.module.name,
+    engineVersion: inputs.module.version(),
+    benchmark: inputs.benchmark,
+    run: inputs.run,
+    durability: inputs.durability,
     ...(note === undefined ? {} : { durabilityNote: note }),
-    records: facts.records,
+    records: inputs.records,
     operations,
     succeeded,
-    concurrency: facts.concurrency,
-    valueBytes: facts.valueBytes,
-    cacheBytes: facts.cacheBytes,
-    ...(facts.module.cluster === undefined ? {} : { cluster: facts.module.cluster }),
+    concurrency: inputs.concurrency,
+    valueBytes: inputs.valueBytes,
+    cacheBytes: inputs.cacheBytes,
+    ...(inputs.module.cluster === undefined ? {} : { cluster: inputs.module.cluster }),
     loop,
     ...(generators && { cores: generators.length + lostAgents.length, generators }),
     ...(lostAgents.length === 0 ? {} : { lostAgents }),
     elapsedNs,
     opsPerSec: elapsedNs > 0 ? (succeeded * 1e9) / elapsedNs : 0,
-    ...latenciesOf(outcome),
+    ...toLatencyFields(outcome),
     errors: outcome.errors,
     ...(outcome.errorSamples.length === 0 ? {} : { errorSamples: outcome.errorSamples }),
     warmup: outcome.warmup,
     partial: outcome.partial,
     ...markInvalid(outcome.invalidReason),
     ...(outcome.cutShortOf === undefined ? {} : { cutShortOf: outcome.cutShortOf }),
-    notes: [...facts.notes, ...outcome.notes],
+    notes: [...inputs.notes, ...outcome.notes],
     perOperation: outcome.perOperation,
     intervals: outcome.intervals,
     ...outcome.watched,
-    ...(isChanging ? {} : steadinessOf({ ...outcome, ...outcome.watched })),
+    ...(isChanging ? {} : evaluateSteadiness({ ...outcome, ...outcome.watched })),
     ...describeLogMapping(stats),
     stats: { ...stats },
   };
-  return withSettling(row, facts.settling, facts.leftBytes);
+  return withSettling(row, inputs.settling, inputs.leftBytes);
 }
 
 function describeLogMapping({ writes = 0, mappedWrites }: EngineStats): Pick<Row, "logMapped"> {
@@ -239,9 +239,9 @@ export class InvalidRowError extends Error {
  */
 export function withSettling(row: Row, settling: Settling | undefined, leftBytes = 0): Row {
   const compactionLeftBytes = Math.max(leftBytes, settling?.leftBytes ?? 0);
-  const settled = { ...row, ...settledOf(settling, row) };
+  const settled = { ...row, ...toSettledFields(settling, row) };
   if (compactionLeftBytes === 0) return settled;
-  const notes = [...row.notes, compactionLeftText(compactionLeftBytes)];
+  const notes = [...row.notes, describePendingCompaction(compactionLeftBytes)];
   return { ...settled, compactionLeftBytes, notes };
 }
 
@@ -250,7 +250,7 @@ export function withSettling(row: Row, settling: Settling | undefined, leftBytes
  * It cannot be rebuilt from the per-operation histograms, which, as in YCSB, combine failures with
  * reads that found nothing.
  */
-export function latenciesOf({
+export function toLatencyFields({
   latencyNs,
   latencies,
   errors,
@@ -270,45 +270,46 @@ export function latenciesOf({
  * closed loop, a rejected client retries immediately and a blocked client sends nothing, which
  * distorts the counts. There it is the fraction of client time spent on successful operations.
  */
-export function availabilityOf(
+export function computeAvailability(
   outcome: Pick<
     RunOutcome,
     "loop" | "operations" | "errors" | "failedNs" | "latencies" | "elapsedNs"
   >,
 ): number {
   const { loop, operations, failedNs = 0, latencies, elapsedNs } = outcome;
-  const succeeded = succeededOf(outcome);
+  const succeeded = countSucceeded(outcome);
   if (loop.kind === "open" || !latencies?.totalCount) return succeeded / operations;
-  const answeredNs = latencies.mean * latencies.totalCount;
+  const succeededNs = latencies.mean * latencies.totalCount;
   // A client's overhead between two operations is the same whether they succeed or fail.
-  const betweenNs = Math.max(0, loop.clients * elapsedNs - answeredNs - failedNs) / operations;
-  const awayNs = failedNs + (operations - succeeded) * betweenNs;
-  return 1 - awayNs / (answeredNs + failedNs + operations * betweenNs);
+  const betweenNs = Math.max(0, loop.clients * elapsedNs - succeededNs - failedNs) / operations;
+  const unavailableNs = failedNs + (operations - succeeded) * betweenNs;
+  return 1 - unavailableNs / (succeededNs + failedNs + operations * betweenNs);
 }
 
 /**
  * The operations that write. A read-modify-write is included because its write is also counted as
  * an UPDATE.
  */
-export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
+export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
 /** Returns the number of operations with these names. */
-export function countOf(
+export function countRowOperations(
   { perOperation }: Pick<Row, "perOperation">,
   names: readonly string[],
 ): number {
-  const asked = perOperation.filter(({ operation }) => names.includes(operation));
-  return asked.reduce((sum, { count }) => sum + count, 0);
+  const matching = perOperation.filter(({ operation }) => names.includes(operation));
+  return matching.reduce((sum, { count }) => sum + count, 0);
 }
 
-function settledOf(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
+function toSettledFields(settling: Settling | undefined, row: Row): Pick<Row, "settled" | "costs"> {
   const { elapsedNs, costs } = row;
   // A concurrent writer's puts are not among the row's operations, so check the written bytes too.
-  const wrote = countOf(row, WRITES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
+  const wrote =
+    countRowOperations(row, WRITE_OPERATION_NAMES) > 0 || (costs?.userBytesWritten ?? 0) > 0;
   if (settling === undefined || !wrote) return {};
   const ns = settling.syncNs + settling.compactionNs;
   return {
-    settled: { ms: ns / 1e6, opsPerSec: (succeededOf(row) * 1e9) / (elapsedNs + ns) },
+    settled: { ms: ns / 1e6, opsPerSec: (countSucceeded(row) * 1e9) / (elapsedNs + ns) },
     costs: mergeCosts([costs ?? [], settling.costs].flat()),
   };
 }

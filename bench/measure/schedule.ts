@@ -70,8 +70,8 @@ export class SharedQueue implements Dispatch {
     let count = 0;
     while (this.#nextNs <= nowNs) {
       count++;
-      const more = this.taken + count < this.#limit;
-      this.#nextNs = more ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
+      const hasMore = this.taken + count < this.#limit;
+      this.#nextNs = hasMore ? this.#arrivals.next() : Number.POSITIVE_INFINITY;
     }
     return count;
   }
@@ -103,14 +103,14 @@ export class ClientSchedules implements Dispatch {
   }
 
   dueNs(): number {
-    return this.#heapCount > 0 ? this.#dueOf(this.#heap[0]!) : Number.POSITIVE_INFINITY;
+    return this.#heapCount > 0 ? this.#getDueNs(this.#heap[0]!) : Number.POSITIVE_INFINITY;
   }
 
   take(): number {
     assert(this.#heapCount > 0, "no client is free");
     const client = this.#heap[0]!;
     this.#heapCount--;
-    if (this.#heapCount > 0) this.#sink(this.#heap[this.#heapCount]!);
+    if (this.#heapCount > 0) this.#siftDown(this.#heap[this.#heapCount]!);
     this.#sent[client] = this.#sent[client]! + 1;
     this.taken++;
     return client;
@@ -118,15 +118,15 @@ export class ClientSchedules implements Dispatch {
 
   release(client: number): void {
     if (this.#sent[client]! >= this.#quotas[client]!) return;
-    const due = this.#dueOf(client);
-    let at = this.#heapCount++;
-    while (at > 0) {
-      const parent = (at - 1) >> 1;
-      if (this.#dueOf(this.#heap[parent]!) <= due) break;
-      this.#heap[at] = this.#heap[parent]!;
-      at = parent;
+    const due = this.#getDueNs(client);
+    let index = this.#heapCount++;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (this.#getDueNs(this.#heap[parent]!) <= due) break;
+      this.#heap[index] = this.#heap[parent]!;
+      index = parent;
     }
-    this.#heap[at] = client;
+    this.#heap[index] = client;
   }
 
   backlog(nowNs: number): number {
@@ -138,29 +138,29 @@ export class ClientSchedules implements Dispatch {
     return count;
   }
 
-  #dueOf(client: number): number {
+  #getDueNs(client: number): number {
     return this.#startNs[client]! + this.#sent[client]! * this.#periodNs;
   }
 
   /** Places a client at the top of the heap and moves it down to its position. */
-  #sink(client: number): void {
-    const due = this.#dueOf(client);
-    let at = 0;
+  #siftDown(client: number): void {
+    const due = this.#getDueNs(client);
+    let index = 0;
     for (;;) {
-      let child = 2 * at + 1;
+      let child = 2 * index + 1;
       if (child >= this.#heapCount) break;
       const right = child + 1;
       if (
         right < this.#heapCount &&
-        this.#dueOf(this.#heap[right]!) < this.#dueOf(this.#heap[child]!)
+        this.#getDueNs(this.#heap[right]!) < this.#getDueNs(this.#heap[child]!)
       ) {
         child = right;
       }
-      if (this.#dueOf(this.#heap[child]!) >= due) break;
-      this.#heap[at] = this.#heap[child]!;
-      at = child;
+      if (this.#getDueNs(this.#heap[child]!) >= due) break;
+      this.#heap[index] = this.#heap[child]!;
+      index = child;
     }
-    this.#heap[at] = client;
+    this.#heap[index] = client;
   }
 }
 
@@ -210,7 +210,7 @@ export class PoissonArrivals implements ArrivalTimes {
   }
 }
 
-interface Stretch {
+interface RateSegment {
   readonly startNs: number;
   /** Number of operations that are due before the segment. */
   readonly startCount: number;
@@ -229,7 +229,7 @@ interface Stretch {
  */
 export class ChangingArrivals implements ArrivalTimes {
   readonly #counts: ArrivalTimes;
-  readonly #stretches: readonly Stretch[];
+  readonly #segments: readonly RateSegment[];
   #current = 0;
 
   /** @param counts due times, each expressed as the expected number of earlier operations */
@@ -241,27 +241,27 @@ export class ChangingArrivals implements ArrivalTimes {
   ) {
     assert(ratePerSec > 0 && change.toPerSec > 0, "the rate must be greater than 0");
     this.#counts = counts;
-    this.#stretches = stretchesOf(startNs, ratePerSec / 1e9, change.toPerSec / 1e9, change);
+    this.#segments = buildRateSegments(startNs, ratePerSec / 1e9, change.toPerSec / 1e9, change);
   }
 
   next(): number {
     const count = this.#counts.next();
-    while (count >= (this.#stretches[this.#current + 1]?.startCount ?? Number.POSITIVE_INFINITY)) {
+    while (count >= (this.#segments[this.#current + 1]?.startCount ?? Number.POSITIVE_INFINITY)) {
       this.#current++;
     }
-    const { startNs, startCount, rate, growth } = this.#stretches[this.#current]!;
-    const more = count - startCount;
+    const { startNs, startCount, rate, growth } = this.#segments[this.#current]!;
+    const extra = count - startCount;
     // Solves rate * t + growth / 2 * t^2 = extra for t, in a form that also works when growth is 0.
-    return startNs + (2 * more) / (rate + Math.sqrt(rate * rate + 2 * growth * more));
+    return startNs + (2 * extra) / (rate + Math.sqrt(rate * rate + 2 * growth * extra));
   }
 }
 
-function stretchesOf(
+function buildRateSegments(
   startNs: number,
   from: number,
   to: number,
   { overMs, steps }: { readonly overMs: number; readonly steps?: number },
-): Stretch[] {
+): RateSegment[] {
   const overNs = overMs * 1e6;
   const endNs = startNs + overNs;
   if (steps === undefined) {
@@ -269,12 +269,12 @@ function stretchesOf(
     const last = { startNs: endNs, startCount: ((from + to) / 2) * overNs, rate: to, growth: 0 };
     return [{ startNs, startCount: 0, rate: from, growth }, last];
   }
-  const stretches: Stretch[] = [];
+  const segments: RateSegment[] = [];
   let startCount = 0;
   for (let step = 0; step < steps; step++) {
     const rate = from + ((to - from) * step) / (steps - 1);
-    stretches.push({ startNs: startNs + (overNs * step) / steps, startCount, rate, growth: 0 });
+    segments.push({ startNs: startNs + (overNs * step) / steps, startCount, rate, growth: 0 });
     startCount += (rate * overNs) / steps;
   }
-  return stretches;
+  return segments;
 }

@@ -4,7 +4,7 @@
 // its histograms are replaced by empty ones; they are added to the totals later.
 
 import { Histogram } from "../../reports/hdr/histogram.ts";
-import { HistogramMap, type IntervalSeries, sumOf } from "./interval.ts";
+import { HistogramMap, type IntervalSeries, sumHistograms } from "./interval.ts";
 
 /** The latencies of one operation since the previous status line. */
 export interface OperationStatus {
@@ -67,7 +67,7 @@ export class SeriesList {
   }
 
   /** Returns the series with this `name` and `counts` flag, creating it if necessary. */
-  find(name: string, counts: boolean): LatencySeries {
+  findOrCreate(name: string, counts: boolean): LatencySeries {
     const present = this.#all.find((each) => each.name === name && each.counts === counts);
     if (present !== undefined) return present;
     const series = new LatencySeries(name, counts, this.#openLoop, this.#status);
@@ -82,13 +82,13 @@ export class SeriesList {
   /** Adds the latencies of an interval to the totals. */
   addToTotals(taken: readonly IntervalSeries[]): void {
     for (const { name, counts, service, response } of taken) {
-      const series = this.find(name, counts);
+      const series = this.findOrCreate(name, counts);
       series.totalService.add(service);
       if (response !== undefined) series.totalResponse!.add(response);
     }
   }
 
-  totals(): SeriesTotals {
+  computeTotals(): SeriesTotals {
     const services = new HistogramMap();
     const responses = new HistogramMap();
     for (const { name, totalService, totalResponse } of this.#all) {
@@ -96,7 +96,7 @@ export class SeriesList {
       if (totalResponse !== undefined) responses.add(name, totalResponse);
     }
     const counted = this.#all.filter(({ counts }) => counts);
-    const all = sumOf(
+    const all = sumHistograms(
       counted.map(({ totalResponse, totalService }) => totalResponse ?? totalService),
     );
     return { services, responses, all: all.totalCount === 0 ? undefined : all };

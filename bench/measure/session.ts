@@ -38,7 +38,7 @@ export class StoreSession<S extends MeasuredStore> {
   }
 
   /** Returns the engine, reopened if necessary; the default durability is that of the session. */
-  async engine(durability: Durability = this.#options.durability): Promise<S> {
+  async getEngine(durability: Durability = this.#options.durability): Promise<S> {
     if (this.#engine !== undefined && this.#engine.durability !== durability) await this.close();
     this.#engine ??= await this.#open(durability, this.#options.writeGrouping);
     return this.#engine;
@@ -52,7 +52,10 @@ export class StoreSession<S extends MeasuredStore> {
     await this.close();
     const { module, durability } = this.#options;
     const persists = module.supports.persistent;
-    const engine = await this.#open(persists ? weakest(module, durability) : durability, "one");
+    const engine = await this.#open(
+      persists ? findWeakestDurability(module, durability) : durability,
+      "one",
+    );
     this.#engine = engine;
     await load(engine);
     await engine.flush();
@@ -77,13 +80,13 @@ export class StoreSession<S extends MeasuredStore> {
         writeGrouping,
         settings,
         errorIfMissing: mustExist && module.supports.persistent,
-        onEvent: watch.opened(),
+        onEvent: watch.createEventListener(),
         scratch: !isKept,
       }),
     );
   }
 }
 
-function weakest(module: StoreModule, wanted: Durability): Durability {
-  return DURABILITIES.find((level) => module.supports.durability.includes(level)) ?? wanted;
+function findWeakestDurability(module: StoreModule, requested: Durability): Durability {
+  return DURABILITIES.find((level) => module.supports.durability.includes(level)) ?? requested;
 }

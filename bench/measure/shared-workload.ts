@@ -2,7 +2,7 @@
 
 import type { Row } from "../../reports/model/result.ts";
 import type { WorkloadOptions } from "../../workloads/catalogue.ts";
-import { workloadNamed } from "../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../workloads/catalogue.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import {
   type DbBenchOptions,
@@ -16,14 +16,14 @@ import { readTrace } from "../system/trace-file.ts";
 import type { RunOptions, RunOutcome } from "./phase.ts";
 
 /** A YCSB core workload, described by its complete set of properties. */
-export interface SharedCore {
+export interface SharedCoreWorkload {
   readonly core: ResolvedProperties;
   readonly options: Omit<CoreWorkloadOptions, "lane">;
 }
 
 export type SharedWorkload =
   | { readonly dbBench: DbBenchOptions }
-  | SharedCore
+  | SharedCoreWorkload
   | {
       readonly name: string;
       readonly options: Omit<WorkloadOptions, "trace">;
@@ -32,23 +32,26 @@ export type SharedWorkload =
     };
 
 /** The outcome of a phase, measured by one or several load generators. */
-export type Measured = RunOutcome &
+export type MeasuredOutcome = RunOutcome &
   Pick<Row, "generators" | "lostAgents"> & {
     /**
      * Length of the gap-free prefix of inserted record numbers, if several generators inserted
      * records. Each of n generators uses every nth number, and they advance at different speeds.
      */
-    readonly insertedInARow?: number;
+    readonly contiguousInserts?: number;
   };
 
 /** Runs a phase on several load generators; see `Generators.run`. */
-export type MeasureShared = (options: RunOptions, shared: SharedWorkload) => Promise<Measured>;
+export type MeasureShared = (
+  options: RunOptions,
+  shared: SharedWorkload,
+) => Promise<MeasuredOutcome>;
 
 /**
  * Describes a YCSB workload for other processes, which look workloads up by name. All properties
  * are given explicitly, so the name of any YCSB preset will do.
  */
-export function namedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
+export function toNamedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
   const { fieldlengthhistogram: _, ...properties } = inForce;
   const { recordCount: records, operationCount: operations, seed } = core;
   const options = { records, operations, seed, clients: client.threadCount, properties };
@@ -58,16 +61,16 @@ export function namedWorkload({ core, client, inForce }: ResolvedProperties): Sh
 /**
  * Whether each client has a fixed set of operations, as when the clients together visit every key.
  */
-export function hasOwnParts(shared: SharedWorkload): boolean {
+export function hasFixedClientOperations(shared: SharedWorkload): boolean {
   if (!("dbBench" in shared)) return "name" in shared && shared.trace !== undefined;
   return findDbBenchmark(shared.dbBench.benchmark).order === "sequential";
 }
 
 export function makeWorkload(shared: SharedWorkload, lane?: Lane): Workload {
   if ("dbBench" in shared) return new DbBenchWorkload(shared.dbBench);
-  const one = lane === undefined ? {} : { lane };
-  if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...one });
+  const laneOption = lane === undefined ? {} : { lane };
+  if ("core" in shared) return new CoreWorkload(shared.core, { ...shared.options, ...laneOption });
   const { name, options, trace } = shared;
   const replayed = trace === undefined ? {} : { trace: readTrace(trace) };
-  return workloadNamed(name, { ...options, ...replayed, ...one });
+  return createWorkloadByName(name, { ...options, ...replayed, ...laneOption });
 }

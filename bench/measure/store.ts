@@ -15,24 +15,35 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { ClusterSettings } from "../../reports/model/result.ts";
 import { type Operation, OperationKind, type Workload } from "../../workloads/workload.ts";
 import { DataDir } from "../system/data-dir.ts";
-import { Extra, type Recorder } from "./recorder.ts";
-import { Outcome, PENDING, readChunk, scanOn, type Target, type TargetAnswer } from "./target.ts";
-import { type Abilities, refuseLacking, type Wishes } from "./wishes.ts";
+import { ExtraMeasurement, type Recorder } from "./recorder.ts";
+import {
+  finishScan,
+  Outcome,
+  PENDING,
+  readChunk,
+  type Target,
+  type TargetResult,
+} from "./target.ts";
+import {
+  checkWorkloadRequirements,
+  type StoreFeatures,
+  type WorkloadRequirements,
+} from "./workload-requirements.ts";
 
 /** The members that every open store has. */
-type StoreLife = Pick<Engine, "durability" | "supports" | "stats" | "flush" | "close">;
+type OpenStore = Pick<Engine, "durability" | "supports" | "stats" | "flush" | "close">;
 
 /** A store other than an engine. */
-export interface OtherMeasured extends StoreLife {
+export interface NonEngineStore extends OpenStore {
   /**
    * Whether the store runs in other processes, so that this process's resource usage is not the
    * store's.
    */
   readonly isElsewhere?: true;
-  newTarget(parts: TargetParts): Target;
+  newTarget(parts: TargetOptions): Target;
 }
 
-export type MeasuredStore = Engine | OtherMeasured;
+export type MeasuredStore = Engine | NonEngineStore;
 
 /** Background work of an engine, or an unreachable node in a cluster of processes. */
 export type WatchedEvent = Omit<EngineEvent, "kind"> & {
@@ -50,7 +61,7 @@ export interface StoreModule<S extends MeasuredStore = MeasuredStore>
 }
 
 /** Creates the target that drives the store. */
-export function targetOf(store: MeasuredStore, parts: TargetParts): Target {
+export function createStoreDriver(store: MeasuredStore, parts: TargetOptions): Target {
   return "newTarget" in store ? store.newTarget(parts) : new EngineTarget(store, parts);
 }
 
@@ -58,7 +69,7 @@ export function targetOf(store: MeasuredStore, parts: TargetParts): Target {
  * Opens an engine in a new folder and closes it again. Only this reveals that a native package is
  * missing, or that the engine rejects its settings. Rejects with the engine's error.
  */
-export async function openOnce(
+export async function probeEngine(
   name: string,
   dataParent: string,
   options: Partial<EngineOptions>,
@@ -84,7 +95,7 @@ export async function openOnce(
  * The step that a client is waiting for. `readToWrite`, a read that only fetches the causal
  * context, is used only by clusters.
  */
-export const Phase = {
+export const OperationStep = {
   single: 0,
   readToMerge: 1,
   writeMerged: 2,
@@ -93,7 +104,7 @@ export const Phase = {
   compareAndSet: 4,
 } as const;
 
-const NEVER: Promise<unknown> = new Promise(() => {});
+const NEVER_SETTLED: Promise<unknown> = new Promise(() => {});
 
 /** How failed inserts are retried in the load phase. These correspond to three YCSB properties. */
 export interface InsertRetry {
@@ -108,7 +119,7 @@ export interface InsertRetry {
   readonly keepGoing: boolean;
 }
 
-export interface TargetParts {
+export interface TargetOptions {
   readonly workload: Workload;
   readonly clients: number;
   readonly clock: Clock;
@@ -120,12 +131,12 @@ export interface TargetParts {
 }
 
 export abstract class StoreTarget implements Target {
-  pending: Promise<unknown> = NEVER;
+  pending: Promise<unknown> = NEVER_SETTLED;
   readonly finishFromKind: number;
   fatal: unknown;
   protected readonly workload: Workload;
   /** The optional features that the workload requires, such as compare-and-set. */
-  protected readonly wishes: Wishes;
+  protected readonly wishes: WorkloadRequirements;
   protected readonly clock: Clock;
   /** Whether values are checked after reads. */
   protected readonly checks: boolean;
@@ -138,15 +149,15 @@ export abstract class StoreTarget implements Target {
   protected readonly stepNs: Float64Array;
   readonly #recorder: Recorder;
   readonly #insertRetry: InsertRetry | undefined;
-  readonly #tries: Uint32Array;
+  readonly #retries: Uint32Array;
 
   /**
    * Throws STORE_UNSUPPORTED for a workload that the store cannot run.
    *
    * @param checks whether to verify values; false for a store that keeps no data
    */
-  constructor(parts: TargetParts, checks: boolean, can: Abilities) {
-    this.wishes = refuseLacking(parts.workload, can);
+  constructor(parts: TargetOptions, checks: boolean, capabilities: StoreFeatures) {
+    this.wishes = checkWorkloadRequirements(parts.workload, capabilities);
     this.workload = parts.workload;
     this.clock = parts.clock;
     this.checks = checks && parts.workload.check !== undefined;
@@ -156,17 +167,17 @@ export abstract class StoreTarget implements Target {
     this.stepNs = new Float64Array(parts.clients);
     this.#recorder = parts.recorder;
     this.#insertRetry = parts.insertRetry;
-    this.#tries = new Uint32Array(parts.clients);
+    this.#retries = new Uint32Array(parts.clients);
     this.finishFromKind = this.checks ? OperationKind.read : OperationKind.insert;
   }
 
-  abstract start(client: number, operation: Operation): TargetAnswer;
-  abstract resume(client: number, operation: Operation, value: unknown): TargetAnswer;
+  abstract start(client: number, operation: Operation): TargetResult;
+  abstract resume(client: number, operation: Operation, value: unknown): TargetResult;
   /** Whether no operation can succeed after this error. */
   protected abstract isFatal(error: unknown): boolean;
 
-  fail(client: number, _operation: Operation, error: unknown): TargetAnswer {
-    this.phases[client] = Phase.single;
+  fail(client: number, _operation: Operation, error: unknown): TargetResult {
+    this.phases[client] = OperationStep.single;
     if (this.isFatal(error)) this.fatal = error;
     this.#recorder.recordError(error);
     return Outcome.error;
@@ -190,7 +201,7 @@ export abstract class StoreTarget implements Target {
       if (outcome === Outcome.ok && rows > 0) {
         const perRow = (doneNs - sentNs) / rows;
         this.#recorder.recordExtra(
-          Extra.scanPerRecord,
+          ExtraMeasurement.scanPerRecord,
           outcome,
           intendedNs,
           sentNs,
@@ -208,11 +219,11 @@ export abstract class StoreTarget implements Target {
     const retry = this.#insertRetry;
     if (retry === undefined || outcome !== Outcome.error) return -1;
     if (operation.kind !== OperationKind.insert || this.fatal !== undefined) return -1;
-    if (this.#tries[client]! < retry.limit) {
-      this.#tries[client] = this.#tries[client]! + 1;
+    if (this.#retries[client]! < retry.limit) {
+      this.#retries[client] = this.#retries[client]! + 1;
       return retry.delayNs();
     }
-    this.#tries[client] = 0;
+    this.#retries[client] = 0;
     if (!retry.keepGoing) this.fatal = this.#recorder.lastError;
     return -1;
   }
@@ -237,10 +248,10 @@ export abstract class StoreTarget implements Target {
     const sentNs = this.clock.now();
     let outcome: Outcome = Outcome.error;
     if (value !== undefined && value.length > 0) {
-      const same = check(operation.keyNumber, operation.key, value);
-      outcome = same ? Outcome.ok : Outcome.unexpectedState;
+      const matches = check(operation.keyNumber, operation.key, value);
+      outcome = matches ? Outcome.ok : Outcome.unexpectedState;
     }
-    this.#recorder.recordExtra(Extra.verify, outcome, sentNs, sentNs, this.clock.now());
+    this.#recorder.recordExtra(ExtraMeasurement.verify, outcome, sentNs, sentNs, this.clock.now());
   }
 }
 
@@ -264,15 +275,15 @@ const FATAL_CODES: ReadonlySet<string> = new Set([
 class EngineTarget extends StoreTarget {
   readonly #engine: Engine;
   /** Whether the engine keeps no data (the `null` engine), so that its values cannot be parsed. */
-  readonly #blind: boolean;
+  readonly #keepsNoData: boolean;
 
-  constructor(engine: Engine, parts: TargetParts) {
+  constructor(engine: Engine, parts: TargetOptions) {
     super(parts, engine.supports.persistent, { comparesAndSets: false, expires: false });
     this.#engine = engine;
-    this.#blind = !engine.supports.persistent;
+    this.#keepsNoData = !engine.supports.persistent;
   }
 
-  start(client: number, operation: Operation): TargetAnswer {
+  start(client: number, operation: Operation): TargetResult {
     try {
       switch (operation.kind) {
         case OperationKind.read:
@@ -295,17 +306,18 @@ class EngineTarget extends StoreTarget {
     }
   }
 
-  resume(client: number, operation: Operation, value: unknown): TargetAnswer {
+  resume(client: number, operation: Operation, value: unknown): TargetResult {
     const phase = this.phases[client]!;
-    this.phases[client] = Phase.single;
+    this.phases[client] = OperationStep.single;
     try {
-      if (phase === Phase.readToMerge) {
+      if (phase === OperationStep.readToMerge) {
         return this.#mergeAndWrite(client, operation, value as Uint8Array | undefined);
       }
     } catch (error) {
       return this.fail(client, operation, error);
     }
-    if (phase === Phase.writeMerged) this.recordStep(client, operation, OperationKind.update);
+    if (phase === OperationStep.writeMerged)
+      this.recordStep(client, operation, OperationKind.update);
     if (operation.kind === OperationKind.scan) this.rows[client] = value as number;
     if (operation.kind !== OperationKind.read) return Outcome.ok;
     if (this.checks) this.values[client] = value as Uint8Array | undefined;
@@ -316,7 +328,7 @@ class EngineTarget extends StoreTarget {
     return !(error instanceof EngineError) || FATAL_CODES.has(error.code);
   }
 
-  #read(client: number, operation: Operation): TargetAnswer {
+  #read(client: number, operation: Operation): TargetResult {
     const value = this.#engine.get(operation.key);
     if (value instanceof Promise) {
       this.pending = value;
@@ -326,17 +338,17 @@ class EngineTarget extends StoreTarget {
     return value === undefined ? Outcome.notFound : Outcome.ok;
   }
 
-  #write(acknowledged: MaybePromise<void>): TargetAnswer {
+  #write(acknowledged: MaybePromise<void>): TargetResult {
     if (acknowledged === undefined) return Outcome.ok;
     this.pending = acknowledged;
     return PENDING;
   }
 
-  #readToMerge(client: number, operation: Operation): TargetAnswer {
+  #readToMerge(client: number, operation: Operation): TargetResult {
     this.stepNs[client] = this.clock.now();
     const record = this.#engine.get(operation.key);
     if (record instanceof Promise) {
-      this.phases[client] = Phase.readToMerge;
+      this.phases[client] = OperationStep.readToMerge;
       this.pending = record;
       return PENDING;
     }
@@ -347,7 +359,7 @@ class EngineTarget extends StoreTarget {
     client: number,
     operation: Operation,
     record: Uint8Array | undefined,
-  ): TargetAnswer {
+  ): TargetResult {
     if (operation.kind === OperationKind.readModifyWrite) {
       const outcome = record === undefined ? Outcome.notFound : Outcome.ok;
       this.recordStep(client, operation, OperationKind.read, outcome);
@@ -355,13 +367,13 @@ class EngineTarget extends StoreTarget {
     }
     const field = operation.field;
     if (field >= 0 && record === undefined) return Outcome.notFound;
-    const whole = field < 0 || this.#blind;
-    const value = whole
+    const replacesRecord = field < 0 || this.#keepsNoData;
+    const value = replacesRecord
       ? operation.value
       : this.workload.mergeField(record!, field, operation.value);
     const acknowledged = this.#engine.put(operation.key, value);
     if (acknowledged !== undefined) {
-      this.phases[client] = Phase.writeMerged;
+      this.phases[client] = OperationStep.writeMerged;
       this.pending = acknowledged;
       return PENDING;
     }
@@ -369,14 +381,14 @@ class EngineTarget extends StoreTarget {
     return Outcome.ok;
   }
 
-  #scan(client: number, operation: Operation): TargetAnswer {
+  #scan(client: number, operation: Operation): TargetResult {
     const cursor = this.#engine.scan({ gte: operation.key, limit: operation.scanLength });
     let rows = 0;
     try {
       for (;;) {
         const chunk = cursor.next();
         if (chunk instanceof Promise) {
-          this.pending = scanOn(cursor, chunk, rows);
+          this.pending = finishScan(cursor, chunk, rows);
           return PENDING;
         }
         if (chunk === undefined) break;

@@ -17,7 +17,7 @@ export const OUTCOME_NAMES = ["OK", "NOT_FOUND", "ERROR", "UNEXPECTED_STATE"] as
 /** Returned in place of an outcome when the store returned a promise. */
 export const PENDING = -1;
 
-export type TargetAnswer = Outcome | typeof PENDING;
+export type TargetResult = Outcome | typeof PENDING;
 
 /**
  * Executes the operations of logical clients. The load loops (closed-loop.ts, open-loop.ts) are
@@ -46,13 +46,13 @@ export interface Target {
   readonly isElsewhere?: boolean;
   /** Operations whose OperationKind is less than this value do not need a call of `finish`. */
   readonly finishFromKind: number;
-  start(client: number, operation: Operation): TargetAnswer;
-  resume(client: number, operation: Operation, value: unknown): TargetAnswer;
+  start(client: number, operation: Operation): TargetResult;
+  resume(client: number, operation: Operation, value: unknown): TargetResult;
   /**
    * Handles an error from a rejected promise or thrown within `start`: counts it and keeps a
    * sample.
    */
-  fail(client: number, operation: Operation, error: unknown): TargetAnswer;
+  fail(client: number, operation: Operation, error: unknown): TargetResult;
   finish(
     client: number,
     operation: Operation,
@@ -85,12 +85,12 @@ export function newOperation(): Operation {
 }
 
 /** Whether the operation may need several requests: a read, and a write of the merged record. */
-export function isSeveralSteps(operation: Operation): boolean {
+export function isMultiStep(operation: Operation): boolean {
   return operation.kind === OperationKind.readModifyWrite || operation.field >= 0;
 }
 
 /** Continues a scan from a pending chunk to its end. Resolves to the total number of records. */
-export async function scanOn(
+export async function finishScan(
   cursor: Cursor,
   first: Promise<ScanChunk | undefined>,
   rowsBefore: number,

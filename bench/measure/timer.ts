@@ -23,7 +23,7 @@ export interface Timer {
    * the clock when there are none. A count of Infinity prevents pausing. Returns a function that
    * unregisters it.
    */
-  follow?(underWay: () => number): () => void;
+  trackInFlight?(countInFlight: () => number): () => void;
 }
 
 /** 24.8 days; for longer delays `setTimeout` calls back immediately. */
@@ -31,26 +31,26 @@ const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
 // `queueMicrotask` wraps its callback in an AsyncResource, which costs five times as much as a
 // continuation of a resolved promise.
-const kept = Promise.resolve();
+const resolvedPromise = Promise.resolve();
 
 export const systemTimer: Timer = {
   reference: RAW_REFERENCE,
   microtask(callback: () => void): void {
-    void kept.then(callback);
+    void resolvedPromise.then(callback);
   },
   nextTurn(callback: () => void): void {
     setImmediate(callback);
   },
   after(delayNs: number, callback: () => void): () => void {
     const delayMs = Math.max(1, Math.floor(delayNs / 1e6));
-    if (delayMs > TIMEOUT_MS_MAX) return afterLong(delayMs, callback);
+    if (delayMs > TIMEOUT_MS_MAX) return scheduleLongDelay(delayMs, callback);
     const handle = setTimeout(callback, delayMs);
     return () => clearTimeout(handle);
   },
 };
 
 /** Splits the delay into steps that `setTimeout` supports. */
-function afterLong(delayMs: number, callback: () => void): () => void {
+function scheduleLongDelay(delayMs: number, callback: () => void): () => void {
   let leftMs = delayMs;
   let handle: NodeJS.Timeout;
   const wait = (): void => {

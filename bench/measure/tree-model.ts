@@ -26,7 +26,7 @@ interface TreeShape {
   /**
    * The bytes that one level-0 merge moves into the next level; absent if there is no next level.
    */
-  readonly givenBytes?: number;
+  readonly pushedDownBytes?: number;
   /**
    * The sizes of the levels below level 0, of which the last holds all keys. If there is only level
    * 0, the size of its oldest run.
@@ -35,17 +35,17 @@ interface TreeShape {
 }
 
 /** Returns the bytes written to tables for each byte that is flushed. */
-export function expectedWrites(shape: TreeShape): number {
-  const { flushBytes, trigger, givenBytes, levelBytes } = shape;
+export function predictWriteAmplification(shape: TreeShape): number {
+  const { flushBytes, trigger, pushedDownBytes, levelBytes } = shape;
   const mergesUpTo = (bytes: number) => Math.log(bytes / flushBytes) / Math.log(trigger);
-  if (givenBytes === undefined) return 1 + mergesUpTo(levelBytes.at(-1)!);
+  if (pushedDownBytes === undefined) return 1 + mergesUpTo(levelBytes.at(-1)!);
   // The last of these merges goes to the next level.
-  let writes = Math.max(1, mergesUpTo(givenBytes));
-  let given = givenBytes;
+  let writes = Math.max(1, mergesUpTo(pushedDownBytes));
+  let incomingBytes = pushedDownBytes;
   for (const [i, bytes] of levelBytes.entries()) {
     const isLast = i === levelBytes.length - 1;
-    writes += bytes / given + (isLast ? 0 : 1);
-    given += 2 * bytes;
+    writes += bytes / incomingBytes + (isLast ? 0 : 1);
+    incomingBytes += 2 * bytes;
   }
   return writes;
 }
@@ -53,11 +53,15 @@ export function expectedWrites(shape: TreeShape): number {
 /**
  * Returns the space amplification: the mean size of the tree divided by the size of its live data.
  */
-export function expectedSpace({ trigger, givenBytes, levelBytes }: TreeShape): number {
+export function predictSpaceAmplification({
+  trigger,
+  pushedDownBytes,
+  levelBytes,
+}: TreeShape): number {
   // The oldest run is merged again once `trigger - 1` newer runs exist, each 1 / `trigger` of its
   // size. On average, half of them are present.
-  if (givenBytes === undefined) return 1 + (1 - 1 / trigger) / 2;
-  const upper = levelBytes.slice(0, -1).reduce((sum, bytes) => sum + bytes, givenBytes / 2);
+  if (pushedDownBytes === undefined) return 1 + (1 - 1 / trigger) / 2;
+  const upper = levelBytes.slice(0, -1).reduce((sum, bytes) => sum + bytes, pushedDownBytes / 2);
   return 1 + upper / levelBytes.at(-1)!;
 }
 
@@ -68,22 +72,22 @@ type Settings = ReturnType<typeof completeLsmSettings>;
  *
  * @param isUniform whether all keys are overwritten equally often
  */
-export function expectTree(row: Row, isUniform: boolean): NonNullable<Row["model"]> {
+export function predictTree(row: Row, isUniform: boolean): NonNullable<Row["model"]> {
   const { cacheBytes, engineSettings = {}, records } = row;
   const settings = completeLsmSettings({ cacheBytes, settings: engineSettings });
-  const shape = shapeOf(row, settings);
-  const doesNotApply = whyNot(row, settings, shape, isUniform);
+  const shape = computeTreeShape(row, settings);
+  const doesNotApply = findViolatedAssumption(row, settings, shape, isUniform);
   if (doesNotApply !== undefined) return { doesNotApply };
   const { compress, filter, filterBitsPerKey, filterBitsByRun } = settings;
   const keysPerByte = records / shape.levelBytes.at(-1)!;
-  const rates = tablesAsked(row).map((bytes) => {
+  const rates = listProbedTableSizes(row).map((bytes) => {
     return falsePositiveRate(filter, bytes * keysPerByte, filterBitsPerKey);
   });
   return {
-    tableWriteAmplification: expectedWrites(shape),
+    tableWriteAmplification: predictWriteAmplification(shape),
     // With compression the size is unpredictable, because the compressibility of the values is
     // unknown.
-    ...(!compress && { spaceAmplification: expectedSpace(shape) }),
+    ...(!compress && { spaceAmplification: predictSpaceAmplification(shape) }),
     // With `filterBitsByRun`, the filters differ in bits per key, which this estimate does not
     // model.
     ...(!filterBitsByRun && { falseReads: sum(rates) / rates.length }),
@@ -94,7 +98,7 @@ export function expectTree(row: Row, isUniform: boolean): NonNullable<Row["model
  * Returns the mean table size of each sorted run whose filter a get checks: all but the last, which
  * holds the key.
  */
-function tablesAsked({ stats }: Row): number[] {
+function listProbedTableSizes({ stats }: Row): number[] {
   const { levels = [] } = stats as EngineStats;
   const tables = levels.flatMap(({ files, bytes }, level) => {
     return new Array<number>(level === 0 ? files : Math.min(files, 1)).fill(bytes / files);
@@ -102,24 +106,27 @@ function tablesAsked({ stats }: Row): number[] {
   return tables.length > 1 ? tables.slice(0, -1) : tables;
 }
 
-function shapeOf(row: Row, { compaction, level0Trigger: trigger, sizeRatio }: Settings): TreeShape {
+function computeTreeShape(
+  row: Row,
+  { compaction, level0Trigger: trigger, sizeRatio }: Settings,
+): TreeShape {
   const { levels = [] } = row.stats as EngineStats;
   const flushes = (row.events ?? []).filter(({ kind }) => kind === "flush");
   const flushCount = flushes.reduce((sum, { count = 1 }) => sum + count, 0);
-  const flushBytes = flushedBytes(row) / flushCount;
+  const flushBytes = getFlushedBytes(row) / flushCount;
   if (compaction === "tiered") {
-    const spread = { flushBytes, trigger, levelBytes: [1] };
+    const unitShape = { flushBytes, trigger, levelBytes: [1] };
     const allBytes = sum(levels.map(({ bytes }) => bytes));
-    return { ...spread, levelBytes: [allBytes / expectedSpace(spread)] };
+    return { ...unitShape, levelBytes: [allBytes / predictSpaceAmplification(unitShape)] };
   }
   const levelBytes = levels.slice(1).flatMap(({ bytes }) => (bytes > 0 ? [bytes] : []));
   const isLazy = compaction === "lazy-leveled";
-  const leastBytes = isLazy ? fullRunsBytes(levelBytes.at(-1) ?? 0, sizeRatio) : 0;
-  const givenBytes = Math.max(trigger * flushBytes, leastBytes);
-  return { flushBytes, trigger, givenBytes, levelBytes };
+  const minBytes = isLazy ? fullRunsBytes(levelBytes.at(-1) ?? 0, sizeRatio) : 0;
+  const pushedDownBytes = Math.max(trigger * flushBytes, minBytes);
+  return { flushBytes, trigger, pushedDownBytes, levelBytes };
 }
 
-function whyNot(
+function findViolatedAssumption(
   row: Row,
   { compaction, largeValueBytes }: Settings,
   { levelBytes }: TreeShape,
@@ -134,14 +141,14 @@ function whyNot(
   if (changesRecords) return "records were added or removed";
   if (!isUniform) return "some keys are overwritten more often than others";
   if (row.valueBytes >= largeValueBytes) return "large values are stored outside the tree";
-  const isSteady = levelBytes.length > 0 && flushedBytes(row) >= 2 * levelBytes.at(-1)!;
+  const isSteady = levelBytes.length > 0 && getFlushedBytes(row) >= 2 * levelBytes.at(-1)!;
   return isSteady ? undefined : "the run wrote less than twice the size of the data";
 }
 
-function flushedBytes({ stats }: Row): number {
+function getFlushedBytes({ stats }: Row): number {
   return (stats as EngineStats).bytesWritten?.table ?? 0;
 }
 
 function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
+  return numbers.reduce((total, value) => total + value, 0);
 }

@@ -36,7 +36,7 @@ export interface OpenEvent {
  */
 export class EventLog {
   readonly #clock: Clock;
-  #opening = 0;
+  #generation = 0;
   #open: OpenEvent[] = [];
   #rowStartNs: number | undefined;
   #events: RowEvent[] = [];
@@ -65,10 +65,10 @@ export class EventLog {
    * previous engine.
    */
   listen(): (event: WatchedEvent) => void {
-    const opening = ++this.#opening;
+    const generation = ++this.#generation;
     this.#open = [];
     return (event) => {
-      if (opening === this.#opening) this.#record(event);
+      if (generation === this.#generation) this.#record(event);
     };
   }
 
@@ -83,7 +83,7 @@ export class EventLog {
     const events = mergeEvents(this.#events, EVENTS_MAX);
     const rowStartNs = this.#rowStartNs ?? 0;
     for (const { kind, detail, startNs } of this.#open) {
-      const startMs = milliseconds(startNs - rowStartNs);
+      const startMs = toMilliseconds(startNs - rowStartNs);
       events.push({ kind, startMs, ...(detail === undefined ? {} : { detail }) });
     }
     events.sort((a, b) => a.startMs - b.startMs);
@@ -104,21 +104,21 @@ export class EventLog {
   }
 
   #end(event: WatchedEvent, nowNs: number): void {
-    const at = this.#open.findIndex(({ id }) => id === event.id);
+    const index = this.#open.findIndex(({ id }) => id === event.id);
     // The begin event was either dropped, and so already counted, or never reported.
-    if (at < 0) {
+    if (index < 0) {
       if (this.#open.length < OPEN_MAX) this.#dropped++;
       return;
     }
-    const { kind, startNs, detail: beginDetail } = this.#open[at]!;
-    this.#open.splice(at, 1);
+    const { kind, startNs, detail: beginDetail } = this.#open[index]!;
+    this.#open.splice(index, 1);
     const rowStartNs = this.#rowStartNs;
     if (rowStartNs === undefined) return;
     const detail = event.detail ?? beginDetail;
     this.#events.push({
       kind,
-      startMs: milliseconds(startNs - rowStartNs),
-      endMs: milliseconds(nowNs - rowStartNs),
+      startMs: toMilliseconds(startNs - rowStartNs),
+      endMs: toMilliseconds(nowNs - rowStartNs),
       ...(detail === undefined ? {} : { detail }),
       ...(event.bytes === undefined ? {} : { bytes: event.bytes }),
     });
@@ -129,23 +129,23 @@ export class EventLog {
 }
 
 /** Converts to milliseconds, rounded to the microsecond. */
-function milliseconds(ns: number): number {
+function toMilliseconds(ns: number): number {
   return Math.round(ns / 1000) / 1000;
 }
 
 const SAMPLES_MAX = 240;
-const EVERY_NS = 1e9;
+const SAMPLE_INTERVAL_NS = 1e9;
 /** A heartbeat that is early by up to this much still takes a sample. */
 const SLACK_NS = 1e7;
 /**
  * Sampling may take 1 / COST_DIVISOR of the time, so that the delays it causes in open loop do not
  * affect the 99.9th percentile.
  */
-const COST_PARTS = 1000;
+const COST_DIVISOR = 1000;
 const WAIT_NS_MAX = 10e9;
 
 /** Resources used from the start of the measured part up to a sample. */
-export type Spent = Partial<Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten">>;
+export type UsageSoFar = Partial<Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten">>;
 
 /**
  * Ratios and means since the engine was opened. They are not sampled, because the counters give
@@ -157,7 +157,7 @@ const SINCE_OPEN = [
 ];
 
 /** Statistics that are broken down by category. Samples keep their totals. */
-const PARTS = ["memoryBytes", "bytesWritten", "bytesRead"] as const;
+const CATEGORISED_STATS = ["memoryBytes", "bytesWritten", "bytesRead"] as const;
 
 /**
  * Samples an engine's statistics, including engine-specific ones, about once a second during a
@@ -177,7 +177,7 @@ export class SampleSeries {
   readonly #clock: Clock;
   #rowStartNs = 0;
   #samples: RowSample[] = [];
-  #everyNs = EVERY_NS;
+  #intervalNs = SAMPLE_INTERVAL_NS;
   #nextNs = 0;
   #costNs = 0;
   #lastCostNs = Number.POSITIVE_INFINITY;
@@ -194,7 +194,7 @@ export class SampleSeries {
   /** Takes the first sample, after which the row starts. Returns the same as `take`. */
   begin(read: () => EngineStats): EngineStats | undefined {
     this.#samples = [];
-    this.#everyNs = EVERY_NS;
+    this.#intervalNs = SAMPLE_INTERVAL_NS;
     this.#costNs = 0;
     this.#lastCostNs = Number.POSITIVE_INFINITY;
     this.#rowStartNs = this.#clock.now();
@@ -214,7 +214,7 @@ export class SampleSeries {
    *
    * @param readUsage returns resource usage to add to the sample
    */
-  take(nowNs: number, read: () => EngineStats, spent: () => Spent = () => ({})) {
+  take(nowNs: number, read: () => EngineStats, readUsage: () => UsageSoFar = () => ({})) {
     const beganNs = this.#clock.now();
     let stats: EngineStats;
     try {
@@ -224,17 +224,17 @@ export class SampleSeries {
       return undefined;
     }
     const atMs = Math.max(0, Math.round((nowNs - this.#rowStartNs) / 1e3) / 1e3);
-    this.#samples.push({ atMs, stats: { ...numbersOf(stats), ...spent() } });
+    this.#samples.push({ atMs, stats: { ...extractNumericStats(stats), ...readUsage() } });
     if (this.#samples.length > SAMPLES_MAX) {
       this.#samples = this.#samples.filter((_, i) => i % 2 === 0);
-      this.#everyNs *= 2;
+      this.#intervalNs *= 2;
     }
     const costNs = this.#clock.now() - beganNs;
     this.#costNs += costNs;
     const cheaperNs = Math.min(costNs, this.#lastCostNs);
     this.#lastCostNs = costNs;
-    const waitNs = Math.min(WAIT_NS_MAX, COST_PARTS * cheaperNs);
-    this.#nextNs = nowNs + Math.max(this.#everyNs, waitNs);
+    const waitNs = Math.min(WAIT_NS_MAX, COST_DIVISOR * cheaperNs);
+    this.#nextNs = nowNs + Math.max(this.#intervalNs, waitNs);
     return stats;
   }
 
@@ -243,15 +243,15 @@ export class SampleSeries {
   }
 }
 
-function numbersOf(stats: EngineStats): Record<string, number> {
+function extractNumericStats(stats: EngineStats): Record<string, number> {
   const numbers: Record<string, number> = {};
   for (const [name, value] of Object.entries(stats)) {
     const isKept = typeof value === "number" && Number.isFinite(value);
     if (isKept && !SINCE_OPEN.includes(name)) numbers[name] = value;
   }
-  for (const name of PARTS) {
+  for (const name of CATEGORISED_STATS) {
     const parts = stats[name];
-    if (parts !== undefined) numbers[name] = sumOfParts(parts);
+    if (parts !== undefined) numbers[name] = sumCategories(parts);
   }
   // Keep the written bytes by category too, so that compaction writes can be shown separately.
   for (const [part, bytes] of Object.entries(stats.bytesWritten ?? {})) {
@@ -261,7 +261,7 @@ function numbersOf(stats: EngineStats): Record<string, number> {
 }
 
 /** Returns the total of a statistic that is broken down by category. */
-export function sumOfParts(parts: Readonly<Record<string, number>>): number {
+export function sumCategories(parts: Readonly<Record<string, number>>): number {
   let sum = 0;
   for (const part of Object.values(parts)) sum += part;
   return sum;

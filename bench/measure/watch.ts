@@ -10,19 +10,22 @@
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
-import { CostMeter, type Costs, type ProcessAccounts } from "./costs.ts";
+import { CostMeter, type Costs, type ProcessCounters } from "./costs.ts";
 import { ProcessCosts } from "./process-costs.ts";
 import type { Progress } from "./progress.ts";
-import type { OtherMeasured, WatchedEvent } from "./store.ts";
-import { EventLog, type OpenEvent, SampleSeries, type Spent } from "./watch-series.ts";
+import type { NonEngineStore, WatchedEvent } from "./store.ts";
+import { EventLog, type OpenEvent, SampleSeries, type UsageSoFar } from "./watch-series.ts";
 
 /** Slightly less than a second, since heartbeats may be early. */
 const STATE_EVERY_NS = 0.99e9;
 
 /** The observations that are stored in a result row. Empty fields are omitted. */
-export type Watched = Pick<Row, "events" | "eventsDropped" | "samples" | "samplingMs" | "costs">;
+export type WatchedFields = Pick<
+  Row,
+  "events" | "eventsDropped" | "samples" | "samplingMs" | "costs"
+>;
 
-type WatchedStore = Pick<Engine, "stats"> & Pick<OtherMeasured, "isElsewhere">;
+type WatchedStore = Pick<Engine, "stats"> & Pick<NonEngineStore, "isElsewhere">;
 
 /** The state of a running measurement, as passed to an observer. */
 export interface LiveState {
@@ -56,11 +59,11 @@ export class Watch {
    * The processes that run the store, set by the code that started them. Undefined means this
    * process.
    */
-  processes: readonly ProcessAccounts[] | undefined;
-  readonly #accounts: ProcessAccounts | undefined;
+  processes: readonly ProcessCounters[] | undefined;
+  readonly #counters: ProcessCounters | undefined;
   #meter: CostMeter | ProcessCosts | undefined;
   /** Bytes that clients had written when the measurement began. */
-  #userBytesFrom: number | undefined;
+  #userBytesAtStart: number | undefined;
   #engine: WatchedStore | undefined;
   #last: { readonly succeeded: number; readonly elapsedNs: number } | undefined;
   #stateDueNs = 0;
@@ -74,15 +77,15 @@ export class Watch {
   /**
    * @param counters the resource counters of this process; the default reads them from the system
    */
-  constructor(clock: Clock, accounts?: ProcessAccounts) {
+  constructor(clock: Clock, counters?: ProcessCounters) {
     this.#clock = clock;
-    this.#accounts = accounts;
+    this.#counters = counters;
     this.#events = new EventLog(clock);
     this.#samples = new SampleSeries(clock);
   }
 
   /** Returns the `onEvent` callback for an engine that is about to be opened. */
-  opened(): (event: WatchedEvent) => void {
+  createEventListener(): (event: WatchedEvent) => void {
     return this.#events.listen();
   }
 
@@ -103,19 +106,23 @@ export class Watch {
   beginMeasurement(): void {
     const engine = this.#engine;
     if (engine === undefined) return;
-    this.#userBytesFrom = userBytesOf(engine);
+    this.#userBytesAtStart = readUserBytes(engine);
     if (this.processes !== undefined) this.#meter = new ProcessCosts(this.processes);
-    else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#accounts);
+    else if (engine.isElsewhere !== true) this.#meter = new CostMeter(this.#counters);
   }
 
   /** Call about ten times per second. `p99Ns` is called only if there is an observer. */
-  beat(nowNs: number, progress: Progress, p99Ns: () => number | undefined = () => undefined): void {
+  onHeartbeat(
+    nowNs: number,
+    progress: Progress,
+    p99Ns: () => number | undefined = () => undefined,
+  ): void {
     const engine = this.#engine;
     if (engine === undefined) return;
     this.#meter?.sample();
     if (this.#samples.isDue(nowNs)) {
-      const spent = () => spentIn(this.#meter?.end());
-      const stats = this.#samples.take(nowNs, () => engine.stats(), spent);
+      const readUsage = () => toUsage(this.#meter?.end());
+      const stats = this.#samples.take(nowNs, () => engine.stats(), readUsage);
       if (stats !== undefined) {
         this.#stats = stats;
         this.#statsNs = nowNs;
@@ -123,13 +130,13 @@ export class Watch {
     }
     if (this.onState === undefined || nowNs < this.#stateDueNs) return;
     this.#stateDueNs = nowNs + STATE_EVERY_NS;
-    this.onState(this.#stateOf(nowNs, progress, p99Ns()));
+    this.onState(this.#createLiveState(nowNs, progress, p99Ns()));
     this.#last = { succeeded: progress.finished, ...progress };
     this.#lastStats = this.#stats;
   }
 
   /** Ends the row. */
-  end(): Watched {
+  end(): WatchedFields {
     const engine = this.#engine;
     if (engine === undefined) return {};
     // Stop the meter first, because everything below is work of the harness.
@@ -137,42 +144,44 @@ export class Watch {
     this.#meter = undefined;
     this.#engine = undefined;
     const { events, dropped } = this.#events.endRow();
-    const spent = () => spentIn(costs);
-    const stats = this.#samples.take(this.#clock.now(), () => engine.stats(), spent);
+    const readUsage = () => toUsage(costs);
+    const stats = this.#samples.take(this.#clock.now(), () => engine.stats(), readUsage);
     const { samples, costMs } = this.#samples.end();
-    const said = samples.some(({ stats }) => Object.keys(stats).length > 0);
+    const hasStats = samples.some(({ stats }) => Object.keys(stats).length > 0);
     return {
       ...(events.length === 0 ? {} : { events }),
       ...(dropped === 0 ? {} : { eventsDropped: dropped }),
-      ...(said ? { samples, samplingMs: costMs } : {}),
-      ...(costs === undefined ? {} : { costs: { ...costs, ...this.#userBytes(stats) } }),
+      ...(hasStats ? { samples, samplingMs: costMs } : {}),
+      ...(costs === undefined ? {} : { costs: { ...costs, ...this.#computeUserBytes(stats) } }),
     };
   }
 
-  #userBytes(stats: EngineStats | undefined): Pick<NonNullable<Row["costs"]>, "userBytesWritten"> {
-    const from = this.#userBytesFrom;
+  #computeUserBytes(
+    stats: EngineStats | undefined,
+  ): Pick<NonNullable<Row["costs"]>, "userBytesWritten"> {
+    const from = this.#userBytesAtStart;
     const to = stats?.userBytesWritten;
     return from === undefined || to === undefined ? {} : { userBytesWritten: to - from };
   }
 
-  #stateOf(nowNs: number, progress: Progress, p99Ns: number | undefined): LiveState {
+  #createLiveState(nowNs: number, progress: Progress, p99Ns: number | undefined): LiveState {
     const { finished, succeeded = finished, elapsedNs } = progress;
     const sinceNs = elapsedNs - (this.#last?.elapsedNs ?? 0);
     const since = succeeded - (this.#last?.succeeded ?? 0);
     return {
-      progress: { ...progress, opsPerSec: rate(since, sinceNs) },
-      meanOpsPerSec: rate(succeeded, elapsedNs),
+      progress: { ...progress, opsPerSec: computeRate(since, sinceNs) },
+      meanOpsPerSec: computeRate(succeeded, elapsedNs),
       p99Ns,
       stats: this.#stats,
       statsAgeMs: (nowNs - this.#statsNs) / 1e6,
       previousStats: this.#lastStats,
-      work: this.#events.open.map((event) => workOf(event, nowNs)),
+      work: this.#events.open.map((event) => describeWork(event, nowNs)),
       ended: this.#events.endedByKind,
     };
   }
 }
 
-function spentIn(costs: Costs | undefined): Spent {
+function toUsage(costs: Costs | undefined): UsageSoFar {
   if (costs === undefined) return {};
   const { cpuNs, deviceBytesRead, deviceBytesWritten } = costs;
   return { cpuNs, ...(deviceBytesRead !== undefined && { deviceBytesRead, deviceBytesWritten }) };
@@ -182,7 +191,7 @@ function spentIn(costs: Costs | undefined): Spent {
  * Returns undefined if the engine does not count these bytes, or if reading its statistics fails,
  * which must not end the run.
  */
-function userBytesOf(engine: WatchedStore): number | undefined {
+function readUserBytes(engine: WatchedStore): number | undefined {
   try {
     return engine.stats().userBytesWritten;
   } catch {
@@ -190,10 +199,13 @@ function userBytesOf(engine: WatchedStore): number | undefined {
   }
 }
 
-function workOf({ kind, detail, startNs }: OpenEvent, nowNs: number): LiveState["work"][number] {
+function describeWork(
+  { kind, detail, startNs }: OpenEvent,
+  nowNs: number,
+): LiveState["work"][number] {
   return { kind, detail: detail ?? "", ms: (nowNs - startNs) / 1e6 };
 }
 
-function rate(count: number, ns: number): number {
+function computeRate(count: number, ns: number): number {
   return ns > 0 ? (count * 1e9) / ns : 0;
 }

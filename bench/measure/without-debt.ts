@@ -7,24 +7,24 @@ import type { Batch, Engine, MaybePromise } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Timer } from "./timer.ts";
 
-const CHECK_NS = 1e6;
+const POLL_INTERVAL_NS = 1e6;
 /**
  * If the debt does not fall for this long, compaction has stalled, and the write proceeds anyway.
  */
-const STILL_NS_MAX = 10e9;
+const STALL_TIMEOUT_NS = 10e9;
 
 /**
  * Returns a proxy of the engine whose writes wait for compactions. An engine that compacts only
  * during writes is returned unchanged, because waiting would not reduce its debt.
  */
-export function withoutDebt(engine: Engine, timer: Timer, clock: Clock): Engine {
+export function throttleToCompactions(engine: Engine, timer: Timer, clock: Clock): Engine {
   if (engine.supports.compactsOnWrites) return engine;
-  const debtBytes = () => engine.stats().compactionDebtBytes ?? 0;
-  const settled = async () => {
-    let [lowest, sinceNs] = [debtBytes(), clock.now()];
-    while (lowest > 0 && clock.now() - sinceNs < STILL_NS_MAX) {
-      await new Promise<void>((resolve) => timer.after(CHECK_NS, resolve));
-      const left = debtBytes();
+  const readDebtBytes = () => engine.stats().compactionDebtBytes ?? 0;
+  const waitForCompactions = async () => {
+    let [lowest, sinceNs] = [readDebtBytes(), clock.now()];
+    while (lowest > 0 && clock.now() - sinceNs < STALL_TIMEOUT_NS) {
+      await new Promise<void>((resolve) => timer.after(POLL_INTERVAL_NS, resolve));
+      const left = readDebtBytes();
       if (left < lowest) [lowest, sinceNs] = [left, clock.now()];
     }
   };
@@ -32,36 +32,36 @@ export function withoutDebt(engine: Engine, timer: Timer, clock: Clock): Engine 
    * @param copy copies the arguments and returns the deferred write, because the caller reuses its
    *        buffers
    */
-  const write = (now: () => MaybePromise<void>, copy: () => () => MaybePromise<void>) => {
-    return debtBytes() === 0 ? now() : settled().then(copy());
+  const write = (writeNow: () => MaybePromise<void>, copy: () => () => MaybePromise<void>) => {
+    return readDebtBytes() === 0 ? writeNow() : waitForCompactions().then(copy());
   };
   const writes: Pick<Engine, "put" | "delete" | "batch"> = {
     put: (key, value) =>
       write(
         () => engine.put(key, value),
         () => {
-          const [ownKey, ownValue] = [key.slice(), value.slice()];
-          return () => engine.put(ownKey, ownValue);
+          const [keyCopy, valueCopy] = [key.slice(), value.slice()];
+          return () => engine.put(keyCopy, valueCopy);
         },
       ),
     delete: (key) =>
       write(
         () => engine.delete(key),
         () => {
-          const own = key.slice();
-          return () => engine.delete(own);
+          const keyCopy = key.slice();
+          return () => engine.delete(keyCopy);
         },
       ),
-    batch: (batch: Batch) => settled().then(() => engine.batch(batch)),
+    batch: (batch: Batch) => waitForCompactions().then(() => engine.batch(batch)),
   };
-  const others = new Map<PropertyKey, unknown>(Object.entries(writes));
+  const methods = new Map<PropertyKey, unknown>(Object.entries(writes));
   return new Proxy(engine, {
     get(_, name) {
-      if (others.has(name)) return others.get(name);
+      if (methods.has(name)) return methods.get(name);
       const value: unknown = Reflect.get(engine, name, engine);
       if (typeof value !== "function") return value;
       const method = value.bind(engine);
-      others.set(name, method);
+      methods.set(name, method);
       return method;
     },
   });

@@ -30,7 +30,7 @@ const CLIENT = 2 ** 46;
  * Encoding, decoding and merging the versions of one key: two actors with a value of 100 B each,
  * and the requests of two overwritten writes per actor.
  */
-export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createVersionBenchmarks(): Promise<MicroBenchmark[]> {
   return (["dvv", "vector-clock", "lww"] as const).flatMap((name) => {
     const policy = createPolicy(name);
     const keys = Array.from({ length: KEYS }, (_, key) => key);
@@ -52,9 +52,9 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
     });
     const bytes = both.map((set) => policy.encode(set));
     const sent = later.map((set) => policy.encode(set));
-    const replica = replicaWith(policy);
-    const stored = bytes.map((each) => replica.apply(undefined, each, LATER_MS).record);
-    const bytesEach = bytes.reduce((sum, { length }) => sum + length, 0) / KEYS;
+    const replica = createReplica(policy);
+    const stored = bytes.map((encoded) => replica.apply(undefined, encoded, LATER_MS).record);
+    const meanBytes = bytes.reduce((sum, { length }) => sum + length, 0) / KEYS;
     const benchmark = (what: string, run: (key: number) => unknown): MicroBenchmark => ({
       name: `${name}: ${what}`,
       operations: OPERATIONS,
@@ -63,7 +63,7 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
       },
     });
     return [
-      benchmark(`encode ${bytesEach.toFixed(0)} B`, (key) => policy.encode(both[key]!)),
+      benchmark(`encode ${meanBytes.toFixed(0)} B`, (key) => policy.encode(both[key]!)),
       benchmark("decode", (key) => policy.decode(bytes[key]!)),
       benchmark("merge two siblings", (key) => policy.merge(first[key]!, second[key]!)),
       benchmark("merge a later write", (key) => policy.merge(both[key]!, later[key]!)),
@@ -74,10 +74,10 @@ export async function versionBenchmarks(): Promise<MicroBenchmark[]> {
   });
 }
 
-function replicaWith(policy: ConflictPolicy): ReplicaVersions {
+function createReplica(policy: ConflictPolicy): ReplicaVersions {
   const files = new MemoryDisk().mount();
-  const place = { files, dir: "/epochs", node: "node-3" };
-  const epochs = new ActorEpochs({ ...place, random: new Random(1), nowWallMs: 0 });
+  const location = { files, dir: "/epochs", node: "node-3" };
+  const epochs = new ActorEpochs({ ...location, random: new Random(1), nowWallMs: 0 });
   return new ReplicaVersions({ policy, epochs });
 }
 
@@ -102,7 +102,7 @@ const RING_NODES = 24;
 const CALLS = 10_000;
 
 /** Finding the vnode and the replicas of a key. */
-export async function ringBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createRingBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const nodes = Array.from({ length: RING_NODES }, (_, i) => {
     return { id: `n${i}`, capacity: 1, rack: `r${i % 6}`, dc: "a" };
@@ -140,18 +140,18 @@ const EVENTS = 100_000;
 const NODES = ["a", "b", "c", "d", "e"];
 
 /** The simulator's scheduler and network alone, without any cluster code. */
-export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createSimulationBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     {
       name: "run an event, with 1,000 queued",
       operations: EVENTS,
       async run() {
         const scheduler = new Scheduler(new Random(1));
-        let left = EVENTS;
-        const again = (): void => {
-          if (left-- > 1000) scheduler.schedule(1 + (left % 97), again, "plain");
+        let remaining = EVENTS;
+        const reschedule = (): void => {
+          if (remaining-- > 1000) scheduler.schedule(1 + (remaining % 97), reschedule, "plain");
         };
-        for (let i = 0; i < 1000; i++) scheduler.schedule(i, again, "plain");
+        for (let i = 0; i < 1000; i++) scheduler.schedule(i, reschedule, "plain");
         await scheduler.run(Number.MAX_SAFE_INTEGER);
       },
     },
@@ -165,11 +165,11 @@ export async function simulationBenchmarks(): Promise<MicroBenchmark[]> {
         const network = new SimulatedNetwork(scheduler, random.split("network"), counts);
         const trace = new RunTrace();
         const datagram = new Uint8Array(16);
-        let left = EVENTS;
+        let remaining = EVENTS;
         for (const [i, node] of NODES.entries()) {
           const receive = (from: string): boolean => {
-            trace.add(scheduler.nowUs, i, 1, left);
-            if (left-- > 0) network.send(node, from, datagram);
+            trace.add(scheduler.nowUs, i, 1, remaining);
+            if (remaining-- > 0) network.send(node, from, datagram);
             return true;
           };
           network.attach(node, receive, "plain");

@@ -25,7 +25,7 @@ const KEY_BYTES = 16;
 const PROBES = 10_000;
 
 /** Probing and filling the index that our engines share. */
-export async function indexBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createIndexBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const keys = Array.from({ length: KEYS }, () => randomKey(random));
   const absent = Array.from({ length: PROBES }, () => randomKey(random));
@@ -69,7 +69,7 @@ const LOG_VALUE = new Uint8Array(100).fill(9);
 const FILE = 3;
 
 /** Encoding and verifying a log record of our engines, with 16 B of key and 100 B of value. */
-export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createRecordBenchmarks(): Promise<MicroBenchmark[]> {
   const length = recordBytes(KEY.length, LOG_VALUE.length);
   const buffer = newRecordBuffer(LOG_RECORDS * length);
   const encodeAll = () => {
@@ -97,13 +97,13 @@ export async function recordBenchmarks(): Promise<MicroBenchmark[]> {
 
 const DELETES = 300_000;
 /** Enough microtask ticks for an inline flush and compaction to finish. */
-const TURNS = 20_000;
+const SETTLE_TICKS = 20_000;
 
 /**
  * Seeking the first live key of an `lsm` store past many deleted keys, after an earlier read has
  * triggered their compaction.
  */
-export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createDeleteBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("deletes");
   // The memtable is large enough for all tombstones, so that no regular flush or compaction drops
   // them.
@@ -119,7 +119,7 @@ export async function deletesBenchmarks(): Promise<MicroBenchmark[]> {
     await cursor.close();
   };
   await seek();
-  for (let turn = 0; turn < TURNS; turn++) await undefined;
+  for (let tick = 0; tick < SETTLE_TICKS; tick++) await undefined;
   return [{ name: `seek past ${DELETES} compacted deletes`, operations: 1, run: seek }];
 }
 
@@ -130,41 +130,48 @@ const SEEKS = 1000;
  * Creates an `lsm` store that fits in its cache, and reads every key so that its tables are cached
  * in decoded ("unpacked") form.
  */
-async function unpackedTree(keys: readonly Uint8Array[]): Promise<Engine> {
+async function createUnpackedStore(keys: readonly Uint8Array[]): Promise<Engine> {
   const dir = new DataDir(tmpdir()).emptyDir("unpacked");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 26 });
   for (const key of keys) await engine.put(key, VALUE);
   await engine.compact();
   for (const key of keys) await engine.get(key);
-  for (let turn = 0; turn < TURNS; turn++) await undefined;
+  for (let tick = 0; tick < SETTLE_TICKS; tick++) await undefined;
   return engine;
 }
 
 /** Reads of `lsm`: from several level-0 tables and a memtable, and from unpacked tables. */
-export async function treeBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createLsmReadBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("tree");
   const engine = await openEngine("lsm", { dir, background: "inline", cacheBytes: 2 ** 24 });
   const random = new Random(1);
   const keys = Array.from({ length: SCANNED }, () => randomKey(random));
   for (const key of keys) await engine.put(key, VALUE);
-  const unpacked = await unpackedTree(keys);
-  return [...readsOf("", engine, keys), ...readsOf(" (unpacked tables)", unpacked, keys)];
+  const unpacked = await createUnpackedStore(keys);
+  return [
+    ...createReadBenchmarks("", engine, keys),
+    ...createReadBenchmarks(" (unpacked tables)", unpacked, keys),
+  ];
 }
 
-function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): MicroBenchmark[] {
+function createReadBenchmarks(
+  nameSuffix: string,
+  engine: Engine,
+  keys: readonly Uint8Array[],
+): MicroBenchmark[] {
   let at = 0;
   const next = (): Uint8Array => keys[(at = (at + 797) % SCANNED)]!;
   const absent = new Uint8Array(KEY_BYTES);
   return [
     {
-      name: `get${where}`,
+      name: `get${nameSuffix}`,
       operations: SEEKS,
       run() {
         for (let i = 0; i < SEEKS; i++) engine.get(next());
       },
     },
     {
-      name: `get an absent key${where}`,
+      name: `get an absent key${nameSuffix}`,
       operations: SEEKS,
       run() {
         for (let i = 0; i < SEEKS; i++) {
@@ -175,7 +182,7 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
       },
     },
     {
-      name: `scan, per record${where}`,
+      name: `scan, per record${nameSuffix}`,
       operations: SCANNED,
       async run() {
         const cursor = engine.scan();
@@ -188,7 +195,7 @@ function readsOf(where: string, engine: Engine, keys: readonly Uint8Array[]): Mi
       },
     },
     {
-      name: `seek and read one record${where}`,
+      name: `seek and read one record${nameSuffix}`,
       operations: SEEKS,
       async run() {
         for (let i = 0; i < SEEKS; i++) {
@@ -206,7 +213,7 @@ const LOGGED = 100_000;
  * Puts at durability `os`, which reach the kernel before they return, and gets from the merged
  * segments of `hashlog`.
  */
-export async function logBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createLogBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const keys = Array.from({ length: LOGGED }, () => randomKey(random));
   const open = (name: string): Promise<Engine> => {
@@ -238,7 +245,7 @@ const LARGE_VALUES = 3000;
 const LARGE_VALUE = Buffer.alloc(10_000, 7);
 
 /** Reads of large values, which `lsm` stores in separate files. */
-export async function valuesBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createLargeValueBenchmarks(): Promise<MicroBenchmark[]> {
   const dir = new DataDir(tmpdir()).emptyDir("values");
   const engine = await openEngine("lsm", { dir });
   const keys = Array.from({ length: LARGE_VALUES }, (_, i) => Buffer.from(String(i).padStart(16)));
@@ -277,14 +284,16 @@ type Benchmarks = Promise<readonly MicroBenchmark[]>;
  * Reads through `ringbench/level` compared with classic-level. The baseline is the `leveldb`
  * engine, a thin wrapper around classic-level, called without the Level adapter.
  */
-export async function levelBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createLevelBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
   const keys = Array.from({ length: RECORDS }, (_, i) => `key${String(i).padStart(13, "0")}`);
-  const ours = ["hashlog", "memory", "lsm"].map((engine) => adapterBenchmarks(data, engine, keys));
-  return (await Promise.all([...ours, baseline(data, keys)])).flat();
+  const builtIn = ["hashlog", "memory", "lsm"].map((engine) =>
+    createAdapterBenchmarks(data, engine, keys),
+  );
+  return (await Promise.all([...builtIn, createBaselineBenchmarks(data, keys)])).flat();
 }
 
-async function adapterBenchmarks(
+async function createAdapterBenchmarks(
   data: DataDir,
   engine: string,
   keys: readonly string[],
@@ -301,7 +310,7 @@ async function adapterBenchmarks(
       name: `${engine}: getSync`,
       operations: GETS,
       run() {
-        for (let i = 0; i < GETS; i++) db.getSync(encoded[(at = stepFrom(at))]!);
+        for (let i = 0; i < GETS; i++) db.getSync(encoded[(at = getNextIndex(at))]!);
       },
     },
     {
@@ -316,7 +325,7 @@ async function adapterBenchmarks(
   ];
 }
 
-async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
+async function createBaselineBenchmarks(data: DataDir, keys: readonly string[]): Benchmarks {
   const engine: Engine = await openEngine("leveldb", { dir: data.emptyDir("leveldb") });
   const encoded = keys.map((key) => Buffer.from(key));
   for (const key of encoded) await engine.put(key, VALUE);
@@ -327,7 +336,7 @@ async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
       name: "classic-level: getSync",
       operations: GETS,
       run() {
-        for (let i = 0; i < GETS; i++) engine.get(encoded[(at = stepFrom(at))]!);
+        for (let i = 0; i < GETS; i++) engine.get(encoded[(at = getNextIndex(at))]!);
       },
     },
     {
@@ -343,20 +352,24 @@ async function baseline(data: DataDir, keys: readonly string[]): Benchmarks {
 }
 
 /** The step is coprime with the number of records, so each get is far from the previous one. */
-function stepFrom(at: number): number {
+function getNextIndex(at: number): number {
   return (at + 7919) % RECORDS;
 }
 
 const CHECKED_RECORDS = 200_000;
 /** Small enough that most runs finish before the process is preempted. */
 const CHECKED_GETS = 50;
-const CHECK = /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
+const CHECKSUM_COMPARISON =
+  /checksumWords\(buffer\.words, word \+ 1, .* === buffer\.words\[word\]! &&/;
 
 /** Reads of 100 B values from the page cache, with and without checksum verification. */
-export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createChecksumBenchmarks(): Promise<MicroBenchmark[]> {
   const data = new DataDir(tmpdir());
   const keys = Array.from({ length: CHECKED_RECORDS }, (_, i) => Buffer.from(`${i}`.padStart(16)));
-  const gets = async (name: string, module: EngineModule): Promise<MicroBenchmark> => {
+  const createGetBenchmark = async (
+    name: string,
+    module: EngineModule,
+  ): Promise<MicroBenchmark> => {
     // The smallest possible cache holds almost none of the records.
     const engine = await module.open(completeOptions({ dir: data.emptyDir(name), cacheBytes: 1 }));
     for (const key of keys) await engine.put(key, VALUE);
@@ -370,9 +383,9 @@ export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
       },
     };
   };
-  return inTurns([
-    await gets("hashlog get", hashlogModule),
-    await gets("hashlog get, not verified", await withoutCheck()),
+  return interleave([
+    await createGetBenchmark("hashlog get", hashlogModule),
+    await createGetBenchmark("hashlog get, not verified", await loadHashlogWithoutChecksums()),
   ]);
 }
 
@@ -380,18 +393,18 @@ export async function checkBenchmarks(): Promise<MicroBenchmark[]> {
  * Interleaves the benchmarks, so that background load affects them equally. Running one of them
  * runs all, in alternating order, and saves the other timings for their next calls.
  */
-function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
+function interleave(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
   const durations: number[][] = benchmarks.map(() => []);
   const order = [...benchmarks.entries()];
   const runAll = () => {
-    for (const [i, each] of order.reverse()) {
+    for (const [i, benchmark] of order.reverse()) {
       const startNs = systemClock.now();
-      each.run();
+      benchmark.run();
       durations[i]!.push((systemClock.now() - startNs) / 1e6);
     }
   };
-  return benchmarks.map((each, i) => ({
-    ...each,
+  return benchmarks.map((benchmark, i) => ({
+    ...benchmark,
     run() {
       if (durations[i]!.length === 0) runAll();
       return { overriddenDuration: durations[i]!.pop()! };
@@ -400,15 +413,15 @@ function inTurns(benchmarks: readonly MicroBenchmark[]): MicroBenchmark[] {
 }
 
 /** Loads a second copy of `hashlog`, with the checksum comparison removed from its source. */
-async function withoutCheck(): Promise<EngineModule> {
+async function loadHashlogWithoutChecksums(): Promise<EngineModule> {
   const query = "?unchecked";
   const engines = new URL("../../engines/", import.meta.url).href;
   registerHooks({
     resolve(specifier, context, next) {
       const found = next(specifier, context);
       const { parentURL = "" } = context;
-      const isAsked = parentURL === import.meta.url || parentURL.endsWith(query);
-      return isAsked && found.url.startsWith(engines)
+      const isFromPatchedCopy = parentURL === import.meta.url || parentURL.endsWith(query);
+      return isFromPatchedCopy && found.url.startsWith(engines)
         ? { ...found, url: found.url + query }
         : found;
     },
@@ -416,12 +429,12 @@ async function withoutCheck(): Promise<EngineModule> {
       const loaded = next(url, context);
       if (!url.endsWith(`/record.ts${query}`)) return loaded;
       const source = String(loaded.source);
-      if (!CHECK.test(source))
+      if (!CHECKSUM_COMPARISON.test(source))
         throw new Error(
           "cannot find the checksum comparison in record.ts; update " +
             "the CHECKSUM_COMPARISON pattern",
         );
-      return { ...loaded, source: source.replace(CHECK, "") };
+      return { ...loaded, source: source.replace(CHECKSUM_COMPARISON, "") };
     },
   });
   return (await import("../../engines/hashlog/hashlog.ts")).hashlogModule;

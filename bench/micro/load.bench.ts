@@ -7,7 +7,7 @@ import { Random } from "../../workloads/random.ts";
 import type { WorkloadClient } from "../../workloads/workload.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../workloads/ycsb/presets.ts";
 import { Recorder } from "../measure/recorder.ts";
 import { newOperation, Outcome } from "../measure/target.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
@@ -16,9 +16,9 @@ const OPERATIONS = 10_000;
 const RECORDS = 1_000_000;
 
 /** Generating keys and operations. */
-export async function keyBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createKeyBenchmarks(): Promise<MicroBenchmark[]> {
   const ycsb = ["workloada", "workloadc", "workloadd"].map((name) =>
-    benchmark(`YCSB ${name}`, coreClient(name)),
+    createBenchmark(`YCSB ${name}`, createCoreClient(name)),
   );
   const random = new DbBenchWorkload({
     benchmark: "readrandom",
@@ -26,16 +26,16 @@ export async function keyBenchmarks(): Promise<MicroBenchmark[]> {
     operations: OPERATIONS,
     seed: 1,
   });
-  return [...ycsb, benchmark("db_bench readrandom", random.runClient(0, 1))];
+  return [...ycsb, createBenchmark("db_bench readrandom", random.runClient(0, 1))];
 }
 
-function coreClient(preset: string): WorkloadClient {
+function createCoreClient(preset: string): WorkloadClient {
   const sizes = [`recordcount=${RECORDS}`, `operationcount=${RECORDS}`];
-  const resolved = resolveProperties([], [...presetOverrides(findPreset(preset)), ...sizes]);
+  const resolved = resolveProperties([], [...toPresetOverrides(findPreset(preset)), ...sizes]);
   return new CoreWorkload(resolved, { name: preset }).runClient(0, 1);
 }
 
-function benchmark(name: string, client: WorkloadClient): MicroBenchmark {
+function createBenchmark(name: string, client: WorkloadClient): MicroBenchmark {
   const operation = newOperation();
   return {
     name,
@@ -49,7 +49,7 @@ function benchmark(name: string, client: WorkloadClient): MicroBenchmark {
 const RECORDINGS = 10_000;
 
 /** Recording a latency. */
-export async function histogramBenchmarks(): Promise<MicroBenchmark[]> {
+export async function createHistogramBenchmarks(): Promise<MicroBenchmark[]> {
   const random = new Random(1);
   const values = Float64Array.from({ length: RECORDINGS }, () => 100 / (1 - random.nextDouble()));
   const histogram = new Histogram();

@@ -3,42 +3,46 @@
 
 import { Bench } from "tinybench";
 import { formatNanoseconds } from "../../reports/text/format.ts";
-import { ringBenchmarks, simulationBenchmarks, versionBenchmarks } from "./cluster.bench.ts";
 import {
-  checkBenchmarks,
-  deletesBenchmarks,
-  indexBenchmarks,
-  levelBenchmarks,
-  logBenchmarks,
-  recordBenchmarks,
-  treeBenchmarks,
-  valuesBenchmarks,
+  createRingBenchmarks,
+  createSimulationBenchmarks,
+  createVersionBenchmarks,
+} from "./cluster.bench.ts";
+import {
+  createChecksumBenchmarks,
+  createDeleteBenchmarks,
+  createIndexBenchmarks,
+  createLargeValueBenchmarks,
+  createLevelBenchmarks,
+  createLogBenchmarks,
+  createLsmReadBenchmarks,
+  createRecordBenchmarks,
 } from "./engines.bench.ts";
-import { histogramBenchmarks, keyBenchmarks } from "./load.bench.ts";
+import { createHistogramBenchmarks, createKeyBenchmarks } from "./load.bench.ts";
 import type { MicroBenchmark } from "./micro-benchmark.ts";
 
 const SUITES: Readonly<Record<string, () => Promise<readonly MicroBenchmark[]>>> = {
-  index: indexBenchmarks,
-  record: recordBenchmarks,
-  verifying: checkBenchmarks,
-  keys: keyBenchmarks,
-  histogram: histogramBenchmarks,
-  deletes: deletesBenchmarks,
-  tree: treeBenchmarks,
-  logs: logBenchmarks,
-  values: valuesBenchmarks,
-  level: levelBenchmarks,
-  ring: ringBenchmarks,
-  simulation: simulationBenchmarks,
-  versions: versionBenchmarks,
+  index: createIndexBenchmarks,
+  record: createRecordBenchmarks,
+  verifying: createChecksumBenchmarks,
+  keys: createKeyBenchmarks,
+  histogram: createHistogramBenchmarks,
+  deletes: createDeleteBenchmarks,
+  tree: createLsmReadBenchmarks,
+  logs: createLogBenchmarks,
+  values: createLargeValueBenchmarks,
+  level: createLevelBenchmarks,
+  ring: createRingBenchmarks,
+  simulation: createSimulationBenchmarks,
+  versions: createVersionBenchmarks,
 };
 
-const wanted = process.argv.slice(2);
+const filters = process.argv.slice(2);
 for (const [name, makeBenchmarks] of Object.entries(SUITES)) {
-  if (wanted.length > 0 && !wanted.some((word) => name.includes(word))) continue;
+  if (filters.length > 0 && !filters.some((filter) => name.includes(filter))) continue;
   const bench = new Bench({ name, time: 500, warmupTime: 100 });
   const benchmarks = await makeBenchmarks();
-  for (const each of benchmarks) bench.add(each.name, each.run);
+  for (const benchmark of benchmarks) bench.add(benchmark.name, benchmark.run);
   await bench.run();
   for (const [i, task] of bench.tasks.entries()) {
     const { result } = task;

@@ -24,7 +24,7 @@ import { Generators } from "../agents/generators.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { systemTimer } from "../measure/timer.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 
 const LOOP = "loop";
 const ENGINES = ["null", "hashlog", "memory", "lsm"];
@@ -46,7 +46,7 @@ interface Subject {
 }
 
 async function openEngine(name: string, dir: string): Promise<Subject> {
-  const module = await loadMeasured(name);
+  const module = await loadMeasuredEngine(name);
   const writeGrouping = "tick";
   const engine = await module.open(
     completeOptions({ dir, cacheBytes: CACHE_BYTES, writeGrouping }),
@@ -55,8 +55,8 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
   const shared = { dbBench: { benchmark: "readrandom", ...sizes } };
   const workload = makeWorkload(shared);
   const signal = new AbortController().signal;
-  const parts = { engine, workload, clock: systemClock, timer: systemTimer, signal };
-  await loadInBatches(parts);
+  const runOptions = { engine, workload, clock: systemClock, timer: systemTimer, signal };
+  await loadInBatches(runOptions);
   await engine.flush();
   if (engine.supports.compact) await engine.compact();
   const generators = [1, 2].map((threads) => new Generators(threads, name));
@@ -64,7 +64,7 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
     run: (threads) =>
       generators[threads - 1]!.run(
         {
-          ...parts,
+          ...runOptions,
           phase: "run",
           offer: { kind: "closed" },
           clients: CLIENTS,
@@ -76,7 +76,7 @@ async function openEngine(name: string, dir: string): Promise<Subject> {
         shared,
       ),
     close: async () => {
-      for (const each of generators) await each.close();
+      for (const generator of generators) await generator.close();
       await engine.close();
     },
   };
@@ -89,7 +89,7 @@ function compute(operations: number): number {
   return x;
 }
 
-function openLoop(): Subject {
+function openCpuLoop(): Subject {
   const worker = new Worker(new URL(import.meta.url));
   return {
     run: async (threads) => {
@@ -104,7 +104,7 @@ function openLoop(): Subject {
 }
 
 async function serve(name: string, dir: string): Promise<void> {
-  const subject = name === LOOP ? openLoop() : await openEngine(name, dir);
+  const subject = name === LOOP ? openCpuLoop() : await openEngine(name, dir);
   process.on("message", async (threads: number) => {
     if (threads === 0) {
       await subject.close();
@@ -121,13 +121,13 @@ async function serve(name: string, dir: string): Promise<void> {
   process.send?.("open");
 }
 
-async function runIn(child: ChildProcess, threads: number): Promise<Speed> {
-  const answer = once(child, "message");
+async function runInChild(child: ChildProcess, threads: number): Promise<Speed> {
+  const response = once(child, "message");
   child.send(threads);
-  return (await answer)[0];
+  return (await response)[0];
 }
 
-function medianOf(values: readonly number[]): number {
+function computeMedian(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[values.length >> 1]!;
 }
 
@@ -145,30 +145,32 @@ async function measure(name: string, dir: string) {
   const [first, second] = children as [ChildProcess, ChildProcess];
   const rounds: (readonly Speed[])[] = [];
   for (let round = 0; round <= ROUNDS; round++) {
-    const one = await runIn(first, 1);
-    const two = await runIn(first, 2);
-    const apart = await Promise.all([runIn(first, 1), runIn(second, 1)]);
-    const opsPerSec = apart[0].opsPerSec + apart[1].opsPerSec;
-    const processes = { opsPerSec, cpuNs: (apart[0].cpuNs + apart[1].cpuNs) / 2 };
+    const one = await runInChild(first, 1);
+    const two = await runInChild(first, 2);
+    const separate = await Promise.all([runInChild(first, 1), runInChild(second, 1)]);
+    const opsPerSec = separate[0].opsPerSec + separate[1].opsPerSec;
+    const processes = { opsPerSec, cpuNs: (separate[0].cpuNs + separate[1].cpuNs) / 2 };
     if (round > 0) rounds.push([one, two, processes]);
   }
   for (const child of children) {
     child.send(0);
     await once(child, "exit");
   }
-  const column = (of: (round: readonly Speed[]) => number) => medianOf(rounds.map(of));
+  const computeColumn = (select: (round: readonly Speed[]) => number) =>
+    computeMedian(rounds.map(select));
   return {
-    cpuNs: [0, 1, 2].map((at) => column((round) => round[at]!.cpuNs)),
-    threads: column(([one, two]) => two!.opsPerSec / one!.opsPerSec),
-    processes: column(([one, , apart]) => apart!.opsPerSec / one!.opsPerSec),
+    cpuNs: [0, 1, 2].map((at) => computeColumn((round) => round[at]!.cpuNs)),
+    threads: computeColumn(([one, two]) => two!.opsPerSec / one!.opsPerSec),
+    processes: computeColumn(([one, , separate]) => separate!.opsPerSec / one!.opsPerSec),
   };
 }
 
 async function main(engines: readonly string[]): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), "ringbench-threads-"));
-  const cells = (texts: readonly unknown[]) => texts.map((text) => `${text}`.padStart(14)).join("");
+  const formatCells = (texts: readonly unknown[]) =>
+    texts.map((text) => `${text}`.padStart(14)).join("");
   console.log(
-    cells([
+    formatCells([
       "",
       "CPU/op 1 thr.",
       "2 threads",
@@ -184,7 +186,7 @@ async function main(engines: readonly string[]): Promise<void> {
       const { cpuNs, threads, processes } = await measure(name, dir);
       loop ??= threads;
       const ratios = [threads, processes, threads / loop].map((ratio) => ratio.toFixed(2));
-      console.log(cells([name, ...cpuNs.map((ns) => `${ns.toFixed(0)} ns`), ...ratios]));
+      console.log(formatCells([name, ...cpuNs.map((ns) => `${ns.toFixed(0)} ns`), ...ratios]));
     }
   } finally {
     rmSync(dir, { recursive: true, force: true });

@@ -7,17 +7,17 @@
 
 import type { Consistency } from "../../cluster/replication/consistency.ts";
 import { COMPUTATIONS } from "../../reports/analysis/computed.ts";
-import { defaultCompressionRatio } from "../../workloads/catalogue.ts";
-import { CENTRE } from "../measure/centres.ts";
-import { closedOffer, type Offer } from "../measure/offer.ts";
+import { getDefaultCompressionRatio } from "../../workloads/catalogue.ts";
+import { DEFAULT_CENTRE } from "../measure/centres.ts";
+import { createClosedLoadModel, type LoadModel } from "../measure/load-model.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { Path } from "../spec/experiment-error.ts";
-import { hasEffect } from "../spec/idle.ts";
 import type { OneOfEach } from "../spec/kinds.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
 import type { ByCentre, MeasuredCluster } from "../stores/measured-cluster.ts";
-import { schemeOf } from "../stores/served/scheme.ts";
+import { parseScheme } from "../stores/served/scheme.ts";
 import { parseEngineSetting } from "../system/quantity.ts";
 import type {
   Conditions,
@@ -40,7 +40,7 @@ export const NAMED_GROUPS = ["cluster", "keyspace", "consistency", "workload", "
 
 /** The aliases of the chosen entries, keyed by their path in the file. */
 type EntryNames = {
-  readonly [Place in `${(typeof NAMED_GROUPS)[number] | "store"}.as`]?: string;
+  readonly [Key in `${(typeof NAMED_GROUPS)[number] | "store"}.as`]?: string;
 };
 
 export interface Combination extends EntryNames {
@@ -70,129 +70,138 @@ export interface Combination extends EntryNames {
   };
 }
 
-export function combinationsFor(
+export function listCombinations(
   target: SettingChoice<TargetKind>,
   settings: PartSettings,
 ): SettingChoice<Combination>[] {
-  const named = [{ value: { target: target.value }, places: target.places }];
-  const lists = listsFor(target.value, settings);
+  const named = [{ value: { target: target.value }, paths: target.paths }];
+  const lists = listDimensions(target.value, settings);
   return lists.reduce(
-    (some, others) => beside(some, others),
+    (some, others) => crossJoin(some, others),
     named,
   ) as SettingChoice<Combination>[];
 }
 
-function listsFor(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
+function listDimensions(target: TargetKind, settings: PartSettings): SettingChoice<object>[][] {
   const { engine, durability, cache, cluster, keyspace, consistency, workload, load } = settings;
   const memory = hasEffect("memory", target) ? settings.memory : undefined;
   // A running cluster cannot be reconfigured, so only the first value of each list is used.
-  const given = (choices: SettingChoice<object>[]) => {
+  const firstIfRemote = (choices: SettingChoice<object>[]) => {
     return target === "remote" ? choices.slice(0, 1) : choices;
   };
   if (target === "store") {
     return [
-      engine.flatMap((one, i) => engines(one, ["engine", i])).slice(0, 1),
+      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
       combine({ durability, cache: cache.slice(0, 1), memory }, []),
-      groups("store", settings.store ?? [], storesOf),
-      timelines(settings.faults),
-      ...loads(workload, load),
+      expandGroup("store", settings.store ?? [], expandStores),
+      expandFaultTimelines(settings.faults),
+      ...expandWorkloadsAndLoads(workload, load),
     ];
   }
   if (target === "computed") {
     return [
-      engine.flatMap((one, i) => engines(one, ["engine", i])).slice(0, 1),
+      engine.flatMap((entry, i) => expandEngine(entry, ["engine", i])).slice(0, 1),
       combine({ durability: durability.slice(0, 1), cache: cache.slice(0, 1) }, []),
-      computations(settings),
-      ...loads(workload, load),
+      expandComputations(settings),
+      ...expandWorkloadsAndLoads(workload, load),
     ];
   }
-  const ofClusters = [
-    given(groups("cluster", cluster, combine)),
-    given(groups("keyspace", keyspace, combine)),
-    groups("consistency", consistency, combine),
-    timelines(settings.faults),
+  const clusterDimensions = [
+    firstIfRemote(expandGroup("cluster", cluster, combine)),
+    firstIfRemote(expandGroup("keyspace", keyspace, combine)),
+    expandGroup("consistency", consistency, combine),
+    expandFaultTimelines(settings.faults),
   ];
   return [
-    given(engine.flatMap((one, i) => engines(one, ["engine", i]))),
-    given(combine({ durability, cache, memory }, [])),
-    ...(target === "engine" ? [] : ofClusters),
-    ...loads(workload, load),
+    firstIfRemote(engine.flatMap((entry, i) => expandEngine(entry, ["engine", i]))),
+    firstIfRemote(combine({ durability, cache, memory }, [])),
+    ...(target === "engine" ? [] : clusterDimensions),
+    ...expandWorkloadsAndLoads(workload, load),
   ];
 }
 
-function loads(workload: Groups["workload"], load: Groups["load"]): SettingChoice<object>[][] {
+function expandWorkloadsAndLoads(
+  workload: Groups["workload"],
+  load: Groups["load"],
+): SettingChoice<object>[][] {
   return [
-    workload.flatMap(({ as, ...one }, i) => {
-      const named = [{ value: nameOfEntry("workload", as), places: [] }];
-      return beside(named, workloads(one, ["workload", i]));
+    workload.flatMap(({ as, ...lists }, i) => {
+      const named = [{ value: toAliasField("workload", as), paths: [] }];
+      return crossJoin(named, expandWorkload(lists, ["workload", i]));
     }),
-    groups("load", load, ({ highest, ...others }, path) =>
+    expandGroup("load", load, ({ highest, ...others }, path) =>
       combine({ ...others, ...(highest === undefined ? {} : { highest: [highest] }) }, path),
     ),
   ];
 }
 
-function computations(settings: PartSettings): SettingChoice<object>[] {
+function expandComputations(settings: PartSettings): SettingChoice<object>[] {
   const { placement = [], detection = [], staleness = [] } = settings;
-  const of = (kind: Computation["kind"], all: readonly Lists[]) => {
+  const expand = (kind: Computation["kind"], all: readonly Lists[]) => {
     return all
       .flatMap((lists, i) => combine(lists, [kind, i]))
-      .map(({ value, places }) => ({ value: { computed: { kind, ...value } }, places }));
+      .map(({ value, paths }) => ({ value: { computed: { kind, ...value } }, paths }));
   };
   return [
-    ...of("placement", placement),
-    ...of("detection", detection),
-    ...of("staleness", staleness),
+    ...expand("placement", placement),
+    ...expand("detection", detection),
+    ...expand("staleness", staleness),
   ];
 }
 
-function storesOf({ address, start, ...lists }: StoreLists, path: Path) {
-  const one = { ...(address === undefined ? {} : { address }), ...(start && { start }) };
-  return combine(lists, path).map(({ value, places }) => {
-    return { value: { ...one, ...value }, places };
+function expandStores({ address, start, ...lists }: StoreLists, path: Path) {
+  const location = { ...(address === undefined ? {} : { address }), ...(start && { start }) };
+  return combine(lists, path).map(({ value, paths }) => {
+    return { value: { ...location, ...value }, paths };
   });
 }
 
-function groups<T extends { readonly as?: string }, Value>(
+function expandGroup<T extends { readonly as?: string }, Value>(
   name: string,
   list: readonly T[],
   choose: (lists: Unnamed<T>, path: Path) => SettingChoice<Value>[],
 ): SettingChoice<object>[] {
   return list.flatMap(({ as, ...lists }, i) => {
-    const named = nameOfEntry(name, as);
-    return choose(lists, [name, i]).map(({ value, places }) => {
-      return { value: { [name]: value, ...named }, places };
+    const named = toAliasField(name, as);
+    return choose(lists, [name, i]).map(({ value, paths }) => {
+      return { value: { [name]: value, ...named }, paths };
     });
   });
 }
 
-function nameOfEntry(group: string, as: string | undefined): EntryNames {
+function toAliasField(group: string, as: string | undefined): EntryNames {
   return as === undefined ? {} : { [`${group}.as`]: as };
 }
 
-function engines({ name, own, as }: Groups["engine"][number], path: Path): SettingChoice<object>[] {
+function expandEngine(
+  { name, own, as }: Groups["engine"][number],
+  path: Path,
+): SettingChoice<object>[] {
   const named = { engine: name, ...(as !== undefined && { as }) };
-  return combine(own, path).map(({ value, places }) => {
-    return { value: { ...named, engineSettings: value }, places: [path, ...places] };
+  return combine(own, path).map(({ value, paths }) => {
+    return { value: { ...named, engineSettings: value }, paths: [path, ...paths] };
   });
 }
 
-function workloads({ properties, ...lists }: WorkloadLists, path: Path): SettingChoice<object>[] {
-  const plain = combine(lists, path).map(({ value, places }) => {
-    return { value: { workload: value }, places };
+function expandWorkload(
+  { properties, ...lists }: WorkloadLists,
+  path: Path,
+): SettingChoice<object>[] {
+  const plain = combine(lists, path).map(({ value, paths }) => {
+    return { value: { workload: value }, paths };
   });
-  const set = combine(properties, [...path, "properties"]).map(({ value, places }) => {
-    return { value: { properties: value }, places };
+  const propertyChoices = combine(properties, [...path, "properties"]).map(({ value, paths }) => {
+    return { value: { properties: value }, paths };
   });
-  return beside(plain, set);
+  return crossJoin(plain, propertyChoices);
 }
 
-function timelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
+function expandFaultTimelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
   const named: [string, Timeline, Path][] = Array.isArray(faults)
     ? [[faults.length === 0 ? "none" : "all", faults, ["faults"]]]
     : Object.entries(faults).map(([name, timeline]) => [name, timeline, ["faults", name]]);
   return named.map(([name, timeline, path]) => {
-    return { value: { faults: { name, timeline, path } }, places: [path] };
+    return { value: { faults: { name, timeline, path } }, paths: [path] };
   });
 }
 
@@ -201,51 +210,51 @@ function timelines(faults: PartSettings["faults"]): SettingChoice<object>[] {
 /** A run without the fields in which its repeats differ. */
 export type RunSettings = Omit<PlannedRun, "index" | "repeat" | "seed">;
 
-const REPLICAS = 3;
-const OPERATIONS = 100_000;
-const SLOW_FACTOR = 10;
+const DEFAULT_REPLICAS = 3;
+const DEFAULT_OPERATIONS = 100_000;
+const DEFAULT_SLOW_FACTOR = 10;
 const QUORUM: Consistency = { level: "QUORUM" };
 
 export function makeRun(combination: Combination, addresses: readonly string[] | undefined) {
   const { target, durability, cache, memory, load, store, computed } = combination;
-  if (computed !== undefined) return computedRun(computed);
-  const engine = store === undefined ? combination.engine : nameOf(store);
+  if (computed !== undefined) return makeComputedRun(computed);
+  const engine = store === undefined ? combination.engine : getStoreName(store);
   const as = store === undefined ? combination.as : combination["store.as"];
-  const cluster = clusterOf(combination);
+  const cluster = buildCluster(combination);
   const run: RunSettings = {
     target,
     ...(target === "remote" && addresses !== undefined ? { addresses } : {}),
     engine,
     ...(as !== undefined && { as }),
     // A running cluster has its own settings.
-    engineSettings: target === "remote" || store ? {} : engineSettingsOf(combination),
+    engineSettings: target === "remote" || store ? {} : parseEngineSettings(combination),
     ...(store && { store }),
     durability,
     cacheBytes: cache,
     ...(memory !== undefined && { memoryBytes: memory }),
     ...(cluster === undefined ? {} : { cluster }),
-    workload: workloadOf(combination),
-    ...loadOf(load, target),
+    workload: buildWorkload(combination),
+    ...buildLoad(load, target),
     ...(isCold(combination) && { cold: true }),
-    faults: (combination.faults?.timeline ?? []).map(faultOf),
+    faults: (combination.faults?.timeline ?? []).map(buildFault),
   };
   return run;
 }
 
 /** Creates the run for a computation. The store and workload fields hold placeholders. */
-function computedRun(computed: Computation): RunSettings {
+function makeComputedRun(computed: Computation): RunSettings {
   const none = { records: 0, operations: 0, warmupOperations: 0, valueBytes: 0, properties: {} };
   return {
     target: "computed",
     computed,
-    engine: COMPUTATIONS[computed.kind].how,
+    engine: COMPUTATIONS[computed.kind].source,
     engineSettings: {},
     cacheBytes: 0,
     durability: "memory",
     workload: { name: computed.kind, ...none },
     faults: [],
     clients: 1,
-    offer: closedOffer(),
+    offer: createClosedLoadModel(),
   };
 }
 
@@ -255,27 +264,27 @@ function isCold({ target, workload }: Combination): boolean {
 }
 
 /** Alternative URL schemes, mapped to the store that they refer to. */
-const SAME_STORES: Readonly<Record<string, string>> = {
+const SCHEME_ALIASES: Readonly<Record<string, string>> = {
   rediss: "redis",
   etcds: "etcd",
   postgresql: "postgres",
 };
 
 /** Returns the name of a store in reports: its kind, regardless of whether it uses TLS. */
-function nameOf({ address = "", start, nodes = 1 }: PlannedStore): string {
+function getStoreName({ address = "", start, nodes = 1 }: PlannedStore): string {
   if (start === "redis" && nodes > 1) return "redis-cluster";
-  const scheme = schemeOf(address);
-  return start ?? SAME_STORES[scheme] ?? scheme;
+  const scheme = parseScheme(address);
+  return start ?? SCHEME_ALIASES[scheme] ?? scheme;
 }
 
-function engineSettingsOf({ engineSettings }: Combination): RunSettings["engineSettings"] {
+function parseEngineSettings({ engineSettings }: Combination): RunSettings["engineSettings"] {
   const values = Object.entries(engineSettings).map(([name, value]) => {
     return [name, typeof value === "string" ? parseEngineSetting(name, value) : value];
   });
   return Object.fromEntries(values);
 }
 
-function clusterOf({
+function buildCluster({
   target,
   cluster,
   keyspace,
@@ -283,11 +292,13 @@ function clusterOf({
 }: Combination): MeasuredCluster | undefined {
   if (cluster === undefined || keyspace === undefined || consistency === undefined) return;
   const { conflicts } = keyspace;
-  const nodes = byCentre(cluster.nodes, [CENTRE]);
+  const nodes = expandPerDataCentre(cluster.nodes, [DEFAULT_CENTRE]);
   const replicas =
     keyspace.n === undefined
-      ? Object.fromEntries(Object.entries(nodes).map(([dc, n]) => [dc, Math.min(REPLICAS, n)]))
-      : byCentre(keyspace.n, Object.keys(nodes));
+      ? Object.fromEntries(
+          Object.entries(nodes).map(([dc, n]) => [dc, Math.min(DEFAULT_REPLICAS, n)]),
+        )
+      : expandPerDataCentre(keyspace.n, Object.keys(nodes));
   // Linearizable keys go through consensus, so R, W and read repair do not apply.
   const { level, r, w, pr, pw, fanOut, repair } =
     conflicts === "linearizable"
@@ -305,8 +316,14 @@ function clusterOf({
     replicas,
     conflicts,
     sloppy: keyspace.quorum === "sloppy",
-    read: { ...(r === undefined ? levelOf(level) : waitingFor(r)), ...primariesOf(pr) },
-    write: { ...(w === undefined ? levelOf(level) : waitingFor(w)), ...primariesOf(pw) },
+    read: {
+      ...(r === undefined ? toLevelConsistency(level) : toConsistency(r)),
+      ...toPrimariesConsistency(pr),
+    },
+    write: {
+      ...(w === undefined ? toLevelConsistency(level) : toConsistency(w)),
+      ...toPrimariesConsistency(pw),
+    },
     fanOut,
     repair,
     wanMs: cluster.wan,
@@ -315,51 +332,61 @@ function clusterOf({
   };
 }
 
-function levelOf(level: Consistency["level"] | undefined): Consistency {
+function toLevelConsistency(level: Consistency["level"] | undefined): Consistency {
   return level === undefined ? QUORUM : { level };
 }
 
-function waitingFor(asked: number | NonNullable<Consistency["level"]>): Consistency {
-  return typeof asked === "number" ? { count: asked } : { level: asked };
+function toConsistency(requested: number | NonNullable<Consistency["level"]>): Consistency {
+  return typeof requested === "number" ? { count: requested } : { level: requested };
 }
 
-function primariesOf(count: number): Consistency {
+function toPrimariesConsistency(count: number): Consistency {
   return count === 0 ? {} : { primaries: count };
 }
 
-function byCentre(given: number | ByCentre, centres: readonly string[]): Record<string, number> {
+function expandPerDataCentre(
+  given: number | ByCentre,
+  centres: readonly string[],
+): Record<string, number> {
   if (typeof given !== "number") return given;
   return Object.fromEntries(centres.map((dc) => [dc, given]));
 }
 
 /** The warm-up is 5 % of the operations, capped at what the JIT compiler needs. */
-const WARMUP_SHARE = 0.05;
+const WARMUP_FRACTION = 0.05;
 const WARMUP_OPERATIONS_MAX = 20_000;
 
-export function defaultWarmup(operations: number): number {
-  return Math.min(WARMUP_OPERATIONS_MAX, Math.floor(operations * WARMUP_SHARE));
+export function computeDefaultWarmup(operations: number): number {
+  return Math.min(WARMUP_OPERATIONS_MAX, Math.floor(operations * WARMUP_FRACTION));
 }
 
-function workloadOf(combination: Combination): RunWorkload {
+function buildWorkload(combination: Combination): RunWorkload {
   const { target, workload, properties } = combination;
   const { name, records, time, value, warmup, cold: _, ...others } = workload;
-  const { operations = time === undefined ? OPERATIONS : 0, compressionRatio, ...more } = others;
+  const {
+    operations = time === undefined ? DEFAULT_OPERATIONS : 0,
+    compressionRatio,
+    ...more
+  } = others;
   // Omit a ratio that equals the default, so that journals, kept stores and comparisons treat the
   // run as identical to one that does not specify it.
   const isDefault =
-    compressionRatio === undefined || compressionRatio === defaultCompressionRatio(name);
-  const known = knownTo(target, "workload", { ...more, ...(!isDefault && { compressionRatio }) });
-  const { trace: __, ...told } = known;
+    compressionRatio === undefined || compressionRatio === getDefaultCompressionRatio(name);
+  const applicable = keepApplicable(target, "workload", {
+    ...more,
+    ...(!isDefault && { compressionRatio }),
+  });
+  const { trace: __, ...conditions } = applicable;
   return {
     name,
     records,
     operations,
-    warmupOperations: isCold(combination) ? 0 : (warmup ?? defaultWarmup(operations)),
+    warmupOperations: isCold(combination) ? 0 : (warmup ?? computeDefaultWarmup(operations)),
     ...(time === undefined ? {} : { seconds: time / 1000 }),
     valueBytes: value,
     properties: Object.fromEntries(Object.entries(properties).map(([key, v]) => [key, String(v)])),
-    ...known,
-    ...conditionsIn(told),
+    ...applicable,
+    ...toConditionsField(conditions),
   };
 }
 
@@ -367,55 +394,55 @@ function workloadOf(combination: Combination): RunWorkload {
  * Copies settings into `conditions`, which rows record generically, so that a new setting does not
  * need its own row field.
  */
-function conditionsIn(told: Conditions): { readonly conditions?: Conditions } {
-  return Object.keys(told).length === 0 ? {} : { conditions: told };
+function toConditionsField(conditions: Conditions): { readonly conditions?: Conditions } {
+  return Object.keys(conditions).length === 0 ? {} : { conditions };
 }
 
 /** Drops the settings that the target ignores, so that rows do not list them as conditions. */
-function knownTo<Values extends object>(
+function keepApplicable<Values extends object>(
   target: TargetKind,
   group: "workload" | "load",
   values: Values,
 ): Values {
-  const known = Object.entries(values).filter(([name, value]) => {
+  const applicable = Object.entries(values).filter(([name, value]) => {
     return value !== undefined && value !== false && hasEffect(`${group}.${name}`, target);
   });
-  return Object.fromEntries(known) as Values;
+  return Object.fromEntries(applicable) as Values;
 }
 
 /** Returns the single engine run of a part in which every list has exactly one value. */
-export function onlyRun(part: PartSettings): RunSettings {
-  return makeRun(onlyCombination(part), undefined);
+export function getSingleRun(part: PartSettings): RunSettings {
+  return makeRun(getSingleCombination(part), undefined);
 }
 
-export function onlyLoad(part: PartSettings): PlannedLoad {
-  return loadOf(onlyCombination(part).load, "engine");
+export function getSingleLoad(part: PartSettings): PlannedLoad {
+  return buildLoad(getSingleCombination(part).load, "engine");
 }
 
-export function onlyCombination(part: PartSettings): Combination {
-  return combinationsFor({ value: "engine", places: [] }, part)[0]!.value;
+export function getSingleCombination(part: PartSettings): Combination {
+  return listCombinations({ value: "engine", paths: [] }, part)[0]!.value;
 }
 
-function loadOf(
+function buildLoad(
   { rate, arrivals, highest, thinkTime, ...others }: Combination["load"],
   target: TargetKind,
 ): PlannedLoad {
-  const known = knownTo(target, "load", others);
-  const { clients: _, cores: __, waitForCompactions: ___, ...told } = known;
+  const applicable = keepApplicable(target, "load", others);
+  const { clients: _, cores: __, waitForCompactions: ___, ...conditions } = applicable;
   return {
-    ...known,
-    ...conditionsIn(told),
-    offer: offerOf({ rate, arrivals, highest, thinkTime }),
+    ...applicable,
+    ...toConditionsField(conditions),
+    offer: buildLoadModel({ rate, arrivals, highest, thinkTime }),
   };
 }
 
-type AskedOffer = {
+type LoadModelSettings = {
   readonly [Name in "rate" | "arrivals" | "highest" | "thinkTime"]: Combination["load"][Name];
 };
 
-function offerOf({ rate, arrivals, highest, thinkTime }: AskedOffer): Offer {
+function buildLoadModel({ rate, arrivals, highest, thinkTime }: LoadModelSettings): LoadModel {
   const first = highest?.from ?? rate;
-  if (first === undefined) return closedOffer(thinkTime);
+  if (first === undefined) return createClosedLoadModel(thinkTime);
   const open = { kind: "open", arrivals, schedule: "shared" } as const;
   if (typeof first === "number") return { ...open, ratePerSec: first };
   const { from, to, over, steps } = first;
@@ -425,13 +452,13 @@ function offerOf({ rate, arrivals, highest, thinkTime }: AskedOffer): Offer {
 
 type FileFault = NonNullable<Combination["faults"]>["timeline"][number];
 
-function faultOf({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault): RunFault {
+function buildFault({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault): RunFault {
   return {
     kind,
     atMs: at,
     ...(forMs === undefined ? {} : { forMs }),
     of,
-    ...(kind === "slow" ? { factor: factor ?? SLOW_FACTOR } : {}),
+    ...(kind === "slow" ? { factor: factor ?? DEFAULT_SLOW_FACTOR } : {}),
     ...(run && { run }),
     ...(undo && { undo }),
   };
@@ -443,7 +470,7 @@ function faultOf({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault
 export interface SettingChoice<T> {
   readonly value: T;
   /** Paths of the chosen values in the file. */
-  readonly places: readonly Path[];
+  readonly paths: readonly Path[];
 }
 
 type Lists = Readonly<Record<string, unknown>>;
@@ -452,19 +479,19 @@ type Lists = Readonly<Record<string, unknown>>;
 const CHOICES_MAX = 100_000;
 
 /** Returns one choice for each value of a list. */
-function each<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
-  return values.map((value, i) => ({ value, places: [[...path, i]] }));
+function toChoices<T>(values: readonly T[], path: Path): SettingChoice<T>[] {
+  return values.map((value, i) => ({ value, paths: [[...path, i]] }));
 }
 
 /** Returns the Cartesian product of the lists. Undefined lists are omitted. */
 function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach<T>>[] {
-  let choices: SettingChoice<object>[] = [{ value: {}, places: [] }];
+  let choices: SettingChoice<object>[] = [{ value: {}, paths: [] }];
   for (const [name, values] of Object.entries(lists)) {
     if (values === undefined) continue;
-    const named = each(values as readonly unknown[], [...path, name]).map((choice) => {
+    const named = toChoices(values as readonly unknown[], [...path, name]).map((choice) => {
       return { ...choice, value: { [name]: choice.value } };
     });
-    choices = beside(choices, named);
+    choices = crossJoin(choices, named);
   }
   return choices as SettingChoice<OneOfEach<T>>[];
 }
@@ -473,17 +500,17 @@ function combine<T extends Lists>(lists: T, path: Path): SettingChoice<OneOfEach
  * Returns the Cartesian product of two lists of choices, with the second varying fastest. Throws
  * RangeError if it would exceed CHOICES_MAX.
  */
-function beside<A, B>(
-  some: readonly SettingChoice<A>[],
-  others: readonly SettingChoice<B>[],
+function crossJoin<A, B>(
+  left: readonly SettingChoice<A>[],
+  right: readonly SettingChoice<B>[],
 ): SettingChoice<A & B>[] {
-  if (some.length * others.length > CHOICES_MAX) {
+  if (left.length * right.length > CHOICES_MAX) {
     throw new RangeError(`the experiment has more than ${CHOICES_MAX} combinations`);
   }
-  return some.flatMap((one) =>
-    others.map((other) => ({
-      value: { ...one.value, ...other.value },
-      places: [...one.places, ...other.places],
+  return left.flatMap((a) =>
+    right.map((b) => ({
+      value: { ...a.value, ...b.value },
+      paths: [...a.paths, ...b.paths],
     })),
   );
 }

@@ -3,35 +3,40 @@
 
 import { engineNames, loadEngine } from "../../engines/registry.ts";
 import type { Result } from "../../reports/model/result.ts";
-import { totalOf } from "../stores/measured-cluster.ts";
-import { settingsWithin } from "../stores/measured-engine.ts";
+import { sumCentreCounts } from "../stores/measured-cluster.ts";
+import { fitSettingsToCache } from "../stores/measured-engine.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 type EngineDefaults = NonNullable<Result["engineDefaults"]>;
 type Settings = EngineDefaults[string]["settings"];
 
-type Raw = Readonly<Record<string, unknown>>;
+type RawSettings = Readonly<Record<string, unknown>>;
 
 /** The fields of a run that describe its engine. */
 export type EngineRun = Pick<PlannedRun, "engine" | "cacheBytes"> &
   Partial<Pick<PlannedRun, "engineSettings" | "target" | "store" | "cluster">>;
 
 /** Whether ringbench opens the engine itself. */
-export function isOpened({ store, target }: Pick<EngineRun, "store" | "target">): boolean {
+export function isLocallyOpened({ store, target }: Pick<EngineRun, "store" | "target">): boolean {
   return store === undefined && target !== "remote";
 }
 
 /** Returns the default settings of each built-in engine that the runs use. */
-export async function defaultsOf(runs: readonly EngineRun[]): Promise<EngineDefaults> {
-  const opened = runs.filter((run) => isOpened(run) && engineNames().includes(run.engine));
+export async function collectEngineDefaults(runs: readonly EngineRun[]): Promise<EngineDefaults> {
+  const opened = runs.filter((run) => isLocallyOpened(run) && engineNames().includes(run.engine));
   const byEngine = Map.groupBy(opened, ({ engine }) => engine);
-  const defaults = [...byEngine].map(async ([engine, its]) => {
+  const defaults = [...byEngine].map(async ([engine, engineRuns]) => {
     // The cache is divided among the nodes of a cluster.
-    const caches = its.map(({ cacheBytes, cluster }) => {
-      return cluster === undefined ? cacheBytes : Math.floor(cacheBytes / totalOf(cluster.nodes));
+    const caches = engineRuns.map(({ cacheBytes, cluster }) => {
+      return cluster === undefined
+        ? cacheBytes
+        : Math.floor(cacheBytes / sumCentreCounts(cluster.nodes));
     });
     const cacheBytes = [...new Set(caches)];
-    return [engine, { cacheBytes, settings: await settingsOf(engine, cacheBytes) }] as const;
+    return [
+      engine,
+      { cacheBytes, settings: await loadCommonDefaults(engine, cacheBytes) },
+    ] as const;
   });
   return Object.fromEntries(await Promise.all(defaults));
 }
@@ -39,27 +44,27 @@ export async function defaultsOf(runs: readonly EngineRun[]): Promise<EngineDefa
 /** For each engine, the recorded defaults that differ from the current ones. */
 export type ChangedDefaults = ReadonlyMap<string, Settings>;
 
-export async function changedDefaults(earlier: EngineDefaults = {}): Promise<ChangedDefaults> {
+export async function findChangedDefaults(earlier: EngineDefaults = {}): Promise<ChangedDefaults> {
   const changed = new Map<string, Settings>();
   for (const [engine, { cacheBytes, settings }] of Object.entries(earlier)) {
     if (!engineNames().includes(engine)) continue;
-    const now = await settingsOf(engine, cacheBytes);
-    const others = Object.entries(settings).filter(([name, value]) => {
-      return name in now && now[name] !== value;
+    const current = await loadCommonDefaults(engine, cacheBytes);
+    const differing = Object.entries(settings).filter(([name, value]) => {
+      return name in current && current[name] !== value;
     });
-    if (others.length > 0) changed.set(engine, Object.fromEntries(others));
+    if (differing.length > 0) changed.set(engine, Object.fromEntries(differing));
   }
   return changed;
 }
 
 /** Adds `defaults` to the engines of an experiment file or part; explicit settings still win. */
-export function withDefaults(part: Raw, defaults: ChangedDefaults): Raw {
+export function applyEngineDefaults(part: RawSettings, defaults: ChangedDefaults): RawSettings {
   const engines = [part.engine ?? []].flat().map((entry: unknown) => {
-    const { name, ...own } = (typeof entry === "object" ? entry : { name: entry }) as Raw;
+    const { name, ...own } = (typeof entry === "object" ? entry : { name: entry }) as RawSettings;
     return { name, ...defaults.get(String(name)), ...own };
   });
-  const parts = Object.entries((part.parts ?? {}) as Readonly<Record<string, Raw>>);
-  const written = parts.map(([name, each]) => [name, withDefaults(each, defaults)]);
+  const parts = Object.entries((part.parts ?? {}) as Readonly<Record<string, RawSettings>>);
+  const written = parts.map(([name, each]) => [name, applyEngineDefaults(each, defaults)]);
   return {
     ...part,
     ...(engines.length > 0 && { engine: engines }),
@@ -68,10 +73,10 @@ export function withDefaults(part: Raw, defaults: ChangedDefaults): Raw {
 }
 
 /** Returns the engine's defaults that have the same value for all of the given cache sizes. */
-async function settingsOf(engine: string, caches: readonly number[]): Promise<Settings> {
+async function loadCommonDefaults(engine: string, caches: readonly number[]): Promise<Settings> {
   const { defaults } = await loadEngine(engine);
   const [first = {}, ...others] = caches.map((cacheBytes) => {
-    return { ...defaults?.(cacheBytes), ...settingsWithin(engine, cacheBytes) };
+    return { ...defaults?.(cacheBytes), ...fitSettingsToCache(engine, cacheBytes) };
   });
   const same = Object.entries(first).filter(([name, value]) => {
     return others.every((each) => each[name] === value);

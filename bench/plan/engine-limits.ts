@@ -9,27 +9,27 @@ import type { PlannedRun } from "./planned-run.ts";
 
 type Supports<Name extends keyof Capabilities> = Pick<Capabilities, Name>;
 
-export function durabilityLimit(
+export function findDurabilityProblem(
   durability: Durability,
   supports: Supports<"durability">,
-  who = "it",
+  subject = "it",
 ): string | undefined {
   if (supports.durability.includes(durability)) return undefined;
-  const given = DURABILITIES.filter((level) => supports.durability.includes(level));
-  return `${who} does not support durability ${durability}, only ${given.join(", ")}`;
+  const supported = DURABILITIES.filter((level) => supports.durability.includes(level));
+  return `${subject} does not support durability ${durability}, only ${supported.join(", ")}`;
 }
 
-export function coldLimit(
+export function findColdStartProblem(
   { cold = false }: Pick<PlannedRun, "cold">,
   { persistent }: Supports<"persistent">,
-  who = "it",
+  subject = "it",
 ): string | undefined {
   if (!cold || persistent) return undefined;
-  return `${who} does not store data in files, so a cold start is not supported; remove cold`;
+  return `${subject} does not store data in files, so a cold start is not supported; remove cold`;
 }
 
 /** Checks that each load generator has at least one client. This applies to every store. */
-export function generatorLimit({
+export function findGeneratorProblem({
   cores = 1,
   clients,
 }: Pick<PlannedRun, "cores" | "clients">): string | undefined {
@@ -37,7 +37,7 @@ export function generatorLimit({
   return `${cores} load generators require at least ${cores} clients, got ${clients}`;
 }
 
-interface Demand {
+interface SizeRequirement {
   /** Whether the size is that of a key or of a value. */
   readonly what: "key" | "value";
   readonly bytes: number;
@@ -48,34 +48,41 @@ interface Demand {
 }
 
 /** Returns the sizes of the longest keys and values of a run. */
-export function demandsOf(
+export function listSizeRequirements(
   { name, trace }: Pick<PlannedRun["workload"], "name" | "trace">,
   workload: Workload,
   bytes = workload.recordBytesMax,
-): Demand[] {
+): SizeRequirement[] {
   const value = { what: "value", bytes, at: "value" } as const;
   if (!(workload instanceof TraceWorkload)) return [{ ...value, by: name }];
   const { longestKey, largestValue } = workload.trace;
-  const demand = (what: Demand["what"], { line, bytes }: typeof longestKey): Demand => {
+  const toRequirement = (
+    what: SizeRequirement["what"],
+    { line, bytes }: typeof longestKey,
+  ): SizeRequirement => {
     return { what, bytes, by: `line ${line} of ${trace}`, at: "trace" };
   };
-  return [demand("key", longestKey), demand("value", largestValue), { ...value, by: "`value`" }];
+  return [
+    toRequirement("key", longestKey),
+    toRequirement("value", largestValue),
+    { ...value, by: "`value`" },
+  ];
 }
 
 /** Reports the first key or value size that exceeds the engine's limit. */
-export function sizeLimit(
+export function findSizeProblem(
   supports: Supports<"maxKeyBytes" | "maxValueBytes">,
-  demands: readonly Demand[],
-  who = "it",
-): { readonly reason: string; readonly at: Demand["at"] } | undefined {
+  requirements: readonly SizeRequirement[],
+  subject = "it",
+): { readonly reason: string; readonly at: SizeRequirement["at"] } | undefined {
   const limits = { key: supports.maxKeyBytes, value: supports.maxValueBytes };
-  const wrong = demands.find(({ what, bytes }) => bytes > limits[what]);
-  if (wrong === undefined) return undefined;
-  const { what, bytes, by, at } = wrong;
-  const most = `${who} supports ${what}s of up to ${sizeText(limits[what])}`;
-  return { reason: `${most}, but ${by} requires ${sizeText(bytes)}`, at };
+  const oversized = requirements.find(({ what, bytes }) => bytes > limits[what]);
+  if (oversized === undefined) return undefined;
+  const { what, bytes, by, at } = oversized;
+  const limitDescription = `${subject} supports ${what}s of up to ${formatSize(limits[what])}`;
+  return { reason: `${limitDescription}, but ${by} requires ${formatSize(bytes)}`, at };
 }
 
-function sizeText(bytes: number): string {
+function formatSize(bytes: number): string {
   return bytes > 0 && bytes % 2 ** 20 === 0 ? `${bytes / 2 ** 20} MiB` : `${bytes} bytes`;
 }

@@ -12,7 +12,7 @@ import type { Row } from "../../reports/model/result.ts";
 import { formatNanoseconds, formatRate } from "../../reports/text/format.ts";
 
 const PERCENTILES = ["p50", "p95", "p99", "p999"] as const;
-const CLOSE_ENOUGH = 1.1;
+const CONVERGENCE_RATIO = 1.1;
 
 /** Limits in milliseconds, at least one. */
 export type RateSearch = { readonly [Name in (typeof PERCENTILES)[number]]?: number } & {
@@ -22,7 +22,7 @@ export type RateSearch = { readonly [Name in (typeof PERCENTILES)[number]]?: num
 };
 
 /** Formats the limits: `p99 under 10 ms`. */
-export function limitsText(search: RateSearch): string {
+export function formatLatencyLimits(search: RateSearch): string {
   const limits = PERCENTILES.filter((name) => search[name] !== undefined);
   return limits.map((name) => `${name} under ${search[name]} ms`).join(", ");
 }
@@ -37,36 +37,42 @@ export async function findRate(
 ): Promise<Row> {
   let best: Row | undefined;
   let worst: Row | undefined;
-  let held = 0;
-  let broke = Number.POSITIVE_INFINITY;
+  let passingRate = 0;
+  let failingRate = Number.POSITIVE_INFINITY;
   const tried: string[] = [];
   for (let rate = search.from; tried.length < search.tries; ) {
     const row = await runAt(rate);
     if (row.partial || row.invalid) return row;
-    const isHeld = holds(search, row);
+    const hasPassed = meetsLimits(search, row);
     const p99 = `p99 ${formatNanoseconds(row.latencyNs?.p99)}`;
-    tried.push(`${formatRate(rate)} (${p99}${isHeld ? "" : ", failed"})`);
-    if (isHeld) [best, held] = [row, rate];
-    else [worst, broke] = [row, rate];
-    if (broke / held <= CLOSE_ENOUGH) break;
+    tried.push(`${formatRate(rate)} (${p99}${hasPassed ? "" : ", failed"})`);
+    if (hasPassed) [best, passingRate] = [row, rate];
+    else [worst, failingRate] = [row, rate];
+    if (failingRate / passingRate <= CONVERGENCE_RATIO) break;
     rate =
-      held === 0 ? broke / 2 : broke === Number.POSITIVE_INFINITY ? held * 2 : middle(held, broke);
+      passingRate === 0
+        ? failingRate / 2
+        : failingRate === Number.POSITIVE_INFINITY
+          ? passingRate * 2
+          : geometricMean(passingRate, failingRate);
   }
-  const limits = limitsText(search);
+  const limits = formatLatencyLimits(search);
   const note = `highest rate with ${limits} among those tried: ${tried.join(", ")}`;
-  const isHarness = worst?.loop.kind === "open" && worst.loop.invalid;
-  const doubt = isHarness ? ["above that rate, the load generator was also a bottleneck"] : [];
-  if (best !== undefined) return { ...best, notes: [...best.notes, note, ...doubt] };
+  const isGeneratorBound = worst?.loop.kind === "open" && worst.loop.invalid;
+  const caveats = isGeneratorBound
+    ? ["above that rate, the load generator was also a bottleneck"]
+    : [];
+  if (best !== undefined) return { ...best, notes: [...best.notes, note, ...caveats] };
   return { ...worst!, failure: `no rate achieved ${limits}; tried ${tried.join(", ")}` };
 }
 
-function holds(search: RateSearch, { latencyNs, errors }: Row): boolean {
+function meetsLimits(search: RateSearch, { latencyNs, errors }: Row): boolean {
   if (latencyNs === undefined || errors > 0) return false;
   return PERCENTILES.every(
     (name) => latencyNs[name] <= (search[name] ?? Number.POSITIVE_INFINITY) * 1e6,
   );
 }
 
-function middle(low: number, high: number): number {
+function geometricMean(low: number, high: number): number {
   return Math.sqrt(low * high);
 }

@@ -2,7 +2,7 @@
 
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Durability } from "../../engines/engine.ts";
-import { CENTRE } from "../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../measure/centres.ts";
 import {
   CLUSTER_FIELDS,
   CLUSTER_SETTINGS,
@@ -12,13 +12,13 @@ import {
 import { SpecFields } from "../spec/fields.ts";
 import {
   checkQuorums,
-  clusterLabel,
-  keyspaceOf,
+  createMeasuredKeyspace,
+  formatClusterLabel,
   type MeasuredCluster,
-  totalOf,
+  sumCentreCounts,
 } from "../stores/measured-cluster.ts";
 import { UsageError } from "../system/usage.ts";
-import { combinationsFor, makeRun } from "./combinations.ts";
+import { listCombinations, makeRun } from "./combinations.ts";
 
 const FIELDS = new SpecFields("cluster", [], CLUSTER_SETTINGS);
 
@@ -28,21 +28,21 @@ const FIELDS = new SpecFields("cluster", [], CLUSTER_SETTINGS);
  */
 export function parseClusters(spec: ClusterSpec, durability: Durability): MeasuredCluster[] {
   if (spec.nodes === undefined) {
-    refuse(spec, [...CLUSTER_FIELDS, ...REQUEST_FIELDS], "requires a cluster; add --nodes");
+    rejectFlags(spec, [...CLUSTER_FIELDS, ...REQUEST_FIELDS], "requires a cluster; add --nodes");
     return [];
   }
   const clusters = listClusters(spec);
-  const names = clusters.map((cluster) => clusterLabel("a cluster", cluster));
-  const twice = names.find((name, i) => names.indexOf(name) < i);
-  if (twice !== undefined) {
-    throw new UsageError(`${twice} is specified twice; use --repeat to run it several times`);
+  const names = clusters.map((cluster) => formatClusterLabel("a cluster", cluster));
+  const duplicate = names.find((name, i) => names.indexOf(name) < i);
+  if (duplicate !== undefined) {
+    throw new UsageError(`${duplicate} is specified twice; use --repeat to run it several times`);
   }
   for (const cluster of clusters) {
-    const [nodes, n] = [totalOf(cluster.nodes), totalOf(cluster.replicas)];
+    const [nodes, n] = [sumCentreCounts(cluster.nodes), sumCentreCounts(cluster.replicas)];
     if (n > nodes) {
       throw new UsageError(`--n ${n} requires at least ${n} nodes, got --nodes ${nodes}`);
     }
-    check(spec, cluster, durability);
+    checkRequestSettings(spec, cluster, durability);
   }
   return clusters;
 }
@@ -56,18 +56,21 @@ export function parseRemoteCluster(
   { replicas, conflicts, durability }: Keyspace,
   nodes: number,
 ): MeasuredCluster {
-  refuse(
+  rejectFlags(
     spec,
     CLUSTER_FIELDS,
     "cannot reconfigure a running cluster; use a cluster that has this setting",
   );
-  const [asked, another] = listClusters(spec);
+  const [requested, another] = listClusters(spec);
   if (another !== undefined)
     throw new UsageError("a running cluster accepts only one level, or one pair of R and W");
   // The number of nodes in each data centre is unknown here.
-  const placed = { nodes: { [CENTRE]: nodes }, replicas: { [CENTRE]: totalOf(replicas) } };
-  const cluster = { ...asked!, ...placed, conflicts };
-  check(spec, cluster, durability);
+  const topology = {
+    nodes: { [DEFAULT_CENTRE]: nodes },
+    replicas: { [DEFAULT_CENTRE]: sumCentreCounts(replicas) },
+  };
+  const cluster = { ...requested!, ...topology, conflicts };
+  checkRequestSettings(spec, cluster, durability);
   return cluster;
 }
 
@@ -80,21 +83,33 @@ function listClusters(spec: ClusterSpec): MeasuredCluster[] {
   }
   const pairs = r.map((read, i) => ({ ...others, r: [read], w: [w[i]!] }));
   const consistency = pairs.length === 0 ? [others] : pairs;
-  const all = combinationsFor({ value: "process", places: [] }, { ...part, consistency });
+  const all = listCombinations({ value: "process", paths: [] }, { ...part, consistency });
   return all.map(({ value }) => makeRun(value, undefined).cluster!);
 }
 
-function check(spec: ClusterSpec, cluster: MeasuredCluster, durability: Durability): void {
+function checkRequestSettings(
+  spec: ClusterSpec,
+  cluster: MeasuredCluster,
+  durability: Durability,
+): void {
   if (cluster.conflicts === "linearizable") {
-    refuse(spec, REQUEST_FIELDS, "has no effect with --conflicts linearizable; use another policy");
+    rejectFlags(
+      spec,
+      REQUEST_FIELDS,
+      "has no effect with --conflicts linearizable; use another policy",
+    );
   }
-  checkQuorums(keyspaceOf("ycsb", cluster, durability), cluster);
+  checkQuorums(createMeasuredKeyspace("ycsb", cluster, durability), cluster);
 }
 
 /** Throws UsageError if any of the named flags is set, and reports the first. */
-function refuse(spec: ClusterSpec, names: readonly (keyof ClusterSpec)[], why: string): void {
+function rejectFlags(
+  spec: ClusterSpec,
+  names: readonly (keyof ClusterSpec)[],
+  reason: string,
+): void {
   const given = names.find((name) => spec[name] !== undefined);
   if (given === undefined) return;
   const flag = given === "fanOut" ? "fan-out" : given;
-  throw new UsageError(`--${flag} ${why}, or remove --${flag}`);
+  throw new UsageError(`--${flag} ${reason}, or remove --${flag}`);
 }

@@ -12,29 +12,29 @@
 
 import type { Capabilities } from "../../engines/engine.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { Random } from "../../workloads/random.ts";
-import { ExperimentError, type Mistake, type Path } from "../spec/experiment-error.ts";
+import { type ExperimentDiagnostic, ExperimentError, type Path } from "../spec/experiment-error.ts";
 import {
+  createExperimentError,
   type Experiment,
   type ExperimentPart,
-  mistakesAt,
-  type PartPlace,
+  type PartLocator,
 } from "../spec/experiment-file.ts";
-import type { Wrong } from "../spec/explain.ts";
+import type { SettingProblem } from "../spec/explain.ts";
 import { isVirtual } from "../spec/targets.ts";
-import { clusterFactors } from "../stores/measured-cluster.ts";
-import { withoutPasswords } from "../system/without-passwords.ts";
+import { toClusterFactors } from "../stores/measured-cluster.ts";
+import { redactPasswords } from "../system/without-passwords.ts";
 import {
   type Combination,
-  combinationsFor,
+  listCombinations,
   makeRun,
   NAMED_GROUPS,
   type RunSettings,
   type SettingChoice,
 } from "./combinations.ts";
-import { limitsText, type RateSearch } from "./find-rate.ts";
-import { type Misfit, misfitOf, Trials } from "./fit.ts";
+import { findIncompatibility, type Incompatibility, SettingsValidator } from "./compatibility.ts";
+import { formatLatencyLimits, type RateSearch } from "./find-rate.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
 export interface ExperimentRun extends PlannedRun {
@@ -64,23 +64,26 @@ export async function planRuns(
   engines: ReadonlyMap<string, Capabilities>,
   dataParent: string,
 ): Promise<ExperimentPlan> {
-  const trials = new Trials(dataParent);
+  const validator = new SettingsValidator(dataParent);
   const parts = await Promise.all(
-    experiment.parts.map((part) => fittingSettings(part, engines, trials)),
+    experiment.parts.map((part) => listRunnableConfigurations(part, engines, validator)),
   );
   const settings = parts.flatMap((part) => part.settings);
   const leftOut = [...new Set(parts.flatMap((part) => part.leftOut))];
   const random = new Random(experiment.seed);
   const runs: ExperimentRun[] = [];
   const repeatMax = Math.max(0, ...settings.map(({ repeat }) => repeat));
-  const firstIndex = settings.map((_, place) => {
-    return settings.slice(0, place).reduce((sum, { repeat }) => sum + repeat, 0);
+  const firstIndex = settings.map((_, position) => {
+    return settings.slice(0, position).reduce((sum, { repeat }) => sum + repeat, 0);
   });
   for (let number = 1; number <= repeatMax; number++) {
-    for (const place of shuffled(settings.length, random.split("order").split(number))) {
-      const { run, factors, search, repeat } = settings[place]!;
+    for (const position of createPermutation(
+      settings.length,
+      random.split("order").split(number),
+    )) {
+      const { run, factors, search, repeat } = settings[position]!;
       if (number > repeat) continue;
-      const index = firstIndex[place]! + number - 1;
+      const index = firstIndex[position]! + number - 1;
       const seed = random.split("run").split(index).nextBelow(SEED_MAX);
       runs.push({
         index,
@@ -97,13 +100,13 @@ export async function planRuns(
 }
 
 /** Returns a random permutation of the numbers from 0 to count - 1 (Fisher-Yates). */
-function shuffled(count: number, random: Random): number[] {
-  const places = Array.from({ length: count }, (_, i) => i);
+function createPermutation(count: number, random: Random): number[] {
+  const order = Array.from({ length: count }, (_, i) => i);
   for (let last = count - 1; last > 0; last--) {
     const other = random.nextBelow(last + 1);
-    [places[last], places[other]] = [places[other]!, places[last]!];
+    [order[last], order[other]] = [order[other]!, order[last]!];
   }
-  return places;
+  return order;
 }
 
 // Steps 1 to 3, for one part
@@ -114,33 +117,33 @@ interface CombinedRun {
 }
 
 /** Removes duplicate runs, and annotates each remaining run with the settings that vary. */
-export function distinctRuns<Run extends CombinedRun>(
+export function deduplicateRuns<Run extends CombinedRun>(
   all: readonly Run[],
 ): (Run & { readonly factors: Factors })[] {
   const byKey = Map.groupBy(all, ({ run, combination }) => {
-    return JSON.stringify([run, combination.load.highest, namesOf(combination)]);
+    return JSON.stringify([run, combination.load.highest, getAliases(combination)]);
   });
   const distinct = [...byKey.values()].map(([first]) => first!);
-  const names = distinct.map(({ combination }) => namesOf(combination));
+  const names = distinct.map(({ combination }) => getAliases(combination));
   const settings = distinct.map(({ run, combination }, i) => {
-    return { ...factorsOf(run, combination), ...names[i] };
+    return { ...collectFactors(run, combination), ...names[i] };
   });
-  const telling = withoutNamed(differing(settings), names);
-  return distinct.map((each, i) => ({ ...each, factors: { ...telling[i], ...names[i] } }));
+  const distinguishing = dropAliasedSettings(keepVaryingSettings(settings), names);
+  return distinct.map((each, i) => ({ ...each, factors: { ...distinguishing[i], ...names[i] } }));
 }
 
 /** Returns the aliases (`as`) of a combination's entries by group, to distinguish runs. */
-function namesOf(combination: Combination): Factors {
+function getAliases(combination: Combination): Factors {
   const names = NAMED_GROUPS.map((group) => [group, combination[`${group}.as`]] as const);
   return Object.fromEntries(names.filter(([, as]) => as !== undefined)) as Factors;
 }
 
 /** Drops settings that an alias already determines, if every entry of its group has an alias. */
-function withoutNamed(all: readonly Factors[], names: readonly Factors[]): Factors[] {
+function dropAliasedSettings(all: readonly Factors[], names: readonly Factors[]): Factors[] {
   const groups = NAMED_GROUPS.filter((group) => names.every((each) => each[group] !== undefined));
   const settings = new Set(all.flatMap((each) => Object.keys(each)));
-  const follows = (setting: string) => {
-    if (OF_ENGINES.test(setting)) return false;
+  const isImpliedByAlias = (setting: string) => {
+    if (ENGINE_FACTOR_PATTERN.test(setting)) return false;
     return groups.some((group) => {
       const values = Map.groupBy(all.keys(), (i) => names[i]![group]);
       return [...values.values()].every((same) => {
@@ -148,14 +151,14 @@ function withoutNamed(all: readonly Factors[], names: readonly Factors[]): Facto
       });
     });
   };
-  const left = new Set([...settings].filter((setting) => !follows(setting)));
-  return all.map((each) => only(each, left));
+  const left = new Set([...settings].filter((setting) => !isImpliedByAlias(setting)));
+  return all.map((each) => pick(each, left));
 }
 
 /** Matches the settings that are part of a row's engine name, and are therefore never dropped. */
-const OF_ENGINES = /^(engine|target)$|\./;
+const ENGINE_FACTOR_PATTERN = /^(engine|target)$|\./;
 
-interface Setting {
+interface Configuration {
   readonly run: RunSettings;
   /** The settings that distinguish it from the rest of its part, and the name of the part. */
   readonly factors: Factors;
@@ -164,98 +167,108 @@ interface Setting {
 }
 
 /** A combination that cannot run, and the path of the value that causes this. */
-interface Refused {
-  readonly misfit: Misfit;
+interface RejectedCombination {
+  readonly incompatibility: Incompatibility;
   readonly path: Path;
 }
 
 /** Finds unknown settings of built-in engines. Each is reported once, not once per value. */
-async function unknownSettings(
+async function findUnknownSettings(
   { settings }: ExperimentPart,
   engines: ReadonlyMap<string, Capabilities>,
-): Promise<Wrong[]> {
-  const wrong = settings.engine.map(async ({ name, own }, i) => {
+): Promise<SettingProblem[]> {
+  const problems = settings.engine.map(async ({ name, own }, i) => {
     const given = Object.keys(own);
     if (given.length === 0 || !engines.has(name) || !engineNames().includes(name)) return [];
     const known = Object.keys((await loadEngine(name)).defaults?.(settings.cache[0]!) ?? own);
     const unknown = given.filter((key) => !known.includes(key));
     return unknown.map((key) => {
-      const message = unknownName(`${name} setting`, key, known, "docs/settings.md");
+      const message = describeUnknownName(`${name} setting`, key, known, "docs/settings.md");
       return { path: ["engine", i], key, message };
     });
   });
-  return (await Promise.all(wrong)).flat();
+  return (await Promise.all(problems)).flat();
 }
 
 /** Lists a part's runnable configurations. Rejects with ExperimentError if a value is in none. */
-async function fittingSettings(
+async function listRunnableConfigurations(
   part: ExperimentPart,
   engines: ReadonlyMap<string, Capabilities>,
-  trials: Trials,
-): Promise<{ readonly settings: Setting[]; readonly leftOut: string[] }> {
+  validator: SettingsValidator,
+): Promise<{ readonly settings: Configuration[]; readonly leftOut: string[] }> {
   const { repeat, addresses } = part.settings;
-  const unknown = await unknownSettings(part, engines);
-  if (unknown.length > 0) throw mistakesAt(part.place, unknown);
+  const unknown = await findUnknownSettings(part, engines);
+  if (unknown.length > 0) throw createExperimentError(part.locator, unknown);
   const runs: CombinedRun[] = [];
-  const fitting = new Set<string>();
-  const refused: { readonly misfit: Misfit; readonly causes: readonly Path[] }[] = [];
-  for (const { value, places } of allCombinations(part)) {
+  const runnablePaths = new Set<string>();
+  const rejected: {
+    readonly incompatibility: Incompatibility;
+    readonly causes: readonly Path[];
+  }[] = [];
+  for (const { value, paths } of listPartCombinations(part)) {
     const supports = engines.get(value.engine);
     if (supports === undefined) continue;
-    const { combination, misfit: unread } = trials.readTrace(value);
+    const { combination, incompatibility: traceProblem } = validator.readTrace(value);
     const run = makeRun(combination, addresses);
-    const misfit = unread ?? (await misfitOf(run, combination, supports, trials));
-    if (misfit !== undefined) {
-      const { at, against = [] } = misfit;
-      const causes = [at, ...against].map((each) => pathOf({ at: each }, places));
-      refused.push({ misfit, causes });
+    const incompatibility =
+      traceProblem ?? (await findIncompatibility(run, combination, supports, validator));
+    if (incompatibility !== undefined) {
+      const { at, conflictsWith = [] } = incompatibility;
+      const causes = [at, ...conflictsWith].map((each) => findCausePath({ at: each }, paths));
+      rejected.push({ incompatibility, causes });
       continue;
     }
-    for (const place of places) fitting.add(JSON.stringify(place));
+    for (const valuePath of paths) runnablePaths.add(JSON.stringify(valuePath));
     runs.push({ run, combination });
   }
-  const wrong = refused.flatMap(({ misfit, causes }): Refused[] => {
-    const path = causes.find((each) => !fitting.has(JSON.stringify(each)));
-    return path === undefined ? [] : [{ misfit, path }];
+  const problems = rejected.flatMap(({ incompatibility, causes }): RejectedCombination[] => {
+    const path = causes.find((each) => !runnablePaths.has(JSON.stringify(each)));
+    return path === undefined ? [] : [{ incompatibility, path }];
   });
-  if (wrong.length > 0) throw new ExperimentError(mistakesOf(wrong, part.place));
-  const leftOut = [...new Set(refused.map(({ misfit }) => misfit.reason))];
+  if (problems.length > 0) throw new ExperimentError(toDiagnostics(problems, part.locator));
+  const leftOut = [...new Set(rejected.map(({ incompatibility }) => incompatibility.reason))];
   const named: Factors = part.name === undefined ? {} : { part: part.name };
-  const settings = distinctRuns(runs).map(({ run, combination, factors }) => {
+  const settings = deduplicateRuns(runs).map(({ run, combination, factors }) => {
     const { highest: search } = combination.load;
     return { run, factors: { ...named, ...factors }, search, repeat };
   });
   return { settings, leftOut };
 }
 
-function allCombinations({
+function listPartCombinations({
   settings,
   targets,
-  place,
+  locator,
 }: ExperimentPart): SettingChoice<Combination>[] {
   try {
     return targets.flatMap((target, i) => {
-      return combinationsFor({ value: target, places: [["target", i]] }, settings);
+      return listCombinations({ value: target, paths: [["target", i]] }, settings);
     });
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     const message = `${error.message}; remove some values from the lists`;
-    throw new ExperimentError([{ position: place.positionOf([]), message }]);
+    throw new ExperimentError([{ position: locator.findPosition([]), message }]);
   }
 }
 
-function pathOf({ at }: Pick<Misfit, "at">, places: readonly Path[]): Path {
+function findCausePath({ at }: Pick<Incompatibility, "at">, paths: readonly Path[]): Path {
   if (typeof at !== "string") return at;
-  return places.find((place) => place.at(-2) === at) ?? [];
+  return paths.find((valuePath) => valuePath.at(-2) === at) ?? [];
 }
 
 /** Reports the last error per position, usually that of the most permissive combination. */
-function mistakesOf(wrong: readonly Refused[], place: PartPlace): Mistake[] {
-  const last = new Map<string, Mistake>();
-  for (const { misfit, path } of wrong) {
-    const isDefault = misfit.or !== undefined && !place.has(String(path[0]));
-    const position = place.positionOf(misfit.within ?? (isDefault ? [misfit.or!] : path));
-    last.set(JSON.stringify(path), { position, message: misfit.reason });
+function toDiagnostics(
+  problems: readonly RejectedCombination[],
+  locator: PartLocator,
+): ExperimentDiagnostic[] {
+  const last = new Map<string, ExperimentDiagnostic>();
+  for (const { incompatibility, path } of problems) {
+    const isDefault =
+      incompatibility.alternativeCause !== undefined && !locator.has(String(path[0]));
+    const position = locator.findPosition(
+      incompatibility.within ?? (isDefault ? [incompatibility.alternativeCause!] : path),
+    );
+    last.set(JSON.stringify(path), { position, message: incompatibility.reason });
   }
   return [...last.values()];
 }
@@ -266,38 +279,40 @@ function mistakesOf(wrong: readonly Refused[], place: PartPlace): Mistake[] {
 export type Factors = Readonly<Record<string, string | number>>;
 
 /** Returns all settings of a run, with values short enough for a legend. */
-function factorsOf(run: RunSettings, combination: Combination): Factors {
+function collectFactors(run: RunSettings, combination: Combination): Factors {
   if (run.computed !== undefined) {
     const { kind: _, ...settings } = run.computed;
     return { target: run.target, workload: run.workload.name, ...settings };
   }
   const { cluster, offer } = run;
   const { name, warmupOperations, properties, conditions: __, ...sizes } = run.workload;
-  const { warmup, ...asked } = combination.workload;
+  const { warmup, ...requested } = combination.workload;
   const { highest, rate, arrivals: _, thinkTime, ...others } = combination.load;
   return {
     target: run.target,
     engine: run.as ?? run.engine,
-    ...storeFactors(run),
+    ...getStoreFactors(run),
     ...getEngineFactors(run),
     durability: run.durability,
     cacheBytes: run.cacheBytes,
     ...(run.memoryBytes === undefined ? {} : { memoryBytes: run.memoryBytes }),
-    ...(cluster === undefined ? {} : clusterFactors(cluster)),
+    ...(cluster === undefined ? {} : toClusterFactors(cluster)),
     workload: name,
-    ...factorsIn(
+    ...getEffectiveFactors(
       // A run that is limited only by time has `operations` set to 0.
       { ...run, ...sizes, operations: sizes.operations || undefined },
-      { ...sizes, ...asked },
+      { ...sizes, ...requested },
     ),
     // A run omits the default ratio, but as a list value it must appear like any other.
-    ...(asked.compressionRatio !== undefined && { compressionRatio: asked.compressionRatio }),
+    ...(requested.compressionRatio !== undefined && {
+      compressionRatio: requested.compressionRatio,
+    }),
     ...(warmup === undefined ? {} : { warmupOperations }),
     ...properties,
-    ...factorsIn(run, others),
+    ...getEffectiveFactors(run, others),
     ...(thinkTime === undefined ? {} : { thinkMs: thinkTime }),
-    ...(rate === undefined ? {} : { rate: rateText(rate) }),
-    ...(highest === undefined ? {} : { rate: `highest with ${limitsText(highest)}` }),
+    ...(rate === undefined ? {} : { rate: formatRateFactor(rate) }),
+    ...(highest === undefined ? {} : { rate: `highest with ${formatLatencyLimits(highest)}` }),
     ...(offer.kind === "closed" ? {} : { arrivals: offer.arrivals }),
     ...(combination.faults === undefined ? {} : { faults: combination.faults.name }),
   };
@@ -307,41 +322,41 @@ function factorsOf(run: RunSettings, combination: Combination): Factors {
  * Keeps only the settings that have several values. If two runs would then look identical, because
  * a setting is missing from one of them, the settings in which they differ are kept too.
  */
-function differing(all: readonly Factors[]): Factors[] {
+function keepVaryingSettings(all: readonly Factors[]): Factors[] {
   const names = [...new Set(all.flatMap((settings) => Object.keys(settings)))];
-  const telling = new Set(
+  const distinguishing = new Set(
     names.filter((name) => {
       const values = all.map((settings) => settings[name]).filter((value) => value !== undefined);
       return new Set(values).size > 1;
     }),
   );
-  for (let isNew = true; isNew; ) {
-    isNew = false;
+  for (let hasChanged = true; hasChanged; ) {
+    hasChanged = false;
     const first = new Map<string, Factors>();
     for (const settings of all) {
-      const key = JSON.stringify(only(settings, telling));
+      const key = JSON.stringify(pick(settings, distinguishing));
       const other = first.get(key) ?? settings;
       first.set(key, other);
       for (const name of names) {
-        if (other[name] === settings[name] || telling.has(name)) continue;
-        telling.add(name);
-        isNew = true;
+        if (other[name] === settings[name] || distinguishing.has(name)) continue;
+        distinguishing.add(name);
+        hasChanged = true;
       }
     }
   }
-  return all.map((settings) => only(settings, telling));
+  return all.map((settings) => pick(settings, distinguishing));
 }
 
-function only(settings: Factors, names: ReadonlySet<string>): Factors {
+function pick(settings: Factors, names: ReadonlySet<string>): Factors {
   return Object.fromEntries(Object.entries(settings).filter(([name]) => names.has(name)));
 }
 
-function storeFactors({ store }: RunSettings): Factors {
+function getStoreFactors({ store }: RunSettings): Factors {
   if (store === undefined) return {};
   const { address, nodes, replicas, reads, writes } = store;
-  const place = address === undefined ? {} : { store: withoutPasswords(address) };
+  const location = address === undefined ? {} : { store: redactPasswords(address) };
   return {
-    ...place,
+    ...location,
     ...(nodes && { nodes }),
     replicas,
     ...(reads && { reads }),
@@ -355,10 +370,10 @@ function storeFactors({ store }: RunSettings): Factors {
  * @param asked the group as specified, including settings that the target ignores and boolean
  *        settings that are off
  */
-function factorsIn(run: object, asked: object): Factors {
-  const has = run as Readonly<Record<string, unknown>>;
-  const values = Object.entries(asked).map(([name, value]) => {
-    return [name, typeof value === "boolean" ? String(has[name] === true) : has[name]];
+function getEffectiveFactors(run: object, requested: object): Factors {
+  const fields = run as Readonly<Record<string, unknown>>;
+  const values = Object.entries(requested).map(([name, value]) => {
+    return [name, typeof value === "boolean" ? String(fields[name] === true) : fields[name]];
   });
   return Object.fromEntries(values.filter(([, value]) => value !== undefined));
 }
@@ -371,7 +386,7 @@ function getEngineFactors({ engine, engineSettings }: RunSettings): Factors {
   return Object.fromEntries(own);
 }
 
-function rateText(rate: NonNullable<Combination["load"]["rate"]>): string | number {
+function formatRateFactor(rate: NonNullable<Combination["load"]["rate"]>): string | number {
   if (typeof rate === "number") return rate;
   const { from, to, over, steps } = rate;
   return `${from} to ${to} over ${over / 1000} s${steps === undefined ? "" : ` in ${steps} steps`}`;

@@ -3,8 +3,8 @@
 // of each other.
 
 import type { Durability, EngineOptions } from "../../engines/engine.ts";
-import type { Offer } from "../measure/offer.ts";
-import type { SharedCore } from "../measure/shared-workload.ts";
+import type { LoadModel } from "../measure/load-model.ts";
+import type { SharedCoreWorkload } from "../measure/shared-workload.ts";
 import type { Computation } from "../spec/computed.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
@@ -33,7 +33,7 @@ export interface RunWorkload {
   readonly trace?: string;
   readonly conditions?: Conditions;
   /** The raw properties of a YCSB core workload. If present, they override the other fields. */
-  readonly core?: SharedCore;
+  readonly core?: SharedCoreWorkload;
   /**
    * For a db_bench benchmark: the optional background writer that overwrites keys during the run.
    */
@@ -44,7 +44,7 @@ export interface RunWorkload {
  * The contents of the store when a run starts: exactly the records of its workload, no records, or
  * whatever the previous runs left behind (all records if this is the first run).
  */
-type FoundState = "filled" | "empty" | "as-left";
+type InitialStoreState = "filled" | "empty" | "as-left";
 
 /** How often a client retries a failed insert, and whether it continues afterwards. */
 export interface RetryPlan {
@@ -100,7 +100,7 @@ export interface PlannedLoad {
   readonly clients: number;
   /** Number of load generators; absent if not specified, which means one. */
   readonly cores?: number;
-  readonly offer: Offer;
+  readonly offer: LoadModel;
   /** Whether writes to an engine wait until no compaction is due. Default: false. */
   readonly waitForCompactions?: boolean;
   readonly conditions?: Conditions;
@@ -136,7 +136,7 @@ export interface PlannedRun extends PlannedLoad {
   readonly workload: RunWorkload;
   readonly faults: readonly RunFault[];
   /** The state in which the run expects to find the store. Default: filled. */
-  readonly finds?: FoundState;
+  readonly finds?: InitialStoreState;
   /** Whether the run measures loading the records instead of the workload's operations. */
   readonly isLoad?: boolean;
   /** The retry policy for inserts when `isLoad` is set. Default: no retries. */
@@ -176,7 +176,7 @@ export interface KeptFolder {
  * A trial: runs that execute sequentially on one store in one process. All of them must have the
  * same store settings, except for the engine's durability.
  */
-export interface PlannedStart {
+export interface PlannedTrial {
   readonly runs: readonly PlannedRun[];
   /** Short warm-up runs that produce no rows, because V8 optimises only code that is hot. */
   readonly rehearsal?: readonly PlannedRun[];

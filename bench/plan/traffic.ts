@@ -16,7 +16,7 @@ export const TRAFFIC_KINDS = [
 
 type Kind = (typeof TRAFFIC_KINDS)[number]["flag"];
 
-export interface TrafficWords {
+export interface TrafficSpec {
   /** Percentage by kind of operation. Any remainder is assigned to either reads or updates. */
   readonly percent: Readonly<Partial<Record<Kind, number>>>;
   /** A YCSB core workload that supplies the percentages that are not specified. */
@@ -36,11 +36,11 @@ export interface Traffic {
 }
 
 /** Throws a WorkloadError (WORKLOAD_VALUE) if the percentages are inconsistent. */
-export function trafficOf(words: TrafficWords): Traffic {
-  const preset = words.like === undefined ? undefined : findPreset(words.like).properties;
-  const given = { ...sharesOf(preset), ...words.percent };
-  const shares = complete(given);
-  const { inserts = 0, deletes = 0 } = shares;
+export function buildTraffic(spec: TrafficSpec): Traffic {
+  const preset = spec.like === undefined ? undefined : findPreset(spec.like).properties;
+  const given = { ...getPresetPercentages(preset), ...spec.percent };
+  const percentages = fillRemainder(given);
+  const { inserts = 0, deletes = 0 } = percentages;
   if (deletes > inserts) {
     throw new WorkloadError(
       "WORKLOAD_VALUE",
@@ -48,30 +48,32 @@ export function trafficOf(words: TrafficWords): Traffic {
         `--inserts ${deletes}%`,
     );
   }
-  const used = TRAFFIC_KINDS.filter(({ flag }) => (shares[flag] ?? 0) > 0);
-  const skew = words.skew ?? (preset?.requestdistribution === "latest" ? "latest" : undefined);
+  const used = TRAFFIC_KINDS.filter(({ flag }) => (percentages[flag] ?? 0) > 0);
+  const skew = spec.skew ?? (preset?.requestdistribution === "latest" ? "latest" : undefined);
   return {
     properties: {
       ...Object.fromEntries(
-        TRAFFIC_KINDS.map((kind) => [kind.property, String(shares[kind.flag] ?? 0)]),
+        TRAFFIC_KINDS.map((kind) => [kind.property, String(percentages[kind.flag] ?? 0)]),
       ),
-      ...(words.scanLength === undefined ? {} : { scanlength: String(words.scanLength) }),
-      ...(words.keyBytes === undefined ? {} : { keysize: String(words.keyBytes) }),
+      ...(spec.scanLength === undefined ? {} : { scanlength: String(spec.scanLength) }),
+      ...(spec.keyBytes === undefined ? {} : { keysize: String(spec.keyBytes) }),
       ...(skew === "latest" ? { requestdistribution: skew } : {}),
       ...(typeof skew === "number" ? { skew: String(skew) } : {}),
     },
     isWriting: used.some(({ flag }) => flag !== "reads" && flag !== "scans"),
-    text: percentText(shares),
+    text: formatOperationMix(percentages),
   };
 }
 
 /** A description of the mix, such as "80 % reads, 20 % updates". */
-export function percentText(shares: TrafficWords["percent"]): string {
-  const used = TRAFFIC_KINDS.filter(({ flag }) => (shares[flag] ?? 0) > 0);
-  return used.map(({ flag, text }) => `${Number(shares[flag]!.toFixed(2))} % ${text}`).join(", ");
+export function formatOperationMix(percentages: TrafficSpec["percent"]): string {
+  const used = TRAFFIC_KINDS.filter(({ flag }) => (percentages[flag] ?? 0) > 0);
+  return used
+    .map(({ flag, text }) => `${Number(percentages[flag]!.toFixed(2))} % ${text}`)
+    .join(", ");
 }
 
-function sharesOf(preset: Readonly<Record<string, string>> | undefined) {
+function getPresetPercentages(preset: Readonly<Record<string, string>> | undefined) {
   if (preset === undefined) return {};
   return Object.fromEntries(
     TRAFFIC_KINDS.filter(({ property }) => Number(preset[property] ?? 0) > 0).map((kind) => [
@@ -82,16 +84,16 @@ function sharesOf(preset: Readonly<Record<string, string>> | undefined) {
 }
 
 /** Assigns the remainder up to 100 % to reads, or to updates if reads are specified. */
-function complete(given: Partial<Record<Kind, number>>): Partial<Record<Kind, number>> {
+function fillRemainder(given: Partial<Record<Kind, number>>): Partial<Record<Kind, number>> {
   const sum = Object.values(given).reduce((total, each) => total + each, 0);
   if (sum === 0 && Object.keys(given).length === 0) return { reads: 50, updates: 50 };
   if (Math.abs(sum - 100) < 1e-6) return given;
   const rest = (["reads", "updates"] as const).find((kind) => given[kind] === undefined);
   if (sum < 100 && rest !== undefined) return { ...given, [rest]: 100 - sum };
-  const all = Object.entries(given).map(([kind, share]) => `--${kind} ${share}%`);
+  const flags = Object.entries(given).map(([kind, share]) => `--${kind} ${share}%`);
   const total = Number(sum.toFixed(2));
   throw new WorkloadError(
     "WORKLOAD_VALUE",
-    `${all.join(" ")} must add up to 100 %, got ${total} %`,
+    `${flags.join(" ")} must add up to 100 %, got ${total} %`,
   );
 }

@@ -3,13 +3,13 @@
 
 import { policyNames } from "../../engines/lsm/policies/load.ts";
 import { engineNames } from "../../engines/registry.ts";
-import { OF_MODULE } from "../stores/served/scheme.ts";
+import { MODULE_ADDRESS_PATTERN } from "../stores/served/scheme.ts";
 import type { PlannedRun } from "./planned-run.ts";
 
-type OwnSettings = Readonly<Record<string, unknown>>;
+type EngineSettings = Readonly<Record<string, unknown>>;
 
 /** Returns the paths or package names of the user's engine or compaction policy, as specified. */
-export function codeOf(engine: string, settings: OwnSettings = {}): string[] {
+export function listUserCode(engine: string, settings: EngineSettings = {}): string[] {
   if (!engineNames().includes(engine)) return [engine];
   const { compaction } = settings;
   if (engine !== "lsm" || compaction === undefined) return [];
@@ -20,13 +20,13 @@ export function codeOf(engine: string, settings: OwnSettings = {}): string[] {
 }
 
 /** Returns the module in an address such as `./mine.ts#mine://HOST:PORT`, if the run has one. */
-export function storeAdapter({ store }: Pick<PlannedRun, "store">): string[] {
-  const [, module] = OF_MODULE.exec(store?.address ?? "") ?? [];
+export function listStoreAdapters({ store }: Pick<PlannedRun, "store">): string[] {
+  const [, module] = MODULE_ADDRESS_PATTERN.exec(store?.address ?? "") ?? [];
   return module === undefined ? [] : [module];
 }
 
 /** Returns the latency model of a simulated cluster, which may be a file name. */
-export function latencyInput({ cluster }: Pick<PlannedRun, "cluster">): string[] {
+export function listLatencyInputs({ cluster }: Pick<PlannedRun, "cluster">): string[] {
   return cluster?.latency === undefined ? [] : [cluster.latency];
 }
 
@@ -39,14 +39,14 @@ export interface CodeFile {
 /**
  * Returns the hashes of the files that a run uses. Changing any of them makes it a different run.
  */
-export function codeHashes(
+export function listCodeHashes(
   run: Pick<PlannedRun, "engine" | "engineSettings" | "store" | "cluster">,
   files: readonly CodeFile[],
 ): string[] {
   const names = [
-    ...codeOf(run.engine, run.engineSettings),
-    ...storeAdapter(run),
-    ...latencyInput(run),
+    ...listUserCode(run.engine, run.engineSettings),
+    ...listStoreAdapters(run),
+    ...listLatencyInputs(run),
   ];
   return files.filter(({ path }) => names.includes(path)).map(({ sha256 }) => sha256);
 }

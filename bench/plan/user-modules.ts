@@ -7,9 +7,9 @@ import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { initSync, parse } from "es-module-lexer";
 import type { Result } from "../../reports/model/result.ts";
-import { sha256Of } from "../system/package-info.ts";
-import { type EngineRun, isOpened } from "./engine-defaults.ts";
-import { type CodeFile, codeOf, latencyInput, storeAdapter } from "./user-code.ts";
+import { computeSha256 } from "../system/package-info.ts";
+import { type EngineRun, isLocallyOpened } from "./engine-defaults.ts";
+import { type CodeFile, listLatencyInputs, listStoreAdapters, listUserCode } from "./user-code.ts";
 
 export type UserModule = NonNullable<Result["modules"]>[number];
 
@@ -18,7 +18,7 @@ type CodeRun = Omit<EngineRun, "cacheBytes">;
 /** Collects the user's engines and policies with their imports, as a result records them. */
 export function collectModules(runs: readonly CodeRun[], withCode: boolean): UserModule[] {
   const byPath = new Map<string, UserModule>();
-  for (const { code, ...module } of moduleNames(runs).flatMap(readModule)) {
+  for (const { code, ...module } of listModuleNames(runs).flatMap(readModule)) {
     // A file may be both named by a run and imported by another module.
     const known = byPath.get(module.path);
     byPath.set(module.path, {
@@ -32,12 +32,12 @@ export function collectModules(runs: readonly CodeRun[], withCode: boolean): Use
 
 /** Returns one hash per user module that the runs load. The hash covers the module's imports. */
 export function hashCode(runs: readonly CodeRun[]): CodeFile[] {
-  return hashFiles([...moduleNames(runs), ...runs.flatMap(storeAdapter)]);
+  return hashFiles([...listModuleNames(runs), ...runs.flatMap(listStoreAdapters)]);
 }
 
 /** Returns the hashes of the user's code and of the latency files that the runs refer to. */
 export function hashInputs(runs: readonly CodeRun[]): CodeFile[] {
-  return [...hashCode(runs), ...hashFiles(runs.flatMap(latencyInput))];
+  return [...hashCode(runs), ...hashFiles(runs.flatMap(listLatencyInputs))];
 }
 
 function hashFiles(names: readonly string[]): CodeFile[] {
@@ -50,16 +50,18 @@ function hashFiles(names: readonly string[]): CodeFile[] {
 /** A module without imports keeps its own hash, as in the journals of earlier releases. */
 export function combineHashes(files: readonly Pick<UserModule, "sha256">[]): string {
   const hashes = files.map(({ sha256 }) => sha256);
-  return hashes.length === 1 ? hashes[0]! : sha256Of(hashes.join(" "));
+  return hashes.length === 1 ? hashes[0]! : computeSha256(hashes.join(" "));
 }
 
-function moduleNames(runs: readonly CodeRun[]): string[] {
-  const names = runs.filter(isOpened).flatMap((run) => codeOf(run.engine, run.engineSettings));
+function listModuleNames(runs: readonly CodeRun[]): string[] {
+  const names = runs
+    .filter(isLocallyOpened)
+    .flatMap((run) => listUserCode(run.engine, run.engineSettings));
   return [...new Set(names)];
 }
 
 /** Converts a module name, which may be a `file:` URL, to a path. */
-export function modulePath(name: string): string {
+export function toModulePath(name: string): string {
   return name.startsWith("file:") ? fileURLToPath(name) : name;
 }
 
@@ -68,22 +70,24 @@ export function modulePath(name: string): string {
  * a file. The paths of the imports are relative if `name` is relative.
  */
 export function readModule(name: string): UserModule[] {
-  const entry = modulePath(name);
+  const entry = toModulePath(name);
   if (!isFile(entry)) return [];
   const found = new Map<string, UserModule>();
-  const visit = (shown: string, file: string, importers: readonly string[]): void => {
+  const visit = (displayPath: string, file: string, importers: readonly string[]): void => {
     // Node resolves imports from the target of a symbolic link.
     const real = fs.realpathSync(file);
     // With a symlink to a parent folder, an import cycle would produce ever longer paths.
-    if (found.has(shown) || importers.indexOf(real) !== importers.lastIndexOf(real)) return;
+    if (found.has(displayPath) || importers.indexOf(real) !== importers.lastIndexOf(real)) return;
     const bytes = fs.readFileSync(real);
     const code = BINARY.test(real) ? undefined : bytes.toString();
-    found.set(shown, { path: shown, sha256: sha256Of(code ?? bytes), code });
+    found.set(displayPath, { path: displayPath, sha256: computeSha256(code ?? bytes), code });
     for (const specifier of findSpecifiers(real, code ?? "")) {
       const relative = resolveImport(real, specifier);
       if (relative === undefined) continue;
-      const [itsShown, its] = [shown, real].map((from) => path.join(from, "..", relative));
-      visit(asSpecifier(itsShown!), its!, [...importers, real]);
+      const [importDisplayPath, importPath] = [displayPath, real].map((from) =>
+        path.join(from, "..", relative),
+      );
+      visit(asSpecifier(importDisplayPath!), importPath!, [...importers, real]);
     }
   };
   visit(asSpecifier(path.normalize(entry)), entry, []);
@@ -126,12 +130,12 @@ function stripTypes(code: string): string {
 }
 
 /** The suffixes that `require` tries. */
-const ENDINGS = ["", ".js", ".json", ".node", "/index.js", "/index.json", "/index.node"];
+const REQUIRE_SUFFIXES = ["", ".js", ".json", ".node", "/index.js", "/index.json", "/index.node"];
 
 /** Returns the import's path relative to the importer's folder; undefined if it is missing. */
 function resolveImport(importer: string, specifier: string): string | undefined {
   const dir = path.dirname(importer);
-  const asPath = ENDINGS.map((ending) => specifier + ending).find((each) => {
+  const asPath = REQUIRE_SUFFIXES.map((suffix) => specifier + suffix).find((each) => {
     return isFile(path.join(dir, each));
   });
   if (asPath !== undefined) return asPath;

@@ -1,15 +1,15 @@
 // `publish --check`: reports the errors in a contributed result, and any missing information.
 
-import { addressOf } from "../../reports/analysis/address.ts";
-import { publishedText } from "../../reports/files/published-text.ts";
-import { digestOf } from "../../reports/model/digest.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
+import { formatPublishedResult } from "../../reports/files/published-text.ts";
+import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
-import type { Checked } from "../../reports/model/publish.ts";
+import type { CheckedResultFile } from "../../reports/model/publish.ts";
 import { isPublished, type Published, parsePublished } from "../../reports/model/published.ts";
 import { parseResult, type Result } from "../../reports/model/result.ts";
 import { readInput } from "../system/input-file.ts";
-import { fileProblems, type Site } from "./site.ts";
-import { contradictionsOf, gapsOf, whyNotRepeated } from "./soundness.ts";
+import { findPublishedFileProblems, type Site } from "./site.ts";
+import { findRepeatBlocker, findResultContradictions, findResultGaps } from "./validate-result.ts";
 
 /** A result file, either as written by a benchmark command or in its published form. */
 export interface Contribution extends Partial<Published> {
@@ -26,46 +26,53 @@ export function readContribution(file: string): Contribution {
 }
 
 /** Returns the reasons to reject a contribution. Throws ReportError for a corrupt histogram. */
-export function problemsOf(contribution: Contribution, site: Site | undefined): string[] {
+export function findContributionProblems(
+  contribution: Contribution,
+  site: Site | undefined,
+): string[] {
   const { file, result, publisher, isSealed = true } = contribution;
   const licence = site?.settings.licence;
-  const there =
-    site?.fileOf(addressOf(result)) === file ? undefined : site?.read(addressOf(result));
+  const existing =
+    site?.getResultFile(getResultAddress(result)) === file
+      ? undefined
+      : site?.read(getResultAddress(result));
   return [
-    ...contradictionsOf(result),
-    ...(publisher === undefined ? [] : fileProblems(file, { result, publisher, isSealed })),
+    ...findResultContradictions(result),
+    ...(publisher === undefined
+      ? []
+      : findPublishedFileProblems(file, { result, publisher, isSealed })),
     ...(publisher === undefined || licence === undefined || publisher.licence === licence
       ? []
       : [`its data is licensed under ${publisher.licence}, but the site requires ${licence}`]),
-    ...(there === undefined || isSameRun(result, there.result)
+    ...(existing === undefined || isSameRun(result, existing.result)
       ? []
-      : [`the site already has this run as ${addressOf(result)}, with different values`]),
+      : [`the site already has this run as ${getResultAddress(result)}, with different values`]),
   ];
 }
 
 /** Whether two results have the same values in the fields that every site retains. */
 export function isSameRun(left: Result, right: Result): boolean {
   const [ours, theirs] = [left, right].map((result) => {
-    const text = publishedText(result, { makerOf: [], licence: "" });
+    const text = formatPublishedResult(result, { makerOf: [], licence: "" });
     const { rows } = parsePublished(text, "a result").result;
-    return digestOf(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
+    return hashJsonValue(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
   });
   return ours === theirs;
 }
 
-export function check(file: string, site: Site | undefined): Checked {
+export function checkContribution(file: string, site: Site | undefined): CheckedResultFile {
   try {
     const contribution = readContribution(file);
     const { result, publisher } = contribution;
-    const problems = problemsOf(contribution, site);
-    const isSound = problems.length === 0;
-    const why = whyNotRepeated(result);
+    const problems = findContributionProblems(contribution, site);
+    const isValid = problems.length === 0;
+    const why = findRepeatBlocker(result);
     return {
       file,
-      isSound,
+      isSound: isValid,
       problems,
-      missing: isSound ? gapsOf(result, publisher) : [],
-      isRepeatable: isSound && why === undefined,
+      missing: isValid ? findResultGaps(result, publisher) : [],
+      isRepeatable: isValid && why === undefined,
       ...(why !== undefined && { whyNotRepeatable: why }),
     };
   } catch (error) {
@@ -78,9 +85,9 @@ export function check(file: string, site: Site | undefined): Checked {
 }
 
 /** Returns a failed check if the site's notices are invalid, and otherwise an empty array. */
-export function checkNotices(site: Site | undefined): Checked[] {
+export function checkNotices(site: Site | undefined): CheckedResultFile[] {
   try {
-    site?.notices();
+    site?.readNotices();
     return [];
   } catch (error) {
     if (!(error instanceof ReportError)) throw error;

@@ -21,9 +21,9 @@ import { EngineError } from "../../engines/errors.ts";
 import type { FolderLock } from "../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveDerivedFile, saveFile } from "../../engines/storage/save-file.ts";
-import { addressOf } from "../../reports/analysis/address.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
-import { digestOf } from "../../reports/model/digest.ts";
+import { hashJsonValue } from "../../reports/model/digest.ts";
 import { parseJson, ReportError } from "../../reports/model/document.ts";
 import {
   type Notice,
@@ -32,37 +32,41 @@ import {
   settingsSchema,
 } from "../../reports/model/publish.ts";
 import { type Published, parsePublished } from "../../reports/model/published.ts";
-import { type Listed, listAll, questionsOf } from "../../reports/site/catalogue.ts";
 import {
-  dataPath,
-  questionPath,
-  resultPath,
-  siteScript,
-  siteStyle,
+  groupByQuestion,
+  type ListedResult,
+  listSiteResults,
+} from "../../reports/site/catalogue.ts";
+import {
+  buildSiteScript,
+  buildSiteStyle,
+  getQuestionPagePath,
+  getResultPagePath,
+  getSiteDataPath,
 } from "../../reports/site/frame.ts";
-import { listPages } from "../../reports/site/lists.ts";
-import { questionPage, resultPage } from "../../reports/site/pages.ts";
-import { type Summary, summaryOf } from "../../reports/site/summary.ts";
+import { renderListPages } from "../../reports/site/lists.ts";
+import { renderQuestionPage, renderResultPage } from "../../reports/site/pages.ts";
+import { type Summary, summariseResult } from "../../reports/site/summary.ts";
 import { CHANGE_POINT_DEFAULTS, findChangePoints } from "../measure/change-points.ts";
-import { updateClaims } from "../methods/claims/evaluate.ts";
+import { updateClaims } from "../methods/claims/reevaluate.ts";
 import { findAgreement } from "../methods/claims/repeated.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { readInput } from "../system/input-file.ts";
-import { ringbenchVersion } from "../system/package-info.ts";
+import { getRingbenchVersion } from "../system/package-info.ts";
 import { UsageError } from "../system/usage.ts";
-import { contradictionsOf } from "./soundness.ts";
+import { findResultContradictions } from "./validate-result.ts";
 
 const SETTINGS = "site.json";
-const BUILT = ".built.json";
+const BUILD_CACHE = ".built.json";
 const LOCK_DIR = ".lock";
 const NOTICE = ".notice.json";
 const NEW_SITE: SiteSettings = { title: "Results of key-value stores", licence: "CC-BY-4.0" };
-const BUILT_NAMES = [
-  ...[BUILT, "index.html", "answers.html", "results.html", "rules.html", "all.csv"],
+const GENERATED_NAMES = [
+  ...[BUILD_CACHE, "index.html", "answers.html", "results.html", "rules.html", "all.csv"],
   ...["site.css", "site.js", "r", "q"],
 ];
 
-interface Built {
+interface BuildCache {
   /** A digest of the ringbench version, the method version and the site's settings. */
   readonly by: string;
   readonly results: Record<string, { readonly stamp: string; readonly summary: Summary }>;
@@ -73,8 +77,8 @@ interface Built {
 /**
  * Returns the reasons to reject a published file, other than inconsistencies in the result itself.
  */
-export function fileProblems(file: string, { result, isSealed }: Published): string[] {
-  const address = addressOf(result);
+export function findPublishedFileProblems(file: string, { result, isSealed }: Published): string[] {
+  const address = getResultAddress(result);
   const isInSite = path.basename(path.dirname(path.resolve(file))) === "data";
   return [
     ...(isSealed ? [] : ["checksum mismatch: the file was modified after `publish` wrote it"]),
@@ -84,7 +88,7 @@ export function fileProblems(file: string, { result, isSealed }: Published): str
   ];
 }
 
-export function unsound(file: string, problems: readonly string[]): ReportError {
+export function createInvalidResultError(file: string, problems: readonly string[]): ReportError {
   const more = problems.length > 1 ? ` (and ${problems.length - 1} more: see publish --check)` : "";
   return new ReportError("REPORT_UNSOUND", `${file}: ${problems[0]}${more}`);
 }
@@ -102,11 +106,11 @@ export class Site {
     this.dir = dir;
     // Look for generated files first, and site.json second. A site that another process is creating
     // is then never mistaken for unrelated files (I4).
-    const taken = BUILT_NAMES.find((name) => this.#hasContent(name));
+    const conflicting = GENERATED_NAMES.find((name) => this.#hasContent(name));
     this.isNew = !this.#has(SETTINGS);
-    if (this.isNew && taken !== undefined) {
+    if (this.isNew && conflicting !== undefined) {
       throw new UsageError(
-        `--to ${dir} contains ${taken} but no ${SETTINGS}: specify ` +
+        `--to ${dir} contains ${conflicting} but no ${SETTINGS}: specify ` +
           "an existing site or a new folder",
       );
     }
@@ -114,20 +118,20 @@ export class Site {
   }
 
   /** Returns the addresses of all results on the site. */
-  addresses(): string[] {
-    const results = this.#dataFiles().filter((name) => !name.endsWith(NOTICE));
+  listAddresses(): string[] {
+    const results = this.#listDataFiles().filter((name) => !name.endsWith(NOTICE));
     return results.map((name) => path.basename(name, ".json"));
   }
 
-  fileOf(address: string): string {
-    return path.join(this.dir, dataPath(address));
+  getResultFile(address: string): string {
+    return path.join(this.dir, getSiteDataPath(address));
   }
 
   /**
    * Returns undefined if the site has no such result. Throws ReportError if the result is corrupt.
    */
   read(address: string): Published | undefined {
-    const file = this.fileOf(address);
+    const file = this.getResultFile(address);
     return fs.existsSync(file) ? parsePublished(readInput(file), file) : undefined;
   }
 
@@ -135,16 +139,18 @@ export class Site {
    * Returns the notices by address. Throws ReportError if a notice is corrupt or refers to a
    * missing result.
    */
-  notices(): Map<string, Notice> {
-    const names = this.#dataFiles().filter((name) => name.endsWith(NOTICE));
-    const known = new Set(this.addresses());
+  readNotices(): Map<string, Notice> {
+    const names = this.#listDataFiles().filter((name) => name.endsWith(NOTICE));
+    const known = new Set(this.listAddresses());
     return new Map(
       names.map((name) => {
         const [address, file] = [path.basename(name, NOTICE), `data/${name}`];
         const notice = this.#parse(file, noticeSchema);
-        const lacking = [address, notice.correctedBy ?? address].find((each) => !known.has(each));
-        if (lacking === undefined) return [address, notice];
-        throw unsound(path.join(this.dir, file), [`the site has no result ${lacking}`]);
+        const missing = [address, notice.correctedBy ?? address].find((each) => !known.has(each));
+        if (missing === undefined) return [address, notice];
+        throw createInvalidResultError(path.join(this.dir, file), [
+          `the site has no result ${missing}`,
+        ]);
       }),
     );
   }
@@ -184,7 +190,7 @@ export class Site {
    * result (I1).
    */
   add(address: string, text: string): void {
-    if (!this.#has(dataPath(address))) saveFile(this.fileOf(address), text);
+    if (!this.#has(getSiteDataPath(address))) saveFile(this.getResultFile(address), text);
   }
 
   addNotice(address: string, notice: Notice): void {
@@ -198,15 +204,15 @@ export class Site {
    *
    * @param isFullRebuild ignores the build cache, and reads every result again
    */
-  build(isWhole: boolean, onProgress: (done: number, all: number) => void): number {
-    const by = digestOf([ringbenchVersion(), METHOD_VERSION, this.settings]);
-    const found = isWhole ? undefined : this.#readBuilt();
+  build(isFullRebuild: boolean, onProgress: (done: number, all: number) => void): number {
+    const by = hashJsonValue([getRingbenchVersion(), METHOD_VERSION, this.settings]);
+    const found = isFullRebuild ? undefined : this.#readBuilt();
     const before = found?.by === by ? found : undefined;
-    const built: Built = { by, results: {}, pages: {} };
+    const built: BuildCache = { by, results: {}, pages: {} };
     const fresh = new Map<string, Published>();
-    const addresses = this.addresses();
+    const addresses = this.listAddresses();
     for (const [i, address] of addresses.entries()) {
-      const { size, mtimeMs, ctimeMs } = fs.statSync(this.fileOf(address));
+      const { size, mtimeMs, ctimeMs } = fs.statSync(this.getResultFile(address));
       // A repeat may be published before its original, so the stamp records whether the original is
       // on the site.
       const makeStamp = ({ repeats }: Summary) => {
@@ -215,46 +221,49 @@ export class Site {
       const known = before?.results[address];
       const isCurrent = known !== undefined && known.stamp === makeStamp(known.summary);
       if (!isCurrent) fresh.set(address, this.#readForPages(address, addresses));
-      const summary = isCurrent ? known.summary : summaryOf(fresh.get(address)!);
+      const summary = isCurrent ? known.summary : summariseResult(fresh.get(address)!);
       built.results[address] = { stamp: makeStamp(summary), summary };
       onProgress(i + 1, addresses.length);
     }
     const summaries = Object.values(built.results).map(({ summary }) => summary);
-    const all = listAll(summaries, this.notices());
+    const all = listSiteResults(summaries, this.readNotices());
     const write = (name: string, from: string, make: () => string): void => {
       built.pages[name] = from;
       if (before?.pages[name] !== from || !this.#has(name)) this.#write(name, make());
     };
-    const states = new Map(all.map((each) => [each, stateOf(each, built)]));
+    const pageKeys = new Map(all.map((each) => [each, computePageKey(each, built)]));
     for (const listed of all) {
-      write(resultPath(listed.address), states.get(listed)!, () => {
+      write(getResultPagePath(listed.address), pageKeys.get(listed)!, () => {
         const { result } =
           fresh.get(listed.address) ?? this.#readForPages(listed.address, addresses);
-        return resultPage(this.settings, listed, result);
+        return renderResultPage(this.settings, listed, result);
       });
     }
-    const questions = questionsOf(all);
+    const questions = groupByQuestion(all);
     for (const [question, entries] of questions) {
       write(
-        questionPath(question),
-        digestOf(entries.map(({ listed }) => states.get(listed))),
+        getQuestionPagePath(question),
+        hashJsonValue(entries.map(({ listed }) => pageKeys.get(listed))),
         () => {
-          return questionPage(this.settings, entries, findChanges);
+          return renderQuestionPage(this.settings, entries, findChanges);
         },
       );
     }
-    const shared = { "site.css": siteStyle(), "site.js": siteScript() };
-    const lists = { ...listPages(this.settings, all, questions), ...shared };
+    const shared = { "site.css": buildSiteStyle(), "site.js": buildSiteScript() };
+    const lists = { ...renderListPages(this.settings, all, questions), ...shared };
     for (const [name, text] of Object.entries(lists)) this.#write(name, text);
-    this.#removeOthers(built);
-    this.#write(BUILT, JSON.stringify(built));
+    this.#removeStalePages(built);
+    this.#write(BUILD_CACHE, JSON.stringify(built));
     return all.length;
   }
 
-  #readSound(address: string): Published {
-    const [file, published] = [this.fileOf(address), this.read(address)!];
-    const problems = [...contradictionsOf(published.result), ...fileProblems(file, published)];
-    if (problems.length > 0) throw unsound(file, problems);
+  #readValidated(address: string): Published {
+    const [file, published] = [this.getResultFile(address), this.read(address)!];
+    const problems = [
+      ...findResultContradictions(published.result),
+      ...findPublishedFileProblems(file, published),
+    ];
+    if (problems.length > 0) throw createInvalidResultError(file, problems);
     return { ...published, result: updateClaims(published.result) };
   }
 
@@ -263,7 +272,7 @@ export class Site {
    * their pairwise comparison with the original is computed here.
    */
   #readForPages(address: string, addresses: readonly string[]): Published {
-    const published = this.#readSound(address);
+    const published = this.#readValidated(address);
     const { result } = published;
     const original = addresses.find((each) => each === result.repeats);
     if (original === undefined || result.agreement !== undefined) return published;
@@ -274,7 +283,7 @@ export class Site {
   /**
    * Removes the pages of results that no longer exist, for example after switching Git branches.
    */
-  #removeOthers({ pages }: Built): void {
+  #removeStalePages({ pages }: BuildCache): void {
     for (const folder of ["r", "q"]) {
       const names = fs.readdirSync(path.join(this.dir, folder)).map((name) => `${folder}/${name}`);
       const others = names.filter((name) => name.endsWith(".html") && !(name in pages));
@@ -290,16 +299,16 @@ export class Site {
   #writeSettings(): void {
     makeFolders(this.dir);
     const ignore = path.join(this.dir, ".gitignore");
-    const theirs = this.#has(".gitignore") ? `${readInput(ignore).trimEnd()}\n` : "";
-    const ours = BUILT_NAMES.map((name) => `/${name}\n`).join("");
+    const existingRules = this.#has(".gitignore") ? `${readInput(ignore).trimEnd()}\n` : "";
+    const newRules = GENERATED_NAMES.map((name) => `/${name}\n`).join("");
     const comment = "# `ringbench publish --to .` builds these.\n";
-    if (!theirs.includes(comment)) saveFile(ignore, `${theirs}${comment}${ours}`);
+    if (!existingRules.includes(comment)) saveFile(ignore, `${existingRules}${comment}${newRules}`);
     saveFile(path.join(this.dir, SETTINGS), `${JSON.stringify(this.settings, null, 2)}\n`);
   }
 
-  #readBuilt(): Built | undefined {
+  #readBuilt(): BuildCache | undefined {
     try {
-      return JSON.parse(fs.readFileSync(path.join(this.dir, BUILT), "utf8"));
+      return JSON.parse(fs.readFileSync(path.join(this.dir, BUILD_CACHE), "utf8"));
     } catch {
       return undefined;
     }
@@ -317,7 +326,7 @@ export class Site {
     );
   }
 
-  #dataFiles(): string[] {
+  #listDataFiles(): string[] {
     const names = this.#has("data") ? fs.readdirSync(path.join(this.dir, "data")) : [];
     return names.filter((name) => name.endsWith(".json")).sort();
   }
@@ -346,7 +355,10 @@ export class Site {
  * Returns a cache key for everything that the pages show about a result: its file, notice, repeats
  * and copies.
  */
-function stateOf({ address, notice, repeatedBy, copies }: Listed, { results }: Built): string {
+function computePageKey(
+  { address, notice, repeatedBy, copies }: ListedResult,
+  { results }: BuildCache,
+): string {
   return `${results[address]!.stamp} ${JSON.stringify([notice, repeatedBy, copies])}`;
 }
 

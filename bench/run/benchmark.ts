@@ -1,6 +1,6 @@
 // The interface between the lifecycle (lifecycle.ts) and the methods in bench/methods/.
 
-import type { ResultFacts } from "../measure/result.ts";
+import type { ResultInputs } from "../measure/result.ts";
 import type { EngineRun } from "../plan/engine-defaults.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { BenchContext, HostContext } from "./context.ts";
@@ -38,7 +38,7 @@ export interface Benchmark<Details> {
   /** The parent of the data directories. The result records its file system. */
   readonly dataParent: string;
   /** The spec in the form of an experiment file, with its defaults. The result records it. */
-  readonly spec: NonNullable<ResultFacts["experiment"]>;
+  readonly spec: NonNullable<ResultInputs["experiment"]>;
   /** The engine configurations: at least one entry for each engine, cache size and cluster. */
   readonly engines: readonly EngineRun[];
   /** Whether the result includes the source of the user's modules. Default: false. */
@@ -70,10 +70,10 @@ export interface PlanDescription {
   readonly details: readonly string[];
 }
 
-type MeasuredFacts = "kind" | "title" | "seed" | "config" | "skipped" | "rows" | "partial";
+type MeasuredFields = "kind" | "title" | "seed" | "config" | "skipped" | "rows" | "partial";
 
 export interface Measurement<Details>
-  extends Pick<ResultFacts, MeasuredFacts | "choices" | "answer" | "claims"> {
+  extends Pick<ResultInputs, MeasuredFields | "choices" | "answer" | "claims"> {
   /** Warnings in addition to those about the machine. */
   readonly warnings?: readonly string[];
   /** The error that ended the benchmark early. Not set for an interrupt. */

@@ -10,23 +10,23 @@ import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { EngineError } from "../../engines/errors.ts";
 import { formatBytes } from "../../reports/text/format.ts";
-import { existingFolder } from "./capacity.ts";
-import { filesBelow, syncFiles } from "./data-files.ts";
+import { findExistingAncestor } from "./capacity.ts";
+import { listFilesRecursively, syncFiles } from "./data-files.ts";
 
 /** The statfs(2) types of tmpfs and ramfs, whose files exist only in memory. */
-const IN_MEMORY = new Set([0x0102_1994, 0x8584_58f6]);
+const IN_MEMORY_FILE_SYSTEMS = new Set([0x0102_1994, 0x8584_58f6]);
 
-type RunProgram = (program: string, words: readonly string[]) => SpawnSyncReturns<string>;
+type RunProgram = (program: string, args: readonly string[]) => SpawnSyncReturns<string>;
 
-const runProgram: RunProgram = (program, words) => {
-  return spawnSync(program, words, { encoding: "utf8", env: { ...process.env, LC_ALL: "C" } });
+const runProgram: RunProgram = (program, args) => {
+  return spawnSync(program, args, { encoding: "utf8", env: { ...process.env, LC_ALL: "C" } });
 };
 
 /**
  * Throws ENGINE_UNSUPPORTED if this system cannot evict files from the page cache, or if `dir` is
  * on an in-memory file system. Commands call this before they load any data.
  */
-export function checkCanBeCold(dir: string): void {
+export function checkColdCacheSupport(dir: string): void {
   const obstacle = findEvictionObstacle();
   if (obstacle !== undefined) {
     throw new EngineError(
@@ -35,7 +35,7 @@ export function checkCanBeCold(dir: string): void {
         `${obstacle}; remove --cold (\`cold\` in an experiment), or run on such a system`,
     );
   }
-  if (!IN_MEMORY.has(fs.statfsSync(existingFolder(dir)).type)) return;
+  if (!IN_MEMORY_FILE_SYSTEMS.has(fs.statfsSync(findExistingAncestor(dir)).type)) return;
   throw new EngineError(
     "ENGINE_UNSUPPORTED",
     `cannot run with a cold cache: ${dir} is on an in-memory ` +
@@ -66,30 +66,30 @@ function evict(file: string, run: RunProgram): string | undefined {
  *
  * @param dir the directory of a closed store
  */
-export function makeCold(dir: string, run = runProgram, sync = syncFiles): string {
+export function evictFromPageCache(dir: string, run = runProgram, sync = syncFiles): string {
   sync(dir);
-  const files = filesBelow(dir);
+  const files = listFilesRecursively(dir);
   for (const file of files) {
-    const why = evict(file, run);
-    if (why === undefined) continue;
-    const cure = "install GNU coreutils dd, or remove the cold option";
+    const failure = evict(file, run);
+    if (failure === undefined) continue;
+    const advice = "install GNU coreutils dd, or remove the cold option";
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      `cannot drop the store from the page cache: ${why}; ${cure}`,
+      `cannot drop the store from the page cache: ${failure}; ${advice}`,
     );
   }
-  return coldText(files.length === 0 ? 0 : cachedBytes(files, run));
+  return describeEviction(files.length === 0 ? 0 : countCachedBytes(files, run));
 }
 
 /** Returns how many bytes of the files are in the page cache, or undefined if `fincore` fails. */
-function cachedBytes(files: readonly string[], run: RunProgram): number | undefined {
-  const words = ["--bytes", "--noheadings", "--output", "RES", "--", ...files];
-  const { status, stdout } = run("fincore", words);
+function countCachedBytes(files: readonly string[], run: RunProgram): number | undefined {
+  const args = ["--bytes", "--noheadings", "--output", "RES", "--", ...files];
+  const { status, stdout } = run("fincore", args);
   if (status !== 0) return undefined;
   return stdout.split("\n").reduce((sum, line) => sum + Number(line), 0);
 }
 
-function coldText(leftBytes: number | undefined): string {
+function describeEviction(leftBytes: number | undefined): string {
   if (leftBytes === 0)
     return "cold: none of the store's files were in the page cache when it was opened";
   if (leftBytes !== undefined) {

@@ -1,26 +1,26 @@
 // The `config` of a result: all settings with their defaults, and the compression of the values.
 
 import { formatBytes } from "../../reports/text/format.ts";
-import type { CompressionFigures } from "../../workloads/compression.ts";
+import type { CompressionRatios } from "../../workloads/compression.ts";
 import type { ComparedStore } from "./suite.ts";
 
 /** Merges several sets of settings. A setting whose value varies becomes a list of its values. */
-export function inCommon(all: readonly Record<string, unknown>[]): Record<string, unknown> {
+export function mergeConfigs(all: readonly Record<string, unknown>[]): Record<string, unknown> {
   const names = new Set(all.flatMap((each) => Object.keys(each)));
   return Object.fromEntries(
     [...names].map((name) => {
       const byText = new Map(all.map((each) => [JSON.stringify(each[name]), each[name]]));
-      return [name, oneOrAll([...byText.values()])];
+      return [name, unwrapSingle([...byText.values()])];
     }),
   );
 }
 
-export function oneOrAll(values: readonly unknown[]): unknown {
+export function unwrapSingle(values: readonly unknown[]): unknown {
   return values.length === 1 ? values[0] : values;
 }
 
 /** Returns the cluster settings by store name; empty if there are no clusters. */
-export function clusterConfig(
+export function buildClusterConfig(
   stores: readonly Pick<ComparedStore, "name" | "cluster">[],
 ): Record<string, unknown> {
   const clusters = stores.flatMap(({ name, cluster }) => {
@@ -30,19 +30,19 @@ export function clusterConfig(
 }
 
 /** Ratios are compressed size / original size. */
-export function compressionConfig(figures: CompressionFigures): Record<string, number> {
+export function buildCompressionConfig(stats: CompressionRatios): Record<string, number> {
   return {
-    sampleBytes: figures.sampleBytes,
-    ...(figures.lz4 === undefined ? {} : { lz4Ratio: Number(figures.lz4.toFixed(4)) }),
-    deflateRatio: Number(figures.deflate.toFixed(4)),
+    sampleBytes: stats.sampleBytes,
+    ...(stats.lz4 === undefined ? {} : { lz4Ratio: Number(stats.lz4.toFixed(4)) }),
+    deflateRatio: Number(stats.deflate.toFixed(4)),
   };
 }
 
-export function compressionLine(figures: CompressionFigures): string {
+export function formatCompressionLine(stats: CompressionRatios): string {
   const percent = (ratio: number) => `${(100 * ratio).toFixed(1)} %`;
-  const lz4 = figures.lz4 === undefined ? "" : `${percent(figures.lz4)} of their size by lz4, `;
+  const lz4 = stats.lz4 === undefined ? "" : `${percent(stats.lz4)} of their size by lz4, `;
   return (
-    `values compress to ${lz4}${percent(figures.deflate)} by deflate, ` +
-    `measured on ${formatBytes(figures.sampleBytes)}`
+    `values compress to ${lz4}${percent(stats.deflate)} by deflate, ` +
+    `measured on ${formatBytes(stats.sampleBytes)}`
   );
 }

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 /** Lists all files recursively. `dir` may not exist, because the `null` engine has no directory. */
-export function filesBelow(dir: string): string[] {
+export function listFilesRecursively(dir: string): string[] {
   if (!fs.existsSync(dir)) return [];
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   return entries.filter((entry) => entry.isFile()).map((e) => path.join(e.parentPath, e.name));
@@ -14,7 +14,7 @@ export function filesBelow(dir: string): string[] {
  * Syncs all files, so that the kernel does not write them back while another engine is measured.
  */
 export function syncFiles(dir: string): void {
-  for (const file of filesBelow(dir)) {
+  for (const file of listFilesRecursively(dir)) {
     try {
       const descriptor = fs.openSync(file, "r");
       fs.fdatasyncSync(descriptor);
@@ -25,9 +25,9 @@ export function syncFiles(dir: string): void {
   }
 }
 
-export function sizeOf(dir: string): number {
+export function measureDiskUsage(dir: string): number {
   let bytes = 0;
-  for (const file of filesBelow(dir)) {
+  for (const file of listFilesRecursively(dir)) {
     // Count allocated blocks: an lmdb map is a sparse file, so its length overstates its size.
     bytes += (fs.statSync(file, { throwIfNoEntry: false })?.blocks ?? 0) * 512;
   }

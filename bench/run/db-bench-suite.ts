@@ -2,9 +2,9 @@
 // empty store, and every other benchmark uses the data that the previous benchmarks left.
 
 import {
+  countDbBenchOperations,
   DB_BENCHMARK_NAMES,
   type DbBenchmark,
-  dbBenchOperations,
   findDbBenchmark,
 } from "../../workloads/db-bench/benchmarks.ts";
 import type { DbBenchOptions } from "../../workloads/db-bench/db-bench-workload.ts";
@@ -25,12 +25,12 @@ export const dbBenchSuite: Suite = {
   defaultValueBytes: 100,
   warmupScope: "only before reads and seeks at random keys, which change nothing",
   mark: markFoundKeys,
-  plan(settings, place) {
+  plan(settings, position) {
     const { benchmarks, durability, workload, writerOpsPerSec: opsPerSec } = settings;
-    const { benchmark: name, seed, ...sizes } = optionsOf(settings, place);
+    const { benchmark: name, seed, ...sizes } = buildOptions(settings, position);
     const benchmark = findDbBenchmark(name);
     const writer = {
-      seed: seedAt(settings, place + benchmarks.length),
+      seed: deriveSeed(settings, position + benchmarks.length),
       ...(opsPerSec === undefined ? {} : { opsPerSec }),
     };
     return {
@@ -43,23 +43,23 @@ export const dbBenchSuite: Suite = {
         ...sizes,
         name,
         warmupOperations: isWarmedUp(benchmark) ? workload.warmupOperations : 0,
-        dbBench: benchmark.writerBeside ? { writer } : {},
+        dbBench: benchmark.hasConcurrentWriter ? { writer } : {},
       },
-      notes: notesOf(benchmark, { ...sizes, durability }),
+      notes: listNotes(benchmark, { ...sizes, durability }),
     };
   },
 };
 
-function optionsOf({ workload, ...settings }: SuiteSettings, place: number): DbBenchOptions {
+function buildOptions({ workload, ...settings }: SuiteSettings, position: number): DbBenchOptions {
   const { records, valueBytes } = workload;
-  const benchmark = settings.benchmarks[place]!;
-  const operations = dbBenchOperations(findDbBenchmark(benchmark), workload.operations);
-  return { benchmark, records, operations, seed: seedAt(settings, place), valueBytes };
+  const benchmark = settings.benchmarks[position]!;
+  const operations = countDbBenchOperations(findDbBenchmark(benchmark), workload.operations);
+  return { benchmark, records, operations, seed: deriveSeed(settings, position), valueBytes };
 }
 
 /** The seed depends on the benchmark's position, so that reads do not repeat a fill's key order. */
-function seedAt({ seed }: Pick<SuiteSettings, "seed">, place: number): number {
-  return (seed + SEED_STEP * (place + 1)) % Number.MAX_SAFE_INTEGER;
+function deriveSeed({ seed }: Pick<SuiteSettings, "seed">, position: number): number {
+  return (seed + SEED_STEP * (position + 1)) % Number.MAX_SAFE_INTEGER;
 }
 
 /** Only benchmarks that do not change the store are warmed up. */
@@ -68,7 +68,7 @@ function isWarmedUp({ shape, kind, order }: DbBenchmark): boolean {
   return shape === "operations" && reads && order !== "mixgraph";
 }
 
-function notesOf(
+function listNotes(
   { divisor, synced }: DbBenchmark,
   {
     records,

@@ -6,22 +6,22 @@
 import type { Row } from "../../reports/model/result.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../workloads/workload.ts";
-import { offeredPerSec } from "../measure/offer.ts";
-import { SILENT } from "../measure/progress.ts";
+import { computeOfferedRate } from "../measure/load-model.ts";
+import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
 import type { PlannedRun, RunWorkload } from "../plan/planned-run.ts";
 import type { Computation } from "../spec/computed.ts";
 import { isVirtual, type TargetKind } from "../spec/targets.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 
-interface Pace {
+interface TargetSpeed {
   /** Operations per second of a cluster with one replica per key. */
   readonly opsPerSec: number;
   /** Time to start and stop the store. */
   readonly startMs: number;
 }
 
-const PACES: Readonly<Record<Exclude<TargetKind, "computed">, Pace>> = {
+const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
   engine: { opsPerSec: 150_000, startMs: 400 },
   process: { opsPerSec: 45_000, startMs: 500 },
   sim: { opsPerSec: 6000, startMs: 1500 },
@@ -39,18 +39,18 @@ export interface EstimatedRun extends PlannedRun, Pick<ExperimentRun, "search"> 
 }
 
 /** Returns the operations per second of a run's engine, or undefined if it was not probed. */
-export type RateOf = (run: EstimatedRun) => number | undefined;
+export type RateLookup = (run: EstimatedRun) => number | undefined;
 
-/** @param virtualAtOnce the number of virtual-time runs that execute concurrently. */
-export function estimateMs(
+/** @param virtualConcurrency the number of virtual-time runs that execute concurrently. */
+export function estimatePlanMs(
   runs: readonly EstimatedRun[],
-  virtualAtOnce: number,
-  rateOf: RateOf,
+  virtualConcurrency: number,
+  computeRate: RateLookup,
 ): number {
   return runs.reduce((sum, run) => {
-    const { loadMs, measureMs } = estimatePhases(run, rateOf(run));
-    const atOnce = isVirtual(run) ? virtualAtOnce : 1;
-    return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / atOnce;
+    const { loadMs, measureMs } = estimatePhases(run, computeRate(run));
+    const concurrency = isVirtual(run) ? virtualConcurrency : 1;
+    return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / concurrency;
   }, 0);
 }
 
@@ -60,18 +60,18 @@ export function estimatePhases(
   rate: number | undefined,
 ): { readonly loadMs: number; readonly measureMs: number } {
   const { target, workload, offer, cluster, clients, finds, isLoaded = false } = run;
-  if (target === "computed") return { loadMs: 0, measureMs: computingMs(run.computed!) };
-  const { opsPerSec, startMs } = PACES[target];
+  if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
+  const { opsPerSec, startMs } = TARGET_SPEEDS[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
   const pace = (rate ?? opsPerSec) / Math.max(1, replicas);
-  const asked = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
-  const offered = offeredPerSec(offer, clients);
+  const requested = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
+  const offered = computeOfferedRate(offer, clients);
   // A simulation takes as long as the machine needs to compute its operations.
   const measured =
     target === "sim"
-      ? Math.min(asked, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) / pace
-      : Math.min(seconds, asked / Math.min(pace, offered));
+      ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) / pace
+      : Math.min(seconds, requested / Math.min(pace, offered));
   const loaded = isLoaded || finds === "empty" ? 0 : records / pace;
   return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs: 1000 * measured };
 }
@@ -85,7 +85,7 @@ const PERIOD_MS = 0.05;
 /** Number of protocol periods that it takes to stop a member and restart it. */
 const STOP_PERIODS = 15;
 
-function computingMs(computed: Computation): number {
+function estimateComputationMs(computed: Computation): number {
   if (computed.kind === "placement") {
     const { nodes, tokens, rings } = computed;
     return COMPUTING_MS + nodes * tokens * rings * TOKEN_MS;
@@ -98,15 +98,15 @@ function computingMs(computed: Computation): number {
 // Probe runs
 
 /** A plan with a shorter estimate is not probed. */
-const TRIED_FROM_MS = 30_000;
-const TRIALS_MAX = 10;
-const TRIAL_SECONDS = 0.2;
-const TRIAL_WARMUP = 5000;
+const PROBE_THRESHOLD_MS = 30_000;
+const PROBES_MAX = 10;
+const PROBE_SECONDS = 0.2;
+const PROBE_WARMUP_OPERATIONS = 5000;
 /** Limits that keep a probe's data small enough to load quickly, even with a sync per record. */
-const TRIAL_RECORDS = 200;
-const TRIAL_BYTES = 2 ** 20;
+const PROBE_RECORDS = 200;
+const PROBE_BYTES = 2 ** 20;
 
-interface TrialOptions {
+interface ProbeOptions {
   /** Runs each engine in its own process, because an untested engine may crash. */
   readonly execute: ExecuteRun;
   readonly signal: AbortSignal;
@@ -118,60 +118,60 @@ interface TrialOptions {
  * Measures the engines of a plan briefly, unless the plan is short. A run that was not probed is
  * assumed to be as fast as another run of the same engine.
  */
-export async function tryRates(
+export async function probeEngineRates(
   runs: readonly EstimatedRun[],
-  trial: TrialOptions,
-): Promise<RateOf> {
+  options: ProbeOptions,
+): Promise<RateLookup> {
   const rows = new Map<string, Row | undefined>();
-  const rowsOfEngines = new Map<string, Row | undefined>();
-  if (estimateMs(runs, 1, () => undefined) < TRIED_FROM_MS) return () => undefined;
+  const rowsByEngine = new Map<string, Row | undefined>();
+  if (estimatePlanMs(runs, 1, () => undefined) < PROBE_THRESHOLD_MS) return () => undefined;
   const engines = runs.filter(({ target, isLoaded, workload }) => {
     // The db_bench benchmarks share one probe per durability level.
     return target === "engine" && (!isLoaded || workload.dbBench !== undefined);
   });
-  if (engines.length > 0) trial.onBegin?.();
+  if (engines.length > 0) options.onBegin?.();
   for (const run of engines) {
-    const key = keyOf(run);
-    if (rows.has(key) || rows.size === TRIALS_MAX || trial.signal.aborted) continue;
-    const row = await tryRun(run, trial);
+    const key = getProbeKey(run);
+    if (rows.has(key) || rows.size === PROBES_MAX || options.signal.aborted) continue;
+    const row = await runProbe(run, options);
     rows.set(key, row);
-    rowsOfEngines.set(run.engine, row);
+    rowsByEngine.set(run.engine, row);
   }
   return (run) => {
     if (run.target !== "engine") return undefined;
-    const key = keyOf(run);
-    const row = rows.has(key) ? rows.get(key) : rowsOfEngines.get(run.engine);
-    return row && rateOf(run, row);
+    const key = getProbeKey(run);
+    const row = rows.has(key) ? rows.get(key) : rowsByEngine.get(run.engine);
+    return row && computeRate(run, row);
   };
 }
 
 /** Half reads and half writes, so that one probe gives the latency of both. */
 const MIXED = { name: "workloada", properties: { writeallfields: "true" } };
 
-function keyOf(run: PlannedRun): string {
+function getProbeKey(run: PlannedRun): string {
   const { engine, engineSettings, durability, clients } = run;
-  return JSON.stringify([engine, engineSettings, durability, clients, triedWorkload(run)]);
+  return JSON.stringify([engine, engineSettings, durability, clients, buildProbeWorkload(run)]);
 }
 
-function triedWorkload({ workload: { dbBench, ...workload } }: PlannedRun): RunWorkload {
-  const fitting = Math.max(1, Math.floor(TRIAL_BYTES / Math.max(1, workload.valueBytes)));
-  const sizes = { records: Math.min(TRIAL_RECORDS, fitting), operations: 0 };
-  const length = { warmupOperations: TRIAL_WARMUP, seconds: TRIAL_SECONDS };
+function buildProbeWorkload({ workload: { dbBench, ...workload } }: PlannedRun): RunWorkload {
+  const maxRecords = Math.max(1, Math.floor(PROBE_BYTES / Math.max(1, workload.valueBytes)));
+  const sizes = { records: Math.min(PROBE_RECORDS, maxRecords), operations: 0 };
+  const length = { warmupOperations: PROBE_WARMUP_OPERATIONS, seconds: PROBE_SECONDS };
   // Not every db_bench benchmark is a stream of operations that can run for a set time, so the
   // probe uses a mixed workload instead.
   return { ...workload, ...sizes, ...length, ...(dbBench && MIXED) };
 }
 
 /** Returns undefined if the probe fails; the real run will report the error. */
-async function tryRun(
+async function runProbe(
   { finds: _, ...run }: PlannedRun,
-  { execute, signal }: TrialOptions,
+  { execute, signal }: ProbeOptions,
 ): Promise<Row | undefined> {
-  const tried = { ...run, workload: triedWorkload(run), offer: { kind: "closed" } } as const;
-  return execute(tried, { signal, progress: SILENT }).catch(() => undefined);
+  const probe = { ...run, workload: buildProbeWorkload(run), offer: { kind: "closed" } } as const;
+  return execute(probe, { signal, progress: SILENT_PROGRESS }).catch(() => undefined);
 }
 
-function rateOf({ workload }: PlannedRun, row: Row): number | undefined {
+function computeRate({ workload }: PlannedRun, row: Row): number | undefined {
   const { operations, opsPerSec, warmup, perOperation, latencyNs } = row;
   // A slow engine may use up the probe's time during the warm-up.
   const rate = operations > 0 ? opsPerSec : (1000 * warmup.operations) / warmup.ms;

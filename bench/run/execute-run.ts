@@ -14,7 +14,7 @@ import type { HistoryEvent } from "../../cluster/checking/history.ts";
 import type { Engine, EngineStats } from "../../engines/engine.ts";
 import { engineNames } from "../../engines/registry.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { faultText, levelWords } from "../../reports/analysis/groups.ts";
+import { formatExternalLevels, formatRowFault } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
@@ -23,26 +23,30 @@ import { GeneratorThreads } from "../agents/generators.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
 import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
-import { type RunProgress, SILENT } from "../measure/progress.ts";
+import { type RunProgress, SILENT_PROGRESS } from "../measure/progress.ts";
 import {
-  availabilityOf,
-  countOf,
+  computeAvailability,
+  countRowOperations,
   makeRow,
-  measuredNow,
   type Settle,
   type Settling,
-  WRITES,
+  stampMeasuredAt,
+  WRITE_OPERATION_NAMES,
 } from "../measure/result.ts";
-import { type Measured, makeWorkload, type SharedWorkload } from "../measure/shared-workload.ts";
+import {
+  type MeasuredOutcome,
+  makeWorkload,
+  type SharedWorkload,
+} from "../measure/shared-workload.ts";
 import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
-import { expectTree } from "../measure/tree-model.ts";
+import { predictTree } from "../measure/tree-model.ts";
 import { type LiveState, Watch } from "../measure/watch.ts";
-import { withoutDebt } from "../measure/without-debt.ts";
+import { throttleToCompactions } from "../measure/without-debt.ts";
 import type {
   KeptFolder,
   PlannedRun,
-  PlannedStart,
+  PlannedTrial,
   RecordChanges,
   RunWorkload,
 } from "../plan/planned-run.ts";
@@ -50,19 +54,19 @@ import { isVirtual, type TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
-import { toldFaults, withCommands } from "../targets/command-faults.ts";
+import { toRowFaults, withCommandFaults } from "../targets/command-faults.ts";
 import {
-  engineTarget,
-  type JudgedStore,
+  type CheckedStore,
+  createEngineTarget,
   type RunTarget,
-  type RunTargetParts,
-  sharedWorkloadOf,
+  type RunTargetOptions,
+  toSharedWorkload,
 } from "../targets/run-target.ts";
-import { makeCold } from "./cold.ts";
-import { readAtTheEnd } from "./final-reads.ts";
-import { beginRun, closeStore, endLoad, openStore } from "./kept-stores.ts";
+import { evictFromPageCache } from "./cold.ts";
+import { runFinalReads } from "./final-reads.ts";
+import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./kept-stores.ts";
 import { addNetworkModel } from "./network-model.ts";
-import { foundNotes, hasOneClient, measureShape, writesAll } from "./shapes.ts";
+import { hasOneClient, listFoundKeyNotes, measureShape, writesAllRecords } from "./shapes.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -78,11 +82,11 @@ export interface RunObserver {
   /** Called before and after the measured part; see `Settle`. */
   readonly settle?: Settle;
   /**
-   * Called after each run of a sample trial (see `isSample` in `PlannedStart`). The engine's
+   * Called after each run of a sample trial (see `isSample` in `PlannedTrial`). The engine's
    * background work after the run is reported only here and not in a row, because several runs may
    * have caused it.
    */
-  readonly onKept?: (account: StoreAccount) => void;
+  readonly onStoreActivity?: (activity: StoreActivity) => void;
   /** Receives what workers write to stdout and stderr; without it, their output is dropped. */
   readonly onOutput?: OnOutput | undefined;
   /** Prints the status lines of YCSB. */
@@ -90,7 +94,7 @@ export interface RunObserver {
 }
 
 /** The changes that the runs of a trial have made to their store, including the warm-ups. */
-export interface StoreAccount extends RecordChanges {
+export interface StoreActivity extends RecordChanges {
   /** Time that it took to open the store. */
   readonly openMs: number;
   readonly writes: number;
@@ -104,7 +108,8 @@ export interface StoreAccount extends RecordChanges {
 export type ExecuteRun = (run: PlannedRun, observer: RunObserver) => Promise<Row>;
 
 /** The environment of a run in real time, as opposed to virtual time. */
-interface RealTime extends Pick<RunTargetParts, "agents" | "threads" | "credentials" | "tls"> {
+interface RealTimeEnvironment
+  extends Pick<RunTargetOptions, "agents" | "threads" | "credentials" | "tls"> {
   readonly clock: Clock;
   readonly timer: Timer;
   /** The parent of the temporary data directory. */
@@ -113,21 +118,23 @@ interface RealTime extends Pick<RunTargetParts, "agents" | "threads" | "credenti
   readonly allowsCommands?: boolean;
 }
 
-const REST_NS = 1e9;
+const REPLICATION_WAIT_NS = 1e9;
 const LOADING_CLIENTS = 64;
 
 /** Cluster and server targets are imported lazily, so virtual-time threads never load them. */
 const TARGETS = {
-  engine: engineTarget,
-  process: async (parts) => (await import("../targets/cluster-target.ts")).inProcessTarget(parts),
-  processes: async (parts) => (await import("../targets/process-target.ts")).processesTarget(parts),
-  remote: async (parts) => (await import("../targets/process-target.ts")).remoteTarget(parts),
-  store: async (parts) => (await import("../targets/store-target.ts")).storeTarget(parts),
-} as const satisfies Partial<Record<TargetKind, (parts: RunTargetParts) => Promise<RunTarget>>>;
+  engine: createEngineTarget,
+  process: async (parts) =>
+    (await import("../targets/cluster-target.ts")).createInProcessTarget(parts),
+  processes: async (parts) =>
+    (await import("../targets/process-target.ts")).createProcessesTarget(parts),
+  remote: async (parts) => (await import("../targets/process-target.ts")).createRemoteTarget(parts),
+  store: async (parts) => (await import("../targets/store-target.ts")).createStoreTarget(parts),
+} as const satisfies Partial<Record<TargetKind, (parts: RunTargetOptions) => Promise<RunTarget>>>;
 
-/** Executes a trial like `executeStart`, in whichever process or thread the store runs. */
-export type ExecuteStart = (
-  start: PlannedStart,
+/** Executes a trial like `executeRealTimeTrial`, in whichever process or thread the store runs. */
+export type TrialExecutor = (
+  trial: PlannedTrial,
   observer: RunObserver,
 ) => AsyncGenerator<Row, void, undefined>;
 
@@ -136,43 +143,43 @@ export type ExecuteStart = (
  * run yields a partial row and no further run starts. Rejects with EngineError, ClusterError,
  * StoreError or WorkloadError.
  */
-export async function* executeStart(
-  { rehearsal = [], ...start }: PlannedStart,
+export async function* executeRealTimeTrial(
+  { rehearsal = [], ...trial }: PlannedTrial,
   observer: RunObserver,
-  real: RealTime,
+  environment: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal } = observer;
-  const small = { runs: rehearsal };
+  const rehearsalTrial = { runs: rehearsal };
   // The rehearsal (unmeasured runs that warm up the JIT compiler) uses the same generator threads,
   // so that their code is compiled too.
   const threads = new GeneratorThreads();
   try {
     for await (const _row of executeRuns(
-      small,
-      { signal, progress: SILENT },
-      { ...real, threads },
+      rehearsalTrial,
+      { signal, progress: SILENT_PROGRESS },
+      { ...environment, threads },
     ));
-    yield* executeRuns(start, observer, { ...real, threads });
+    yield* executeRuns(trial, observer, { ...environment, threads });
   } finally {
     await threads.end();
   }
 }
 
 async function* executeRuns(
-  { runs, kept, isSample = false }: PlannedStart,
+  { runs, kept, isSample = false }: PlannedTrial,
   observer: RunObserver,
-  { clock, timer, dataParent, allowsCommands = false, ...from }: RealTime,
+  { clock, timer, dataParent, allowsCommands = false, ...loadSource }: RealTimeEnvironment,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, progress, onOutput } = observer;
   const watch = new Watch(clock);
   watch.onState = observer.onState;
   const dataDir = new DataDir(dataParent);
-  const warn = (line: string) => progress.leftOut(line);
+  const warn = (line: string) => progress.reportSkipped(line);
   let folder = kept;
   try {
-    for (let left = runs; left.length > 0; ) {
-      const run = left[0]!;
-      if (folder !== undefined) openStore(folder, isSample);
+    for (let remaining = runs; remaining.length > 0; ) {
+      const run = remaining[0]!;
+      if (folder !== undefined) markStoreOpen(folder, isSample);
       const kind = run.target;
       assert(
         kind !== "sim" && kind !== "computed",
@@ -188,22 +195,27 @@ async function* executeRuns(
         watch,
         warn,
         onOutput,
-        ...from,
+        ...loadSource,
       };
-      const target = withCommands(await TARGETS[kind](parts), run.faults, {
+      const target = withCommandFaults(await TARGETS[kind](parts), run.faults, {
         timer,
         signal,
         dir: dataDir.path,
         mayRun: allowsCommands,
         warn,
       });
-      const how = { kept: folder, isSample };
-      const ended = yield* executeOnOneFilling(target, left, { ...observer, watch }, how);
-      if (folder !== undefined) closeStore(folder);
-      left = signal.aborted ? [] : left.slice(ended);
+      const storeOptions = { kept: folder, isSample };
+      const completedCount = yield* executeOnSameDataSet(
+        target,
+        remaining,
+        { ...observer, watch },
+        storeOptions,
+      );
+      if (folder !== undefined) markStoreClosed(folder);
+      remaining = signal.aborted ? [] : remaining.slice(completedCount);
       // A measured fill must not use the kept store, because it leaves different records than a
       // load does.
-      folder &&= left[0]?.finds === "empty" ? undefined : { dir: folder.dir };
+      folder &&= remaining[0]?.finds === "empty" ? undefined : { dir: folder.dir };
     }
   } finally {
     dataDir.close();
@@ -211,13 +223,17 @@ async function* executeRuns(
 }
 
 /** Executes a run on an existing target, as is needed in virtual time (worker/run-thread.ts). */
-export function executeOn(target: RunTarget, run: PlannedRun, observer: RunObserver): Promise<Row> {
-  const execute = () => onlyRow(executeOnOneFilling(target, [run], observer));
-  return target.live?.(execute) ?? execute();
+export function executeOnTarget(
+  target: RunTarget,
+  run: PlannedRun,
+  observer: RunObserver,
+): Promise<Row> {
+  const execute = () => awaitSingleRow(executeOnSameDataSet(target, [run], observer));
+  return target.runInVirtualTime?.(execute) ?? execute();
 }
 
 /** Waits for a single-run trial to finish and returns its row. */
-export async function onlyRow(rows: AsyncIterable<Row>): Promise<Row> {
+export async function awaitSingleRow(rows: AsyncIterable<Row>): Promise<Row> {
   let only: Row | undefined;
   for await (const row of rows) only = row;
   return only!;
@@ -227,23 +243,23 @@ export async function onlyRow(rows: AsyncIterable<Row>): Promise<Row> {
  * Executes runs on one loaded data set, stopping before the first run that needs different records.
  * Yields their rows, returns their number, and closes the store.
  */
-export async function* executeOnOneFilling(
+export async function* executeOnSameDataSet(
   target: RunTarget,
   runs: readonly PlannedRun[],
   observer: RunObserver,
-  { kept, isSample = false }: Partial<Omit<OnStore, "account">> = {},
+  { kept, isSample = false }: Partial<Omit<StoreState, "activity">> = {},
 ): AsyncGenerator<Row, number, undefined> {
   const changes = kept?.changes ?? { inserted: 0, deleted: 0 };
-  const account = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
-  const on = { account, kept, isSample };
+  const activity = { ...changes, openMs: 0, writes: 0, leftBytes: 0 };
+  const storeState = { activity, kept, isSample };
   try {
-    let held: string | undefined;
+    let heldRecords: string | undefined;
     for (const [i, run] of runs.entries()) {
-      const execution = new Execution(run, observer, target, on);
-      if (i > 0 && (observer.signal.aborted || !execution.canFollow(held))) return i;
-      if (i === 0 && run.finds !== "empty" && target.isLeft !== true) await execution.load();
-      const row = await execution.toRow(runs[i + 1]);
-      held = execution.leaves(row);
+      const execution = new Execution(run, observer, target, storeState);
+      if (i > 0 && (observer.signal.aborted || !execution.canFollow(heldRecords))) return i;
+      if (i === 0 && run.finds !== "empty" && target.isPreloaded !== true) await execution.load();
+      const row = await execution.execute(runs[i + 1]);
+      heldRecords = execution.identifyRemainingRecords(row);
       yield row;
       if (execution.failure !== undefined) throw execution.failure;
     }
@@ -258,18 +274,18 @@ export async function* executeOnOneFilling(
 }
 
 /** Information for a run's row in addition to the measured values. */
-interface Around {
+interface RunMetadata {
   readonly statsBefore: EngineStats;
   readonly settling?: Settling | undefined;
   readonly leftBytes?: number | undefined;
-  readonly seen: Staleness | undefined;
+  readonly staleness: Staleness | undefined;
 }
 
 /**
  * Removes the target, engine settings and availability from a row, for results in which all rows
  * share the same plan.
  */
-export function withoutPlan({
+export function stripPlanFields({
   target: _target,
   engineSettings: _settings,
   availability: _availability,
@@ -279,8 +295,8 @@ export function withoutPlan({
 }
 
 /** The state of the store that the runs of a trial share and update. */
-interface OnStore {
-  readonly account: { -readonly [Key in keyof StoreAccount]: StoreAccount[Key] };
+interface StoreState {
+  readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
   readonly isSample: boolean;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
@@ -294,7 +310,7 @@ class Execution {
   readonly #shared: SharedWorkload;
   readonly #workload: Workload;
   readonly #history: HistoryLog;
-  readonly #on: OnStore;
+  readonly #storeState: StoreState;
   /** The clients created for the warm-up, which the measured part continues to use. */
   #clients: readonly WorkloadClient[] | undefined;
   /** Notes for the row on what happened to the store before the run. */
@@ -302,12 +318,12 @@ class Execution {
   /** The fatal error that ended the run, if its row is kept. */
   failure: unknown;
 
-  constructor(run: PlannedRun, observer: RunObserver, target: RunTarget, on: OnStore) {
+  constructor(run: PlannedRun, observer: RunObserver, target: RunTarget, storeState: StoreState) {
     this.#run = run;
     this.#observer = observer;
     this.#target = target;
-    this.#on = on;
-    this.#shared = sharedWorkloadOf(run, target.judged?.oracle.centres, on.account);
+    this.#storeState = storeState;
+    this.#shared = toSharedWorkload(run, target.checked?.oracle.centres, storeState.activity);
     this.#workload = makeWorkload(this.#shared);
     // A caller that requests the history gets all events, without a limit.
     const eventsMax = observer.onHistory === undefined ? EVENTS_MAX : undefined;
@@ -318,25 +334,25 @@ class Execution {
    * Returns whether this run can reuse the store of the previous run.
    * @param held identifies the records that the previous run left in the store
    */
-  canFollow(held: string | undefined): boolean {
+  canFollow(heldRecords: string | undefined): boolean {
     const { finds = "filled" } = this.#run;
-    if (finds === "filled") return held === this.#records;
-    return finds === "as-left" && held !== undefined;
+    if (finds === "filled") return heldRecords === this.#records;
+    return finds === "as-left" && heldRecords !== undefined;
   }
 
   /**
    * Identifies the records in the store after the run; undefined if later runs cannot reuse them.
    */
-  leaves({ cutShortOf }: Row): string | undefined {
+  identifyRemainingRecords({ cutShortOf }: Row): string | undefined {
     const { finds = "filled" } = this.#run;
     const { kinds } = this.#workload;
     const isUsable = {
       filled: () => !kinds.includes(OperationKind.insert) && !kinds.includes(OperationKind.delete),
-      empty: () => cutShortOf === undefined && writesAll(this.#workload),
+      empty: () => cutShortOf === undefined && writesAllRecords(this.#workload),
       "as-left": () => true,
     };
     // A store with consistency checks is never reused: the checker must see the initial writes.
-    return isUsable[finds]() && this.#target.judged === undefined ? this.#records : undefined;
+    return isUsable[finds]() && this.#target.checked === undefined ? this.#records : undefined;
   }
 
   /**
@@ -351,16 +367,17 @@ class Execution {
 
   async load(): Promise<void> {
     const { progress, onHistory } = this.#observer;
-    const { module, judged } = this.#target;
-    if (judged !== undefined && (onHistory ?? judged.promise) !== undefined) {
-      judged.oracle.history = this.#history;
+    const { module, checked } = this.#target;
+    if (checked !== undefined && (onHistory ?? checked.promise) !== undefined) {
+      checked.oracle.history = this.#history;
     }
     progress.begin(`${this.#label} load`, false);
     await this.#target.fill(async (store) => {
       await this.#fill(store);
-      if (module.cluster !== undefined) await this.#rest();
+      if (module.cluster !== undefined) await this.#waitForReplication();
     });
-    if (this.#on.kept !== undefined && !this.#observer.signal.aborted) endLoad(this.#on.kept);
+    if (this.#storeState.kept !== undefined && !this.#observer.signal.aborted)
+      markStoreLoaded(this.#storeState.kept);
     progress.end(undefined);
   }
 
@@ -368,38 +385,39 @@ class Execution {
    * Executes the run and returns its row.
    * @param next the following run, which may need to start with compactions still in progress
    */
-  async toRow(next: PlannedRun | undefined): Promise<Row> {
+  async execute(next: PlannedRun | undefined): Promise<Row> {
     const { progress, onHistory, settle } = this.#observer;
-    const { judged, clock } = this.#target;
-    const { kept } = this.#on;
+    const { checked, clock } = this.#target;
+    const { kept } = this.#storeState;
     if (kept !== undefined) {
-      beginRun(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
+      markRunStarted(kept, this.#workload, this.#run.workload.dbBench?.writer !== undefined);
       this.#notes.push(...(kept.notes ?? []));
     }
     const startNs = clock.now();
     const opened = await this.#target.open(this.#run.durability);
-    this.#on.account.openMs ||= (clock.now() - startNs) / 1e6;
+    this.#storeState.activity.openMs ||= (clock.now() - startNs) / 1e6;
     const before = await settle?.(opened, this.#run.isUnsettled);
-    const store = await this.#cooled(opened);
+    const store = await this.#reopenIfCold(opened);
     progress.begin(this.#label, true);
     await this.#warmUp(store);
     const statsBefore = store.stats();
-    judged?.oracle.reset();
+    checked?.oracle.reset();
     const outcome = await this.#measure(store);
     this.failure = outcome.failure;
     this.#target.checkMemory?.();
     // A run that has already failed produces a partial row with its own reason.
     if (outcome.failure === undefined) checkCompactions(store.stats());
     const settling = await settle?.(store, next?.isUnsettled);
-    await this.#target.recovered?.();
-    const unread = judged === undefined ? 0 : await readAtTheEnd(judged, () => this.#rest());
-    if (judged !== undefined) onHistory?.(this.#history.events);
-    const told = unread === 0 ? {} : { unread };
-    const seen = judged && { ...this.#staleness(judged), ...told };
+    await this.#target.recover?.();
+    const unread =
+      checked === undefined ? 0 : await runFinalReads(checked, () => this.#waitForReplication());
+    if (checked !== undefined) onHistory?.(this.#history.events);
+    const reportedFaults = unread === 0 ? {} : { unread };
+    const staleness = checked && { ...this.#computeStaleness(checked), ...reportedFaults };
     const settled = { settling, leftBytes: before?.leftBytes };
-    if (this.#on.isSample) this.#tell(settled);
-    const around = { statsBefore, seen, ...(this.#on.isSample ? {} : settled) };
-    const row = this.#rowOf(store, outcome, around, unread);
+    if (this.#storeState.isSample) this.#reportActivity(settled);
+    const metadata = { statsBefore, staleness, ...(this.#storeState.isSample ? {} : settled) };
+    const row = this.#buildRow(store, outcome, metadata, unread);
     progress.end(row);
     return row;
   }
@@ -408,9 +426,9 @@ class Execution {
    * For a cold run, closes the store so that no compaction touches its files, evicts them from the
    * page cache, and reopens it.
    */
-  async #cooled(opened: MeasuredStore): Promise<MeasuredStore> {
+  async #reopenIfCold(opened: MeasuredStore): Promise<MeasuredStore> {
     if (!this.#isCold) return opened;
-    this.#notes.push(makeCold(await this.#target.shut!()));
+    this.#notes.push(evictFromPageCache(await this.#target.closeTemporarily!()));
     return this.#target.open(this.#run.durability);
   }
 
@@ -419,16 +437,16 @@ class Execution {
     return this.#run.cold === true && this.#run.finds !== "empty";
   }
 
-  #tell({ settling, leftBytes = 0 }: Pick<Around, "settling" | "leftBytes">): void {
-    const { account } = this.#on;
-    account.settling = settling;
-    account.leftBytes = Math.max(account.leftBytes, leftBytes, settling?.leftBytes ?? 0);
-    this.#observer.onKept?.({ ...account });
+  #reportActivity({ settling, leftBytes = 0 }: Pick<RunMetadata, "settling" | "leftBytes">): void {
+    const { activity } = this.#storeState;
+    activity.settling = settling;
+    activity.leftBytes = Math.max(activity.leftBytes, leftBytes, settling?.leftBytes ?? 0);
+    this.#observer.onStoreActivity?.({ ...activity });
   }
 
   get #label(): string {
     const { name, cluster } = this.#target.module;
-    return `${name}${levelWords(cluster)} ${this.#benchmark}`;
+    return `${name}${formatExternalLevels(cluster)} ${this.#benchmark}`;
   }
 
   get #benchmark(): string {
@@ -436,8 +454,8 @@ class Execution {
   }
 
   /** Waits for writes to reach the replicas that were not part of the write quorum. */
-  #rest(): Promise<void> {
-    return new Promise((resolve) => this.#target.timer.after(REST_NS, resolve));
+  #waitForReplication(): Promise<void> {
+    return new Promise((resolve) => this.#target.timer.after(REPLICATION_WAIT_NS, resolve));
   }
 
   /** Loads the records without measuring. */
@@ -446,10 +464,10 @@ class Execution {
     // Load servers with many clients: they batch concurrent writes, whereas a single client would
     // wait for each write.
     const clients = Math.max(this.#run.clients, target === "store" ? LOADING_CLIENTS : 0);
-    const phase = this.#phase(store);
+    const phase = this.#createPhaseOptions(store);
     // Load engines in batches, so that their files do not depend on the number of measured clients.
     if (target === "engine") {
-      this.#on.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
+      this.#storeState.loadedBytes = await loadInBatches({ ...phase, engine: store as Engine });
       return;
     }
     await runPhase({
@@ -475,41 +493,44 @@ class Execution {
     await this.#measure(store, warmupSeconds);
   }
 
-  async #measure(store: MeasuredStore, maxSeconds = this.#run.workload.seconds): Promise<Measured> {
+  async #measure(
+    store: MeasuredStore,
+    maxSeconds = this.#run.workload.seconds,
+  ): Promise<MeasuredOutcome> {
     const { workload, clients, offer, latency = true, isLoad, keepsFailed, spin } = this.#run;
     const { status } = this.#observer;
     const { clock, timer } = this.#target;
     const isWaiting = this.#run.waitForCompactions === true;
-    const engine = isWaiting ? withoutDebt(store as Engine, timer, clock) : store;
+    const engine = isWaiting ? throttleToCompactions(store as Engine, timer, clock) : store;
     const run: RunOptions<MeasuredStore> = {
-      ...this.#phase(engine),
+      ...this.#createPhaseOptions(engine),
       phase: isLoad ? "load" : "run",
       clients,
       offer,
       latency,
-      ...sharesOf(workload, this.#workload),
+      ...splitOperations(workload, this.#workload),
       onBegin: () => this.#target.injectFaults(this.#run.faults),
       ...(this.#clients && { runClients: this.#clients }),
       ...(maxSeconds === undefined ? {} : { maxSeconds }),
-      ...(isLoad && insertRetryOf(this.#run)),
+      ...(isLoad && createInsertRetry(this.#run)),
       ...(keepsFailed && { keepsFailed }),
       ...(spin && { spin }),
       ...(status && { status }),
     };
     // Only engines support special benchmark shapes (shapes.ts) or several load generators.
     const engineRun = run as unknown as RunOptions;
-    const outcome: Measured = await (measureShape(engineRun, workload) ??
+    const outcome: MeasuredOutcome = await (measureShape(engineRun, workload) ??
       this.#target.measure?.(engineRun, this.#shared, this.#run) ??
       runPhase(run));
-    const { account } = this.#on;
+    const { activity } = this.#storeState;
     // Count only consecutive inserts: later runs insert the keys after a gap again.
-    account.inserted += outcome.insertedInARow ?? countOf(outcome, ["INSERT"]);
-    account.deleted += countOf(outcome, ["DELETE"]);
-    account.writes += countOf(outcome, WRITES);
+    activity.inserted += outcome.contiguousInserts ?? countRowOperations(outcome, ["INSERT"]);
+    activity.deleted += countRowOperations(outcome, ["DELETE"]);
+    activity.writes += countRowOperations(outcome, WRITE_OPERATION_NAMES);
     return outcome;
   }
 
-  #phase(store: MeasuredStore) {
+  #createPhaseOptions(store: MeasuredStore) {
     const { signal, progress, watch } = this.#observer;
     const { clock, timer } = this.#target;
     const { kinds } = this.#workload;
@@ -525,17 +546,17 @@ class Execution {
         this.#run.workload.dbBench === undefined &&
         !kinds.includes(OperationKind.delete) &&
         !(this.#workload instanceof TraceWorkload && this.#workload.trace.missCount > 0) &&
-        !this.#on.isSample,
+        !this.#storeState.isSample,
       onProgress: progress.update.bind(progress),
-      onMeasurement: () => this.#target.judged?.oracle.reset(),
+      onMeasurement: () => this.#target.checked?.oracle.reset(),
       ...(watch && { watch }),
     };
   }
 
-  #rowOf(
+  #buildRow(
     store: MeasuredStore,
-    outcome: Measured,
-    { seen, ...around }: Around,
+    outcome: MeasuredOutcome,
+    { staleness, ...metadata }: RunMetadata,
     unread: number,
   ): Row {
     const { repeat, workload, clients, target, faults, engineSettings } = this.#run;
@@ -545,24 +566,24 @@ class Execution {
     const valueBytes = isTrace ? this.#workload.recordBytesMax : workload.valueBytes;
     const { module, durability = this.#run.durability } = this.#target;
     const notes = [...(module.notes ?? []), ...(this.#run.notes ?? []), ...this.#notes];
-    if (workload.dbBench !== undefined) notes.push(...foundNotes(this.#workload, outcome));
+    if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(this.#workload, outcome));
     if (this.#workload instanceof TraceWorkload) notes.push(...this.#workload.notes);
     if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
     if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
-      const why =
+      const reason =
         "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
-      notes.push(`the whole run is slower than one without a partition fault: ${why}`);
+      notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
     }
-    const told = toldFaults(faults);
-    const lastedMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
-    for (const fault of told.filter(({ atMs }) => atMs > lastedMs)) {
-      notes.push(`the run ended before this fault was injected: ${faultText(fault)}`);
+    const reportedFaults = toRowFaults(faults);
+    const durationMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
+    for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
+      notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
     }
     const row = makeRow(
       {
         module,
         engine: store,
-        ...around,
+        ...metadata,
         benchmark: this.#benchmark,
         run: repeat,
         durability,
@@ -571,8 +592,8 @@ class Execution {
         valueBytes,
         cacheBytes,
         notes,
-        isDisturbed: faults.length > 0,
-        isKept: this.#on.isSample,
+        hasFaults: faults.length > 0,
+        isKept: this.#storeState.isSample,
       },
       outcome,
     );
@@ -580,19 +601,19 @@ class Execution {
       ...row,
       target,
       engineSettings,
-      ...(!isVirtual(this.#run) && measuredNow()),
+      ...(!isVirtual(this.#run) && stampMeasuredAt()),
       ...(isExternal(this.#run) && { external: true }),
       ...(this.#isCold && { cold: true }),
       ...(memoryBytes !== undefined && { memoryBytes }),
       ...(this.#run.waitForCompactions === true && { waitForCompactions: true }),
       ...this.#conditions,
       ...this.#dataBytes,
-      ...(faults.length === 0 ? {} : { faults: told }),
-      ...(row.operations === 0 ? {} : { availability: availabilityOf(outcome) }),
-      ...(seen === undefined ? {} : { staleness: seen }),
+      ...(faults.length === 0 ? {} : { faults: reportedFaults }),
+      ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
+      ...(staleness === undefined ? {} : { staleness }),
     } as Row;
     const isModelled = this.#run.waitForCompactions === true && this.#run.engine === "lsm";
-    return isModelled ? { ...full, model: expectTree(full, this.#isUniform) } : full;
+    return isModelled ? { ...full, model: predictTree(full, this.#isUniform) } : full;
   }
 
   /** Whether all keys are written equally often. */
@@ -610,19 +631,19 @@ class Execution {
 
   /** The size of the loaded data, if the runs have neither added nor removed records. */
   get #dataBytes(): Pick<Row, "dataBytes"> {
-    const { loadedBytes, account } = this.#on;
-    const isSame = account.inserted + account.deleted === 0;
+    const { loadedBytes, activity } = this.#storeState;
+    const isSame = activity.inserted + activity.deleted === 0;
     return !loadedBytes || !isSame ? {} : { dataBytes: loadedBytes };
   }
 
-  #staleness({ oracle, promise, keepsWrites }: JudgedStore): Staleness {
-    const figures = addNetworkModel(oracle.figures(), this.#run, this.#target);
-    if (promise === undefined) return figures;
+  #computeStaleness({ oracle, promise, keepsWrites }: CheckedStore): Staleness {
+    const measured = addNetworkModel(oracle.computeStaleness(), this.#run, this.#target);
+    if (promise === undefined) return measured;
     oracle.history = undefined;
     this.#history.keepAtMost(EVENTS_MAX);
     const kept = keepsWrites === true && { keepsWrites };
-    const linearizable = promise.judge(this.#history);
-    return { ...figures, promise: promise.name, ...kept, linearizable };
+    const linearizable = promise.check(this.#history);
+    return { ...measured, promise: promise.name, ...kept, linearizable };
   }
 }
 
@@ -635,7 +656,9 @@ function isExternal({ target, engine }: PlannedRun): boolean {
 }
 
 /** Each pause lasts 0.8 to 1.2 times the mean, as in YCSB. */
-function insertRetryOf({ insertRetry, seed }: PlannedRun): { readonly insertRetry?: InsertRetry } {
+function createInsertRetry({ insertRetry, seed }: PlannedRun): {
+  readonly insertRetry?: InsertRetry;
+} {
   if (insertRetry === undefined) return {};
   const { limit, keepGoing, pauseSec } = insertRetry;
   const random = new Random(seed).split("retries");
@@ -647,7 +670,7 @@ function insertRetryOf({ insertRetry, seed }: PlannedRun): { readonly insertRetr
  * Splits the operations between warm-up and measurement. A workload may have fewer operations than
  * requested, which shortens both in proportion.
  */
-function sharesOf(
+function splitOperations(
   { operations, warmupOperations, dbBench, core }: RunWorkload,
   { operationCount }: Workload,
 ) {

@@ -4,22 +4,22 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
 import type { Timer } from "../measure/timer.ts";
-import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { isVirtual } from "../spec/targets.ts";
-import type { RunTargetParts } from "../targets/run-target.ts";
-import { executeStart, type RunObserver } from "./execute-run.ts";
+import type { RunTargetOptions } from "../targets/run-target.ts";
+import { executeRealTimeTrial, type RunObserver } from "./execute-run.ts";
 import type { VirtualRun } from "./worker/run-thread.ts";
-import { passOn, type RunNote } from "./worker/trial-messages.ts";
-import { executeApart } from "./worker/trial-process.ts";
+import { dispatchRunNote, type RunNote } from "./worker/trial-messages.ts";
+import { executeInChildProcess } from "./worker/trial-process.ts";
 import { WorkThread } from "./worker/work-thread.ts";
 
 /** The agents that send the load, and the credentials for a running cluster. */
-export interface LoadSource extends Pick<RunTargetParts, "agents" | "credentials" | "tls"> {
+export interface LoadSource extends Pick<RunTargetOptions, "agents" | "credentials" | "tls"> {
   /** Whether faults may run user-supplied commands. They run in this process, never in agents. */
   readonly allowsCommands?: boolean;
 }
 
-type WorkerOptions = Parameters<typeof executeApart>[2];
+type WorkerOptions = Parameters<typeof executeInChildProcess>[2];
 
 interface TrialOptions extends WorkerOptions {
   readonly clock: Clock;
@@ -27,9 +27,12 @@ interface TrialOptions extends WorkerOptions {
   readonly source?: LoadSource | undefined;
 }
 
-/** Yields one row for each run. Rejects with the errors of `executeStart`, or with ToldFailure. */
+/**
+ * Yields one row for each run. Rejects with the errors of `executeRealTimeTrial`, or with
+ * ForwardedFailure.
+ */
 export type ExecuteTrial = (
-  trial: PlannedStart,
+  trial: PlannedTrial,
   observer: RunObserver,
   options: TrialOptions,
 ) => AsyncGenerator<Row, void, undefined>;
@@ -37,9 +40,10 @@ export type ExecuteTrial = (
 export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
   const [first] = trial.runs as [PlannedRun];
   const { clock, timer, dataParent, source } = options;
-  if (first.target === "engine" || trial.isSample) yield* executeApart(trial, observer, options);
+  if (first.target === "engine" || trial.isSample)
+    yield* executeInChildProcess(trial, observer, options);
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);
-  else yield* executeStart(trial, observer, { ...source, clock, timer, dataParent });
+  else yield* executeRealTimeTrial(trial, observer, { ...source, clock, timer, dataParent });
 };
 
 async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<Row> {
@@ -51,7 +55,7 @@ async function executeInThread(run: PlannedRun, observer: RunObserver): Promise<
     const row = await thread.run(
       task,
       observer.signal,
-      (note) => passOn(note, observer),
+      (note) => dispatchRunNote(note, observer),
       observer.onOutput,
     );
     thread.release();

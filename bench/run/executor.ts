@@ -1,13 +1,13 @@
 // Creates the executors of a benchmark, whose trials share the machine in time slices.
 
 import { Random } from "../../workloads/random.ts";
-import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { MemoryGroup } from "../system/memory-group.ts";
 import type { HostContext } from "./context.ts";
-import { type ExecuteRun, type ExecuteStart, onlyRow } from "./execute-run.ts";
+import { awaitSingleRow, type ExecuteRun, type TrialExecutor } from "./execute-run.ts";
 import { executeTrial, type LoadSource } from "./execute-trial.ts";
 import type { KeptStores } from "./kept-stores.ts";
-import { Turns } from "./worker/time-slices.ts";
+import { TimeSliceScheduler } from "./worker/time-slices.ts";
 
 export interface ExecutorOptions {
   /** The parent of the temporary data directories. */
@@ -21,23 +21,29 @@ export interface ExecutorOptions {
    * Returns the memory-limit cgroup that all trials of a store share. Default: a new cgroup per
    * trial.
    */
-  readonly findGroup?: (trial: PlannedStart) => MemoryGroup | undefined;
+  readonly findGroup?: (trial: PlannedTrial) => MemoryGroup | undefined;
   /** After this time an engine's process is killed and its trial fails. Default: no limit. */
   readonly limitMs?: number;
 }
 
 /** Concurrent trials of one executor alternate in time slices, so they never run simultaneously. */
-export function createExecutor(context: HostContext, options: ExecutorOptions): ExecuteStart {
+export function createExecutor(context: HostContext, options: ExecutorOptions): TrialExecutor {
   const { clock, timer, executeTrial: execute = executeTrial } = context;
   const { seed = 0, stores, findGroup, ...shared } = options;
-  const turns = new Turns(new Random(seed).split("turns"));
+  const timeSlices = new TimeSliceScheduler(new Random(seed).split("turns"));
   return (trial, observer) => {
-    const executeOne = (each: PlannedStart) => {
-      return execute(each, observer, { ...shared, clock, timer, turns, group: findGroup?.(trial) });
+    const executeOne = (plannedTrial: PlannedTrial) => {
+      return execute(plannedTrial, observer, {
+        ...shared,
+        clock,
+        timer,
+        timeSlices,
+        group: findGroup?.(trial),
+      });
     };
     if (stores === undefined || trial.runs[0]!.target !== "engine") return executeOne(trial);
-    const tell = (line: string) => observer.progress.leftOut(line);
-    return stores.on(trial, { seed, tell }, executeOne);
+    const notify = (line: string) => observer.progress.reportSkipped(line);
+    return stores.executeOnKeptStore(trial, { seed, notify }, executeOne);
   };
 }
 
@@ -46,7 +52,7 @@ export function createRunExecutor(context: HostContext, options: ExecutorOptions
   const execute = createExecutor(context, options);
   return (run, observer) => {
     const rehearsal = run.cold ? [planRehearsal(run)] : [];
-    return onlyRow(execute({ runs: [run], rehearsal }, observer));
+    return awaitSingleRow(execute({ runs: [run], rehearsal }, observer));
   };
 }
 

@@ -10,9 +10,12 @@ export function describeFailedRows({ rows }: Result): string | undefined {
     const count = `${failed.length} of ${rows.length}`;
     return `${count} runs failed; first failure: ${engine} ${benchmark}: ${failure}`;
   }
-  const cut = rows.find((row) => row.partial);
-  if (cut !== undefined) {
-    return `the result is partial: ${cut.engine} ${cut.benchmark}: ${cut.notes.join("; ")}`;
+  const partialRow = rows.find((row) => row.partial);
+  if (partialRow !== undefined) {
+    return (
+      `the result is partial: ${partialRow.engine} ${partialRow.benchmark}: ` +
+      `${partialRow.notes.join("; ")}`
+    );
   }
   // Errors during injected faults are expected, and do not fail the run.
   const withErrors = rows.filter((row) => row.errors > 0 && row.faults === undefined);

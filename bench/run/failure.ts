@@ -15,13 +15,13 @@ import type { LatencyFileError } from "../staleness/latency-file.ts";
 import type { StoreErrorCode } from "../system/store-error.ts";
 import { Exit, UsageError } from "../system/usage.ts";
 
-const ENGINE_USAGE: ReadonlySet<EngineErrorCode> = new Set([
+const ENGINE_USAGE_ERRORS: ReadonlySet<EngineErrorCode> = new Set([
   "ENGINE_UNKNOWN",
   "ENGINE_OPTION",
   "ENGINE_UNSUPPORTED",
 ]);
 
-const CLUSTER_USAGE: ReadonlySet<ClusterErrorCode> = new Set([
+const CLUSTER_USAGE_ERRORS: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_SETTINGS",
   "CLUSTER_KEYSPACE",
   "CLUSTER_CONTEXT",
@@ -34,7 +34,7 @@ const WORKLOAD_FAILURES: ReadonlySet<WorkloadErrorCode> = new Set([
 ]);
 
 const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
-  GATE_INCOMPARABLE: Exit.cannotTell,
+  GATE_INCOMPARABLE: Exit.inconclusive,
   GATE_METRIC: Exit.usage,
   GATE_HISTORY_FOREIGN: Exit.usage,
   GATE_HISTORY_FAILED: Exit.failed,
@@ -42,14 +42,16 @@ const GATE_EXITS: Readonly<Record<GateErrorCode, Exit>> = {
   GATE_RUN: Exit.failed,
 };
 
-type OtherError = InvalidRowError | LatencyFileError | StrayCallError;
+type LazyModuleError = InvalidRowError | LatencyFileError | StrayCallError;
 
 /**
  * Exit codes for the errors of modules that are slow to load and that most commands do not need.
  * These errors are recognised by code rather than by class, because every command imports this
  * file.
  */
-const OTHER_EXITS: Readonly<Record<ReportErrorCode | StoreErrorCode | OtherError["code"], Exit>> = {
+const LAZY_MODULE_EXITS: Readonly<
+  Record<ReportErrorCode | StoreErrorCode | LazyModuleError["code"], Exit>
+> = {
   MEASUREMENT_INVALID: Exit.failed,
   REPORT_JSON: Exit.failed,
   REPORT_VERSION: Exit.failed,
@@ -88,7 +90,7 @@ export interface Failure {
 }
 
 /** A failure reported by another thread. */
-export class ToldFailure extends Error {
+export class ForwardedFailure extends Error {
   readonly failure: Failure;
 
   constructor(failure: Failure) {
@@ -98,18 +100,22 @@ export class ToldFailure extends Error {
   }
 }
 
-export function failureOf(error: unknown): Failure {
-  if (error instanceof ToldFailure) return error.failure;
+export function toFailure(error: unknown): Failure {
+  if (error instanceof ForwardedFailure) return error.failure;
   if (error instanceof UsageError) return { exit: Exit.usage, code: "USAGE", line: error.message };
   const exit = findExitCode(error);
   if (exit === undefined) {
     const message = error instanceof Error ? error.message : String(error);
-    return { exit: Exit.failed, code: "FAILED", line: oneLine(`failed: ${message}`) };
+    return { exit: Exit.failed, code: "FAILED", line: joinLines(`failed: ${message}`) };
   }
   const coded = error as CodedError;
   const { code } = coded;
-  if (error instanceof WorkloadError) return { exit, code, line: oneLine(error.message) };
-  return { exit, code, line: error instanceof EngineError ? engineLine(error) : codedLine(coded) };
+  if (error instanceof WorkloadError) return { exit, code, line: joinLines(error.message) };
+  return {
+    exit,
+    code,
+    line: error instanceof EngineError ? formatEngineError(error) : formatCodedError(coded),
+  };
 }
 
 /** Returns undefined for an error that has no stable code. */
@@ -117,47 +123,49 @@ function findExitCode(error: unknown): Exit | undefined {
   const usageIf = (isUsage: boolean) => (isUsage ? Exit.usage : Exit.failed);
   if (error instanceof WorkloadError) return usageIf(!WORKLOAD_FAILURES.has(error.code));
   if (error instanceof GateError) return GATE_EXITS[error.code];
-  if (error instanceof EngineError) return usageIf(ENGINE_USAGE.has(error.code));
+  if (error instanceof EngineError) return usageIf(ENGINE_USAGE_ERRORS.has(error.code));
   if (error instanceof HistogramError) return Exit.failed;
-  if (error instanceof ClusterError) return usageIf(CLUSTER_USAGE.has(error.code));
+  if (error instanceof ClusterError) return usageIf(CLUSTER_USAGE_ERRORS.has(error.code));
   if (error instanceof HistoryError || error instanceof RingError) return Exit.usage;
   if (error instanceof VersioningError) return usageIf(error.code === "VERSION_CONTEXT");
-  return isOther(error) ? OTHER_EXITS[error.code] : undefined;
+  return isLazyModuleError(error) ? LAZY_MODULE_EXITS[error.code] : undefined;
 }
 
 type CodedError = Error & { readonly code: string };
 
-function isOther(error: unknown): error is Error & { readonly code: keyof typeof OTHER_EXITS } {
-  return error instanceof Error && Object.hasOwn(OTHER_EXITS, (error as CodedError).code);
+function isLazyModuleError(
+  error: unknown,
+): error is Error & { readonly code: keyof typeof LAZY_MODULE_EXITS } {
+  return error instanceof Error && Object.hasOwn(LAZY_MODULE_EXITS, (error as CodedError).code);
 }
 
-function codedLine(error: CodedError): string {
-  return oneLine(`${error.code}: ${error.message}`);
+function formatCodedError(error: CodedError): string {
+  return joinLines(`${error.code}: ${error.message}`);
 }
 
 /** Formats the code and message, adding the file and offset unless the message contains them. */
-function engineLine(error: EngineError): string {
+function formatEngineError(error: EngineError): string {
   const file = error.file === undefined || error.message.includes(error.file) ? "" : error.file;
   const offset = error.offset === undefined ? "" : `offset ${error.offset}`;
-  const place = error.code === "ENGINE_UNAVAILABLE" ? codePlace(error.cause) : "";
-  const known = error.message.includes(offset) ? [file] : [file, offset];
-  const where = [...known, place].filter(Boolean).join(", ");
-  return oneLine(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
+  const location = error.code === "ENGINE_UNAVAILABLE" ? findSourceLocation(error.cause) : "";
+  const missingParts = error.message.includes(offset) ? [file] : [file, offset];
+  const where = [...missingParts, location].filter(Boolean).join(", ");
+  return joinLines(`${error.code}: ${error.message}${where === "" ? "" : ` (${where})`}`);
 }
 
 /**
  * Returns the source location of an error: for a syntax error, the file and line that Node prints
  * before the stack trace, and otherwise the first stack frame outside Node. Empty if unknown.
  */
-function codePlace(error: unknown): string {
+function findSourceLocation(error: unknown): string {
   if (!(error instanceof Error) || error.stack === undefined) return "";
   const lines = error.stack.split("\n");
-  const unreadable = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
-  if (unreadable !== null) return `at ${unreadable[1]}`;
+  const syntaxErrorMatch = /^(?:file:\/\/)?(\/.*:\d+)$/.exec(lines[0]!);
+  if (syntaxErrorMatch !== null) return `at ${syntaxErrorMatch[1]}`;
   const frame = lines.find((line) => /^\s+at .*:\d+:\d+\)?$/.test(line) && !line.includes("node:"));
   return frame?.trim().replace("file://", "") ?? "";
 }
 
-function oneLine(text: string): string {
+function joinLines(text: string): string {
   return text.replace(/\s*[\r\n]+\s*/g, "; ").trim();
 }

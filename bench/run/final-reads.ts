@@ -3,51 +3,51 @@
 
 import type { StoreClient } from "../measure/store-client.ts";
 import type { KeyWrites } from "../staleness/key-writes.ts";
-import type { JudgedStore } from "../targets/run-target.ts";
+import type { CheckedStore } from "../targets/run-target.ts";
 
-const AT_A_TIME = 64;
+const CONCURRENT_READS = 64;
 
 /**
  * Several attempts are needed, because the other nodes do not immediately contact a node that has
  * come back.
  */
-const TRIES = 3;
+const ATTEMPTS_MAX = 3;
 
 /**
  * Resolves to the number of keys that could not be read.
  * @param rest waits before unreadable keys are retried.
  */
-export async function readAtTheEnd(
-  judged: JudgedStore,
-  rest: () => Promise<void>,
+export async function runFinalReads(
+  store: CheckedStore,
+  waitBeforeRetry: () => Promise<void>,
 ): Promise<number> {
-  let left = [...judged.oracle.written()];
-  for (let tries = 1; left.length > 0 && tries <= TRIES; tries++) {
-    if (tries > 1) await rest();
-    left = await readAll(judged, left);
+  let remaining = [...store.oracle.listWrittenKeys()];
+  for (let attempt = 1; remaining.length > 0 && attempt <= ATTEMPTS_MAX; attempt++) {
+    if (attempt > 1) await waitBeforeRetry();
+    remaining = await readAll(store, remaining);
   }
-  return left.length;
+  return remaining.length;
 }
 
 /** Resolves to the keys that could not be read. */
 async function readAll(
-  { client, oracle }: JudgedStore,
+  { client, oracle }: CheckedStore,
   written: readonly KeyWrites[],
 ): Promise<KeyWrites[]> {
-  const next = written.values();
+  const queue = written.values();
   const unread: KeyWrites[] = [];
   const reader = async (): Promise<void> => {
-    for (const writes of next) {
-      const values = await valuesOf(client, writes.key);
+    for (const writes of queue) {
+      const values = await readFromAllReplicas(client, writes.key);
       if (values === undefined) unread.push(writes);
-      else oracle.endKey(writes, values);
+      else oracle.checkFinalValues(writes, values);
     }
   };
-  await Promise.all(Array.from({ length: AT_A_TIME }, reader));
+  await Promise.all(Array.from({ length: CONCURRENT_READS }, reader));
   return unread;
 }
 
-async function valuesOf(
+async function readFromAllReplicas(
   client: StoreClient,
   key: Uint8Array,
 ): Promise<readonly Uint8Array[] | undefined> {

@@ -12,12 +12,12 @@ import { formatCount } from "../../reports/text/format.ts";
 import { findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { OPERATION_NAMES, OperationKind } from "../../workloads/workload.ts";
 
-const DIFFERENCE_MAX = 0.01;
+const RELATIVE_DIFFERENCE_MAX = 0.01;
 /**
  * Each store draws its own random keys. The relative difference that chance alone causes between
  * two counts is below this factor divided by sqrt(n).
  */
-const CHANCE = 3;
+const NOISE_FACTOR = 3;
 
 const READS: readonly string[] = [
   OPERATION_NAMES[OperationKind.read],
@@ -26,35 +26,35 @@ const READS: readonly string[] = [
 
 /** @param rows the rows of the db_bench suite. */
 export function markFoundKeys(rows: readonly Row[]): Row[] {
-  const found = new Map(rows.map((row) => [row, foundKeys(row)]));
+  const found = new Map(rows.map((row) => [row, countFoundKeys(row)]));
   return rows.map((row) => {
     const own = found.get(row);
     if (own === undefined) return row;
-    const beside = rows.filter((each) => {
+    const peers = rows.filter((each) => {
       return each.benchmark === row.benchmark && found.get(each) !== undefined;
     });
     const margin = Math.max(
-      DIFFERENCE_MAX,
-      CHANCE / Math.sqrt(Math.min(row.records, row.operations)),
+      RELATIVE_DIFFERENCE_MAX,
+      NOISE_FACTOR / Math.sqrt(Math.min(row.records, row.operations)),
     );
-    const others = beside
+    const differing = peers
       .map((each) => found.get(each)!)
       .filter((keys) => Math.abs(keys - own) > margin * Math.max(keys, own))
       .sort((a, b) => a - b);
-    if (2 * others.length < beside.length) return row;
-    const usual = formatCount(others[others.length >> 1]!);
+    if (2 * differing.length < peers.length) return row;
+    const typical = formatCount(differing[differing.length >> 1]!);
     return {
       ...row,
-      incomparable: `it found ${formatCount(own)} keys, whereas other stores found ${usual}`,
+      incomparable: `it found ${formatCount(own)} keys, whereas other stores found ${typical}`,
     };
   });
 }
 
-function foundKeys(row: Row): number | undefined {
+function countFoundKeys(row: Row): number | undefined {
   // The name has a suffix such as `#2` if the benchmark appears more than once.
-  const { kind, order, writerBeside } = findDbBenchmark(row.benchmark.replace(/#\d+$/, ""));
+  const { kind, order, hasConcurrentWriter } = findDbBenchmark(row.benchmark.replace(/#\d+$/, ""));
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
-  if (!isReading || order === "mixgraph" || writerBeside) return undefined;
+  if (!isReading || order === "mixgraph" || hasConcurrentWriter) return undefined;
   // The `null` engine reports every read as found.
   if (row.engine === "null" || row.partial || row.errors > 0) return undefined;
   if (row.cutShortOf !== undefined) return undefined;

@@ -32,9 +32,9 @@ import {
 import { RESULT_SCHEMA_VERSION } from "../../reports/model/document.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
 import type { ExperimentRun } from "../plan/plan.ts";
-import { type CodeFile, codeHashes } from "../plan/user-code.ts";
-import { ringbenchVersion } from "../system/package-info.ts";
-import { jsonWithoutPasswords } from "../system/without-passwords.ts";
+import { type CodeFile, listCodeHashes } from "../plan/user-code.ts";
+import { getRingbenchVersion } from "../system/package-info.ts";
+import { toRedactedJson } from "../system/without-passwords.ts";
 
 const JOURNAL_NAME = "runs.jsonl";
 const NEWLINE = 10;
@@ -103,15 +103,15 @@ export class Journal {
     try {
       const isNew = !fileSystem.existsSync(name);
       const text = isNew ? new Uint8Array() : fileSystem.readFileSync(name);
-      const origin = { ringbench: ringbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
+      const origin = { ringbench: getRingbenchVersion(), schemaVersion: RESULT_SCHEMA_VERSION };
       const files = code.length > 0 && { code };
-      const plan = jsonWithoutPasswords({ experiment: 1, ...origin, ...files, runs, spec });
-      const lines = linesOf(text);
+      const plan = toRedactedJson({ experiment: 1, ...origin, ...files, runs, spec });
+      const lines = splitLines(text);
       // A command that was killed before its first row must not block the directory. A command that
       // left a partial result does block it, so that no other command overwrites that result.
       const isBlank = lines.length === 1 && !fileSystem.existsSync(path.join(dir, "result.json"));
       if (isBlank && "spec" in JSON.parse(lines[0]!.text)) lines.pop();
-      if (lines[0] !== undefined && !isFrom(lines[0], origin)) return undefined;
+      if (lines[0] !== undefined && !isFromSameVersion(lines[0], origin)) return undefined;
       const isSame = spec === undefined ? hasCommonRun(lines, runs) : lines[0]?.text === plan;
       if (lines.length > 0 && !isSame) return undefined;
       journal = new Journal(fileSystem.openSync(name, "write"), lock);
@@ -171,7 +171,7 @@ export class Journal {
       const origin = { at, ...(isFirst && { session }) };
       const isIndex = typeof key === "number";
       const line = isIndex ? { index: key, ...origin, row: rows[0] } : { key, ...origin, rows };
-      this.#write(jsonWithoutPasswords(line));
+      this.#write(toRedactedJson(line));
       this.#writtenSession = session;
     } catch (error) {
       throw ioError(error, `cannot write a run to the journal ${this.#file.path}`, this.#file.path);
@@ -195,7 +195,7 @@ export class Journal {
    * Loads the recorded rows of the given runs. Returns the text of the latest plan, or undefined if
    * the journal has no plan.
    */
-  #read(lines: readonly Line[], { runs, code }: Planned): string | undefined {
+  #read(lines: readonly Line[], { runs, code }: PlannedRuns): string | undefined {
     const rows = new Map<string, RowLine>();
     let session: JournalSession | undefined;
     let plan: string | undefined;
@@ -204,7 +204,7 @@ export class Journal {
       const line = JSON.parse(text) as PlanLine | RowLine | TrialLine;
       if ("runs" in line) {
         plan = text;
-        keys = keysOf(line.runs, line.code);
+        keys = computeRunKeys(line.runs, line.code);
       } else {
         session = line.session ?? session;
         if ("key" in line) {
@@ -215,7 +215,7 @@ export class Journal {
       this.#sizeBytes = endBytes;
     }
     this.#file.truncateSync(this.#sizeBytes);
-    const current = keysOf(runs, code);
+    const current = computeRunKeys(runs, code);
     for (const { index, factors } of runs) {
       const line = rows.get(current.get(index)!);
       if (line === undefined) continue;
@@ -259,18 +259,18 @@ interface TrialLine {
   readonly rows: readonly Row[];
 }
 
-interface Planned {
+interface PlannedRuns {
   readonly runs: readonly ExperimentRun[];
   /** The user's source files that the runs load. Default: none. */
   readonly code?: readonly CodeFile[];
 }
 
-interface PlanLine extends Planned {
+interface PlanLine extends PlannedRuns {
   readonly ringbench: string;
   readonly schemaVersion: number;
 }
 
-function isFrom(
+function isFromSameVersion(
   { text }: Line,
   { ringbench, schemaVersion }: Pick<PlanLine, "ringbench" | "schemaVersion">,
 ): boolean {
@@ -280,8 +280,8 @@ function isFrom(
 
 function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): boolean {
   const plans = lines.map(({ text }) => JSON.parse(text) as Partial<PlanLine>);
-  const known = new Set(plans.flatMap((plan) => [...keysOf(plan.runs ?? []).values()]));
-  return [...keysOf(runs).values()].some((key) => known.has(key));
+  const known = new Set(plans.flatMap((plan) => [...computeRunKeys(plan.runs ?? []).values()]));
+  return [...computeRunKeys(runs).values()].some((key) => known.has(key));
 }
 
 /**
@@ -289,7 +289,7 @@ function hasCommonRun(lines: readonly Line[], runs: readonly ExperimentRun[]): b
  * the user's code. It excludes the run's position in the plan, the seed derived from that position,
  * and which settings the plan varies. The seed of the first run represents the experiment's seed.
  */
-function keysOf(
+function computeRunKeys(
   runs: readonly ExperimentRun[],
   code: readonly CodeFile[] = [],
 ): Map<number, string> {
@@ -298,7 +298,7 @@ function keysOf(
   const base = inOrder[0]?.seed;
   const seen = new Map<string, number>();
   const keys = inOrder.map(({ index, seed: _, factors: __, ...settings }) => {
-    const text = jsonWithoutPasswords([base, settings, codeHashes(settings, code)]);
+    const text = toRedactedJson([base, settings, listCodeHashes(settings, code)]);
     // Number duplicates, because two parts of an experiment file may plan the same run.
     const number = (seen.get(text) ?? 0) + 1;
     seen.set(text, number);
@@ -313,7 +313,7 @@ interface Line {
 }
 
 /** Splits the bytes into lines, dropping an incomplete last line. */
-function linesOf(bytes: Uint8Array): Line[] {
+function splitLines(bytes: Uint8Array): Line[] {
   const lines: Line[] = [];
   let start = 0;
   for (let end = bytes.indexOf(NEWLINE); end >= 0; end = bytes.indexOf(NEWLINE, start)) {

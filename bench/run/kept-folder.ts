@@ -3,14 +3,14 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { checkDataFolder, checkFolder, warnOfLeftovers } from "../system/folders.ts";
+import { checkDataFolder, checkFolder, warnAboutLeftovers } from "../system/folders.ts";
 import type { WarningSink } from "../system/usage.ts";
 import { UsageError } from "../system/usage.ts";
 import type { Session } from "./benchmark.ts";
 import { KeptStores } from "./kept-stores.ts";
 
 /** Returns the directory for all data. Throws UsageError as `checkFolder` does. */
-export function dataFolder(
+export function resolveDataFolder(
   context: WarningSink,
   { keep, dir }: { readonly keep?: string | undefined; readonly dir?: string | undefined },
 ): string {
@@ -36,6 +36,6 @@ export function openKeptStores(session: Session, keep: string | undefined): Kept
   }
   const stores = new KeptStores(dir);
   session.defer(() => session.warn(stores.close()));
-  warnOfLeftovers(session, dir);
+  warnAboutLeftovers(session, dir);
   return stores;
 }

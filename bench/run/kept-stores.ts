@@ -22,18 +22,18 @@ import { formatBytes } from "../../reports/text/format.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import { newOperation } from "../measure/target.ts";
-import type { KeptFolder, PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import type { KeptFolder, PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import { combineHashes, hashCode } from "../plan/user-modules.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { makeFolders } from "../system/data-dir.ts";
 import { UsageError } from "../system/usage.ts";
-import { sharedWorkloadOf, withSettings } from "../targets/run-target.ts";
-import { sizeOf, syncFiles } from "./data-files.ts";
+import { toSharedWorkload, withSettings } from "../targets/run-target.ts";
+import { measureDiskUsage, syncFiles } from "./data-files.ts";
 
 /** The file that marks the directory as created by ringbench. */
-const MARK = "ringbench-stores";
-const DESCRIPTION = "ringbench-store.json";
-const DATA = "data";
+const MARKER_FILE = "ringbench-stores";
+const DESCRIPTION_FILE = "ringbench-store.json";
+const DATA_FOLDER = "data";
 
 /**
  * The state of a store's records, ordered from most to least like a fresh load. "changed" means
@@ -62,18 +62,18 @@ interface FoundStore extends Description {
 }
 
 /** The settings that determine which stores a run can reuse. */
-type Filling = Pick<
+type LoadSettings = Pick<
   PlannedRun,
   "engine" | "engineSettings" | "durability" | "cacheBytes" | "workload" | "clients"
 >;
 
-interface Command {
+interface CommandContext {
   /**
    * The seed of the whole command. A run's own seed would not do, because it may differ per run.
    */
   readonly seed: number;
   /** Shows the user a one-line message. */
-  readonly tell: (line: string) => void;
+  readonly notify: (line: string) => void;
 }
 
 export interface KeptStore extends KeptFolder {
@@ -81,14 +81,14 @@ export interface KeptStore extends KeptFolder {
    * Whether the store has already seen the kind of use that the run will make of it. This matters
    * because the first updates change a store's speed.
    */
-  readonly isWorn: boolean;
+  readonly isPreconditioned: boolean;
 }
 
 export class KeptStores {
   readonly #dir: string;
   readonly #lock: FolderLock;
   /** The directories of the stores that are in use. */
-  readonly #taken = new Set<string>();
+  readonly #inUse = new Set<string>();
 
   /**
    * Creates the directory if necessary. Throws UsageError if it contains foreign files or is in use
@@ -97,29 +97,32 @@ export class KeptStores {
   constructor(dir: string) {
     this.#dir = dir;
     makeFolders(dir);
-    const there = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
-    if (there.length > 0 && !there.includes(MARK)) {
-      const what = `--keep ${dir} contains files that ringbench did not create`;
-      throw new UsageError(`${what}; use a new or empty directory`);
+    const entries = fs.readdirSync(dir).filter((name) => name !== LOCK_NAME);
+    if (entries.length > 0 && !entries.includes(MARKER_FILE)) {
+      const problem = `--keep ${dir} contains files that ringbench did not create`;
+      throw new UsageError(`${problem}; use a new or empty directory`);
     }
     this.#lock = lockFolder(dir);
-    saveFile(path.join(dir, MARK), "Stores of `ringbench --keep`, each in a folder of its own.\n");
+    saveFile(
+      path.join(dir, MARKER_FILE),
+      "Stores of `ringbench --keep`, each in a folder of its own.\n",
+    );
   }
 
   /**
    * Returns a store that has the run's records, or an empty store to load them into. The caller has
    * exclusive use of it until `release`. Returns undefined for a non-persistent engine.
    */
-  async take(run: Filling, { seed, tell }: Command): Promise<KeptStore | undefined> {
-    const engine = await loadMeasured(run.engine);
+  async take(run: LoadSettings, { seed, notify }: CommandContext): Promise<KeptStore | undefined> {
+    const engine = await loadMeasuredEngine(run.engine);
     if (!engine.supports.persistent) {
-      tell(`${run.engine} is not persistent, so it is loaded each time`);
+      notify(`${run.engine} is not persistent, so it is loaded each time`);
       return undefined;
     }
-    const workload = makeWorkload(sharedWorkloadOf({ ...run, seed }));
+    const workload = makeWorkload(toSharedWorkload({ ...run, seed }));
     const { compressionRatio } = run.workload;
     const code = hashCode([run]);
-    const asked = {
+    const requested = {
       contents: {
         engine: run.engine,
         version: engine.version(),
@@ -133,44 +136,46 @@ export class KeptStores {
         // An edited engine or policy may write other files.
         ...(code.length > 0 && { code: combineHashes(code).slice(0, 10) }),
       },
-      digest: digestOf(workload),
+      digest: hashSampledRecords(workload),
       cacheBytes: run.cacheBytes,
     };
-    const free = this.#stores().filter(({ dir }) => !this.#taken.has(dir));
-    const found = free.find((store) => isUsable(store) && differences(store, asked).length === 0);
-    const dir = found?.dir ?? this.#replace(free, asked, tell);
-    this.#taken.add(dir);
-    const data = path.join(dir, DATA);
-    if (found === undefined) return { dir: data, isWorn: false };
+    const free = this.#listStores().filter(({ dir }) => !this.#inUse.has(dir));
+    const found = free.find(
+      (store) => isUsable(store) && listDifferences(store, requested).length === 0,
+    );
+    const dir = found?.dir ?? this.#createStoreFolder(free, requested, notify);
+    this.#inUse.add(dir);
+    const data = path.join(dir, DATA_FOLDER);
+    if (found === undefined) return { dir: data, isPreconditioned: false };
     // The last process that used the store was killed, so sync its files now.
-    if (found.openSince !== undefined) closeStore({ dir: data });
+    if (found.openSince !== undefined) markStoreClosed({ dir: data });
     const isUpdated = found.state === "updated";
     const { cacheBytes = run.cacheBytes } = found;
     const notes = [
       ...(isUpdated ? [NOT_FRESH] : []),
       ...(cacheBytes === run.cacheBytes ? [] : [`loaded with ${formatBytes(cacheBytes)} of cache`]),
     ];
-    tell([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
-    const isWorn = isUpdated || stateAfter(workload) === "filled";
-    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isWorn };
+    notify([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
+    const isPreconditioned = isUpdated || getStateAfter(workload) === "filled";
+    return { dir: data, changes: { inserted: 0, deleted: 0 }, notes, isPreconditioned };
   }
 
   release({ dir }: KeptFolder): void {
-    this.#taken.delete(path.dirname(dir));
+    this.#inUse.delete(path.dirname(dir));
   }
 
   /**
    * Executes an engine's trial on a kept store, unless the trial must start with an empty store.
    */
-  async *on(
-    start: PlannedStart,
-    command: Command,
-    execute: (start: PlannedStart) => AsyncGenerator<Row, void, undefined>,
+  async *executeOnKeptStore(
+    trial: PlannedTrial,
+    command: CommandContext,
+    execute: (trial: PlannedTrial) => AsyncGenerator<Row, void, undefined>,
   ): AsyncGenerator<Row, void, undefined> {
-    const [first] = start.runs;
+    const [first] = trial.runs;
     const kept = first?.finds === "empty" ? undefined : await this.take(first!, command);
     try {
-      yield* execute(kept === undefined ? start : { ...start, kept });
+      yield* execute(kept === undefined ? trial : { ...trial, kept });
     } finally {
       if (kept !== undefined) this.release(kept);
     }
@@ -181,16 +186,16 @@ export class KeptStores {
    * for the user.
    */
   close(): string {
-    const stores = this.#stores();
-    const whole = stores.filter(({ state }) => state !== "loading");
+    const stores = this.#listStores();
+    const loaded = stores.filter(({ state }) => state !== "loading");
     for (const { dir, state } of stores) if (state === "loading") remove(dir);
     this.#lock.release();
-    const bytes = formatBytes(sizeOf(this.#dir)).replaceAll("\u202f", " ");
-    const count = whole.length === 1 ? "1 store" : `${whole.length} stores`;
+    const bytes = formatBytes(measureDiskUsage(this.#dir)).replaceAll("\u202f", " ");
+    const count = loaded.length === 1 ? "1 store" : `${loaded.length} stores`;
     return `${this.#dir} contains ${count}, ${bytes}`;
   }
 
-  #stores(): FoundStore[] {
+  #listStores(): FoundStore[] {
     return fs.readdirSync(this.#dir).flatMap((name) => {
       const dir = path.join(this.#dir, name);
       const description = readDescription(dir);
@@ -199,20 +204,20 @@ export class KeptStores {
   }
 
   /** Creates the directory for a new store, and removes the stores that are no longer usable. */
-  #replace(
+  #createStoreFolder(
     free: readonly FoundStore[],
-    asked: Omit<Description, "state">,
-    tell: Command["tell"],
+    requested: Omit<Description, "state">,
+    notify: CommandContext["notify"],
   ): string {
-    const { engine } = asked.contents;
+    const { engine } = requested.contents;
     const [nearest] = free
       .filter(({ contents }) => contents.engine === engine)
-      .map((store) => ({ store, reasons: differences(store, asked) }))
+      .map((store) => ({ store, reasons: listDifferences(store, requested) }))
       .toSorted((a, b) => a.reasons.length - b.reasons.length);
     if (nearest !== undefined) {
       const { store, reasons } = nearest;
-      const why = reasons.length > 0 ? `has ${reasons.join(", ")}` : explainUnusable(store);
-      tell(`reloading ${engine}: ${store.dir} ${why}`);
+      const reason = reasons.length > 0 ? `has ${reasons.join(", ")}` : explainUnusable(store);
+      notify(`reloading ${engine}: ${store.dir} ${reason}`);
     }
     for (const store of free) if (!isUsable(store)) remove(store.dir);
     // The name of a user-supplied engine is a file path.
@@ -221,56 +226,60 @@ export class KeptStores {
     while (fs.existsSync(`${prefix}-${number}`)) number++;
     const dir = `${prefix}-${number}`;
     fs.mkdirSync(dir);
-    describe(dir, { ...asked, state: "loading" });
+    writeDescription(dir, { ...requested, state: "loading" });
     return dir;
   }
 }
 
 const NOT_FRESH = "not fresh: earlier runs have updated its records";
 
-const CUT = "was open when the machine lost power";
-const SPENT: Readonly<Record<State, string>> = {
-  filled: CUT,
-  updated: CUT,
+const POWER_LOSS = "was open when the machine lost power";
+const UNUSABLE_REASONS: Readonly<Record<State, string>> = {
+  filled: POWER_LOSS,
+  updated: POWER_LOSS,
   changed: "was changed by a run's inserts or deletes",
   loading: "was not completely loaded",
 };
 
 function explainUnusable({ state, openSince }: Description): string {
   // Without a boot id, as on macOS, a killed run cannot be distinguished from a power loss.
-  const isUnknown = SPENT[state] === CUT && openSince === 0;
-  return isUnknown ? "was left open, and the machine may have lost power since" : SPENT[state];
+  const isUnknown = UNUSABLE_REASONS[state] === POWER_LOSS && openSince === 0;
+  return isUnknown
+    ? "was left open, and the machine may have lost power since"
+    : UNUSABLE_REASONS[state];
 }
 
 function isUsable({ state, openSince }: Description): boolean {
   // 0 means that the boot id is unknown.
-  const isWhole =
+  const isIntact =
     openSince === undefined || (openSince > 0 && openSince === bootOf(nodeFileSystem));
-  return isWhole && (state === "filled" || state === "updated");
+  return isIntact && (state === "filled" || state === "updated");
 }
 
 /** Describes for the user how the contents of a store differ from the requested contents. */
-function differences(
+function listDifferences(
   { contents, digest }: Omit<Description, "state">,
-  asked: Omit<Description, "state">,
+  requested: Omit<Description, "state">,
 ): string[] {
-  const named = Object.keys({ ...asked.contents, ...contents })
-    .filter((what) => contents[what] !== asked.contents[what])
+  const named = Object.keys({ ...requested.contents, ...contents })
+    .filter((problem) => contents[problem] !== requested.contents[problem])
     .map(
-      (what) => `${what} ${contents[what] ?? "default"}, not ${asked.contents[what] ?? "default"}`,
+      (problem) =>
+        `${problem} ${contents[problem] ?? "default"}, not ` +
+        `${requested.contents[problem] ?? "default"}`,
     );
-  return named.length > 0 || digest === asked.digest ? named : ["different keys or values"];
+  return named.length > 0 || digest === requested.digest ? named : ["different keys or values"];
 }
 
 const SAMPLES = 1000;
 
 /** Hashes about SAMPLES records, taken from all parts of the load. */
-function digestOf(workload: Workload): string {
+function hashSampledRecords(workload: Workload): string {
   const count = Math.ceil(workload.loadCount(0, 1) / SAMPLES);
   const client = workload.loadClient(0, count);
   const operation = newOperation();
   let digest = 0n;
-  for (let left = workload.loadCount(0, count); left > 0; left--) {
+  for (let remaining = workload.loadCount(0, count); remaining > 0; remaining--) {
     client.next(operation);
     digest = hash64(operation.value, hash64(operation.key, digest));
   }
@@ -282,20 +291,20 @@ function lockFolder(dir: string): FolderLock {
     return nodeFileSystem.lockSync(dir);
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_LOCKED") throw error;
-    const what = `--keep ${dir} is in use by another command`;
-    throw new UsageError(`${what}; wait for it to finish, or use another directory`);
+    const problem = `--keep ${dir} is in use by another command`;
+    throw new UsageError(`${problem}; wait for it to finish, or use another directory`);
   }
 }
 
 /** Returns undefined if the directory is not a kept store. */
 function readDescription(dir: string): Description | undefined {
-  const file = path.join(dir, DESCRIPTION);
+  const file = path.join(dir, DESCRIPTION_FILE);
   if (!fs.existsSync(file)) return undefined;
   return JSON.parse(fs.readFileSync(file, "utf8")) as Description;
 }
 
-function describe(dir: string, description: Description): void {
-  saveFile(path.join(dir, DESCRIPTION), `${JSON.stringify(description, null, 2)}\n`);
+function writeDescription(dir: string, description: Description): void {
+  saveFile(path.join(dir, DESCRIPTION_FILE), `${JSON.stringify(description, null, 2)}\n`);
 }
 
 /**
@@ -303,7 +312,7 @@ function describe(dir: string, description: Description): void {
  * files as ringbench's.
  */
 function remove(dir: string): void {
-  fs.rmSync(path.join(dir, DATA), { recursive: true, force: true });
+  fs.rmSync(path.join(dir, DATA_FOLDER), { recursive: true, force: true });
   fs.rmSync(dir, { recursive: true });
 }
 
@@ -315,33 +324,33 @@ function remove(dir: string): void {
  *
  * @param isSynced whether the data that the engine flushes survives a power loss
  */
-export function openStore({ dir, changes }: KeptFolder, isSynced: boolean): void {
+export function markStoreOpen({ dir, changes }: KeptFolder, isSynced: boolean): void {
   const openSince = isSynced ? undefined : bootOf(nodeFileSystem);
   update(dir, ({ state }) => ({ state: changes === undefined ? "loading" : state, openSince }));
   if (changes === undefined) fs.rmSync(dir, { recursive: true, force: true });
 }
 
 /** Call after the engine has closed the store. */
-export function closeStore({ dir }: KeptFolder): void {
+export function markStoreClosed({ dir }: KeptFolder): void {
   syncFiles(dir);
   update(dir, () => ({ openSince: undefined }));
 }
 
 /** Call when all records are loaded and flushed. */
-export function endLoad({ dir }: KeptFolder): void {
+export function markStoreLoaded({ dir }: KeptFolder): void {
   update(dir, () => ({ state: "filled" }));
 }
 
 /** Call before a workload runs on the store. */
-export function beginRun({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
+export function markRunStarted({ dir }: KeptFolder, workload: Workload, hasWriter: boolean): void {
   const after = STATES.indexOf(hasWriter ? "updated" : "filled");
   update(dir, ({ state }) => {
-    const places = [after, STATES.indexOf(state), STATES.indexOf(stateAfter(workload))];
-    return { state: STATES[Math.max(...places)]! };
+    const indices = [after, STATES.indexOf(state), STATES.indexOf(getStateAfter(workload))];
+    return { state: STATES[Math.max(...indices)]! };
   });
 }
 
-function stateAfter({ kinds }: Workload): State {
+function getStateAfter({ kinds }: Workload): State {
   const { insert, delete: remove, update, readModifyWrite } = OperationKind;
   if (kinds.includes(insert) || kinds.includes(remove)) return "changed";
   return kinds.includes(update) || kinds.includes(readModifyWrite) ? "updated" : "filled";
@@ -350,5 +359,5 @@ function stateAfter({ kinds }: Workload): State {
 function update(data: string, changed: (before: Description) => Partial<Description>): void {
   const dir = path.dirname(data);
   const description = readDescription(dir);
-  if (description !== undefined) describe(dir, { ...description, ...changed(description) });
+  if (description !== undefined) writeDescription(dir, { ...description, ...changed(description) });
 }

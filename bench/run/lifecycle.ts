@@ -9,14 +9,14 @@
 
 import os from "node:os";
 import { wallClockMs } from "../../engines/storage/machine.ts";
-import { addressOf } from "../../reports/analysis/address.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { captureEnvironment } from "../doctor/environment.ts";
-import { makeResult, type ResultFacts } from "../measure/result.ts";
-import { defaultsOf } from "../plan/engine-defaults.ts";
+import { makeResult, type ResultInputs } from "../measure/result.ts";
+import { collectEngineDefaults } from "../plan/engine-defaults.ts";
 import { collectModules } from "../plan/user-modules.ts";
 import type { Benchmark, Measurement, Method, PlanDescription, Session } from "./benchmark.ts";
-import { roomBytes } from "./capacity.ts";
+import { computeCapacityBytes } from "./capacity.ts";
 import type { BenchContext } from "./context.ts";
 import { createRunExecutor } from "./executor.ts";
 import type { JournalSession } from "./journal.ts";
@@ -112,8 +112,8 @@ function createScheduler(
     signal,
     emit,
     probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX }),
-    virtualAtOnce: os.availableParallelism(),
-    findCapacityBytes: () => roomBytes(dataParent),
+    virtualConcurrency: os.availableParallelism(),
+    findCapacityBytes: () => computeCapacityBytes(dataParent),
   });
 }
 
@@ -125,7 +125,7 @@ async function measure<Details>(
   const { out, earlier, signal, emit, onState } = context;
   const startedAtMs = wallClockMs();
   const environment = captureEnvironment(benchmark.dataParent);
-  const repeats = earlier && addressOf(earlier);
+  const repeats = earlier && getResultAddress(earlier);
   const origin: JournalSession = {
     startedAt: new Date(startedAtMs).toISOString(),
     environment,
@@ -147,12 +147,12 @@ async function measure<Details>(
     argv: context.argv,
     repeats,
     ...(modules.length > 0 && { modules }),
-    ...(resume?.traceRows(scheduler.rows) ?? { startedAtMs, environment }),
+    ...(resume?.computeProvenance(scheduler.rows) ?? { startedAtMs, environment }),
   });
   const { details, failure } = measurement;
   const failures = failure === undefined ? [] : [failure];
   const isInterrupted = signal.aborted;
-  const canResume = result.partial && result.rows.length > 0 && resume?.isWorthContinuing === true;
+  const canResume = result.partial && result.rows.length > 0 && resume?.isWorthResuming === true;
   const outcome = { result, details, isInterrupted, failures, canResume };
   // Do not save a result without rows: it would only block the directory for the next attempt.
   const isEmpty =
@@ -169,7 +169,7 @@ async function measure<Details>(
 }
 
 type Provenance = Pick<
-  ResultFacts,
+  ResultInputs,
   "argv" | "repeats" | "modules" | "startedAtMs" | "finishedAtMs" | "environment" | "sessions"
 >;
 
@@ -188,7 +188,7 @@ async function assembleResult(
     ...provenance,
     environment: { ...environment, warnings: [...warnings] },
     experiment: spec,
-    engineDefaults: await defaultsOf(engines),
+    engineDefaults: await collectEngineDefaults(engines),
     claims: claims.length > 0 ? claims : undefined,
     agreement: repeated?.agreement,
   });
@@ -197,13 +197,13 @@ async function assembleResult(
 /** Returns undefined unless the benchmark repeats an earlier result. */
 async function compareWithEarlier({ earlier, warn }: Session, { rows }: Measurement<unknown>) {
   if (earlier === undefined) return undefined;
-  const { judgeAgain } = await import("../methods/claims/evaluate.ts");
-  const compared = judgeAgain(earlier, rows);
+  const { evaluateReproduction } = await import("../methods/claims/reevaluate.ts");
+  const compared = evaluateReproduction(earlier, rows);
   if (compared.claims.length === 0) {
-    const why =
+    const reason =
       "comparing speeds requires repeated runs, and comparing amplification requires that no " +
       "compactions are pending";
-    warn(`nothing can be compared with the earlier result: ${why}`);
+    warn(`nothing can be compared with the earlier result: ${reason}`);
   }
   return compared;
 }

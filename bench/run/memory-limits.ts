@@ -1,17 +1,17 @@
 // Rejects, before anything is measured, a memory limit that is too low for an engine to open.
 
 import os from "node:os";
-import { SILENT } from "../measure/progress.ts";
+import { SILENT_PROGRESS } from "../measure/progress.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { megabytes } from "../system/quantity.ts";
+import { formatMegabytes } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
 import type { ExecuteRun } from "./execute-run.ts";
 
-const RECORDS_TRIED = 100_000;
-const TRIED_SECONDS = 0.2;
+const PROBE_RECORDS = 100_000;
+const PROBE_SECONDS = 0.2;
 
 /** Rejects with UsageError for a limit under which an engine could not open. */
-export async function checkLimits(
+export async function checkMemoryLimits(
   runs: readonly Omit<PlannedRun, "index" | "repeat">[],
   execute: ExecuteRun,
 ): Promise<void> {
@@ -22,7 +22,7 @@ export async function checkLimits(
   if (tightest?.memoryBytes === undefined) return;
   const { memoryBytes, cold: _, finds: __, isLoad: ___, workload, ...run } = tightest;
   const { valueBytes } = workload;
-  const records = Math.min(workload.records, RECORDS_TRIED);
+  const records = Math.min(workload.records, PROBE_RECORDS);
   const { costs } = await execute(
     {
       ...run,
@@ -38,47 +38,55 @@ export async function checkLimits(
         properties: {},
         operations: 0,
         warmupOperations: 0,
-        seconds: TRIED_SECONDS,
+        seconds: PROBE_SECONDS,
       },
     },
-    { signal: new AbortController().signal, progress: SILENT },
+    { signal: new AbortController().signal, progress: SILENT_PROGRESS },
   );
   const harnessBytes = costs?.peakAnonymousBytes ?? 0;
   const { cacheBytes } = run;
-  checkLimit({ memoryBytes, cacheBytes, isCacheShare: false, harnessBytes, engines: 1 });
+  checkMemoryLimit({
+    memoryBytes,
+    cacheBytes,
+    isCacheProportional: false,
+    harnessBytes,
+    engines: 1,
+  });
 }
 
 interface Limit {
   readonly memoryBytes: number;
   readonly cacheBytes: number;
   /** Whether the cache size is derived from the memory limit. */
-  readonly isCacheShare: boolean;
+  readonly isCacheProportional: boolean;
   /** The memory that the benchmark harness uses without an engine. */
   readonly harnessBytes: number;
   readonly engines: number;
 }
 
 /** The default fraction of the memory limit that is used for the cache. */
-export const CACHE_SHARE = 1 / 4;
+export const CACHE_MEMORY_FRACTION = 1 / 4;
 /** A factor that allows for an engine's allocations in addition to the harness and the cache. */
 const HEADROOM = 1.25;
 
 /** Throws UsageError, suggesting a limit that would work, if the limit is too low or too high. */
-export function checkLimit(limit: Limit): void {
-  const { memoryBytes, cacheBytes, isCacheShare, harnessBytes, engines } = limit;
-  const own = HEADROOM * harnessBytes;
-  if (memoryBytes < own + cacheBytes) {
-    const enough = isCacheShare ? own / (1 - CACHE_SHARE) : own + cacheBytes;
+export function checkMemoryLimit(limit: Limit): void {
+  const { memoryBytes, cacheBytes, isCacheProportional, harnessBytes, engines } = limit;
+  const baseBytes = HEADROOM * harnessBytes;
+  if (memoryBytes < baseBytes + cacheBytes) {
+    const requiredBytes = isCacheProportional
+      ? baseBytes / (1 - CACHE_MEMORY_FRACTION)
+      : baseBytes + cacheBytes;
     throw new UsageError(
-      `--memory ${megabytes(memoryBytes)} is less than an engine needs to open; use at least ` +
-        `--memory ${megabytes(enough + 2 ** 20)}`,
+      `--memory ${formatMegabytes(memoryBytes)} is less than an engine needs to open; use at ` +
+        `least --memory ${formatMegabytes(requiredBytes + 2 ** 20)}`,
     );
   }
   const allBytes = memoryBytes * engines;
   if (allBytes <= os.totalmem()) return;
-  const fits = megabytes(os.totalmem() / engines);
+  const largestLimit = formatMegabytes(os.totalmem() / engines);
   throw new UsageError(
-    `--memory: ${engines} engines need ${megabytes(allBytes)} at once, but this machine has ` +
-      `${megabytes(os.totalmem())}; use at most --memory ${fits}`,
+    `--memory: ${engines} engines need ${formatMegabytes(allBytes)} at once, but this ` +
+      `machine has ${formatMegabytes(os.totalmem())}; use at most --memory ${largestLimit}`,
   );
 }

@@ -4,7 +4,7 @@
 import type { Staleness } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import { predictStaleFraction } from "../staleness/wars-samples.ts";
-import { replicasWaitedFor, totalOf } from "../stores/measured-cluster.ts";
+import { countAwaitedReplicas, sumCentreCounts } from "../stores/measured-cluster.ts";
 import type { RunTarget } from "../targets/run-target.ts";
 
 export function addNetworkModel(
@@ -21,7 +21,7 @@ export function addNetworkModel(
 function predict(
   reads: number,
   { cluster, faults, seed }: PlannedRun,
-  { judged, latencies, clientTripMs = 0 }: RunTarget,
+  { checked, latencies, clientTripMs = 0 }: RunTarget,
 ): Staleness["predicted"] {
   // The model applies only to ringbench's own cluster.
   if (cluster === undefined) return undefined;
@@ -30,13 +30,13 @@ function predict(
   const isPlain = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
   const isOneCentre = Object.keys(nodes).length === 1;
   if (!isPlain || !isOneCentre || conflicts === "linearizable") return undefined;
-  const n = totalOf(replicas);
+  const n = sumCentreCounts(replicas);
   const model = latencies?.();
   if (model === undefined) return n > 1 ? undefined : { staleFraction: 0, from: "one replica" };
-  const r = replicasWaitedFor(replicas, read, "read");
+  const r = countAwaitedReplicas(replicas, read, "read");
   // A write at ANY is stored by its coordinator, like one at ONE, while all nodes are up.
-  const w = Math.max(1, replicasWaitedFor(replicas, write, "write"));
-  const { gapsNs } = judged!.oracle;
+  const w = Math.max(1, countAwaitedReplicas(replicas, write, "write"));
+  const { gapsNs } = checked!.oracle;
   const parts = { model, replicas: n, r, w, gapsNs, reads, seed, clientTripMs };
   return { staleFraction: predictStaleFraction(parts), from: model.description };
 }

@@ -25,6 +25,6 @@ export function emitPhases(emit: Emit): RunProgress {
       if (phase !== undefined) emit({ type: "phase-progress", phase, progress });
     },
     end,
-    leftOut: (message) => emit({ type: "info", message }),
+    reportSkipped: (message) => emit({ type: "info", message }),
   };
 }

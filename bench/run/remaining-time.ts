@@ -5,7 +5,7 @@ import type { Clock } from "../../engines/storage/machine.ts";
 import type { BenchEvent } from "./events.ts";
 
 /** Without a plan, the first estimate waits for this fraction of the work, or for SAMPLE_MS. */
-const SAMPLE_SHARE = 0.02;
+const SAMPLE_FRACTION = 0.02;
 const SAMPLE_MS = 10_000;
 /** The time constant with which the estimate follows a correction. */
 const SMOOTHING_MS = 3000;
@@ -22,7 +22,7 @@ export class RemainingTime {
   readonly #clock: Clock;
   readonly #emit: EmitEstimate;
   readonly #startNs: number;
-  #firstShare: number | undefined;
+  #initialFraction: number | undefined;
   #last: { readonly atMs: number; readonly remainingMs: number } | undefined;
 
   constructor(clock: Clock, emit: EmitEstimate) {
@@ -35,12 +35,12 @@ export class RemainingTime {
    * Updates the estimate for work without a plan, from the completed fraction (0 to 1). The first
    * call sets the fraction that was already done at the start.
    */
-  updateShare(share: number): void {
-    this.#firstShare ??= share;
-    const done = share - this.#firstShare;
+  updateFraction(fraction: number): void {
+    this.#initialFraction ??= fraction;
+    const done = fraction - this.#initialFraction;
     const elapsedMs = this.#elapsedMs;
-    if (elapsedMs < (done < SAMPLE_SHARE ? SAMPLE_MS : EMIT_EVERY_MS)) return;
-    this.update((elapsedMs * (1 - share)) / done);
+    if (elapsedMs < (done < SAMPLE_FRACTION ? SAMPLE_MS : EMIT_EVERY_MS)) return;
+    this.update((elapsedMs * (1 - fraction)) / done);
   }
 
   /** @param targetMs the best current estimate, which may jump */

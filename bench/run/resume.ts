@@ -9,10 +9,15 @@ import { makeFolders } from "../system/data-dir.ts";
 import { checkReportFolder } from "../system/folders.ts";
 import { removeFolders } from "../system/resources.ts";
 import { UsageError } from "../system/usage.ts";
-import { jsonWithoutPasswords } from "../system/without-passwords.ts";
+import { toRedactedJson } from "../system/without-passwords.ts";
 import type { Benchmark, Session } from "./benchmark.ts";
 import { Journal, type JournalPlan, type JournalSession } from "./journal.ts";
-import { checkResume, type OpenJournal, readSavedResult, traceRows } from "./row-origins.ts";
+import {
+  checkResume,
+  computeRowProvenance,
+  type OpenJournal,
+  readSavedResult,
+} from "./row-origins.ts";
 
 /** Throws UsageError unless the directory can take a new result or has a journal to resume from. */
 export function checkResumableFolder(out: string | undefined): void {
@@ -23,9 +28,7 @@ export function checkResumableFolder(out: string | undefined): void {
 function isOwnResult(saved: Result | undefined, plan: JournalPlan, spec: object): boolean {
   if (saved === undefined) return true;
   if (plan.spec === undefined) return saved.kind === "experiment";
-  return (
-    saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(jsonWithoutPasswords(spec)))
-  );
+  return saved.partial && isDeepStrictEqual(saved.experiment, JSON.parse(toRedactedJson(spec)));
 }
 
 export class Resume {
@@ -34,13 +37,13 @@ export class Resume {
    * Whether the journal is deleted once the result is complete. An experiment's journal is kept.
    */
   readonly #isTemporary: boolean;
-  readonly #isContinued: boolean;
+  readonly #isResumed: boolean;
   #isFinished = false;
 
   private constructor(open: OpenJournal, isTemporary: boolean) {
     this.#open = open;
     this.#isTemporary = isTemporary;
-    this.#isContinued = open.journal.listRows().length > 0;
+    this.#isResumed = open.journal.listRows().length > 0;
   }
 
   /**
@@ -54,8 +57,8 @@ export class Resume {
   ): Resume | undefined {
     if (plan === undefined || out === undefined) return undefined;
     checkResumableFolder(out);
-    const made = makeFolders(out);
-    defer(() => removeFolders(made));
+    const createdFolders = makeFolders(out);
+    defer(() => removeFolders(createdFolders));
     const journal = Journal.open(nodeFileSystem, out, plan, hashInputs(engines));
     if (journal === undefined) {
       throw new UsageError(
@@ -80,14 +83,14 @@ export class Resume {
   /**
    * A temporary journal records only complete trials, so it may be empty despite a partial result.
    */
-  get isWorthContinuing(): boolean {
+  get isWorthResuming(): boolean {
     return !this.#isTemporary || this.journal.listRows().length > 0;
   }
 
   /** Returns when and where the rows were measured; undefined if all come from this invocation. */
-  traceRows(rows: readonly Row[]): ReturnType<typeof traceRows> | undefined {
-    if (this.#isTemporary && !this.#isContinued) return undefined;
-    return traceRows(this.#open, rows, wallClockMs());
+  computeProvenance(rows: readonly Row[]): ReturnType<typeof computeRowProvenance> | undefined {
+    if (this.#isTemporary && !this.#isResumed) return undefined;
+    return computeRowProvenance(this.#open, rows, wallClockMs());
   }
 
   /** Call after the complete result has been written. */

@@ -11,13 +11,13 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { addressOf } from "../../reports/analysis/address.ts";
-import { machineKey } from "../../reports/analysis/groups.ts";
+import { getResultAddress } from "../../reports/analysis/address.ts";
+import { getMachineKey } from "../../reports/analysis/groups.ts";
 import { compareEnvironments, fingerprintRows } from "../../reports/analysis/provenance.ts";
 import { ReportError } from "../../reports/model/document.ts";
 import { parseAnyResult } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import type { ResultFacts } from "../measure/result.ts";
+import type { ResultInputs } from "../measure/result.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { Journal, JournalPlan, JournalSession } from "./journal.ts";
@@ -32,12 +32,15 @@ export interface OpenJournal {
 /** Throws UsageError if a repeat would overwrite a result other than its own earlier attempt. */
 export function checkRepeatFolder(out: string, original: Result): void {
   if (!fs.existsSync(path.join(out, "result.json"))) return;
-  if (readSavedResult(out)?.repeats !== addressOf(original)) throw notOfRepeat(out);
+  if (readSavedResult(out)?.repeats !== getResultAddress(original))
+    throw createForeignRunsError(out);
 }
 
-function notOfRepeat(out: string): UsageError {
-  const what = `--out ${out} contains runs that were not measured for this repeat`;
-  return new UsageError(`${what}, and a repeat must measure every run again; use a new directory`);
+function createForeignRunsError(out: string): UsageError {
+  const problem = `--out ${out} contains runs that were not measured for this repeat`;
+  return new UsageError(
+    `${problem}, and a repeat must measure every run again; use a new directory`,
+  );
 }
 
 /**
@@ -51,12 +54,13 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
   const sessions = [...new Set(done.flatMap((row) => journal.originOf(row)?.session ?? []))];
   const unknown = done.filter((row) => journal.isOfEarlierRelease(row));
   if (original !== undefined) {
-    const theirs = new Set(fingerprintRows(original));
+    const originalFingerprints = new Set(fingerprintRows(original));
     // Pass kind "engines" so that only real-time rows are fingerprinted: virtual-time rows are
     // identical in any repeat.
-    const own = fingerprintRows({ ...original, kind: "engines", rows: unknown });
+    const fingerprints = fingerprintRows({ ...original, kind: "engines", rows: unknown });
     const isForeign = sessions.some(({ repeats }) => repeats !== session.repeats);
-    if (isForeign || own.some((each) => theirs.has(each))) throw notOfRepeat(out);
+    if (isForeign || fingerprints.some((each) => originalFingerprints.has(each)))
+      throw createForeignRunsError(out);
   }
   const isFinished = done.length === runs?.length;
   const [newest, ...others] = isFinished ? sessions : [session, ...sessions];
@@ -65,21 +69,25 @@ export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original
   // After an upgrade the code always differs, so for rows of an earlier release only the machine is
   // compared.
   const saved = unknown.length > 0 ? readSavedResult(out)?.environment : undefined;
-  if (saved && machineKey(saved) !== machineKey(newest.environment)) environments.push(saved);
+  if (saved && getMachineKey(saved) !== getMachineKey(newest.environment)) environments.push(saved);
   for (const environment of environments) {
     const differences = compareEnvironments(environment, newest.environment);
     if (differences.length === 0) continue;
     const list = differences.join("; ");
-    const what = `--out ${out} contains runs from another machine or version (${list})`;
+    const problem = `--out ${out} contains runs from another machine or version (${list})`;
     const fix = "resume where they were measured, or use a new directory to measure all runs here";
-    throw new UsageError(`${what}, which cannot be compared with new runs; ${fix}`);
+    throw new UsageError(`${problem}, which cannot be compared with new runs; ${fix}`);
   }
 }
 
-type Provenance = Pick<ResultFacts, "startedAtMs" | "finishedAtMs" | "environment" | "sessions">;
+type Provenance = Pick<ResultInputs, "startedAtMs" | "finishedAtMs" | "environment" | "sessions">;
 
 /** Returns when and where the rows were measured (I3). Call before the result is saved. */
-export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: number): Provenance {
+export function computeRowProvenance(
+  resume: OpenJournal,
+  rows: readonly Row[],
+  nowMs: number,
+): Provenance {
   const { out, journal, session: current } = resume;
   // The origin of rows that are not in the journal, because they were interrupted or could not be
   // written.
@@ -89,12 +97,17 @@ export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: numb
   const bySession = [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {
     return Date.parse(a.startedAt) - Date.parse(b.startedAt);
   });
-  const sessions = bySession.map(([{ startedAt, environment }, its]) => {
-    const finishedAt = its
+  const sessions = bySession.map(([{ startedAt, environment }, sessionOrigins]) => {
+    const finishedAt = sessionOrigins
       .map(({ at }) => at)
       .toSorted()
       .at(-1)!;
-    return { startedAt, finishedAt, rowCount: its.length, loadAverage: environment.loadAverage };
+    return {
+      startedAt,
+      finishedAt,
+      rowCount: sessionOrigins.length,
+      loadAverage: environment.loadAverage,
+    };
   });
   const unknownCount = rows.length - origins.length;
   // For rows from an earlier release, the saved result is the only record of their origin.
@@ -104,7 +117,7 @@ export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: numb
   if (environments.length === 0) environments.push((saved ?? current).environment);
   const warnings = new Set(environments.flatMap((each) => each.warnings));
   if (unknownCount > 0 && (saved === undefined || sessions.length > 0)) {
-    warnings.add(unknownOriginWarning(unknownCount));
+    warnings.add(formatUnknownOriginWarning(unknownCount));
   }
   const endsMs = periods.map(({ finishedAt }) => Date.parse(finishedAt));
   return {
@@ -115,7 +128,7 @@ export function traceRows(resume: OpenJournal, rows: readonly Row[], nowMs: numb
   };
 }
 
-function unknownOriginWarning(count: number): string {
+function formatUnknownOriginWarning(count: number): string {
   const rows = count === 1 ? "1 row comes" : `${count} rows come`;
   return `${rows} from an earlier release, which recorded no date, machine or commit for its runs`;
 }

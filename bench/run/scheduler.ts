@@ -9,12 +9,12 @@
 //  5. After an interrupt or a fatal error, the running trials end and no new trials start.
 
 import type { Clock } from "../../engines/storage/machine.ts";
-import { withEnvironment } from "../../reports/analysis/provenance.ts";
+import { addEnvironmentHash } from "../../reports/analysis/provenance.ts";
 import type { Environment, Row } from "../../reports/model/result.ts";
 import type { RunSettings } from "../plan/combinations.ts";
 import { isVirtual } from "../spec/targets.ts";
 import type { BenchContext } from "./context.ts";
-import { type EstimatedRun, tryRates } from "./estimate.ts";
+import { type EstimatedRun, probeEngineRates } from "./estimate.ts";
 import type { ExecuteRun, RunObserver } from "./execute-run.ts";
 import type { Journal, TrialKey } from "./journal.ts";
 import { emitPhases } from "./phase-events.ts";
@@ -57,7 +57,7 @@ export interface TrialResult<T extends Trial = Trial> {
   readonly error?: unknown;
 }
 
-export interface RoundsDone {
+export interface RoundProgress {
   /** The number of completed rounds. */
   readonly rounds: number;
   /** The mean duration of the completed rounds; 0 before the first. */
@@ -65,7 +65,7 @@ export interface RoundsDone {
 }
 
 /** Returns the expected number of rounds that are still needed; 0 ends the schedule. */
-export type StoppingRule = (done: RoundsDone) => number;
+export type StoppingRule = (done: RoundProgress) => number;
 
 export function stopAfter(count: number): StoppingRule {
   return ({ rounds }) => count - rounds;
@@ -94,7 +94,7 @@ export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" |
   /** Executes the short probe runs that estimate the speed of the engines. */
   readonly probe: ExecuteRun;
   /** The number of concurrent trials in virtual time, at least 1. */
-  readonly virtualAtOnce: number;
+  readonly virtualConcurrency: number;
   /** Returns the total bytes that concurrent trials may use. */
   readonly findCapacityBytes: () => number;
   /** The description of the machine, which is recorded in each row. Absent in a dry run. */
@@ -110,7 +110,7 @@ export class Scheduler {
 
   constructor(options: SchedulerOptions) {
     this.#options = options;
-    this.#meter = new WorkMeter(options.clock, options.virtualAtOnce);
+    this.#meter = new WorkMeter(options.clock, options.virtualConcurrency);
   }
 
   /** Returns whether the journal has this trial, in which case it is not run again. */
@@ -123,7 +123,7 @@ export class Scheduler {
     const { signal, probe, emit } = this.#options;
     const message = "running each engine briefly to estimate the total time";
     const onBegin = () => emit({ type: "warning", message });
-    this.#meter.rateOf = await tryRates(runs, { signal, execute: probe, onBegin });
+    this.#meter.getRate = await probeEngineRates(runs, { signal, execute: probe, onBegin });
     return this.#meter.estimateMs(runs);
   }
 
@@ -169,7 +169,7 @@ export class Scheduler {
   }
 
   async #runRound<T extends Trial>(round: Round<T>): Promise<void> {
-    const { signal, virtualAtOnce, findCapacityBytes } = this.#options;
+    const { signal, virtualConcurrency, findCapacityBytes } = this.#options;
     const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
       for (const batch of batches) {
         if (signal.aborted || round.failures.length > 0) return;
@@ -182,7 +182,7 @@ export class Scheduler {
     // The loops share one iterator, so that each trial runs once.
     const virtual = pending.filter(isInVirtualTime).map((trial) => [trial]);
     const queue = virtual.values();
-    await Promise.all(Array.from({ length: virtualAtOnce }, () => runBatches(queue)));
+    await Promise.all(Array.from({ length: virtualConcurrency }, () => runBatches(queue)));
   }
 
   /** Yields after each row, so that the trials of a batch advance in lockstep. Never rejects. */
@@ -195,7 +195,8 @@ export class Scheduler {
     const rows: Row[] = [];
     try {
       for await (const measured of trial.execute({ signal, progress, onState, onOutput })) {
-        const row = environment === undefined ? measured : withEnvironment(measured, environment);
+        const row =
+          environment === undefined ? measured : addEnvironmentHash(measured, environment);
         rows.push(row);
         this.#addRow(row);
         meter.finishRun();

@@ -3,11 +3,11 @@
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
-import { CostMeter, ownAccounts } from "../measure/costs.ts";
+import { CostMeter, ownProcessCounters } from "../measure/costs.ts";
 import type { Settling } from "../measure/result.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { syncFiles } from "./data-files.ts";
-import { debtBytesOf, type ProcessSigns, untilIdle } from "./until-idle.ts";
+import { getDrainableDebtBytes, type ProcessCounters, waitUntilIdle } from "./until-idle.ts";
 
 interface SettleOptions {
   /** The directory of the engine, which must run in this process. */
@@ -16,17 +16,17 @@ interface SettleOptions {
   /** Syncs the data that the engine holds in memory. Not needed for a temporary store. */
   readonly flush?: () => MaybePromise<void>;
   /** Polled periodically; returns true to stop waiting early. */
-  readonly isOver?: () => boolean;
+  readonly shouldStop?: () => boolean;
   /** Called periodically with the bytes that remain to be compacted. */
   readonly onDebt?: (bytes: number) => void;
 }
 
-const SIGNS: ProcessSigns = {
+const PROCESS_COUNTERS: ProcessCounters = {
   clock: systemClock,
   timer: systemTimer,
-  writtenBytes,
+  writtenBytes: readWrittenBytes,
   cpuNs() {
-    const { user, system } = ownAccounts.cpuUsage();
+    const { user, system } = ownProcessCounters.cpuUsage();
     return 1000 * (user + system);
   },
 };
@@ -35,7 +35,7 @@ export async function settle({
   dir,
   engine,
   flush,
-  isOver = () => false,
+  shouldStop = () => false,
   onDebt = () => {},
 }: SettleOptions): Promise<Settling> {
   const meter = new CostMeter();
@@ -43,8 +43,12 @@ export async function settle({
   await flush?.();
   syncFiles(dir);
   const syncNs = systemClock.now() - startNs;
-  const debtBytes = () => debtBytesOf(engine);
-  const { workNs, leftBytes } = await untilIdle(SIGNS, { debtBytes, isOver, onDebt });
+  const debtBytes = () => getDrainableDebtBytes(engine);
+  const { workNs, leftBytes } = await waitUntilIdle(PROCESS_COUNTERS, {
+    debtBytes,
+    shouldStop,
+    onDebt,
+  });
   checkCompactions(engine.stats());
   const idleNs = systemClock.now();
   syncFiles(dir);
@@ -56,9 +60,9 @@ export async function settle({
  * Returns the bytes that this process has written so far; undefined if the system does not report
  * them.
  */
-export function writtenBytes(): number | undefined {
+export function readWrittenBytes(): number | undefined {
   try {
-    const text = new TextDecoder().decode(ownAccounts.files.readFileSync("/proc/self/io"));
+    const text = new TextDecoder().decode(ownProcessCounters.files.readFileSync("/proc/self/io"));
     return Number(/^wchar: (\d+)/m.exec(text)![1]);
   } catch {
     return undefined;

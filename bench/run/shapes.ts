@@ -1,11 +1,16 @@
 // The db_bench benchmarks whose shape is not simply identical clients issuing operations: full
 // scans, batched writes, a compaction, and readers with a concurrent writer.
 
-import { succeededOf } from "../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import type { Workload } from "../../workloads/workload.ts";
-import { runBatchPass, runBesideWriter, runCompaction, runScanPass } from "../measure/passes.ts";
+import {
+  runBatchPass,
+  runCompaction,
+  runScanPass,
+  runWithConcurrentWriter,
+} from "../measure/passes.ts";
 import type { RunOptions, RunOutcome } from "../measure/phase.ts";
 import type { RunWorkload } from "../plan/planned-run.ts";
 
@@ -30,7 +35,7 @@ export function measureShape(
   const sizes = { records: recordCount, operations: limit, valueBytes: workload.recordBytesMax };
   const ratio = compressionRatio === undefined ? {} : { compressionRatio };
   const writer = new DbBenchWorkload({ benchmark: "overwrite", ...sizes, ...ratio, seed });
-  return runBesideWriter(run, writer, opsPerSec);
+  return runWithConcurrentWriter(run, writer, opsPerSec);
 }
 
 /** Returns whether the workload always uses a single client, however many were requested. */
@@ -40,12 +45,12 @@ export function hasOneClient(workload: Workload): boolean {
 }
 
 /** Returns whether the workload writes all of its records, rather than only a prefix of them. */
-export function writesAll(workload: Workload): boolean {
+export function writesAllRecords(workload: Workload): boolean {
   return !(workload instanceof DbBenchWorkload) || workload.keyCount === workload.recordCount;
 }
 
 /** Returns a note with the number of keys found, if some keys were not found. */
-export function foundNotes({ name }: Workload, outcome: RunOutcome): string[] {
+export function listFoundKeyNotes({ name }: Workload, outcome: RunOutcome): string[] {
   const absent = outcome.perOperation.reduce((sum, each) => sum + (each.returns.NOT_FOUND ?? 0), 0);
   if (absent === 0) return [];
   if (findDbBenchmark(name).order === "mixgraph") {
@@ -54,6 +59,6 @@ export function foundNotes({ name }: Workload, outcome: RunOutcome): string[] {
     return [`${found} of ${found + absent} gets found`];
   }
   // Failed operations count as neither found nor missing.
-  const answered = succeededOf(outcome);
-  return [`${answered - absent} of ${answered} found`];
+  const succeeded = countSucceeded(outcome);
+  return [`${succeeded - absent} of ${succeeded} found`];
 }

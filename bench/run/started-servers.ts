@@ -4,10 +4,10 @@ import type { Durability } from "../../engines/engine.ts";
 import { formatBytes } from "../../reports/text/format.ts";
 import type { LocalServers } from "../stores/served/local-servers.ts";
 import {
-  countsOf,
   LOCAL_KINDS,
   LOCAL_STORES,
   type LocalStore,
+  normaliseServerCounts,
 } from "../stores/served/start-local.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { HostContext } from "./context.ts";
@@ -15,7 +15,7 @@ import type { HostContext } from "./context.ts";
 /**
  * Returns whether `--store` names a database to start, rather than the address of a running one.
  */
-export function isStarted(store: string): store is LocalStore {
+export function isLocalStoreName(store: string): store is LocalStore {
   return LOCAL_STORES.includes(store as LocalStore);
 }
 
@@ -41,20 +41,20 @@ export class StartedServers {
    * Returns the address of a store. An address is returned unchanged; a database name starts that
    * database if it is not yet running. Rejects with StoreError if it cannot be started.
    */
-  async addressOf(store: string, durability: Durability): Promise<string> {
-    if (!isStarted(store)) return store;
+  async resolveAddress(store: string, durability: Durability): Promise<string> {
+    if (!isLocalStoreName(store)) return store;
     const name = `${store}-${durability}`;
-    const before = this.#running.get(name);
-    if (before !== undefined) return before.address;
+    const existing = this.#running.get(name);
+    if (existing !== undefined) return existing.address;
     const limit = this.#memoryBytes;
-    const within =
+    const limitNote =
       limit === undefined ? "" : `, limited to ${formatBytes(limit)} of memory per server`;
-    this.#context.warn(`starting ${store} with durability ${durability}${within}`);
+    this.#context.warn(`starting ${store} with durability ${durability}${limitNote}`);
     this.#dataDir ??= new DataDir(this.#dataParent);
     // Some servers run as another user, and need permission to traverse the directory.
-    this.#dataDir.letThrough();
+    this.#dataDir.allowTraversal();
     const { nodes } = LOCAL_KINDS[store];
-    const shape = countsOf(store, { nodes: nodes.default, replicas: 0 });
+    const shape = normaliseServerCounts(store, { nodes: nodes.default, replicas: 0 });
     const options = { ...shape, durability, memoryBytes: limit };
     const dir = this.#dataDir.emptyDir(name);
     const servers = await LOCAL_KINDS[store].start(dir, options, this.#context);
@@ -67,10 +67,10 @@ export class StartedServers {
    * then rejects with that error.
    */
   async close(): Promise<void> {
-    const ends = await Promise.allSettled(
+    const outcomes = await Promise.allSettled(
       Array.from(this.#running.values(), (servers) => servers.close()),
     );
     this.#dataDir?.close();
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
   }
 }

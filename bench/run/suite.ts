@@ -6,15 +6,20 @@ import { DbBenchWorkload } from "../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind, type Workload } from "../../workloads/workload.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
-import { combinationsFor, defaultWarmup, makeRun, type RunSettings } from "../plan/combinations.ts";
-import { durabilityLimit } from "../plan/engine-limits.ts";
-import { distinctRuns, type Factors } from "../plan/plan.ts";
-import type { PlannedRun, PlannedStart } from "../plan/planned-run.ts";
+import {
+  computeDefaultWarmup,
+  listCombinations,
+  makeRun,
+  type RunSettings,
+} from "../plan/combinations.ts";
+import { findDurabilityProblem } from "../plan/engine-limits.ts";
+import { deduplicateRuns, type Factors } from "../plan/plan.ts";
+import type { PlannedRun, PlannedTrial } from "../plan/planned-run.ts";
 import type { PartSettings } from "../spec/table.ts";
 import type { TargetKind } from "../spec/targets.ts";
 import type { MeasuredCluster } from "../stores/measured-cluster.ts";
 import type { DataDir } from "../system/data-dir.ts";
-import { sharedWorkloadOf } from "../targets/run-target.ts";
+import { toSharedWorkload } from "../targets/run-target.ts";
 import type { RunObserver } from "./execute-run.ts";
 
 /** A store's settings, and the settings shared by all benchmarks that run on it. */
@@ -34,39 +39,39 @@ export interface SuiteSettings extends RunSettings {
  * @param clusters clusters to measure with each engine, in addition to the standalone engine
  * @param others external stores, which are measured with all settings except the engine settings
  */
-export function suiteRuns(
+export function listSuiteRuns(
   part: PartSettings,
   clusters: readonly MeasuredCluster[] = [],
-  others: readonly Pick<StoreBeside, "name" | "isServed">[] = [],
+  others: readonly Pick<ExternalStore, "name" | "isServed">[] = [],
 ): Pick<SuiteSettings, keyof RunSettings | "factors">[] {
-  const isShared = part.load.some(({ cores }) => cores?.some((each) => each > 1));
+  const hasSeveralGenerators = part.load.some(({ cores }) => cores?.some((each) => each > 1));
   const workload = part.workload.map((each) => ({ ...each, name: each.name.slice(0, 1) }));
-  const runsOn = (target: TargetKind) => {
-    const choices = combinationsFor({ value: target, places: [] }, { ...part, workload });
+  const listRunsOn = (target: TargetKind) => {
+    const choices = listCombinations({ value: target, paths: [] }, { ...part, workload });
     return choices.map(({ value }) => {
       const { records, operations = records } = value.workload;
       const combination = { ...value, workload: { ...value.workload, operations } };
       const { cores, ...run } = makeRun(combination, undefined);
       // If any run uses several load generators, all runs use generator threads, so that they are
       // comparable.
-      const threads = target === "engine" && isShared ? { cores: cores ?? 1 } : {};
+      const threads = target === "engine" && hasSeveralGenerators ? { cores: cores ?? 1 } : {};
       return { combination, run: { ...run, ...threads } };
     });
   };
-  const alone = runsOn("engine");
-  const runs = distinctRuns([
-    ...alone,
-    ...(clusters.length === 0 ? [] : runsOn("process")).flatMap((each) => {
+  const standalone = listRunsOn("engine");
+  const runs = deduplicateRuns([
+    ...standalone,
+    ...(clusters.length === 0 ? [] : listRunsOn("process")).flatMap((each) => {
       return clusters.map((cluster) => ({ ...each, run: { ...each.run, cluster } }));
     }),
     ...others.flatMap(({ name: engine, isServed }) =>
-      (isServed ? runsOn("store") : alone).map(({ run, combination }) => {
-        const { cores: _, ...its } = run;
-        return { combination, run: { ...its, engine, engineSettings: {} } };
+      (isServed ? listRunsOn("store") : standalone).map(({ run, combination }) => {
+        const { cores: _, ...settings } = run;
+        return { combination, run: { ...settings, engine, engineSettings: {} } };
       }),
     ),
   ]);
-  const isVaried = distinctRuns(alone).length > part.engine.length;
+  const isVaried = deduplicateRuns(standalone).length > part.engine.length;
   return runs.map(({ run, factors }) => ({ ...run, ...(isVaried && { factors }) }));
 }
 
@@ -87,7 +92,7 @@ export interface Suite {
    */
   readonly warmupScope: string;
   /** Plans the benchmark at this index of `settings.benchmarks`. */
-  plan(settings: SuiteSettings, place: number): RunBenchmark;
+  plan(settings: SuiteSettings, index: number): RunBenchmark;
   /** Marks the rows that are not comparable with the rest. By default all rows are comparable. */
   readonly mark?: (rows: readonly Row[]) => Row[];
 }
@@ -96,26 +101,29 @@ export interface Suite {
  * Plans one trial of all benchmarks. Throws WORKLOAD_UNKNOWN for an unknown benchmark name, and
  * WORKLOAD_VALUE for numbers out of range.
  */
-export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedStart {
-  const runsOf = (asked: SuiteSettings): PlannedRun[] => {
-    const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = asked;
+export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number): PlannedTrial {
+  const planRuns = (requested: SuiteSettings): PlannedRun[] => {
+    const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = requested;
     return benchmarks.map((_name, index) => {
-      return { ...run, index, repeat, isJudged: false, ...suite.plan(asked, index) };
+      return { ...run, index, repeat, isJudged: false, ...suite.plan(requested, index) };
     });
   };
-  const runs = runsOf(settings).map((run) => {
-    const example = exampleOf(settings, run);
-    return { notes: example instanceof CoreWorkload ? coreNotes(example) : [], ...run };
+  const runs = planRuns(settings).map((run) => {
+    const example = getSampleWorkload(settings, run);
+    return { notes: example instanceof CoreWorkload ? listCoreWorkloadNotes(example) : [], ...run };
   });
   const { cold, workload, ...others } = settings;
   // A cold run also gets a rehearsal (unmeasured runs on a small store), because that warms up only
   // V8's compiled code and not the measured store.
-  const operations = cold ? defaultWarmup(workload.operations) : workload.warmupOperations;
+  const operations = cold ? computeDefaultWarmup(workload.operations) : workload.warmupOperations;
   if (settings.target !== "engine" || workload.trace !== undefined || operations === 0)
     return { runs };
   const small = { operations, records: Math.min(workload.records, operations) };
   const short = { warmupOperations: 0, seconds: REHEARSAL_SECONDS_MAX };
-  return { runs, rehearsal: runsOf({ ...others, workload: { ...workload, ...small, ...short } }) };
+  return {
+    runs,
+    rehearsal: planRuns({ ...others, workload: { ...workload, ...small, ...short } }),
+  };
 }
 
 /** Limits each benchmark of a rehearsal, which matters when every write is synced. */
@@ -143,29 +151,29 @@ export interface ComparedStore {
 /**
  * A third-party store that is compared with the engines: a program, or a database at an address.
  */
-export interface StoreBeside extends ComparedStore {
+export interface ExternalStore extends ComparedStore {
   /** Whether the store is a database at an address. Default: false. */
   readonly isServed?: boolean;
   /** Returns why the store cannot be measured with these settings; undefined if it can. */
-  lackOf(settings: RunSettings): string | undefined;
+  findUnsupportedReason(settings: RunSettings): string | undefined;
 }
 
 // The capabilities that workloads require of a store, which are checked before loading
 
 /** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
-const examples = new WeakMap<readonly string[], Map<string, Workload>>();
+const sampleWorkloads = new WeakMap<readonly string[], Map<string, Workload>>();
 
 /**
  * Returns a run's workload for inspecting its sizes and values. The result is cached, because
  * creating a workload takes 100 ms.
  */
-export function exampleOf({ benchmarks }: SuiteSettings, run: PlannedRun): Workload {
-  const shared = sharedWorkloadOf(run);
+export function getSampleWorkload({ benchmarks }: SuiteSettings, run: PlannedRun): Workload {
+  const shared = toSharedWorkload(run);
   const key = JSON.stringify(shared);
-  const made = examples.get(benchmarks) ?? new Map<string, Workload>();
-  examples.set(benchmarks, made);
-  const workload = made.get(key) ?? makeWorkload(shared);
-  made.set(key, workload);
+  const cache = sampleWorkloads.get(benchmarks) ?? new Map<string, Workload>();
+  sampleWorkloads.set(benchmarks, cache);
+  const workload = cache.get(key) ?? makeWorkload(shared);
+  cache.set(key, workload);
   return workload;
 }
 
@@ -173,7 +181,7 @@ export function exampleOf({ benchmarks }: SuiteSettings, run: PlannedRun): Workl
  * Returns notes for the rows of a YCSB core workload, mainly on YCSB features that the stores do
  * not support natively.
  */
-export function coreNotes(workload: CoreWorkload): string[] {
+export function listCoreWorkloadNotes(workload: CoreWorkload): string[] {
   const { settings } = workload;
   const notes: string[] = [];
   const writesFields = workload.settings.proportions.some(
@@ -189,7 +197,7 @@ export function coreNotes(workload: CoreWorkload): string[] {
 }
 
 /** Returns why a store cannot execute a run, such as "it does not support scans". */
-export function lackOf(
+export function findMissingCapability(
   { durability }: PlannedRun,
   workload: Workload,
   supports: Capabilities,
@@ -199,5 +207,5 @@ export function lackOf(
   if (!supports.scan && workload.kinds.includes(OperationKind.scan))
     return "it does not support scans";
   if (!supports.compact && isCompaction) return "it does not support compaction";
-  return durabilityLimit(durability, supports);
+  return findDurabilityProblem(durability, supports);
 }

@@ -18,7 +18,7 @@ import type { Timer } from "../measure/timer.ts";
  * An engine is idle if it uses less than this fraction of a core and writes nothing for IDLE_CHECKS
  * consecutive checks.
  */
-const IDLE_SHARE = 0.1;
+const IDLE_CPU_FRACTION = 0.1;
 const IDLE_CHECK_NS = 2e7;
 const IDLE_CHECKS = 4;
 /**
@@ -28,13 +28,13 @@ const BUSY_NS_MAX = 120e9;
 /** Maximum wait for an engine that writes without reaching a new minimum of its debt. */
 const WRITING_NS_MAX = 1800e9;
 /** An engine with debt that is inactive for this long is assumed to have stopped compacting. */
-const STILL_NS_MAX = 10e9;
+const INACTIVE_NS_MAX = 10e9;
 /** Smaller amounts may be just messages to the runner, which also count as written bytes. */
 const WRITTEN_BYTES_MIN = 4096;
-const TELL_NS = 10e9;
+const REPORT_INTERVAL_NS = 10e9;
 
 /** The operating system's activity counters for the engine's process. */
-export interface ProcessSigns {
+export interface ProcessCounters {
   readonly clock: Clock;
   readonly timer: Pick<Timer, "after">;
   /** Returns the CPU time used so far. */
@@ -49,19 +49,19 @@ interface IdleOptions {
    */
   readonly debtBytes: () => number | undefined;
   /** Polled periodically; returns true to stop waiting early. */
-  readonly isOver: () => boolean;
+  readonly shouldStop: () => boolean;
   /** Called every 10 seconds with the remaining debt. */
   readonly onDebt: (bytes: number) => void;
 }
 
-interface Idle {
+interface IdleOutcome {
   /** The time until the last observed activity. */
   readonly workNs: number;
   /** The debt that remains because the engine stopped compacting or the wait ended early. */
   readonly leftBytes: number;
 }
 
-interface Seen {
+interface Sample {
   readonly ns: number;
   readonly cpuNs: number;
   readonly written: number | undefined;
@@ -72,74 +72,84 @@ interface Seen {
  * Returns the compaction debt that waiting can reduce; undefined if the engine compacts only during
  * writes or reports no debt.
  */
-export function debtBytesOf(engine: Pick<Engine, "stats" | "supports">): number | undefined {
+export function getDrainableDebtBytes(
+  engine: Pick<Engine, "stats" | "supports">,
+): number | undefined {
   return engine.supports.compactsOnWrites ? undefined : engine.stats().compactionDebtBytes;
 }
 
-export async function untilIdle(process: ProcessSigns, options: IdleOptions): Promise<Idle> {
-  const look = (): Seen => ({
+export async function waitUntilIdle(
+  process: ProcessCounters,
+  options: IdleOptions,
+): Promise<IdleOutcome> {
+  const takeSample = (): Sample => ({
     ns: process.clock.now(),
     cpuNs: process.cpuNs(),
     written: process.writtenBytes(),
     debtBytes: options.debtBytes() ?? 0,
   });
-  const start = look();
-  let progress = new Progress(start);
+  const start = takeSample();
+  let progress = new ProgressTracker(start);
   let lowest = start;
-  let [busyNs, toldNs, freeNs] = [start.ns, start.ns, start.ns];
+  let [busyNs, reportedNs, lastDebtNs] = [start.ns, start.ns, start.ns];
   let before = start;
   for (let idle = 0; ; ) {
     await new Promise<void>((resolve) => process.timer.after(IDLE_CHECK_NS, resolve));
-    const now = look();
-    const isIdle = shareOf(before, now) < IDLE_SHARE && now.written === before.written;
+    const now = takeSample();
+    const isIdle =
+      computeCpuFraction(before, now) < IDLE_CPU_FRACTION && now.written === before.written;
     idle = isIdle ? idle + 1 : 0;
     if (!isIdle) busyNs = now.ns;
     before = now;
     if (now.debtBytes < lowest.debtBytes) lowest = now;
-    if (options.isOver()) break;
+    if (options.shouldStop()) break;
     if (now.debtBytes === 0) {
-      progress = new Progress(now);
-      if (idle >= IDLE_CHECKS || now.ns - freeNs > BUSY_NS_MAX) break;
+      progress = new ProgressTracker(now);
+      if (idle >= IDLE_CHECKS || now.ns - lastDebtNs > BUSY_NS_MAX) break;
       continue;
     }
-    freeNs = now.ns;
+    lastDebtNs = now.ns;
     const isEndless = now.ns - lowest.ns >= WRITING_NS_MAX;
-    if (isEndless || progress.hasEnded(now)) {
+    if (isEndless || progress.hasStalled(now)) {
       busyNs = isEndless ? lowest.ns : progress.lastNs;
       break;
     }
-    if (now.ns - toldNs < TELL_NS) continue;
-    toldNs = now.ns;
+    if (now.ns - reportedNs < REPORT_INTERVAL_NS) continue;
+    reportedNs = now.ns;
     options.onDebt(now.debtBytes);
   }
   return { workNs: busyNs - start.ns, leftBytes: before.debtBytes };
 }
 
-function shareOf(from: Seen, to: Seen): number {
+function computeCpuFraction(from: Sample, to: Sample): number {
   return (to.cpuNs - from.cpuNs) / (to.ns - from.ns);
 }
 
 /** Tracks whether an engine is making progress on its compaction debt. */
-class Progress {
+class ProgressTracker {
   /** The sample of the last progress, and (below) of the last progress or CPU activity. */
-  #done: Seen;
-  #active: Seen;
+  #lastProgress: Sample;
+  #lastActivity: Sample;
 
-  constructor(start: Seen) {
-    this.#done = start;
-    this.#active = start;
+  constructor(start: Sample) {
+    this.#lastProgress = start;
+    this.#lastActivity = start;
   }
 
   get lastNs(): number {
-    return this.#done.ns;
+    return this.#lastProgress.ns;
   }
 
-  hasEnded(now: Seen): boolean {
-    const written = (now.written ?? 0) - (this.#done.written ?? 0);
-    if (now.debtBytes < this.#done.debtBytes || written >= WRITTEN_BYTES_MIN) {
-      this.#done = now;
-      this.#active = now;
-    } else if (now.cpuNs - this.#active.cpuNs >= IDLE_SHARE * STILL_NS_MAX) this.#active = now;
-    return now.ns - this.#active.ns >= STILL_NS_MAX || now.ns - this.#done.ns >= BUSY_NS_MAX;
+  hasStalled(now: Sample): boolean {
+    const written = (now.written ?? 0) - (this.#lastProgress.written ?? 0);
+    if (now.debtBytes < this.#lastProgress.debtBytes || written >= WRITTEN_BYTES_MIN) {
+      this.#lastProgress = now;
+      this.#lastActivity = now;
+    } else if (now.cpuNs - this.#lastActivity.cpuNs >= IDLE_CPU_FRACTION * INACTIVE_NS_MAX)
+      this.#lastActivity = now;
+    return (
+      now.ns - this.#lastActivity.ns >= INACTIVE_NS_MAX ||
+      now.ns - this.#lastProgress.ns >= BUSY_NS_MAX
+    );
   }
 }

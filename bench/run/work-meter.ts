@@ -6,17 +6,17 @@
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Progress, RunProgress } from "../measure/progress.ts";
-import { type EstimatedRun, estimateMs, estimatePhases, type RateOf } from "./estimate.ts";
+import { type EstimatedRun, estimatePhases, estimatePlanMs, type RateLookup } from "./estimate.ts";
 import type { RemainingTime } from "./remaining-time.ts";
 
 /**
  * Until this fraction of the work is done, the planned pace is blended in, so that the first
  * moments have little weight.
  */
-const PRIOR_SHARE = 0.1;
+const PRIOR_FRACTION = 0.1;
 const PRIOR_MS_MAX = 5000;
 /** The progress of a search that overruns its estimate is capped at this fraction. */
-const SEARCH_SHARE_MAX = 0.9;
+const SEARCH_FRACTION_MAX = 0.9;
 
 const KINDS = ["load", "measure"] as const;
 type Kind = (typeof KINDS)[number];
@@ -48,9 +48,9 @@ export interface ScheduledWork {
 
 export class WorkMeter {
   /** Returns the speed of an engine on this machine, if the engine was probed. */
-  rateOf: RateOf = () => undefined;
+  getRate: RateLookup = () => undefined;
   readonly #clock: Clock;
-  readonly #virtualAtOnce: number;
+  readonly #virtualConcurrency: number;
   #remaining: RemainingTime | undefined;
   /**
    * Whether the plan has a time estimate. Otherwise only the relative sizes of its work are used.
@@ -69,14 +69,14 @@ export class WorkMeter {
   /** The planned work that belongs to later schedules. */
   #laterMs = 0;
 
-  constructor(clock: Clock, virtualAtOnce: number) {
+  constructor(clock: Clock, virtualConcurrency: number) {
     this.#clock = clock;
-    this.#virtualAtOnce = virtualAtOnce;
+    this.#virtualConcurrency = virtualConcurrency;
     this.#chargedNs = clock.now();
   }
 
   estimateMs(runs: readonly EstimatedRun[]): number {
-    return estimateMs(runs, this.#virtualAtOnce, this.rateOf);
+    return estimatePlanMs(runs, this.#virtualConcurrency, this.getRate);
   }
 
   begin(remaining: RemainingTime, totalMs: number): void {
@@ -85,7 +85,7 @@ export class WorkMeter {
     this.#chargedNs = this.#clock.now();
     this.#isEstimated = totalMs > 0;
     if (this.#isEstimated) remaining.update(totalMs);
-    else remaining.updateShare(0);
+    else remaining.updateFraction(0);
   }
 
   setScheduled({ pending, round, laterRounds, isNew }: ScheduledWork): void {
@@ -99,20 +99,20 @@ export class WorkMeter {
     let isMeasured = false;
     let runStartNs = this.#clock.now();
     const counted: Work = { load: 0, measure: 0 };
-    const count = (phaseShare: number) => {
+    const count = (phaseFraction: number) => {
       const run = runs[finished];
       const before = this.#estimateWork(runs.slice(0, finished));
       const current = this.#estimateWork(run === undefined ? [] : [run]);
-      const shares = isMeasured
-        ? { load: 1, measure: phaseShare }
-        : { load: phaseShare, measure: 0 };
+      const fractions = isMeasured
+        ? { load: 1, measure: phaseFraction }
+        : { load: phaseFraction, measure: 0 };
       if (run?.search !== undefined) {
         // A search repeats its phases an unknown number of times, so only time shows its progress.
         const elapsedMs = (this.#clock.now() - runStartNs) / 1e6;
-        shares.measure = Math.min(SEARCH_SHARE_MAX, elapsedMs / current.measure);
+        fractions.measure = Math.min(SEARCH_FRACTION_MAX, elapsedMs / current.measure);
       }
       for (const kind of KINDS) {
-        const addedMs = Math.max(0, before[kind] + shares[kind] * current[kind] - counted[kind]);
+        const addedMs = Math.max(0, before[kind] + fractions[kind] * current[kind] - counted[kind]);
         counted[kind] += addedMs;
         this.#done[kind] += addedMs;
         this.#scheduled[kind] = Math.max(0, this.#scheduled[kind] - addedMs);
@@ -142,7 +142,9 @@ export class WorkMeter {
           progress.begin(label, measured);
         },
         update: (state) => {
-          count(findShare(state, isMeasured ? runs[finished]?.workload.seconds : undefined));
+          count(
+            computePhaseFraction(state, isMeasured ? runs[finished]?.workload.seconds : undefined),
+          );
           progress.update(state);
         },
       },
@@ -155,7 +157,7 @@ export class WorkMeter {
     const work = { load: 0, measure: 0 };
     for (const run of runs) {
       const totalMs = this.estimateMs([run]);
-      const { loadMs, measureMs } = estimatePhases(run, this.rateOf(run));
+      const { loadMs, measureMs } = estimatePhases(run, this.getRate(run));
       const hasLoad = run.search === undefined && loadMs > 0;
       const load = hasLoad ? totalMs / (1 + measureMs / loadMs) : 0;
       work.load += load;
@@ -181,7 +183,7 @@ export class WorkMeter {
     const knownMs = sum(this.#done) + sum(this.#scheduled);
     if (knownMs + this.#laterMs === 0) return;
     if (!this.#isEstimated) {
-      this.#remaining?.updateShare(sum(this.#done) / knownMs);
+      this.#remaining?.updateFraction(sum(this.#done) / knownMs);
       return;
     }
     let remainingMs = knownMs === 0 ? this.#laterMs : 0;
@@ -190,7 +192,7 @@ export class WorkMeter {
       if (doneMs + scheduledMs === 0) continue;
       // Later schedules are expected to have the same mix of work as those so far.
       const leftMs = scheduledMs + (this.#laterMs * (doneMs + scheduledMs)) / knownMs;
-      const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_SHARE * (doneMs + leftMs));
+      const priorMs = Math.min(PRIOR_MS_MAX, PRIOR_FRACTION * (doneMs + leftMs));
       const assumedMs = Math.max(0, priorMs - doneMs);
       remainingMs += (leftMs * (this.#spent[kind] + assumedMs)) / (doneMs + assumedMs);
     }
@@ -211,7 +213,7 @@ function findActivity(run: EstimatedRun | undefined, isMeasured: boolean): Kind 
  * Returns the completed fraction of a phase, 0 to 1. A phase ends at its operation count or after
  * `seconds`.
  */
-function findShare(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
+function computePhaseFraction(state: Progress, seconds = Number.POSITIVE_INFINITY): number {
   const byCount = state.total > 0 ? state.finished / state.total : 0;
   return Math.min(1, Math.max(byCount, state.elapsedNs / 1e9 / seconds));
 }

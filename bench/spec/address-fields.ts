@@ -9,11 +9,11 @@ import type { Field } from "./fields.ts";
 export const TOKEN_VARIABLE = "RINGBENCH_TOKEN";
 
 /** @param defaultText describes the default in the help */
-export function declareAddressFields(otherwise: string): Field[] {
+export function declareAddressFields(defaultText: string): Field[] {
   return [
     {
       flag: "--cluster <host:port,...>",
-      text: `addresses of running nodes, optionally as NAME@HOST:PORT (default: ${otherwise})`,
+      text: `addresses of running nodes, optionally as NAME@HOST:PORT (default: ${defaultText})`,
     },
     {
       flag: "--tls <ca,cert,key>",

@@ -2,13 +2,13 @@
 // settings of an experiment file, with the same meanings. plan/parse-clusters.ts turns them into
 // clusters.
 
-import type { TakenSettings } from "./fields.ts";
+import type { AcceptedSettings } from "./fields.ts";
 
 const LIST = { isList: true } as const;
 
 /** A command spreads these into the settings of its SpecFields. */
-export const CLUSTER_SETTINGS: TakenSettings = {
-  "cluster.nodes": { otherwise: "no cluster" },
+export const CLUSTER_SETTINGS: AcceptedSettings = {
+  "cluster.nodes": { defaultDescription: "no cluster" },
   keyspace: {},
   consistency: {},
   "consistency.level": LIST,

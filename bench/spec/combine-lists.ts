@@ -2,7 +2,7 @@
 
 import { parseValues } from "./numbers.ts";
 
-interface Combined<Flags> {
+interface Combination<Flags> {
   /** All flags, with one value each. */
   readonly flags: Flags;
   /** The flags that differ between combinations, with their values as the user wrote them. */
@@ -17,18 +17,20 @@ interface Combined<Flags> {
 export function combineFlags<Flags extends object>(
   flags: Flags,
   isList: (name: string, text: string) => boolean,
-): Combined<Flags>[] {
+): Combination<Flags>[] {
   const lists = Object.entries(flags).flatMap(([name, text]) => {
     if (typeof text !== "string" || !isList(name, text)) return [];
     return [[name, [...new Set(parseValues(`--${name}`, text))]] as const];
   });
-  let all: Readonly<Record<string, string>>[] = [{}];
+  let combinations: Readonly<Record<string, string>>[] = [{}];
   for (const [name, values] of lists) {
-    all = all.flatMap((some) => values.map((value) => ({ ...some, [name]: value })));
+    combinations = combinations.flatMap((partial) =>
+      values.map((value) => ({ ...partial, [name]: value })),
+    );
   }
   const names = new Set(lists.filter(([, { length }]) => length > 1).map(([name]) => name));
-  return all.map((one) => {
-    const differing = Object.entries(one).filter(([name]) => names.has(name));
-    return { flags: { ...flags, ...one }, differing: Object.fromEntries(differing) };
+  return combinations.map((combination) => {
+    const differing = Object.entries(combination).filter(([name]) => names.has(name));
+    return { flags: { ...flags, ...combination }, differing: Object.fromEntries(differing) };
   });
 }

@@ -5,9 +5,14 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { engineNames } from "../../engines/registry.ts";
-import { BYTE_UNITS, explainSigns, isAmbiguous, parseEngineSetting } from "../system/quantity.ts";
+import {
+  BYTE_UNITS,
+  explainSeparators,
+  isAmbiguous,
+  parseEngineSetting,
+} from "../system/quantity.ts";
 import type { WarningSink } from "../system/usage.ts";
-import { oneOf, parseList, UsageError } from "../system/usage.ts";
+import { parseChoice, parseList, UsageError } from "../system/usage.ts";
 import { parseValues } from "./numbers.ts";
 
 export interface SkippedEngine {
@@ -23,29 +28,30 @@ export interface SkippedEngine {
  */
 export function parseEngines(flag: string, text: string): string[] {
   const engines = parseList(flag, text);
-  const places = engines.map(placeOf);
-  places.forEach((place, i) => {
-    const first = places.indexOf(place);
+  const paths = engines.map(resolveEnginePath);
+  paths.forEach((enginePath, i) => {
+    const first = paths.indexOf(enginePath);
     if (first === i) return;
-    const both = engines[i] === engines[first] ? "" : ` (as ${engines[first]} and ${engines[i]})`;
-    const cure = "use --repeat to run an engine several times";
-    throw new UsageError(`${flag} lists ${engines[first]} twice${both}; ${cure}`);
+    const spellings =
+      engines[i] === engines[first] ? "" : ` (as ${engines[first]} and ${engines[i]})`;
+    const advice = "use --repeat to run an engine several times";
+    throw new UsageError(`${flag} lists ${engines[first]} twice${spellings}; ${advice}`);
   });
   return engines;
 }
 
 /** Throws UsageError if the specifier is a module path that does not point to a file. */
 export function checkEngineFile(specifier: string): void {
-  placeOf(specifier);
+  resolveEnginePath(specifier);
 }
 
 /** Returns the real path of a user's module, and other names unchanged. */
-function placeOf(specifier: string): string {
+function resolveEnginePath(specifier: string): string {
   if (engineNames().includes(specifier)) return specifier;
   const isUrl = specifier.startsWith("file:");
   const isPath = isUrl || /^\.|^\/|\.[cm]?[jt]s$/.test(specifier) || path.isAbsolute(specifier);
   if (!isPath) return specifier;
-  const file = isUrl ? fileOf(specifier) : path.resolve(specifier);
+  const file = isUrl ? parseFileUrl(specifier) : path.resolve(specifier);
   const found = fs.statSync(file, { throwIfNoEntry: false });
   if (found === undefined) throw new UsageError(`engine ${specifier}: no such file`);
   if (!found.isFile()) {
@@ -54,7 +60,7 @@ function placeOf(specifier: string): string {
   return fs.realpathSync(file);
 }
 
-function fileOf(url: string): string {
+function parseFileUrl(url: string): string {
   try {
     return fileURLToPath(url);
   } catch {
@@ -76,22 +82,22 @@ interface Variant {
 
 /** Parses `lsm compaction=tiered blockBytes=16KiB`. An engine's path may contain spaces. */
 export function parseVariant(text: string): Variant {
-  const [engine = "", ...words] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
+  const [engine = "", ...assignments] = text.trim().split(/\s+(?=[A-Za-z]\w*=)/);
   const [known = "", rest] = engine.split(/\s+/);
   if (rest !== undefined && engineNames().includes(known)) {
     throw new UsageError(`--engines "${text}": write each setting as name=value, without spaces`);
   }
   if (/^[A-Za-z]\w*=/.test(engine)) {
-    const cure = "quote the engine together with its settings, separated by spaces";
-    throw new UsageError(`--engines: "${text}" does not name an engine; ${cure}`);
+    const advice = "quote the engine together with its settings, separated by spaces";
+    throw new UsageError(`--engines: "${text}" does not name an engine; ${advice}`);
   }
   const settings: Record<string, SettingValue> = {};
-  for (const word of words) {
-    const at = word.indexOf("=");
-    const [name, value] = [word.slice(0, at), word.slice(at + 1)];
+  for (const assignment of assignments) {
+    const at = assignment.indexOf("=");
+    const [name, value] = [assignment.slice(0, at), assignment.slice(at + 1)];
     if (Object.hasOwn(settings, name))
       throw new UsageError(`--engines "${text}" sets ${name} twice`);
-    settings[name] = settingValues(`--engines "${text}"`, name, value, true)[0]!;
+    settings[name] = parseSettingValues(`--engines "${text}"`, name, value, true)[0]!;
   }
   return { engine, settings };
 }
@@ -104,8 +110,8 @@ export function parseSettings(
   const single = [...parseSettingLists(given, engines)].map(([engine, lists]) => {
     const settings = Object.entries(lists).map(([name, [value, another]]) => {
       if (another === undefined) return [name, value!] as const;
-      const others = "keep one, or list them in an experiment file for `ringbench run`";
-      throw new UsageError(`--setting ${engine}.${name} has more than one value; ${others}`);
+      const advice = "keep one, or list them in an experiment file for `ringbench run`";
+      throw new UsageError(`--setting ${engine}.${name} has more than one value; ${advice}`);
     });
     return [engine, Object.fromEntries(settings)] as const;
   });
@@ -122,9 +128,9 @@ export function parseSettingLists(
     const [, name = "", setting = "", value = ""] = /^(.+)\.([A-Za-z]\w*)=(.*)$/.exec(text) ?? [];
     if (name === "")
       throw new UsageError(`--setting must have the form engine.name=value, got ${text}`);
-    const engine = engineOf(name, engines);
+    const engine = findSelectedEngine(name, engines);
     const lists = settings.get(engine) ?? {};
-    const given = settingValues(
+    const given = parseSettingValues(
       `--setting ${text}`,
       setting,
       value,
@@ -140,41 +146,48 @@ export function parseSettingLists(
  * Splits a setting into its values. String values for a user-supplied engine are not split, because
  * they may contain commas; those of built-in engines never do.
  */
-function settingValues(flag: string, name: string, text: string, isOurs: boolean): SettingValue[] {
-  const words = text.includes(",") ? parseValues("--setting", text) : [text];
-  const wrong = words.find(isAmbiguous);
-  if (wrong !== undefined) {
-    throw new UsageError(`${flag}: ${explainSigns(wrong, BYTE_UNITS, false)}`);
+function parseSettingValues(
+  flag: string,
+  name: string,
+  text: string,
+  isBuiltIn: boolean,
+): SettingValue[] {
+  const items = text.includes(",") ? parseValues("--setting", text) : [text];
+  const ambiguous = items.find(isAmbiguous);
+  if (ambiguous !== undefined) {
+    throw new UsageError(`${flag}: ${explainSeparators(ambiguous, BYTE_UNITS, false)}`);
   }
-  const values = words.map((word) => parseEngineSetting(name, word));
+  const values = items.map((item) => parseEngineSetting(name, item));
   const hasText = values.some((value) => typeof value === "string");
-  return hasText && !isOurs ? [text] : values;
+  return hasText && !isBuiltIn ? [text] : values;
 }
 
-function engineOf(name: string, engines: readonly string[]): string {
+function findSelectedEngine(name: string, engines: readonly string[]): string {
   if (!engines.includes(name) && engineNames().includes(name)) {
     throw new UsageError(
       `--setting refers to ${name}, which is not in this run; the selected engines are ` +
         `${engines.join(", ")}`,
     );
   }
-  return oneOf("engine", name, engines);
+  return parseChoice("engine", name, engines);
 }
 
 /** Sorts and deduplicates the core counts. Throws UsageError if a count exceeds `clients`. */
 export function checkCores(cores: readonly number[], clients: number, flag: string): number[] {
-  const most = Math.max(...cores);
-  if (most <= clients) return [...new Set(cores)].sort((a, b) => a - b);
-  throw new UsageError(`--cores ${most} requires at least that many clients; add ${flag} ${most}`);
+  const maxCores = Math.max(...cores);
+  if (maxCores <= clients) return [...new Set(cores)].sort((a, b) => a - b);
+  throw new UsageError(
+    `--cores ${maxCores} requires at least that many clients; add ${flag} ${maxCores}`,
+  );
 }
 
 /** Warns if more load generators are requested than this machine has cores. */
-export function warnOfCores(context: WarningSink, asked: readonly number[]): void {
-  const most = Math.max(0, ...asked);
+export function warnIfTooFewCores(context: WarningSink, requested: readonly number[]): void {
+  const maxCores = Math.max(0, ...requested);
   const cores = os.availableParallelism();
-  if (most <= cores) return;
+  if (maxCores <= cores) return;
   context.warn(
-    `requested load from ${most} cores, but this machine has ` +
+    `requested load from ${maxCores} cores, but this machine has ` +
       `${cores}; load generators will share cores`,
   );
 }

@@ -9,31 +9,31 @@ export interface Position {
   readonly path?: string;
 }
 
-export interface Mistake {
+export interface ExperimentDiagnostic {
   readonly position: Position;
   readonly message: string;
 }
 
 /** Reports all diagnostics in a one-line message: `3:7: unknown setting "nods"; ...`. */
 export class ExperimentError extends Error {
-  readonly mistakes: readonly Mistake[];
+  readonly diagnostics: readonly ExperimentDiagnostic[];
 
-  constructor(given: readonly Mistake[]) {
-    const mistakes = [...given].sort(({ position: a }, { position: b }) => {
+  constructor(unsorted: readonly ExperimentDiagnostic[]) {
+    const diagnostics = [...unsorted].sort(({ position: a }, { position: b }) => {
       return a.line - b.line || a.column - b.column;
     });
-    const lines = mistakes.map(({ position, message }) => {
+    const lines = diagnostics.map(({ position, message }) => {
       return `${position.line}:${position.column}: ${message}`;
     });
     super(lines.join("; "));
     this.name = "ExperimentError";
-    this.mistakes = mistakes;
+    this.diagnostics = diagnostics;
   }
 
   /** Formats the errors with file, line and column, or with field paths if there is no file. */
   describe(file: string | undefined): string {
     if (file !== undefined) return `${file}:${this.message}`;
-    const lines = this.mistakes.map(({ position: { path }, message }) => {
+    const lines = this.diagnostics.map(({ position: { path }, message }) => {
       return path ? `${path}: ${message}` : message;
     });
     return lines.join("; ");

@@ -1,17 +1,17 @@
 // Reads an experiment file. Errors are reported with line and column before anything runs.
 
 import { z } from "zod";
-import type { GivenClaim } from "../methods/claims/judge.ts";
+import type { GivenClaim } from "../methods/claims/evaluate-claims.ts";
+import { expandDefaults } from "./expand-defaults.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
-import { explain, type Wrong } from "./explain.ts";
-import { fileSchema, SAVED } from "./file.ts";
-import { hasEffect, idleSettings } from "./idle.ts";
+import { explainIssues, type SettingProblem } from "./explain.ts";
+import { fileSchema, SAVED_COMMANDS } from "./file.ts";
 import { type PartSettings, partSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
-import { writtenOut } from "./written-out.ts";
-import { Source } from "./yaml-source.ts";
+import { findUnusedSettings, hasEffect } from "./unused-settings.ts";
+import { YamlSource } from "./yaml-source.ts";
 
-type Raw = Readonly<Record<string, unknown>>;
+type RawSettings = Readonly<Record<string, unknown>>;
 
 export interface Experiment {
   readonly title: string | undefined;
@@ -19,13 +19,13 @@ export interface Experiment {
   /** Metrics that the regression gate checks in the results; undefined uses the gate's defaults. */
   readonly gate: readonly string[] | undefined;
   /** Claims to evaluate against the results; undefined if the experiment only measures. */
-  readonly claims: readonly PlacedClaim[] | undefined;
+  readonly claims: readonly LocatedClaim[] | undefined;
   /** Parts of the experiment, at least one. */
   readonly parts: readonly ExperimentPart[];
 }
 
 /** A claim and its position in the file. */
-export interface PlacedClaim {
+export interface LocatedClaim {
   readonly given: GivenClaim;
   readonly position: Position;
 }
@@ -35,10 +35,10 @@ export interface ExperimentPart {
   readonly name?: string;
   readonly settings: PartSettings;
   /** The settings in file syntax, with every fixed default filled in. */
-  readonly written: Raw;
+  readonly written: RawSettings;
   /** Targets, at least one. */
   readonly targets: readonly TargetKind[];
-  readonly place: PartPlace;
+  readonly locator: PartLocator;
 }
 
 /**
@@ -48,14 +48,14 @@ export interface ExperimentPart {
  * @throws ExperimentError with all errors that can be detected before planning
  */
 export function parseExperiment(text: string, store?: string): Experiment {
-  const source = new Source(text);
+  const source = new YamlSource(text);
   if (typeof source.data !== "object" || source.data === null || Array.isArray(source.data)) {
     const message = "the file contains no settings; start with `workload: workloada`";
-    throw new ExperimentError([{ position: source.positionOf([]), message }]);
+    throw new ExperimentError([{ position: source.findPosition([]), message }]);
   }
   const file = fileSchema.safeParse(source.data, { reportInput: true });
   if (!file.success) {
-    throw mistakesAt(source, explain(file.error.issues));
+    throw createExperimentError(source, explainIssues(file.error.issues));
   }
   const {
     $schema: _,
@@ -65,24 +65,25 @@ export function parseExperiment(text: string, store?: string): Experiment {
     claims: _claims,
     parts: named,
     ...common
-  } = source.data as Raw;
-  const asked = (data: Raw) => (store === undefined ? data : withStore(store, data));
+  } = source.data as RawSettings;
+  const applyStoreOverride = (data: RawSettings) =>
+    store === undefined ? data : withStore(store, data);
   const parts =
     named === undefined
-      ? [parsePart(asked(common), new PartPlace(source, []))]
-      : Object.entries(named as Record<string, Raw>).map(([name, own]) => {
-          const place = new PartPlace(source, ["parts", name]);
-          return { name, ...parsePart(asked({ ...common, ...own }), place) };
+      ? [parsePart(applyStoreOverride(common), new PartLocator(source, []))]
+      : Object.entries(named as Record<string, RawSettings>).map(([name, own]) => {
+          const locator = new PartLocator(source, ["parts", name]);
+          return { name, ...parsePart(applyStoreOverride({ ...common, ...own }), locator) };
         });
   if (parts.length === 0) {
-    const position = source.positionOf(["parts"]);
+    const position = source.findPosition(["parts"]);
     throw new ExperimentError([
       { position, message: "`parts` is empty; add a part, or remove the setting" },
     ]);
   }
   const { title, seed, gate } = file.data;
   const claims = file.data.claims?.map((given, i) => {
-    return { given, position: source.positionOf(["claims", i]) };
+    return { given, position: source.findPosition(["claims", i]) };
   });
   return { title, seed, gate, claims, parts };
 }
@@ -91,11 +92,11 @@ export function parseExperiment(text: string, store?: string): Experiment {
  * Retargets a part at the database at `address`, keeping its workload, load and faults. Any
  * consistency levels under `store` in the file are preserved.
  */
-function withStore(address: string, data: Raw): Raw {
+function withStore(address: string, data: RawSettings): RawSettings {
   const kept = Object.entries(data).filter(([name]) => {
     return name !== "target" && hasEffect(name, "store");
   });
-  const { start: _, replicas: __, nodes: ___, ...levels } = (data.store ?? {}) as Raw;
+  const { start: _, replicas: __, nodes: ___, ...levels } = (data.store ?? {}) as RawSettings;
   const isSettings = typeof data.store === "object" && !Array.isArray(data.store);
   return { ...Object.fromEntries(kept), store: { ...(isSettings ? levels : {}), address } };
 }
@@ -103,74 +104,77 @@ function withStore(address: string, data: Raw): Raw {
 /** The schema for editors, printed by `ringbench run --schema`. */
 export function experimentJsonSchema(): object {
   const title = "A ringbench experiment";
-  return { title, ...z.toJSONSchema(fileSchema.extend(SAVED), { io: "input" }) };
+  return { title, ...z.toJSONSchema(fileSchema.extend(SAVED_COMMANDS), { io: "input" }) };
 }
 
 /** Placeholder for target `computed`, the only target that does not require a workload. */
 const NO_WORKLOAD = { workload: "none" };
 
-function parsePart(data: Raw, place: PartPlace): ExperimentPart {
+function parsePart(data: RawSettings, locator: PartLocator): ExperimentPart {
   const isComputed =
     data.target === undefined
       ? (data.placement ?? data.detection ?? data.staleness) !== undefined
       : [data.target].flat().every((target) => target === "computed");
-  const whole = isComputed ? { ...NO_WORKLOAD, ...data } : data;
-  const result = partSchema.safeParse(whole, { reportInput: true });
-  if (!result.success) throw mistakesAt(place, explain(result.error.issues));
+  const complete = isComputed ? { ...NO_WORKLOAD, ...data } : data;
+  const result = partSchema.safeParse(complete, { reportInput: true });
+  if (!result.success) throw createExperimentError(locator, explainIssues(result.error.issues));
   const settings = result.data;
-  const isOfStore = settings.store !== undefined;
-  const isOfCluster = idleSettings(data, ["engine"]).length > 0;
-  const own = isOfStore ? "store" : isOfCluster ? "process" : "engine";
-  const targets = settings.target ?? [isComputed ? "computed" : own];
+  const hasStore = settings.store !== undefined;
+  const hasClusterSettings = findUnusedSettings(data, ["engine"]).length > 0;
+  const defaultTarget = hasStore ? "store" : hasClusterSettings ? "process" : "engine";
+  const targets = settings.target ?? [isComputed ? "computed" : defaultTarget];
   // A part that targets an external database or a computation may inherit cluster settings that are
   // meant for other parts, so only its own settings are reported as unused.
-  const idle = idleSettings(data, targets).filter(({ path: [group], key }) => {
-    return !(isOfStore || isComputed) || place.hasOwn(String(group ?? key));
+  const unused = findUnusedSettings(data, targets).filter(({ path: [group], key }) => {
+    return !(hasStore || isComputed) || locator.hasOwn(String(group ?? key));
   });
-  const wrong = [...idle, ...missingSettings(targets, settings)];
-  if (wrong.length > 0) throw mistakesAt(place, wrong);
-  return { settings, written: writtenOut(data, targets), targets, place };
+  const problems = [...unused, ...findMissingSettings(targets, settings)];
+  if (problems.length > 0) throw createExperimentError(locator, problems);
+  return { settings, written: expandDefaults(data, targets), targets, locator };
 }
 
 /** Reports the targets whose required settings (where to run, or what to compute) are missing. */
-function missingSettings(
+function findMissingSettings(
   targets: readonly TargetKind[],
   { addresses, store, placement, detection, staleness }: PartSettings,
-): Wrong[] {
-  const wrong: Wrong[] = [];
+): SettingProblem[] {
+  const problems: SettingProblem[] = [];
   if (addresses === undefined && targets.includes("remote")) {
     const message = "target remote requires the cluster's `addresses`, such as [10.0.0.1:7000]";
-    wrong.push({ path: ["target"], message });
+    problems.push({ path: ["target"], message });
   }
   if (store === undefined && targets.includes("store")) {
-    wrong.push({
+    problems.push({
       path: ["target"],
       message: "target store requires `store`, such as {start: redis}",
     });
   }
   if ((placement ?? detection ?? staleness) === undefined && targets.includes("computed")) {
     const message = "target computed requires `placement`, `detection` or `staleness`";
-    wrong.push({ path: ["target"], message });
+    problems.push({ path: ["target"], message });
   }
-  return wrong;
+  return problems;
 }
 
-export function mistakesAt(
-  place: Pick<PartPlace, "positionOf">,
-  wrong: readonly Wrong[],
+export function createExperimentError(
+  locator: Pick<PartLocator, "findPosition">,
+  problems: readonly SettingProblem[],
 ): ExperimentError {
   return new ExperimentError(
-    wrong.map(({ path, key, message }) => ({ position: place.positionOf(path, key), message })),
+    problems.map(({ path, key, message }) => ({
+      position: locator.findPosition(path, key),
+      message,
+    })),
   );
 }
 
 /** Finds the file position of a part's settings, whether set in the part or at the top level. */
-export class PartPlace {
-  readonly #source: Source;
+export class PartLocator {
+  readonly #source: YamlSource;
   readonly #root: Path;
 
   /** @param root path of the part; empty when the file is not divided into parts */
-  constructor(source: Source, root: Path) {
+  constructor(source: YamlSource, root: Path) {
     this.#source = source;
     this.#root = root;
   }
@@ -185,11 +189,11 @@ export class PartPlace {
     return this.hasOwn(setting) || this.#source.has([setting]);
   }
 
-  /** Like `Source.positionOf`, but `path` is relative to the part, and may be inherited. */
-  positionOf(path: Path, key?: string): Position {
+  /** Like `Source.findPosition`, but `path` is relative to the part, and may be inherited. */
+  findPosition(path: Path, key?: string): Position {
     const [setting = key] = path;
     const isOwn = setting === undefined || this.#source.has([...this.#root, setting]);
     const isOutside = !isOwn && this.#source.has([setting]);
-    return this.#source.positionOf(isOutside ? path : [...this.#root, ...path], key);
+    return this.#source.findPosition(isOutside ? path : [...this.#root, ...path], key);
   }
 }

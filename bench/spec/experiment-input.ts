@@ -6,8 +6,8 @@ import { fileURLToPath } from "node:url";
 import type { Capabilities } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { engineNames, loadEngine } from "../../engines/registry.ts";
-import { knownNames, quoted } from "../../workloads/nearest.ts";
-import { openOnce } from "../measure/store.ts";
+import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
+import { probeEngine } from "../measure/store.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 import type { SkippedEngine } from "./engine-list.ts";
@@ -17,7 +17,7 @@ import { type Experiment, parseExperiment } from "./experiment-file.ts";
 const PRESETS = fileURLToPath(new URL("../presets/", import.meta.url));
 const EXTENSION = ".yaml";
 
-export function presetNames(folder = ""): string[] {
+export function listPresetNames(folder = ""): string[] {
   const files = fs.readdirSync(path.join(PRESETS, folder)).filter((name) => {
     return name.endsWith(EXTENSION);
   });
@@ -25,18 +25,18 @@ export function presetNames(folder = ""): string[] {
 }
 
 /** Directory of the presets that reproduce results from published papers. */
-export const PUBLISHED = "published";
+export const PUBLISHED_PRESETS_DIR = "published";
 
-export function presetFile(name: string): string {
-  const folder = presetNames(PUBLISHED).includes(name) ? PUBLISHED : "";
+export function getPresetPath(name: string): string {
+  const folder = listPresetNames(PUBLISHED_PRESETS_DIR).includes(name) ? PUBLISHED_PRESETS_DIR : "";
   return path.join(PRESETS, folder, `${name}${EXTENSION}`);
 }
 
 /** Formats all presets with their titles, for `--list`. */
-export function presetList(): string {
-  const names = ["", PUBLISHED].flatMap((folder) => presetNames(folder));
+export function formatPresetList(): string {
+  const names = ["", PUBLISHED_PRESETS_DIR].flatMap((folder) => listPresetNames(folder));
   const rows = names.map((name) => {
-    const [, title = ""] = /^title: (.*)$/m.exec(readInput(presetFile(name))) ?? [];
+    const [, title = ""] = /^title: (.*)$/m.exec(readInput(getPresetPath(name))) ?? [];
     return [title, name];
   });
   const width = Math.max(...names.map((name) => name.length));
@@ -44,20 +44,23 @@ export function presetList(): string {
 }
 
 /** Reads an experiment's text. A bare name refers to a preset, unless a file has that name. */
-function experimentText(given: string): string {
+function readExperimentText(given: string): string {
   if (fs.statSync(given, { throwIfNoEntry: false })?.isFile()) return readInput(given);
-  const presets = [...presetNames(), ...presetNames(PUBLISHED)];
-  if (presets.includes(given)) return readInput(presetFile(given));
+  const presets = [...listPresetNames(), ...listPresetNames(PUBLISHED_PRESETS_DIR)];
+  if (presets.includes(given)) return readInput(getPresetPath(given));
   if (/[./\\]/.test(given)) return readInput(given);
-  const known = knownNames(given, presets, "ringbench run --list");
-  throw new UsageError(`no file or preset named ${quoted(given)}; ${known}`);
+  const known = suggestNames(given, presets, "ringbench run --list");
+  throw new UsageError(`no file or preset named ${quoteInput(given)}; ${known}`);
 }
 
 /**
  * Runs `read`, and converts an ExperimentError to a UsageError that includes the file name:
  * `quorum.yaml:3:7: unknown setting ...`.
  */
-export async function inFile<T>(file: string | undefined, read: () => T | Promise<T>): Promise<T> {
+export async function withFileContext<T>(
+  file: string | undefined,
+  read: () => T | Promise<T>,
+): Promise<T> {
   try {
     return await read();
   } catch (error) {
@@ -77,9 +80,9 @@ interface ExperimentInput {
 
 export async function readExperiment(
   file: string,
-  { repeat, store, text = experimentText(file) }: ExperimentInput,
+  { repeat, store, text = readExperimentText(file) }: ExperimentInput,
 ): Promise<Experiment> {
-  const experiment = await inFile(file, () => parseExperiment(text, store));
+  const experiment = await withFileContext(file, () => parseExperiment(text, store));
   if (repeat === undefined) return experiment;
   const parts = experiment.parts.map((part) => {
     const { settings, written } = part;
@@ -89,7 +92,7 @@ export async function readExperiment(
 }
 
 interface LoadedEngines {
-  readonly abilities: Map<string, Capabilities>;
+  readonly capabilities: Map<string, Capabilities>;
   /** The name of each engine in result rows. For a user's module, this differs from its path. */
   readonly names: ReadonlyMap<string, string>;
   readonly absent: SkippedEngine[];
@@ -99,24 +102,26 @@ interface LoadedEngines {
  * Returns the capabilities of each engine in the experiment, and the engines that are not
  * installed. Throws UsageError with the position in the file for an engine that does not exist.
  */
-export async function engineAbilities(
+export async function loadEngineCapabilities(
   file: string | undefined,
   { parts }: Experiment,
   dataParent: string,
 ): Promise<LoadedEngines> {
   const names = new Map<string, string>();
-  const abilities = new Map<string, Capabilities>();
+  const capabilities = new Map<string, Capabilities>();
   const absent: SkippedEngine[] = [];
-  const places = new Map(
-    parts.flatMap(({ settings, place }) =>
-      settings.engine.map(({ name }, i) => [name, () => place.positionOf(["engine", i])] as const),
+  const positionFinders = new Map(
+    parts.flatMap(({ settings, locator }) =>
+      settings.engine.map(
+        ({ name }, i) => [name, () => locator.findPosition(["engine", i])] as const,
+      ),
     ),
   );
-  for (const [name, positionOf] of places) {
+  for (const [name, findPosition] of positionFinders) {
     try {
-      await openOnce(name, dataParent, {});
+      await probeEngine(name, dataParent, {});
       const module = await loadEngine(name);
-      abilities.set(name, module.supports);
+      capabilities.set(name, module.supports);
       names.set(name, module.name);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -124,12 +129,12 @@ export async function engineAbilities(
         absent.push({ engine: name, reason: error.message, isAbsent: true });
         continue;
       }
-      const nearest = error.code === "ENGINE_UNKNOWN" ? knownNames(name, engineNames()) : "";
-      const isSimilar = /^(did you mean|the nearest)/.test(nearest);
-      const message = error.message + (isSimilar ? `; ${nearest}` : "");
-      const wrong = new ExperimentError([{ position: positionOf(), message }]);
-      throw new UsageError(wrong.describe(file));
+      const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
+      const isSimilar = /^(did you mean|the nearest)/.test(suggestion);
+      const message = error.message + (isSimilar ? `; ${suggestion}` : "");
+      const experimentError = new ExperimentError([{ position: findPosition(), message }]);
+      throw new UsageError(experimentError.describe(file));
     }
   }
-  return { abilities, names, absent };
+  return { capabilities, names, absent };
 }

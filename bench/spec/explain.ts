@@ -5,7 +5,7 @@ import type { z } from "zod";
 /** Path to a value, as setting names and list indices. */
 type Path = readonly PropertyKey[];
 
-export interface Wrong {
+export interface SettingProblem {
   readonly path: Path;
   /** The name of a setting under `path`, if the name itself is at fault rather than its value. */
   readonly key?: string | undefined;
@@ -18,17 +18,18 @@ type Issue = z.core.$ZodIssue;
  * Converts zod's issues to messages for users. If a setting accepts several forms, only the errors
  * for the form that the user intended are reported.
  */
-export function explain(issues: readonly Issue[], before: Path = []): Wrong[] {
-  return issues.flatMap((issue) => explainIssue(issue, [...before, ...issue.path]));
+export function explainIssues(issues: readonly Issue[], pathPrefix: Path = []): SettingProblem[] {
+  return issues.flatMap((issue) => explainIssue(issue, [...pathPrefix, ...issue.path]));
 }
 
-function explainIssue(issue: Issue, path: Path): Wrong[] {
+function explainIssue(issue: Issue, path: Path): SettingProblem[] {
   if (issue.code === "invalid_union") {
-    const meant = issue.errors.find((form) => !form.some(isOtherForm));
-    if (meant !== undefined) return explain(meant, path);
+    const intendedForm = issue.errors.find((form) => !form.some(isTypeMismatch));
+    if (intendedForm !== undefined) return explainIssues(intendedForm, path);
     // A list was given for a single value, or the reverse: the first form explains it best.
     const inner = issue.errors[0]?.[0];
-    if (issue.message === "Invalid input" && inner !== undefined) return explain([inner], path);
+    if (issue.message === "Invalid input" && inner !== undefined)
+      return explainIssues([inner], path);
   }
   const last = path.at(-1);
   if (issue.input === undefined && typeof last === "string" && issue.code !== "custom") {
@@ -42,9 +43,9 @@ function explainIssue(issue: Issue, path: Path): Wrong[] {
 }
 
 /** Whether the issue means that the value has the wrong type for this form of the setting. */
-function isOtherForm(issue: Issue): boolean {
+function isTypeMismatch(issue: Issue): boolean {
   if (issue.path.length > 0) return false;
   if (issue.code === "invalid_type") return true;
   if (issue.code === "invalid_value") return typeof issue.input !== "string";
-  return issue.code === "invalid_union" && issue.errors.every((form) => form.some(isOtherForm));
+  return issue.code === "invalid_union" && issue.errors.every((form) => form.some(isTypeMismatch));
 }

@@ -19,7 +19,7 @@ const command = z
     "the command must start with a program, such as [docker, kill, redis-2]",
   )
   .refine(
-    (words) => !words.some((word) => word.includes("\0")),
+    (args) => !args.some((arg) => arg.includes("\0")),
     "arguments must not contain a NUL byte",
   );
 
@@ -55,22 +55,28 @@ const fault = settings({
     message: "`factor` applies only to slow faults; remove it",
     path: ["factor"],
   })
-  .refine((each) => (each.kind !== "join" && each.kind !== "leave") || each.for === undefined, {
+  .refine((entry) => (entry.kind !== "join" && entry.kind !== "leave") || entry.for === undefined, {
     message: "join and leave faults have no duration; remove `for`",
     path: ["for"],
   })
   .refine(({ kind, of }) => kind === "command" || of !== undefined, {
     message: "`of` is missing; specify the affected node",
   })
-  .refine((each) => each.kind !== "command" || (each.run !== undefined && each.of === undefined), {
-    message:
-      "a command fault requires `run`, such as [docker, kill, redis-2], and does not accept `of`",
-  })
-  .refine((each) => each.kind === "command" || (each.run ?? each.undo) === undefined, {
+  .refine(
+    (entry) => entry.kind !== "command" || (entry.run !== undefined && entry.of === undefined),
+    {
+      message:
+        "a command fault requires `run`, such as [docker, kill, redis-2], and does not accept `of`",
+    },
+  )
+  .refine((entry) => entry.kind === "command" || (entry.run ?? entry.undo) === undefined, {
     message: "`run` and `undo` apply only to command faults; remove them",
   })
-  .refine((each) => each.kind !== "command" || each.for === undefined || each.undo !== undefined, {
-    message: "a command fault with a duration requires `undo`; add `undo`, or remove `for`",
-    path: ["for"],
-  });
+  .refine(
+    (entry) => entry.kind !== "command" || entry.for === undefined || entry.undo !== undefined,
+    {
+      message: "a command fault with a duration requires `undo`; add `undo`, or remove `for`",
+      path: ["for"],
+    },
+  );
 export const timeline = z.array(fault);

@@ -3,17 +3,17 @@
 // and the argument of the library function. Values are kept as the text that would follow the flag,
 // so that all four are validated the same way.
 
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { mergeProperties } from "../../workloads/properties.ts";
-import { COUNT_UNITS, hasOwnComma, parseQuantity } from "../system/quantity.ts";
+import { COUNT_UNITS, isNumberWithComma, parseQuantity } from "../system/quantity.ts";
 import { UsageError } from "../system/usage.ts";
-import { commandWithoutPasswords } from "../system/without-passwords.ts";
-import { explain } from "./explain.ts";
-import { hasEffect } from "./idle.ts";
+import { redactCommand } from "../system/without-passwords.ts";
+import { explainIssues } from "./explain.ts";
 import { parseValues } from "./numbers.ts";
 import type { Setting } from "./setting.ts";
-import { ASKED, type AskedSettings, askedSchema } from "./table.ts";
+import { COMMAND_SETTINGS, type CommandSettings, commandSettingsSchema } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
+import { hasEffect } from "./unused-settings.ts";
 
 /** The specified fields, keyed by camel-case name. A boolean flag has the value `true`. */
 export type Spec = Readonly<Record<string, string | true | readonly string[]>>;
@@ -41,7 +41,7 @@ export const WITH_CODE: Field = {
 interface Override {
   readonly default?: string;
   /** A description of the default, if the command computes it at run time. */
-  readonly otherwise?: string;
+  readonly defaultDescription?: string;
   /** Whether the flag accepts several values: 1,2. */
   readonly isList?: boolean;
 }
@@ -50,9 +50,9 @@ interface Override {
  * The settings that a command accepts, keyed by their path in an experiment file. A group includes
  * all of its settings, except those set to false.
  */
-export type TakenSettings = Readonly<Record<string, Override | false>>;
+export type AcceptedSettings = Readonly<Record<string, Override | false>>;
 
-interface TakenSetting extends Override {
+interface AcceptedSetting extends Override {
   readonly setting: Setting;
   /** The setting's flag, followed by the legacy spellings that this command does not reuse. */
   readonly fields: readonly Field[];
@@ -75,16 +75,16 @@ export class SpecFields {
   /** The command's own fields, followed by the fields from the settings table. */
   readonly all: readonly Field[];
   readonly #own: readonly Field[];
-  readonly #settings: readonly TakenSetting[];
+  readonly #settings: readonly AcceptedSetting[];
 
   /** @param own fields that take precedence over settings with the same flag */
-  constructor(command: string, own: readonly Field[], taken: TakenSettings) {
+  constructor(command: string, own: readonly Field[], accepted: AcceptedSettings) {
     this.command = command;
     this.#own = own;
-    const isFree = (field: Field) => !own.some((each) => flagName(each) === flagName(field));
-    this.#settings = ASKED.flatMap((setting) => {
-      const group = taken[setting.path.split(".")[0]!];
-      const given = taken[setting.path] ?? group;
+    const isFree = (field: Field) => !own.some((each) => getFlagName(each) === getFlagName(field));
+    this.#settings = COMMAND_SETTINGS.flatMap((setting) => {
+      const group = accepted[setting.path.split(".")[0]!];
+      const given = accepted[setting.path] ?? group;
       if (given === undefined || given === false || setting.flag === undefined) return [];
       const override = { ...group, ...given };
       const [current, ...older] = declareSetting(setting, override);
@@ -96,7 +96,7 @@ export class SpecFields {
   /** Whether the setting with this spec name accepts several values. */
   isList(name: string): boolean {
     return this.#settings.some(({ isList, fields }) => {
-      return isList && fields.some((field) => specName(field) === name);
+      return isList && fields.some((field) => getSpecName(field) === name);
     });
   }
 
@@ -104,7 +104,7 @@ export class SpecFields {
   withDefaults<Complete extends object>(spec: Spec): Complete {
     const defaults = this.all.flatMap((field) => {
       const value = field.isRepeatable ? [] : field.default;
-      return value === undefined ? [] : [[specName(field), value]];
+      return value === undefined ? [] : [[getSpecName(field), value]];
     });
     return { ...Object.fromEntries(defaults), ...spec };
   }
@@ -116,9 +116,11 @@ export class SpecFields {
     }
     const shown = this.all.filter(({ isHidden }) => !isHidden);
     const entries = Object.entries(input).flatMap(([name, value]) => {
-      const field = shown.find((each) => specName(each) === name);
+      const field = shown.find((each) => getSpecName(each) === name);
       if (field === undefined) {
-        throw new UsageError(`${name}: ${unknownName("field", name, shown.map(specName))}`);
+        throw new UsageError(
+          `${name}: ${describeUnknownName("field", name, shown.map(getSpecName))}`,
+        );
       }
       const parsed = value === undefined ? undefined : parseValue(field, value);
       return parsed === undefined ? [] : [[name, parsed]];
@@ -136,53 +138,55 @@ export class SpecFields {
     spec: object,
     fixed: Readonly<Record<string, Values | readonly Values[]>>,
     target?: TargetKind,
-  ): AskedSettings {
+  ): CommandSettings {
     const part: Record<string, unknown> = { ...fixed };
     const values = spec as Values;
     const flagsByPath = new Map<string, string>();
-    for (const { setting, fields, isList, default: standard } of this.#settings) {
-      const [field, another] = fields.filter((each) => values[specName(each)] !== undefined);
-      const flag = `--${flagName(field ?? fields[0]!)}`;
-      if (another !== undefined) {
+    for (const { setting, fields, isList, default: defaultValue } of this.#settings) {
+      const [field, alias] = fields.filter((each) => values[getSpecName(each)] !== undefined);
+      const flag = `--${getFlagName(field ?? fields[0]!)}`;
+      if (alias !== undefined) {
         throw new UsageError(
-          `${flag} and --${flagName(another)} are aliases; use only one of them`,
+          `${flag} and --${getFlagName(alias)} are aliases; use only one of them`,
         );
       }
-      const value = field === undefined ? standard : values[specName(field)];
+      const value = field === undefined ? defaultValue : values[getSpecName(field)];
       if (value === undefined) continue;
       const { targets } = setting;
       if (target !== undefined && targets?.includes(target) === false) {
-        const what = `${flag} applies only to target ${targets.join(", ")}`;
-        throw new UsageError(`${what}, not to ${target}; remove the flag, or change the target`);
+        const restriction = `${flag} applies only to target ${targets.join(", ")}`;
+        throw new UsageError(
+          `${restriction}, not to ${target}; remove the flag, or change the target`,
+        );
       }
       if (Array.isArray(value)) {
         setPath(part, setting.path, Object.fromEntries(mergeProperties([], value)));
         continue;
       }
       flagsByPath.set(setting.path, flag);
-      const text = field?.isHidden ? withUnit(String(value), setting.olderUnit) : String(value);
+      const text = field?.isHidden ? withUnit(String(value), setting.legacyUnit) : String(value);
       setPath(part, setting.path, value === true || (isList ? parseValues(flag, text) : text));
     }
-    const result = askedSchema.safeParse(part, { reportInput: true });
+    const result = commandSettingsSchema.safeParse(part, { reportInput: true });
     if (result.success) return result.data;
-    throw this.#explainMistake(explain(result.error.issues)[0]!, flagsByPath);
+    throw this.#toUsageError(explainIssues(result.error.issues)[0]!, flagsByPath);
   }
 
   /** Returns the spec as recorded in a result, including every default that is a single value. */
   record(spec: Spec, { targets, derived, replaced }: RecordOptions): Record<string, FileSpec> {
     const complete = this.withDefaults<Values>(spec);
     const defaults = [
-      ...this.#own.map((field) => [flagName(field), field.default]),
+      ...this.#own.map((field) => [getFlagName(field), field.default]),
       ...this.#settings
         .filter(({ fields }) => this.all.includes(fields[0]!))
         .filter(({ setting }) => isInEffect(setting, complete, targets))
-        .map((taken) => [flagName(taken.fields[0]!), findDefault(taken)]),
+        .map((accepted) => [getFlagName(accepted.fields[0]!), findDefault(accepted)]),
     ];
     const given = this.all.flatMap((field) => {
-      const value = spec[specName(field)];
+      const value = spec[getSpecName(field)];
       if (value === undefined) return [];
       const [name, values] = toCurrentSpelling(
-        flagName(field),
+        getFlagName(field),
         [value].flat().map(String),
         field.isHidden === true,
       );
@@ -201,8 +205,8 @@ export class SpecFields {
     return { [this.command]: Object.fromEntries(recorded) };
   }
 
-  #explainMistake(
-    { path, message }: ReturnType<typeof explain>[number],
+  #toUsageError(
+    { path, message }: ReturnType<typeof explainIssues>[number],
     flagsByPath: ReadonlyMap<string, string>,
   ): UsageError {
     const at = path.filter((step) => typeof step === "string").join(".");
@@ -210,9 +214,9 @@ export class SpecFields {
     const inGroup = [...flagsByPath].find(([each]) => each.split(".")[0] === path[0]);
     const flag = flagsByPath.get(at) ?? inGroup?.[1];
     const isList = this.#settings.some((each) => each.isList && each.setting.path === at);
-    const [, several = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
-    if (!isList && several !== "" && parseValues(flag!, several).length > 1) {
-      return new UsageError(`${flag} accepts only one value here, got the list "${several}"`);
+    const [, quotedList = ""] = /"([^"]*,[^"]*)"/.exec(message) ?? [];
+    if (!isList && quotedList !== "" && parseValues(flag!, quotedList).length > 1) {
+      return new UsageError(`${flag} accepts only one value here, got the list "${quotedList}"`);
     }
     const hint =
       /decimal comma/.test(message) && isList
@@ -223,20 +227,20 @@ export class SpecFields {
 }
 
 /** Returns the flag's name without dashes or value: `scan-length`. The long form is preferred. */
-export function flagName({ flag }: Pick<Field, "flag">): string {
+export function getFlagName({ flag }: Pick<Field, "flag">): string {
   return /-([\w][\w-]*)(?: [<[].*)?$/.exec(flag)![1]!;
 }
 
 /** Returns the name of the field in a spec: `scanLength`. */
-export function specName(field: Pick<Field, "flag">): string {
-  return flagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
+export function getSpecName(field: Pick<Field, "flag">): string {
+  return getFlagName(field).replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase());
 }
 
 /**
  * Converts a value passed to the library to flag text; undefined for a boolean flag that is off.
  */
 function parseValue(field: Field, value: unknown): Spec[string] | undefined {
-  const name = specName(field);
+  const name = getSpecName(field);
   if (!field.flag.includes("<")) {
     if (typeof value !== "boolean") throw new UsageError(`${name}: expected true or false`);
     return value || undefined;
@@ -261,18 +265,19 @@ export function toCurrentSpelling(
   values: readonly string[],
   isHidden: boolean,
 ): readonly [name: string, values: readonly string[]] {
-  const setting = ASKED.find(({ older }) => isHidden && older?.includes(`--${name}`));
+  const setting = COMMAND_SETTINGS.find(({ older }) => isHidden && older?.includes(`--${name}`));
   if (setting === undefined) return [name, values];
-  const converted = values.map((value) => withUnit(value, setting.olderUnit));
-  return [flagName({ flag: setting.flag! }), converted];
+  const converted = values.map((value) => withUnit(value, setting.legacyUnit));
+  return [getFlagName({ flag: setting.flag! }), converted];
 }
 
 /** Splits a list into its values, and removes passwords. */
 export function toFileValue(values: readonly string[], isRepeatable: boolean): FileSpec[string] {
-  const all = commandWithoutPasswords(values);
+  const all = redactCommand(values);
   const [first = ""] = all;
   // A value with spaces, such as "read p99 < 1 ms, memory < 500 MB", is not split.
-  const isList = all.length === 1 && !isRepeatable && !/\s/.test(first) && !hasOwnComma(first);
+  const isList =
+    all.length === 1 && !isRepeatable && !/\s/.test(first) && !isNumberWithComma(first);
   const list = isList ? first.split(",") : all;
   return list.length === 1 ? first : list;
 }
@@ -280,7 +285,7 @@ export function toFileValue(values: readonly string[], isRepeatable: boolean): F
 function declareSetting(setting: Setting, override: Override): Field[] {
   const { older = [] } = setting;
   const flag = setting.flag!;
-  const shown = override.otherwise ?? override.default ?? setting.default;
+  const shown = override.defaultDescription ?? override.default ?? setting.default;
   const [value = ""] = /<.*>/.exec(flag) ?? [];
   const [sentence] = setting.text.split(/\.(?: |$)/);
   const summary = sentence!.replace(/^[A-Z](?=[a-z])/, (letter) => letter.toLowerCase());
@@ -292,8 +297,12 @@ function declareSetting(setting: Setting, override: Override): Field[] {
 }
 
 /** Returns the default of a setting if it is a single value. */
-function findDefault({ setting, otherwise, default: own }: TakenSetting): string | undefined {
-  const value = own ?? (otherwise === undefined ? setting.value : undefined);
+function findDefault({
+  setting,
+  defaultDescription,
+  default: own,
+}: AcceptedSetting): string | undefined {
+  const value = own ?? (defaultDescription === undefined ? setting.value : undefined);
   return value === undefined || typeof value === "object" ? undefined : String(value);
 }
 

@@ -1,12 +1,12 @@
 // The schema of a complete experiment file. Editors display its descriptions.
 
 import { z } from "zod";
-import { explainMetric, parseWanted } from "../methods/gate/run-set.ts";
-import { name, oneOrMore, orName, settings } from "./kinds.ts";
+import { explainInvalidMetric, parseMetricRequest } from "../methods/gate/run-set.ts";
+import { name, oneOrMore, settings, withShorthand } from "./kinds.ts";
 import { seed, sharedPart } from "./table.ts";
 
-const gated = z.string().refine((text) => parseWanted(text) !== undefined, {
-  error: ({ input }) => explainMetric(input as string),
+const gateMetric = z.string().refine((text) => parseMetricRequest(text) !== undefined, {
+  error: ({ input }) => explainInvalidMetric(input as string),
 });
 
 const claim = settings({
@@ -26,7 +26,7 @@ const claim = settings({
 });
 
 export const claims = oneOrMore(
-  orName(claim, "claim", "expected a claim, such as `lsm opsPerSec > 1.5x lmdb`"),
+  withShorthand(claim, "claim", "expected a claim, such as `lsm opsPerSec > 1.5x lmdb`"),
 );
 
 /** An experiment file. Top-level settings apply to every part that does not override them. */
@@ -34,7 +34,7 @@ export const fileSchema = settings({
   $schema: z.string().exactOptional(),
   title: z.string().exactOptional().describe("The title of the report."),
   gate: z
-    .array(gated)
+    .array(gateMetric)
     .min(1, "the list is empty; add a metric, or remove the setting")
     .exactOptional()
     .describe("Limits that the regression gate checks: `p99 < 5 ms`, `opsPerSec within 3 %`."),
@@ -53,30 +53,30 @@ const flagValue = z
   .union([z.string(), z.number(), z.boolean()], "expected a value or a list, such as [400, 1KiB]")
   .transform(String);
 
-const flagsOf = (verb: string) => {
+const createFlagsSchema = (command: string) => {
   return z
     .record(z.string(), oneOrMore(flagValue))
     .exactOptional()
-    .describe(`Flags of \`ringbench ${verb}\` by name, instead of an experiment.`);
+    .describe(`Flags of \`ringbench ${command}\` by name, instead of an experiment.`);
 };
 
 /** The commands whose flags a file can contain instead of an experiment. */
-export const SAVED = {
-  choose: flagsOf("choose"),
-  engines: flagsOf("engines"),
-  quorum: flagsOf("quorum"),
-  run: flagsOf("run"),
-  start: flagsOf("start"),
-  "ycsb load": flagsOf("ycsb load"),
-  "ycsb run": flagsOf("ycsb run"),
-  "gate ab": flagsOf("gate ab"),
+export const SAVED_COMMANDS = {
+  choose: createFlagsSchema("choose"),
+  engines: createFlagsSchema("engines"),
+  quorum: createFlagsSchema("quorum"),
+  run: createFlagsSchema("run"),
+  start: createFlagsSchema("start"),
+  "ycsb load": createFlagsSchema("ycsb load"),
+  "ycsb run": createFlagsSchema("ycsb run"),
+  "gate ab": createFlagsSchema("gate ab"),
 };
 
 /** A file that contains the flags of exactly one of the saved commands. */
 export const commandSchema = settings({
   $schema: z.string().exactOptional(),
   title: z.string().exactOptional(),
-  ...SAVED,
-}).refine((file) => Object.keys(file).filter((name) => name in SAVED).length === 1, {
+  ...SAVED_COMMANDS,
+}).refine((file) => Object.keys(file).filter((name) => name in SAVED_COMMANDS).length === 1, {
   message: "the file must contain exactly one command",
 });

@@ -2,11 +2,11 @@
 // or after a flag, and reports the same error message in both cases.
 
 import { z } from "zod";
-import { quoted, unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
-  explainSigns,
+  explainSeparators,
   parseAmount,
   parseQuantity,
   TIME_UNITS,
@@ -28,15 +28,19 @@ export function settings<Shape extends z.ZodRawShape>(shape: Shape) {
     error: (issue) => {
       if (issue.code !== "unrecognized_keys") return undefined;
       const keys = issue.keys as readonly string[];
-      return keys.map((key) => unknownName("setting", key, names)).join("; ");
+      return keys.map((key) => describeUnknownName("setting", key, names)).join("; ");
     },
   });
 }
 
 /** Accepts a bare string as shorthand for `{ [key]: string }`. */
-export function orName<Schema extends z.ZodType>(schema: Schema, key: string, what: string) {
+export function withShorthand<Schema extends z.ZodType>(
+  schema: Schema,
+  key: string,
+  errorMessage: string,
+) {
   const named = z.string().transform((text): unknown => ({ [key]: text }));
-  return z.union([named.pipe(schema), schema], what);
+  return z.union([named.pipe(schema), schema], errorMessage);
 }
 
 /** Accepts one value, or a list of values to run in turn. The output is always a list. */
@@ -55,11 +59,11 @@ export type OneOfEach<T extends Readonly<Record<string, unknown>>> = {
 };
 
 /** One of the given names. */
-export function choice<const Names extends readonly string[]>(what: string, names: Names) {
+export function choice<const Names extends readonly string[]>(label: string, names: Names) {
   const error = ({ input }: { readonly input?: unknown }) =>
     typeof input === "string"
-      ? unknownName(what, input, names)
-      : `${what} must be one of ${names.join(", ")}`;
+      ? describeUnknownName(label, input, names)
+      : `${label} must be one of ${names.join(", ")}`;
   return z.enum(names, { error });
 }
 
@@ -72,24 +76,24 @@ interface Range {
 /** An integer: 1000000, 1e6 or 1M. */
 export function count(range: Range) {
   const text = "an integer, such as 5000 or 1M";
-  return quantity({ units: COUNT_UNITS, text, example: "1M", whole: true, ...range });
+  return quantity({ units: COUNT_UNITS, text, example: "1M", isInteger: true, ...range });
 }
 
 /** Bytes: 1000 or 1KiB. */
 export function size(range: Range) {
   const text = "a size, such as 1000 or 1KiB";
-  return quantity({ units: BYTE_UNITS, text, example: "1KiB", whole: true, ...range });
+  return quantity({ units: BYTE_UNITS, text, example: "1KiB", isInteger: true, ...range });
 }
 
 /** Operations per second, above 0. */
 export function rate() {
   const text = "a rate in operations per second, such as 5000 or 5k";
-  return quantity({ units: COUNT_UNITS, text, example: "5k", whole: false, min: 0.001 });
+  return quantity({ units: COUNT_UNITS, text, example: "5k", isInteger: false, min: 0.001 });
 }
 
 export function factor() {
   const text = "a factor greater than 1, such as 10";
-  const given = quantity({ units: COUNT_UNITS, text, example: "10", whole: false, min: 0 });
+  const given = quantity({ units: COUNT_UNITS, text, example: "10", isInteger: false, min: 0 });
   return given.refine((value) => value > 1, "the factor must be greater than 1");
 }
 
@@ -103,7 +107,7 @@ export function compressionRatio() {
       const [, digits = "", percent] = /^(.*?)\s*(%)?$/s.exec(String(input).trim())!;
       const ratio = parseQuantity(digits, { "": 1 }) / (percent === undefined ? 1 : 100);
       if (ratio >= 0 && ratio <= 1) return ratio;
-      const message = `${quoted(String(input))} is not ${text}`;
+      const message = `${quoteInput(String(input))} is not ${text}`;
       context.issues.push({ code: "custom", message, input });
       return z.NEVER;
     });
@@ -112,7 +116,7 @@ export function compressionRatio() {
 /** Milliseconds, written with a unit: 200ms, 5s, 2min, 1h. */
 export function duration(range: Range) {
   const text = "a duration with a unit, such as 200ms, 5s, 2min or 1h";
-  return quantity({ units: TIME_UNITS, text, example: "5s", whole: false, ...range });
+  return quantity({ units: TIME_UNITS, text, example: "5s", isInteger: false, ...range });
 }
 
 interface Quantity extends Range {
@@ -120,10 +124,17 @@ interface Quantity extends Range {
   /** Description of valid values with examples. */
   readonly text: string;
   readonly example: string;
-  readonly whole: boolean;
+  readonly isInteger: boolean;
 }
 
-function quantity({ units, text, example, whole, min, max = Number.MAX_SAFE_INTEGER }: Quantity) {
+function quantity({
+  units,
+  text,
+  example,
+  isInteger,
+  min,
+  max = Number.MAX_SAFE_INTEGER,
+}: Quantity) {
   const unitless = "" in units;
   const expected = `expected ${text}`;
   const given: z.ZodType<number | string, number | string> = unitless
@@ -132,17 +143,20 @@ function quantity({ units, text, example, whole, min, max = Number.MAX_SAFE_INTE
   return given.meta({ examples: [example] }).transform((input, context) => {
     const parse = unitless ? parseAmount : parseQuantity;
     const value = typeof input === "number" ? input : parse(input, units);
-    const refuse = (message: string) => {
+    const reject = (message: string) => {
       context.issues.push({ code: "custom", message, input });
       return z.NEVER;
     };
-    const shown = typeof input === "number" ? String(input) : quoted(input);
-    if (Number.isNaN(value) || (whole && !Number.isInteger(value))) {
-      return refuse(explainSigns(String(input), units, whole) ?? `${shown} is not ${text}`);
+    const shown = typeof input === "number" ? String(input) : quoteInput(input);
+    if (Number.isNaN(value) || (isInteger && !Number.isInteger(value))) {
+      return reject(
+        explainSeparators(String(input), units, isInteger) ?? `${shown} is not ${text}`,
+      );
     }
     if (value >= min && value <= max) return value;
     const unit = unitless ? "" : " ms";
-    const to = max === Number.MAX_SAFE_INTEGER && value < min ? "" : ` and at most ${max}${unit}`;
-    return refuse(`${shown} must be at least ${min}${unit}${to}`);
+    const upperBound =
+      max === Number.MAX_SAFE_INTEGER && value < min ? "" : ` and at most ${max}${unit}`;
+    return reject(`${shown} must be at least ${min}${unit}${upperBound}`);
   });
 }

@@ -1,29 +1,33 @@
 // Parses `--latency`, which selects a model for inter-node message latency, by name or file.
 
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { LatencyFileError, readLatencies } from "../staleness/latency-file.ts";
-import { LATENCY_MODEL_NAMES, type LatencyModel, namedModel } from "../staleness/latency-model.ts";
+import {
+  getLatencyModel,
+  LATENCY_MODEL_NAMES,
+  type LatencyModel,
+} from "../staleness/latency-model.ts";
 import { readInput } from "../system/input-file.ts";
 import { UsageError } from "../system/usage.ts";
 
 /** Loads a latency model. Throws UsageError naming the line at fault if the file is invalid. */
-export function modelOf(given: string | undefined): LatencyModel {
-  if (given === undefined || LATENCY_MODEL_NAMES.includes(given)) return namedModel(given);
+export function loadLatencyModel(given: string | undefined): LatencyModel {
+  if (given === undefined || LATENCY_MODEL_NAMES.includes(given)) return getLatencyModel(given);
   try {
-    return readLatencies(latencyText(given));
+    return readLatencies(readLatencyFile(given));
   } catch (error) {
     if (error instanceof LatencyFileError) throw new UsageError(`${given}: ${error.message}`);
     throw error;
   }
 }
 
-function latencyText(file: string): string {
+function readLatencyFile(file: string): string {
   try {
     return readInput(file);
   } catch (error) {
     // An argument that does not look like a path was probably meant as a model name.
     if (!(error instanceof UsageError) || /[./\\]/.test(file)) throw error;
-    const unknown = unknownName("model", file, LATENCY_MODEL_NAMES);
+    const unknown = describeUnknownName("model", file, LATENCY_MODEL_NAMES);
     throw new UsageError(`--latency: no file with this name, and ${unknown}`);
   }
 }

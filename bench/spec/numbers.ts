@@ -2,12 +2,12 @@
 // times as 30, 30s, 2min; lists of indices as 0,3-7,12, or "none"; nodes by data centre as
 // eu:3,us:2.
 
-import { quoted } from "../../workloads/nearest.ts";
+import { quoteInput } from "../../workloads/nearest.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
-  explainSigns,
-  hasOwnComma,
+  explainSeparators,
+  isNumberWithComma,
   parseAmount,
   parseQuantity,
   TIME_UNITS,
@@ -24,34 +24,34 @@ interface Range {
 
 /** Splits a list of values: 400,1KiB. A single number with a comma, such as 1,000, is not split. */
 export function parseValues(flag: string, text: string): string[] {
-  return hasOwnComma(text) ? [text] : parseList(flag, text);
+  return isNumberWithComma(text) ? [text] : parseList(flag, text);
 }
 
 /** Parses an integer. Throws UsageError if the text is not an integer or is out of range. */
 export function parseCount(flag: string, text: string, range: Range): number {
-  return inRange(flag, text, parseAmount(text, COUNT_UNITS), range, COUNT_UNITS);
+  return validateNumber(flag, text, parseAmount(text, COUNT_UNITS), range, COUNT_UNITS);
 }
 
 /** Parses a rate in operations per second, which may be fractional. */
 export function parseRate(flag: string, text: string, range: Range): number {
-  return inRange(flag, text, parseAmount(text, COUNT_UNITS), range);
+  return validateNumber(flag, text, parseAmount(text, COUNT_UNITS), range);
 }
 
 /** Parses a number that may be fractional, such as a ratio. Use `parseRate` for rates. */
 export function parseNumber(flag: string, text: string, range: Range): number {
-  return inRange(flag, text, parseQuantity(text, COUNT_UNITS), range);
+  return validateNumber(flag, text, parseQuantity(text, COUNT_UNITS), range);
 }
 
 export function parseBytes(flag: string, text: string, range: Range): number {
-  return inRange(flag, text, parseAmount(text, BYTE_UNITS), range, BYTE_UNITS);
+  return validateNumber(flag, text, parseAmount(text, BYTE_UNITS), range, BYTE_UNITS);
 }
 
 /** Parses a duration. Both the result and `range` are in milliseconds. */
 export function parseDuration(flag: string, text: string, range: Range): number {
   const valueMs = parseQuantity(text, TIME_UNITS);
-  if (!Number.isNaN(valueMs)) return inRange(flag, text, valueMs, range);
-  const what = `${quoted(text)} is not a duration with a unit, such as 200ms, 5s or 2min`;
-  throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
+  if (!Number.isNaN(valueMs)) return validateNumber(flag, text, valueMs, range);
+  const problem = `${quoteInput(text)} is not a duration with a unit, such as 200ms, 5s or 2min`;
+  throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);
 }
 
 /**
@@ -68,24 +68,30 @@ export function parseTimeIn(
   // A bare number may have a count suffix: 1k means 1,000 of `unit`.
   const counts = Object.entries(COUNT_UNITS).map(([name, n]) => [name, n * unitMs]);
   const value = parseQuantity(text, { ...Object.fromEntries(counts), ...TIME_UNITS }) / unitMs;
-  if (!Number.isNaN(value)) return inRange(flag, text, value, range);
-  const what = `${quoted(text)} is not a duration, such as 5, 5${unit} or 1h`;
-  throw new UsageError(`${flag} ${explainSigns(text, TIME_UNITS, false) ?? what}`);
+  if (!Number.isNaN(value)) return validateNumber(flag, text, value, range);
+  const problem = `${quoteInput(text)} is not a duration, such as 5, 5${unit} or 1h`;
+  throw new UsageError(`${flag} ${explainSeparators(text, TIME_UNITS, false) ?? problem}`);
 }
 
 /** Validates a parsed value. `integerUnits` is specified if the value must be an integer. */
-function inRange(flag: string, text: string, value: number, range: Range, whole?: Units): number {
+function validateNumber(
+  flag: string,
+  text: string,
+  value: number,
+  range: Range,
+  integerUnits?: Units,
+): number {
   const max = range.max ?? Number.MAX_SAFE_INTEGER;
-  if (Number.isNaN(value) || (whole !== undefined && !Number.isInteger(value))) {
-    const signs = explainSigns(text, whole ?? COUNT_UNITS, whole !== undefined);
-    const kind = whole === undefined ? "a number" : "an integer";
-    const what = whole === BYTE_UNITS ? "a size, such as 400 or 4KiB" : kind;
-    throw new UsageError(`${flag} ${signs ?? `${quoted(text)} is not ${what}`}`);
+  if (Number.isNaN(value) || (integerUnits !== undefined && !Number.isInteger(value))) {
+    const signs = explainSeparators(text, integerUnits ?? COUNT_UNITS, integerUnits !== undefined);
+    const kind = integerUnits === undefined ? "a number" : "an integer";
+    const expected = integerUnits === BYTE_UNITS ? "a size, such as 400 or 4KiB" : kind;
+    throw new UsageError(`${flag} ${signs ?? `${quoteInput(text)} is not ${expected}`}`);
   }
   if (value >= range.min && value <= max) return value;
   const to = range.max === undefined && value < range.min ? "" : ` and at most ${max}`;
   const from = range.min === Number.MIN_VALUE ? "greater than 0" : `at least ${range.min}`;
-  throw new UsageError(`${flag} ${quoted(text)} must be ${from}${to}`);
+  throw new UsageError(`${flag} ${quoteInput(text)} must be ${from}${to}`);
 }
 
 /** Returns ascending, distinct indices. Throws UsageError for an invalid list. */
@@ -96,7 +102,7 @@ export function parseIndexes(flag: string, text: string): number[] {
     const match = /^(\d{1,7})(?:-(\d{1,7}))?$/.exec(part);
     if (match === null) {
       const example = "use a list such as 0,3-7, or none";
-      throw new UsageError(`${flag} ${quoted(text)} is not a list of numbers; ${example}`);
+      throw new UsageError(`${flag} ${quoteInput(text)} is not a list of numbers; ${example}`);
     }
     const from = Number(match[1]);
     const to = Number(match[2] ?? from);
@@ -120,7 +126,7 @@ export function formatIndexes(indexes: readonly number[]): string {
 }
 
 /** Parses `--dc` into node counts by data centre, in the specified order. Throws UsageError. */
-export function parseCentres(text: string): Record<string, number> {
+export function parseDataCentres(text: string): Record<string, number> {
   const centres = new Map<string, number>();
   for (const part of parseList("--dc", text)) {
     const [name = "", count = ""] = part.split(":");

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { formatCount } from "../../reports/text/format.ts";
 import type { TargetKind } from "./targets.ts";
 
-interface About {
+interface SettingInfo {
   /** A description in full sentences. `--help` shows the first sentence. */
   readonly text: string;
   /** A description of the default, if the default is not a single value. */
@@ -14,12 +14,12 @@ interface About {
   /** Legacy spellings of the flag that are still accepted. */
   readonly older?: readonly string[];
   /** The unit of a bare number after a legacy flag. */
-  readonly olderUnit?: string;
+  readonly legacyUnit?: string;
   /** The targets that support the setting; all of them by default. */
   readonly targets?: readonly TargetKind[];
 }
 
-export interface Setting extends About {
+export interface Setting extends SettingInfo {
   /** The setting's path within a part of an experiment file: `load.clients`. */
   readonly path: string;
   /** Whether this is a group that only contains other settings. */
@@ -28,16 +28,16 @@ export interface Setting extends About {
   readonly value?: unknown;
 }
 
-const ABOUT = z.registry<About & Pick<Setting, "value">>();
+const SETTING_INFO = z.registry<SettingInfo & Pick<Setting, "value">>();
 
 /** Attaches metadata to a schema, and sets the description that editors display. */
-export function setting<Schema extends z.ZodType>(schema: Schema, about: About): Schema {
-  const shown = about.default ?? defaultOf(schema);
-  const text = shown === undefined ? about.text : `${about.text} Default: ${shown}.`;
+export function setting<Schema extends z.ZodType>(schema: Schema, info: SettingInfo): Schema {
+  const shown = info.default ?? formatDefault(schema);
+  const text = shown === undefined ? info.text : `${info.text} Default: ${shown}.`;
   const described = schema.describe(text);
   const { defaultValue: value } = schema instanceof z.ZodPrefault ? schema.def : {};
-  ABOUT.add(described, {
-    ...about,
+  SETTING_INFO.add(described, {
+    ...info,
     ...(shown && { default: shown }),
     ...(value !== undefined && { value }),
   });
@@ -45,7 +45,7 @@ export function setting<Schema extends z.ZodType>(schema: Schema, about: About):
 }
 
 /** Formats the default for display; undefined if there is none, or for a group of settings. */
-function defaultOf(schema: z.ZodType): string | undefined {
+function formatDefault(schema: z.ZodType): string | undefined {
   if (!(schema instanceof z.ZodPrefault)) return undefined;
   const { defaultValue: value } = schema.def;
   if (typeof value === "object") return undefined;
@@ -60,13 +60,15 @@ export function describeSettings(
   groups: Readonly<Record<string, { readonly shape: Shape }>>,
 ): Setting[] {
   return Object.entries(part).flatMap(([name, schema]) => {
-    const own = ABOUT.get(schema)!;
+    const own = SETTING_INFO.get(schema)!;
     // Keys that are common to all groups, such as `as`, have no metadata and are not listed here.
-    const its = Object.entries(groups[name]?.shape ?? {}).filter(([, each]) => ABOUT.has(each));
-    const inside = its.map(([key, each]) => {
-      const { targets = own.targets, ...about } = ABOUT.get(each)!;
-      return { ...about, ...(targets && { targets }), path: `${name}.${key}`, isGroup: false };
+    const members = Object.entries(groups[name]?.shape ?? {}).filter(([, member]) =>
+      SETTING_INFO.has(member),
+    );
+    const children = members.map(([key, member]) => {
+      const { targets = own.targets, ...info } = SETTING_INFO.get(member)!;
+      return { ...info, ...(targets && { targets }), path: `${name}.${key}`, isGroup: false };
     });
-    return [{ ...own, path: name, isGroup: inside.length > 0 }, ...inside];
+    return [{ ...own, path: name, isGroup: children.length > 0 }, ...children];
   });
 }

@@ -9,7 +9,7 @@ import { LEVELS } from "../../cluster/replication/consistency.ts";
 import { DURABILITIES } from "../../engines/engine.ts";
 import { TRACE } from "../../workloads/patterns/trace.ts";
 import { LOCAL_STORES } from "../stores/served/start-local.ts";
-import { BYTE_UNITS, explainSigns, isAmbiguous } from "../system/quantity.ts";
+import { BYTE_UNITS, explainSeparators, isAmbiguous } from "../system/quantity.ts";
 import { detection, placement, staleness } from "./computed.ts";
 import { timeline } from "./faults.ts";
 import {
@@ -19,10 +19,10 @@ import {
   duration,
   name,
   oneOrMore,
-  orName,
   rate,
   settings,
   size,
+  withShorthand,
 } from "./kinds.ts";
 import { describeSettings, type Setting, setting } from "./setting.ts";
 import { STORE_TARGETS, TARGETS } from "./targets.ts";
@@ -39,10 +39,10 @@ const address = z
   );
 
 /** Accepts one number per data centre, or a single number that applies to all of them. */
-const perCentre = (min: number) => {
-  const each = count({ min, max: NODES_MAX });
+const perDataCentre = (min: number) => {
+  const nodeCount = count({ min, max: NODES_MAX });
   return z.union(
-    [each, z.record(name, each)],
+    [nodeCount, z.record(name, nodeCount)],
     "expected a number, or one per data centre: {eu: 3, us: 3}",
   );
 };
@@ -50,7 +50,7 @@ const perCentre = (min: number) => {
 const engineSetting = z
   .union([z.string(), z.number(), z.boolean()])
   .refine((value) => typeof value !== "string" || !isAmbiguous(value), {
-    error: ({ input }) => explainSigns(input as string, BYTE_UNITS, false)!,
+    error: ({ input }) => explainSeparators(input as string, BYTE_UNITS, false)!,
   });
 
 /** The optional alias that an entry of any group can have. */
@@ -67,7 +67,7 @@ const engine = z
 
 const cluster = settings({
   as,
-  nodes: setting(oneOrMore(perCentre(1)).prefault(3), {
+  nodes: setting(oneOrMore(perDataCentre(1)).prefault(3), {
     flag: "--nodes <n>",
     text:
       "Number of nodes in the cluster. A single number, or one per data centre: " +
@@ -86,7 +86,7 @@ const cluster = settings({
 
 const keyspace = settings({
   as,
-  n: setting(oneOrMore(perCentre(0)).exactOptional(), {
+  n: setting(oneOrMore(perDataCentre(0)).exactOptional(), {
     flag: "--n <n>",
     text: "Replicas per key in each data centre. A single number, or {eu: 2, us: 1}.",
     default: "3, or the number of nodes if lower",
@@ -110,7 +110,10 @@ const keyspace = settings({
 });
 
 const level = choice("level", LEVELS);
-const asked = z.union([level, count({ min: 1 })], "expected a number, or a level such as QUORUM");
+const levelOrCount = z.union(
+  [level, count({ min: 1 })],
+  "expected a number, or a level such as QUORUM",
+);
 
 const consistency = settings({
   as,
@@ -119,13 +122,13 @@ const consistency = settings({
     text: "Consistency level of reads and writes, instead of r and w (docs/quorums.md).",
     default: "QUORUM",
   }),
-  r: setting(oneOrMore(asked).exactOptional(), {
+  r: setting(oneOrMore(levelOrCount).exactOptional(), {
     flag: "--r <n>",
     text:
       "Replicas that must respond to a read. A number or a " +
       "level; r and w must be set together.",
   }),
-  w: setting(oneOrMore(asked).exactOptional(), {
+  w: setting(oneOrMore(levelOrCount).exactOptional(), {
     flag: "--w <n>",
     text: "Replicas that must acknowledge a write.",
   }),
@@ -193,7 +196,7 @@ const workload = settings({
     flag: "--time <time>",
     text: "Time limit for the measured phase, such as 30s.",
     older: ["--max-time"],
-    olderUnit: "s",
+    legacyUnit: "s",
   }),
   value: setting(oneOrMore(size({ min: 0, max: 2 ** 30 })).prefault(1000), {
     flag: "--value <bytes>",
@@ -227,7 +230,7 @@ const workload = settings({
     path: ["trace"],
   });
 
-const changing = settings({
+const ramp = settings({
   from: rate().describe("Operations per second at the start of the ramp."),
   to: rate().describe("Operations per second at the end of the ramp and afterwards."),
   over: duration({ min: 1 }).describe("Duration of the ramp, counted from the first operation."),
@@ -282,7 +285,7 @@ const load = settings({
     },
   ),
   rate: setting(
-    oneOrMore(z.union([rate(), changing], "expected a rate, or {from, to, over}")).exactOptional(),
+    oneOrMore(z.union([rate(), ramp], "expected a rate, or {from, to, over}")).exactOptional(),
     {
       flag: "--rate <ops>",
       text:
@@ -357,7 +360,7 @@ const store = settings({
   message: "specify either the `address` of a running database or `start`, but not both",
 });
 
-const OF_CLUSTERS = ["sim", "process", "processes", "remote"] as const;
+const CLUSTER_TARGETS = ["sim", "process", "processes", "remote"] as const;
 
 const part = {
   repeat: setting(count({ min: 1, max: 10_000 }).prefault(1), {
@@ -376,22 +379,24 @@ const part = {
     targets: ["remote"],
   }),
   store: setting(
-    oneOrMore(orName(store, "address", "expected an address, or {start: redis}")).exactOptional(),
+    oneOrMore(
+      withShorthand(store, "address", "expected an address, or {start: redis}"),
+    ).exactOptional(),
     {
       text: "External databases to benchmark instead of a ringbench engine or cluster.",
       targets: ["store"],
     },
   ),
   engine: setting(
-    oneOrMore(orName(engine, "name", "expected an engine, or {name: lsm, tiered: true}")).prefault(
-      "lsm",
-    ),
+    oneOrMore(
+      withShorthand(engine, "name", "expected an engine, or {name: lsm, tiered: true}"),
+    ).prefault("lsm"),
     {
       text:
         "hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite, or your own. May include " +
         "engine settings (docs/settings.md), which apply to every node: {name: lsm, " +
         "memtableBytes: [4MiB, 8MiB]}.",
-      targets: ["engine", ...OF_CLUSTERS],
+      targets: ["engine", ...CLUSTER_TARGETS],
     },
   ),
   durability: setting(oneOrMore(choice("durability", DURABILITIES)).prefault("os"), {
@@ -416,20 +421,25 @@ const part = {
   }),
   cluster: setting(oneOrMore(cluster).prefault({}), {
     text: "Nodes of the cluster, and latencies between them.",
-    targets: OF_CLUSTERS,
+    targets: CLUSTER_TARGETS,
   }),
   keyspace: setting(oneOrMore(keyspace).prefault({}), {
     text: "Replicas of each key, and the policy for concurrent writes.",
-    targets: OF_CLUSTERS,
+    targets: CLUSTER_TARGETS,
   }),
   consistency: setting(
-    oneOrMore(orName(consistency, "level", "expected a level, or {r: 2, w: 2}")).prefault({}),
-    { text: "How many replicas must respond to a read and to a write.", targets: OF_CLUSTERS },
+    oneOrMore(withShorthand(consistency, "level", "expected a level, or {r: 2, w: 2}")).prefault(
+      {},
+    ),
+    { text: "How many replicas must respond to a read and to a write.", targets: CLUSTER_TARGETS },
   ),
-  workload: setting(oneOrMore(orName(workload, "name", "expected a workload, or its settings")), {
-    text: "The operations, and the records that they work on.",
-    targets: STORE_TARGETS,
-  }),
+  workload: setting(
+    oneOrMore(withShorthand(workload, "name", "expected a workload, or its settings")),
+    {
+      text: "The operations, and the records that they work on.",
+      targets: STORE_TARGETS,
+    },
+  ),
   load: setting(oneOrMore(load).prefault({}), {
     text: "Clients, and the rate of their operations.",
     targets: STORE_TARGETS,
@@ -444,18 +454,22 @@ const part = {
     {
       text: "Faults to inject. To compare several lists, name them: {healthy: [], killed: [...]}.",
       default: "none",
-      targets: [...OF_CLUSTERS, "store"],
+      targets: [...CLUSTER_TARGETS, "store"],
     },
   ),
   placement: setting(
     oneOrMore(
-      orName(placement, "strategy", "expected a strategy, or {strategy: random-tokens, nodes: 30}"),
+      withShorthand(
+        placement,
+        "strategy",
+        "expected a strategy, or {strategy: random-tokens, nodes: 30}",
+      ),
     ).exactOptional(),
     { text: "How evenly keys are placed on nodes.", targets: ["computed"] },
   ),
   detection: setting(
     oneOrMore(
-      orName(detection, "protocol", "expected a protocol, or {protocol: swim, members: 16}"),
+      withShorthand(detection, "protocol", "expected a protocol, or {protocol: swim, members: 16}"),
     ).exactOptional(),
     {
       text: "How quickly failures are detected, and how often they are reported falsely.",
@@ -464,7 +478,7 @@ const part = {
   ),
   staleness: setting(
     oneOrMore(
-      orName(staleness, "latency", "expected a model, or {latency: lnkd-disk, r: 1}"),
+      withShorthand(staleness, "latency", "expected a model, or {latency: lnkd-disk, r: 1}"),
     ).exactOptional(),
     {
       text: "The fraction of stale reads predicted by the PBS model (docs/pbs.md).",
@@ -502,6 +516,9 @@ export const seed = setting(count({ min: 0, max: 2 ** 52 }).prefault(1), {
 });
 
 /** The settings that a command can accept: those of a part, plus the seed. */
-export const askedSchema = settings({ ...part, seed });
-export type AskedSettings = z.output<typeof askedSchema>;
-export const ASKED: readonly Setting[] = [...SETTINGS, ...describeSettings({ seed }, {})];
+export const commandSettingsSchema = settings({ ...part, seed });
+export type CommandSettings = z.output<typeof commandSettingsSchema>;
+export const COMMAND_SETTINGS: readonly Setting[] = [
+  ...SETTINGS,
+  ...describeSettings({ seed }, {}),
+];

@@ -2,7 +2,7 @@
 // handled here:
 //
 //  1. YAML coerces plain scalars: 100.000 becomes 100, and null becomes no value. Where a setting
-//     needs the literal text, the value is reset to its source text (`keepWords`).
+//     needs the literal text, the value is reset to its source text (`restoreSourceText`).
 //  2. In flow style, a comma inside a number starts the next entry, so such numbers are rejected.
 
 import {
@@ -18,11 +18,11 @@ import {
   type Scalar,
   visit,
 } from "yaml";
-import { BYTE_UNITS, explainSigns, isAmbiguous, TIME_UNITS } from "../system/quantity.ts";
+import { BYTE_UNITS, explainSeparators, isAmbiguous, TIME_UNITS } from "../system/quantity.ts";
 import { ExperimentError, type Path, type Position } from "./experiment-error.ts";
 
 /** The parsed file, with the positions of its values. */
-export class Source {
+export class YamlSource {
   readonly data: unknown;
   readonly #document: Document;
   readonly #lines: LineCounter;
@@ -36,7 +36,7 @@ export class Source {
     const options = { lineCounter: this.#lines, prettyErrors: false, merge: true, schema };
     const document = parseDocument(text, options);
     this.#document = document;
-    const commas = commasInNumbers(document, text).map(({ at, message }) => {
+    const commas = findCommasInNumbers(document, text).map(({ at, message }) => {
       return { position: this.#offsetToPosition(at), message };
     });
     if (commas.length > 0) throw new ExperimentError(commas);
@@ -46,11 +46,11 @@ export class Source {
       // in the indentation.
       const blank = text.search(/(?<=:|^ *)[\u00a0\u202f\u3000]/m);
       const position = this.#offsetToPosition(blank < 0 ? error.pos[0] : blank);
-      const why =
+      const reason =
         blank < 0 ? error.message : "found a non-ASCII space; replace it with a regular space";
-      throw new ExperimentError([{ position, message: `invalid YAML: ${why}` }]);
+      throw new ExperimentError([{ position, message: `invalid YAML: ${reason}` }]);
     }
-    keepWords(document);
+    restoreSourceText(document);
     try {
       this.data = document.toJS();
     } catch (cause) {
@@ -64,7 +64,7 @@ export class Source {
   has(path: Path): boolean {
     let node = this.#document.contents as Node | null;
     for (const step of path) {
-      const next = this.#inside(node, step);
+      const next = this.#findChild(node, step);
       if (next === undefined) return false;
       node = next.value;
     }
@@ -75,17 +75,17 @@ export class Source {
    * Returns the position of a value, or of the name of `key` in it. A list may be written as a
    * single value; paths into such a list lead to that value.
    */
-  positionOf(path: Path, key?: string): Position {
+  findPosition(path: Path, key?: string): Position {
     let node = this.#document.contents as Node | null;
     const found: PropertyKey[] = [];
     for (const step of path) {
-      const next = this.#inside(node, step)?.value;
+      const next = this.#findChild(node, step)?.value;
       if (next !== undefined) {
         node = next;
         found.push(step);
       } else if (typeof step !== "number") break;
     }
-    const name = key === undefined ? undefined : this.#inside(node, key)?.name;
+    const name = key === undefined ? undefined : this.#findChild(node, key)?.name;
     if (name !== undefined) found.push(key!);
     const steps = found.map((step) =>
       typeof step === "number" ? `[${step}]` : `.${String(step)}`,
@@ -97,7 +97,7 @@ export class Source {
   }
 
   /** Finds a setting or list element. A setting without a value is located by its name. */
-  #inside(given: Node | null, step: PropertyKey): { name?: Node; value: Node } | undefined {
+  #findChild(given: Node | null, step: PropertyKey): { name?: Node; value: Node } | undefined {
     const node = isAlias(given) ? given.resolve(this.#document) : given;
     if (isSeq(node) && typeof step === "number") {
       const item = node.items[step] as Node | undefined;
@@ -111,7 +111,7 @@ export class Source {
     for (const { key, value } of pairs) {
       if (typeof key.value !== "symbol") continue;
       for (const source of isSeq(value) ? (value.items as Node[]) : [value]) {
-        const found = this.#inside(source, step);
+        const found = this.#findChild(source, step);
         if (found !== undefined) return found;
       }
     }
@@ -125,29 +125,29 @@ export class Source {
 }
 
 /** Settings whose values are always strings: `title: 2026`, `run: [sleep, 010]`. */
-const OF_WORDS: ReadonlySet<unknown> = new Set([
+const STRING_SETTINGS: ReadonlySet<unknown> = new Set([
   ...["title", "gate", "run", "undo"],
   ...["claims", "claim", "published", "source"],
 ]);
 
 /** Restores the source text of scalars that YAML wrongly coerced to a number or to null. */
-function keepWords(document: Document): void {
+function restoreSourceText(document: Document): void {
   visit(document, {
     Scalar(_key, node) {
       // "null" is the name of an engine.
-      const isWord = node.source === "null" || isAmbiguous(node.source ?? "");
-      if (isWord) node.value = node.source;
+      const isLiteral = node.source === "null" || isAmbiguous(node.source ?? "");
+      if (isLiteral) node.value = node.source;
     },
     Pair(_key, { key, value }) {
-      if (!isScalar(key) || !OF_WORDS.has(key.value)) return;
-      for (const word of isSeq(value) ? value.items : [value]) {
-        if (isScalar(word) && word.source) word.value = word.source;
+      if (!isScalar(key) || !STRING_SETTINGS.has(key.value)) return;
+      for (const item of isSeq(value) ? value.items : [value]) {
+        if (isScalar(item) && item.source) item.value = item.source;
       }
     },
   });
 }
 
-interface CommaMistake {
+interface CommaError {
   /** Offset of the number in the text. */
   readonly at: number;
   readonly message: string;
@@ -158,15 +158,15 @@ interface CommaMistake {
  * remainder is parsed as a key that starts with a digit and has no value, or as a list element such
  * as 000.
  */
-function commasInNumbers(document: Document, text: string): CommaMistake[] {
-  const mistakes: CommaMistake[] = [];
+function findCommasInNumbers(document: Document, text: string): CommaError[] {
+  const errors: CommaError[] = [];
   /** @param parts the start of a number, followed by the nodes that may be its remainder */
   const add = (parts: readonly Node[]) => {
     const at = parts[0]!.range![0];
     const number = text.slice(at, parts.at(-1)!.range![1]);
-    const signs = explainSigns(number, { ...BYTE_UNITS, ...TIME_UNITS }, false);
+    const signs = explainSeparators(number, { ...BYTE_UNITS, ...TIME_UNITS }, false);
     if (signs !== undefined)
-      mistakes.push({ at, message: `${signs}; in YAML, a comma ends the value` });
+      errors.push({ at, message: `${signs}; in YAML, a comma ends the value` });
   };
   visit(document, {
     Map(_key, { items, flow }) {
@@ -174,7 +174,7 @@ function commasInNumbers(document: Document, text: string): CommaMistake[] {
       for (let i = 0; flow && i < pairs.length; ) {
         const first = pairs[i++]!.value;
         const from = i;
-        while (pairs[i]?.value === null && /^\d/.test(sourceOf(pairs[i]!.key))) i++;
+        while (pairs[i]?.value === null && /^\d/.test(getSourceText(pairs[i]!.key))) i++;
         const rest = pairs.slice(from, i).map(({ key }) => key);
         if (isScalar(first) && rest.length > 0) add([first, ...rest]);
       }
@@ -182,13 +182,13 @@ function commasInNumbers(document: Document, text: string): CommaMistake[] {
     Seq(_key, { items, flow }) {
       const values = items as Node[];
       for (let i = 1; flow && i < values.length; i++) {
-        if (/^0\d\d$/.test(sourceOf(values[i]!))) add([values[i - 1]!, values[i]!]);
+        if (/^0\d\d$/.test(getSourceText(values[i]!))) add([values[i - 1]!, values[i]!]);
       }
     },
   });
-  return mistakes;
+  return errors;
 }
 
-function sourceOf(node: Node): string {
+function getSourceText(node: Node): string {
   return isScalar(node) ? (node.source ?? "") : "";
 }

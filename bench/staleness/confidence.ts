@@ -9,16 +9,16 @@ const Z = 1.959964;
  *
  * @param z quantile of the normal distribution; the default is for 95 %
  */
-export function wilson(count: number, total: number, z = Z): [number, number] {
+export function computeWilsonInterval(count: number, total: number, z = Z): [number, number] {
   if (total === 0) return [0, 1];
-  const share = count / total;
-  const spread = z * z;
-  const centre = share + spread / (2 * total);
-  const half = z * Math.sqrt((share * (1 - share) + spread / (4 * total)) / total);
-  const scale = 1 + spread / total;
+  const proportion = count / total;
+  const zSquared = z * z;
+  const centre = proportion + zSquared / (2 * total);
+  const halfWidth = z * Math.sqrt((proportion * (1 - proportion) + zSquared / (4 * total)) / total);
+  const scale = 1 + zSquared / total;
   // Avoids rounding errors at 0 and 1.
-  const low = count === 0 ? 0 : (centre - half) / scale;
-  return [low, count === total ? 1 : (centre + half) / scale];
+  const low = count === 0 ? 0 : (centre - halfWidth) / scale;
+  return [low, count === total ? 1 : (centre + halfWidth) / scale];
 }
 
 /**
@@ -26,7 +26,7 @@ export function wilson(count: number, total: number, z = Z): [number, number] {
  * `percentile` with 95 % confidence. The number of samples below the true value is binomially
  * distributed, so Wilson's interval applies.
  */
-export function percentileRange(percentile: number, total: number): [number, number] {
-  const [low, high] = wilson((percentile / 100) * total, total);
+export function computePercentileRange(percentile: number, total: number): [number, number] {
+  const [low, high] = computeWilsonInterval((percentile / 100) * total, total);
   return [100 * low, 100 * high];
 }

@@ -10,7 +10,7 @@
 import type { HistoryEvent, HistoryFunction } from "../../cluster/checking/history.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 
-interface Asked {
+interface Invocation {
   readonly process: number;
   readonly f: HistoryFunction;
   readonly key: string;
@@ -28,10 +28,10 @@ export class HistoryLog {
   readonly #eventsMax: number;
   readonly #startNs: number;
   readonly #processes = new Map<number, number>();
-  readonly #open = new Map<number, Asked>();
+  readonly #pending = new Map<number, Invocation>();
   #lastProcess = -1;
   /** A bit mask: keys whose hash has any of these bits set are dropped. */
-  #leftOut = 0;
+  #dropMask = 0;
   /** Whether the log has been truncated, and accepts no more events. */
   #isFull = false;
 
@@ -53,31 +53,31 @@ export class HistoryLog {
   /** @param write the number of the write; undefined for a delete */
   write(client: number, key: Uint8Array, write: number | undefined): void {
     if (write === undefined) this.#begin(client, "delete", key);
-    else this.#begin(client, "put", key, nameOf(write));
+    else this.#begin(client, "put", key, formatValueName(write));
   }
 
   /** @param found for a read, the numbers of the writes whose values it returned */
-  done(client: number, found?: readonly number[]): void {
-    const asked = this.#end(client);
-    if (asked === undefined) return;
-    if (found === undefined) this.#add({ ...asked, type: "ok" });
+  recordSuccess(client: number, found?: readonly number[]): void {
+    const invocation = this.#end(client);
+    if (invocation === undefined) return;
+    if (found === undefined) this.#add({ ...invocation, type: "ok" });
     else {
-      const siblings = found.map(nameOf);
-      this.#add({ ...asked, type: "ok", value: siblings[0] ?? null, siblings });
+      const siblings = found.map(formatValueName);
+      this.#add({ ...invocation, type: "ok", value: siblings[0] ?? null, siblings });
     }
   }
 
   /** Records that the operation definitely did not take effect. */
-  refused(client: number): void {
-    const asked = this.#end(client);
-    if (asked !== undefined) this.#add({ ...asked, type: "fail" });
+  recordRejection(client: number): void {
+    const invocation = this.#end(client);
+    if (invocation !== undefined) this.#add({ ...invocation, type: "fail" });
   }
 
   /** Records an unknown outcome, and retires the client's process ID (I1). */
-  failed(client: number, error: string): void {
-    const asked = this.#end(client);
-    if (asked === undefined) return;
-    this.#add({ ...asked, type: "info", error });
+  recordUnknownOutcome(client: number, error: string): void {
+    const invocation = this.#end(client);
+    if (invocation === undefined) return;
+    this.#add({ ...invocation, type: "info", error });
     this.#processes.delete(client);
   }
 
@@ -94,22 +94,22 @@ export class HistoryLog {
   }
 
   #begin(client: number, f: HistoryFunction, key: Uint8Array, value?: string): void {
-    const text = textOfKey(key);
-    if (this.#isLeftOut(text)) return;
+    const text = formatHistoryKey(key);
+    if (this.#isDropped(text)) return;
     const process = this.#processes.get(client) ?? ++this.#lastProcess;
     this.#processes.set(client, process);
-    const asked = { process, f, key: text, ...(value === undefined ? {} : { value }) };
-    this.#open.set(client, asked);
-    this.#add({ ...asked, type: "invoke" });
+    const invocation = { process, f, key: text, ...(value === undefined ? {} : { value }) };
+    this.#pending.set(client, invocation);
+    this.#add({ ...invocation, type: "invoke" });
   }
 
   /**
    * Removes and returns the client's pending operation, or undefined if its key has been dropped.
    */
-  #end(client: number): Asked | undefined {
-    const asked = this.#open.get(client);
-    this.#open.delete(client);
-    return asked;
+  #end(client: number): Invocation | undefined {
+    const invocation = this.#pending.get(client);
+    this.#pending.delete(client);
+    return invocation;
   }
 
   #add(event: Omit<HistoryEvent, "index" | "time">): void {
@@ -124,27 +124,28 @@ export class HistoryLog {
    * remain.
    */
   #dropKeys(): boolean {
-    const before = this.#leftOut;
+    const before = this.#dropMask;
     if (before >= HASH_MAX) return false;
-    this.#leftOut = before * 2 + 1;
-    const isKept = ({ key }: { readonly key: string }) => !this.#isLeftOut(key);
+    this.#dropMask = before * 2 + 1;
+    const isKept = ({ key }: { readonly key: string }) => !this.#isDropped(key);
     const kept = this.#events.filter(isKept);
     if (kept.length === 0) {
-      this.#leftOut = before;
+      this.#dropMask = before;
       return false;
     }
     this.#events = kept.map((event, index) => ({ ...event, index }));
-    for (const [client, asked] of this.#open) if (!isKept(asked)) this.#open.delete(client);
+    for (const [client, invocation] of this.#pending)
+      if (!isKept(invocation)) this.#pending.delete(client);
     return true;
   }
 
-  #isLeftOut(key: string): boolean {
-    return (hashOf(key) & this.#leftOut) !== 0;
+  #isDropped(key: string): boolean {
+    return (hashKey(key) & this.#dropMask) !== 0;
   }
 }
 
 /** Returns a unique name for the value of a write. */
-function nameOf(write: number): string {
+function formatValueName(write: number): string {
   return `w${write}`;
 }
 
@@ -154,12 +155,12 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
  * Formats a key as text, or in hexadecimal if it is not printable UTF-8, so that keys stay
  * distinct.
  */
-export function textOfKey(key: Uint8Array): string {
+export function formatHistoryKey(key: Uint8Array): string {
   const text = decoder.decode(key);
   return /[\p{Cc}\ufffd]/u.test(text) ? `0x${Buffer.from(key).toString("hex")}` : text;
 }
 
-function hashOf(key: string): number {
+function hashKey(key: string): number {
   let hash = 0;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
   return hash >>> 16;

@@ -15,7 +15,7 @@ import { getUint32 } from "../../cluster/wire/bytes.ts";
 /**
  * A set of writes, as sorted inclusive ranges of their `order`: [first, last, first, last, ...].
  */
-type Orders = readonly number[];
+type OrderRanges = readonly number[];
 
 /** A write, tracked from the time it is sent. */
 export class VersionedWrite {
@@ -27,7 +27,7 @@ export class VersionedWrite {
   /** Whether this is a placeholder for an untracked write, of which only the number is known. */
   readonly isOld: boolean;
   /** The writes that this write supersedes. */
-  past: Orders = [];
+  past: OrderRanges = [];
   /**
    * A 1-based index per key, assigned when another write first supersedes this one; 0 until then.
    */
@@ -63,19 +63,19 @@ export function isCovered(write: VersionedWrite, by: readonly VersionedWrite[]):
 
 export const NO_WRITES: readonly VersionedWrite[] = [];
 /** A placeholder for values that were written before the run. */
-export const BEFORE = new VersionedWrite(0, -1, false, true);
+export const PREEXISTING_WRITE = new VersionedWrite(0, -1, false, true);
 
 /** The writes that a client's earlier reads of a key have returned. */
-interface ReadBefore {
+interface EarlierReads {
   readonly values: readonly VersionedWrite[];
   /** If the last read returned no value, the deletes that could explain that. */
   readonly deletes: readonly VersionedWrite[];
 }
 
-export const NOTHING_READ: ReadBefore = { values: NO_WRITES, deletes: NO_WRITES };
+export const NOTHING_READ: EarlierReads = { values: NO_WRITES, deletes: NO_WRITES };
 
 /** The number of writes tracked per key. Older writes are compared only by their numbers. */
-const KEPT = 64;
+const TRACKED_WRITES_MAX = 64;
 
 export class KeyWrites {
   readonly key: Uint8Array;
@@ -86,7 +86,7 @@ export class KeyWrites {
   newest: readonly VersionedWrite[] = [];
   /** For each client, its acknowledged writes that none of its own later writes supersedes. */
   readonly own = new Map<number, readonly VersionedWrite[]>();
-  readonly read = new Map<number, ReadBefore>();
+  readonly read = new Map<number, EarlierReads>();
   /** The numbers of the first and the last write that have started. */
   first = Number.POSITIVE_INFINITY;
   last = 0;
@@ -109,7 +109,7 @@ export class KeyWrites {
     this.replace(write, replaced);
     this.#tracked.set(write.number, write);
     for (const [number, { startNs, replacedNs }] of this.#tracked) {
-      if (this.#tracked.size <= KEPT || startNs >= openSinceNs) break;
+      if (this.#tracked.size <= TRACKED_WRITES_MAX || startNs >= openSinceNs) break;
       // I2: evict a write only if no in-flight read started before it was superseded.
       if (replacedNs < openSinceNs) this.#tracked.delete(number);
     }
@@ -120,7 +120,7 @@ export class KeyWrites {
     const known = replaced.filter(({ isOld }) => !isOld);
     for (const each of known) if (each.order === 0) each.order = ++this.#lastOrder;
     const pasts = known.flatMap(({ past, order }) => [past, [order, order]]);
-    write.past = unionOf([write.past, ...pasts]);
+    write.past = mergeRanges([write.past, ...pasts]);
   }
 
   forget(write: VersionedWrite): void {
@@ -131,7 +131,7 @@ export class KeyWrites {
    * Keeps a failed write, which may still take effect later, without counting it towards the limit
    * of tracked writes.
    */
-  setAside(write: VersionedWrite): void {
+  trackFailed(write: VersionedWrite): void {
     this.forget(write);
     this.#failed.set(write.number, write);
   }
@@ -146,33 +146,33 @@ export class KeyWrites {
     for (const each of all) if (!this.newest.includes(each)) each.replacedNs = nowNs;
   }
 
-  known(): VersionedWrite[] {
+  listKnownWrites(): VersionedWrite[] {
     return [...this.#tracked.values(), ...this.#failed.values()];
   }
 
   deletes(): readonly VersionedWrite[] {
-    return this.#hasDeletes ? this.known().filter(({ isDelete }) => isDelete) : NO_WRITES;
+    return this.#hasDeletes ? this.listKnownWrites().filter(({ isDelete }) => isDelete) : NO_WRITES;
   }
 
   /**
    * Returns the writes that produced these values. If there are no values, returns the deletes that
    * could explain that.
    */
-  found(values: readonly Uint8Array[]): readonly VersionedWrite[] {
-    if (values.length > 0) return values.map((value) => this.#find(stampOf(value)));
+  identifyWrites(values: readonly Uint8Array[]): readonly VersionedWrite[] {
+    if (values.length > 0) return values.map((value) => this.#find(readStamp(value)));
     const deletes = this.deletes();
-    return deletes.length === 0 ? [BEFORE] : deletes;
+    return deletes.length === 0 ? [PREEXISTING_WRITE] : deletes;
   }
 
   #find(number: number): VersionedWrite {
     const known = this.#tracked.get(number) ?? this.#failed.get(number);
     if (known !== undefined) return known;
-    const isOfRun = number >= this.first && number <= this.last;
-    return isOfRun ? new VersionedWrite(number, -1, false, true) : BEFORE;
+    const isFromThisRun = number >= this.first && number <= this.last;
+    return isFromThisRun ? new VersionedWrite(number, -1, false, true) : PREEXISTING_WRITE;
   }
 }
 
-function includes(orders: Orders, order: number): boolean {
+function includes(orders: OrderRanges, order: number): boolean {
   // Search from the end, because most queries are about recent writes.
   for (let i = orders.length - 2; i >= 0; i -= 2) {
     if (order >= orders[i]!) return order <= orders[i + 1]!;
@@ -180,12 +180,12 @@ function includes(orders: Orders, order: number): boolean {
   return false;
 }
 
-function unionOf(all: readonly Orders[]): Orders {
-  const rows = all.flatMap((orders) => {
+function mergeRanges(all: readonly OrderRanges[]): OrderRanges {
+  const ranges = all.flatMap((orders) => {
     return Array.from({ length: orders.length / 2 }, (_, i) => orders.slice(2 * i, 2 * i + 2));
   });
   const union: number[] = [];
-  for (const [first, last] of rows.sort(([a], [b]) => a! - b!)) {
+  for (const [first, last] of ranges.sort(([a], [b]) => a! - b!)) {
     const end = union.length - 1;
     if (end > 0 && first! <= union[end]! + 1) union[end] = Math.max(union[end]!, last!);
     else union.push(first!, last!);
@@ -194,39 +194,42 @@ function unionOf(all: readonly Orders[]): Orders {
 }
 
 /** Distinguishes stamped values from unstamped ones, which consist of printable characters. */
-const MARK = 0x0072696e;
+const STAMP_MAGIC = 0x0072696e;
 const STAMP_BYTES = 8;
 
 /**
  * Appends the number of a write to its value, so that a read can later identify the write.
  * @param number from 1 to 2^32 - 1
  */
-export function stamped(value: Uint8Array, number: number): Uint8Array {
+export function appendStamp(value: Uint8Array, number: number): Uint8Array {
   const bytes = new Uint8Array(value.length + STAMP_BYTES);
   bytes.set(value);
   const view = new DataView(bytes.buffer, value.length);
-  view.setUint32(0, MARK);
+  view.setUint32(0, STAMP_MAGIC);
   view.setUint32(4, number);
   return bytes;
 }
 
 /** Returns the write number in a value's stamp, or 0 for an unstamped value. */
-function stampOf(value: Uint8Array): number {
+function readStamp(value: Uint8Array): number {
   if (value.length < STAMP_BYTES) return 0;
   const at = value.length - STAMP_BYTES;
-  return getUint32(value, at) === MARK ? getUint32(value, at + 4) : 0;
+  return getUint32(value, at) === STAMP_MAGIC ? getUint32(value, at + 4) : 0;
 }
 
 /**
  * Returns the write numbers of the values, ignoring unstamped values and those from earlier runs.
  */
-export function numbersOf(values: readonly Uint8Array[], writes: KeyWrites | undefined): number[] {
+export function readWriteNumbers(
+  values: readonly Uint8Array[],
+  writes: KeyWrites | undefined,
+): number[] {
   if (writes === undefined) return [];
   const { first, last } = writes;
-  return values.map(stampOf).filter((number) => number >= first && number <= last);
+  return values.map(readStamp).filter((number) => number >= first && number <= last);
 }
 
 /** Returns the original value. */
 export function withoutStamp(value: Uint8Array): Uint8Array {
-  return stampOf(value) === 0 ? value : value.subarray(0, value.length - STAMP_BYTES);
+  return readStamp(value) === 0 ? value : value.subarray(0, value.length - STAMP_BYTES);
 }

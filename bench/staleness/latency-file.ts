@@ -15,16 +15,16 @@
 // minimum, and 1, the maximum, since nothing is extrapolated.
 
 import { readCsv } from "../../workloads/csv.ts";
-import { quoted } from "../../workloads/nearest.ts";
+import { quoteInput } from "../../workloads/nearest.ts";
 import type { LatencyModel, Trip } from "./latency-model.ts";
 import { TableLeg } from "./leg.ts";
 
-const HEAD = "leg,quantile,latencyMs";
+const HEADER = "leg,quantile,latencyMs";
 const LEGS = ["W", "A", "R", "S", "WA", "RS"] as const;
 type LegName = (typeof LEGS)[number];
 const NUMBER = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 /** A number such as "1,234", whose separator could be a decimal or a thousands separator. */
-const GROUPED = /^([1-9]\d{0,2})([.,])(\d{3})$/;
+const AMBIGUOUS_NUMBER = /^([1-9]\d{0,2})([.,])(\d{3})$/;
 /** About 12 days; larger values must be in another unit. */
 const LATENCY_MAX_MS = 1e9;
 
@@ -57,24 +57,24 @@ interface LatencyRow {
 /** Parses a latency model; throws LatencyFileError for the first invalid line. */
 export function readLatencies(text: string): LatencyModel {
   const rows: LatencyRow[] = [];
-  const errorOf = (line: number, message: string) => new LatencyFileError(line, message);
-  const table = { columns: HEAD.split(","), hasRemarks: true, errorOf };
+  const createError = (line: number, message: string) => new LatencyFileError(line, message);
+  const table = { columns: HEADER.split(","), allowsComments: true, createError };
   const read = readCsv(text.replace(/^\uFEFF/, ""), table, ([leg, quantile, latencyMs], line) => {
     rows.push({ leg: leg!, quantile: quantile!, latencyMs: latencyMs!, line });
   });
   if (read === undefined) {
-    throw new LatencyFileError(1, `the file is empty: add the header "${HEAD}" and rows`);
+    throw new LatencyFileError(1, `the file is empty: add the header "${HEADER}" and rows`);
   }
   const tables = new Map<LegName, Table>();
-  const signs = decimalSigns(rows, read.delimiter);
-  for (const row of rows) addRow(tables, row, signs);
-  return modelOf(tables, read.lastLine);
+  const separators = findDecimalSeparators(rows, read.delimiter);
+  for (const row of rows) addRow(tables, row, separators);
+  return buildModel(tables, read.lastLine);
 }
 
-function modelOf(tables: ReadonlyMap<LegName, Table>, lastLine: number): LatencyModel {
+function buildModel(tables: ReadonlyMap<LegName, Table>, lastLine: number): LatencyModel {
   for (const [leg, table] of tables) checkEnd(leg, table);
-  const write = tripOf(tables, ["W", "A", "WA"], lastLine);
-  const read = tripOf(tables, ["R", "S", "RS"], lastLine);
+  const write = buildTrip(tables, ["W", "A", "WA"], lastLine);
+  const read = buildTrip(tables, ["R", "S", "RS"], lastLine);
   const halved = [
     ...(write.back === undefined ? ["writes"] : []),
     ...(read.back === undefined ? ["reads"] : []),
@@ -87,53 +87,60 @@ function modelOf(tables: ReadonlyMap<LegName, Table>, lastLine: number): Latency
  * Returns the decimal separators that the file uses unambiguously: "0,5" implies a decimal comma,
  * whereas "1.234" is ambiguous. A comma-separated file defaults to a decimal point.
  */
-function decimalSigns(rows: readonly LatencyRow[], delimiter: string): ReadonlySet<string> {
-  const signs = new Set<string>();
+function findDecimalSeparators(
+  rows: readonly LatencyRow[],
+  delimiter: string,
+): ReadonlySet<string> {
+  const separators = new Set<string>();
   for (const cell of rows.flatMap(({ quantile, latencyMs }) => [quantile, latencyMs])) {
-    const sign = /[.,]/.exec(cell)?.[0];
-    if (sign !== undefined && !GROUPED.test(cell)) signs.add(sign);
+    const separator = /[.,]/.exec(cell)?.[0];
+    if (separator !== undefined && !AMBIGUOUS_NUMBER.test(cell)) separators.add(separator);
   }
-  if (signs.size === 0 && delimiter === ",") signs.add(".");
-  return signs;
+  if (separators.size === 0 && delimiter === ",") separators.add(".");
+  return separators;
 }
 
-function addRow(tables: Map<LegName, Table>, row: LatencyRow, signs: ReadonlySet<string>): void {
+function addRow(
+  tables: Map<LegName, Table>,
+  row: LatencyRow,
+  separators: ReadonlySet<string>,
+): void {
   const { line } = row;
   const leg = LEGS.find((name) => name === row.leg);
   if (leg === undefined) {
-    const fault = row.leg === "" ? "the leg is missing" : `unknown leg ${quoted(row.leg)}`;
-    throw new LatencyFileError(line, `${fault}: expected one of ${LEGS.join(", ")}`);
+    const problem = row.leg === "" ? "the leg is missing" : `unknown leg ${quoteInput(row.leg)}`;
+    throw new LatencyFileError(line, `${problem}: expected one of ${LEGS.join(", ")}`);
   }
   const inMs = `milliseconds from 0 to ${LATENCY_MAX_MS}`;
-  const quantile = numberOf("quantile", row, 1, "a fraction from 0 to 1", signs);
-  const latencyMs = numberOf("latencyMs", row, LATENCY_MAX_MS, inMs, signs);
+  const quantile = parseNumber("quantile", row, 1, "a fraction from 0 to 1", separators);
+  const latencyMs = parseNumber("latencyMs", row, LATENCY_MAX_MS, inMs, separators);
   const table = tables.get(leg);
   if (table === undefined) {
     if (quantile !== 0) {
-      const fault = `leg ${leg} begins at quantile ${quantile}`;
-      throw new LatencyFileError(line, `${fault}: add its minimum latency first, at quantile 0`);
+      const problem = `leg ${leg} begins at quantile ${quantile}`;
+      throw new LatencyFileError(line, `${problem}: add its minimum latency first, at quantile 0`);
     }
     tables.set(leg, { quantiles: [quantile], latenciesMs: [latencyMs], lastLine: line });
     return;
   }
   const quantileBefore = table.quantiles.at(-1)!;
   if (quantile <= quantileBefore) {
-    const fault =
+    const problem =
       `quantile ${quantile} of leg ${leg} is not greater than the ` +
       `previous quantile, ${quantileBefore}`;
     throw new LatencyFileError(
       line,
-      `${fault}: sort the rows of each leg by quantile, without duplicates`,
+      `${problem}: sort the rows of each leg by quantile, without duplicates`,
     );
   }
   const latencyBefore = table.latenciesMs.at(-1)!;
   if (latencyMs < latencyBefore) {
-    const fault =
+    const problem =
       `latencyMs ${latencyMs} of leg ${leg} is less than the ` +
       `previous latency, ${latencyBefore}`;
     throw new LatencyFileError(
       line,
-      `${fault}: latencies must not decrease as the quantile increases`,
+      `${problem}: latencies must not decrease as the quantile increases`,
     );
   }
   table.quantiles.push(quantile);
@@ -142,32 +149,43 @@ function addRow(tables: Map<LegName, Table>, row: LatencyRow, signs: ReadonlySet
 }
 
 /** @param expected describes the valid values, 0 to `max` inclusive. */
-function numberOf(
+function parseNumber(
   column: "quantile" | "latencyMs",
   { [column]: cell, line }: LatencyRow,
   max: number,
-  takes: string,
-  signs: ReadonlySet<string>,
+  expected: string,
+  separators: ReadonlySet<string>,
 ): number {
-  if (cell === "") throw new LatencyFileError(line, `${column} is missing: expected ${takes}`);
-  const [, whole, sign, rest] = GROUPED.exec(cell) ?? [];
-  if (sign !== undefined && !(signs.size === 1 && signs.has(sign))) {
-    const fault = `${column} ${quoted(cell)} could mean ${whole}.${rest} or ${whole}${rest}`;
-    throw new LatencyFileError(line, `${fault}: write ${whole}.${rest}0 or ${whole}${rest}`);
+  if (cell === "") throw new LatencyFileError(line, `${column} is missing: expected ${expected}`);
+  const [, integerPart, separator, rest] = AMBIGUOUS_NUMBER.exec(cell) ?? [];
+  if (separator !== undefined && !(separators.size === 1 && separators.has(separator))) {
+    const problem =
+      `${column} ${quoteInput(cell)} could mean ` +
+      `${integerPart}.${rest} or ${integerPart}${rest}`;
+    throw new LatencyFileError(
+      line,
+      `${problem}: write ${integerPart}.${rest}0 or ${integerPart}${rest}`,
+    );
   }
   const text = cell.replace(",", ".");
   const value = NUMBER.test(text) ? Number(text) : Number.NaN;
   if (Number.isNaN(value)) {
     throw new LatencyFileError(
       line,
-      `${column} ${quoted(cell)} is not a number: expected ${takes}`,
+      `${column} ${quoteInput(cell)} is not a number: expected ${expected}`,
     );
   }
   if (value < 0) {
-    throw new LatencyFileError(line, `${column} ${quoted(cell)} is negative: expected ${takes}`);
+    throw new LatencyFileError(
+      line,
+      `${column} ${quoteInput(cell)} is negative: expected ${expected}`,
+    );
   }
   if (value > max) {
-    throw new LatencyFileError(line, `${column} ${quoted(cell)} is too large: expected ${takes}`);
+    throw new LatencyFileError(
+      line,
+      `${column} ${quoteInput(cell)} is too large: expected ${expected}`,
+    );
   }
   return value;
 }
@@ -175,15 +193,15 @@ function numberOf(
 function checkEnd(leg: LegName, { quantiles, lastLine }: Table): void {
   const last = quantiles.at(-1)!;
   if (last === 1) return;
-  const fault = `leg ${leg} ends at quantile ${last}`;
-  throw new LatencyFileError(lastLine, `${fault}: add its maximum latency, at quantile 1`);
+  const problem = `leg ${leg} ends at quantile ${last}`;
+  throw new LatencyFileError(lastLine, `${problem}: add its maximum latency, at quantile 1`);
 }
 
 /**
  * Builds a round trip from its two one-way legs, or from the round-trip table. The file must not
  * have both.
  */
-function tripOf(
+function buildTrip(
   tables: ReadonlyMap<LegName, Table>,
   [outName, backName, roundName]: readonly [LegName, LegName, LegName],
   lastLine: number,
@@ -193,23 +211,24 @@ function tripOf(
   const round = tables.get(roundName);
   if (round !== undefined) {
     const extra = out ?? back;
-    if (extra === undefined) return { out: legOf(round, 0.5), back: undefined };
+    if (extra === undefined) return { out: buildLeg(round, 0.5), back: undefined };
     const name = extra === out ? outName : backName;
-    const fault = `the file has both the round trip ${roundName} and its leg ${name}`;
+    const problem = `the file has both the round trip ${roundName} and its leg ${name}`;
     throw new LatencyFileError(
       Math.max(round.lastLine, extra.lastLine),
-      `${fault}: remove one of them`,
+      `${problem}: remove one of them`,
     );
   }
-  if (out !== undefined && back !== undefined) return { out: legOf(out, 1), back: legOf(back, 1) };
+  if (out !== undefined && back !== undefined)
+    return { out: buildLeg(out, 1), back: buildLeg(back, 1) };
   const missing = [...(out ? [] : [outName]), ...(back ? [] : [backName])].join(" and ");
-  const cure = `add the missing rows, or provide only the round trip ${roundName}`;
-  throw new LatencyFileError(lastLine, `the file has no rows for leg ${missing}: ${cure}`);
+  const advice = `add the missing rows, or provide only the round trip ${roundName}`;
+  throw new LatencyFileError(lastLine, `the file has no rows for leg ${missing}: ${advice}`);
 }
 
-function legOf({ quantiles, latenciesMs }: Table, share: number): TableLeg {
+function buildLeg({ quantiles, latenciesMs }: Table, scale: number): TableLeg {
   return new TableLeg(
     quantiles,
-    latenciesMs.map((ms) => ms * share),
+    latenciesMs.map((ms) => ms * scale),
   );
 }

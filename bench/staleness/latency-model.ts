@@ -2,7 +2,7 @@
 // production systems, and ringbench's own model of a local network.
 
 import { LAN_DELAY } from "../../cluster/simulation/world/network.ts";
-import { unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName } from "../../workloads/nearest.ts";
 import { type Leg, MixtureLeg, TableLeg } from "./leg.ts";
 
 /** Latencies to a replica and back. */
@@ -71,17 +71,20 @@ const yammer = new MixtureLeg({
 });
 
 /** @param write the leg that carries a write to the replica; the other three legs use `other` */
-function modelOf(description: string, write: Leg, other: Leg, remoteMs = 0): LatencyModel {
+function createModel(description: string, write: Leg, other: Leg, remoteMs = 0): LatencyModel {
   const read = { out: other, back: other };
   return { description, write: { out: write, back: other }, read, remoteMs };
 }
 
 /** Models by their names in `--latency`. */
 export const PUBLISHED_MODELS: ReadonlyMap<string, LatencyModel> = new Map([
-  ["lnkd-ssd", modelOf("LinkedIn, SSDs", ssd, ssd)],
-  ["lnkd-disk", modelOf("LinkedIn, spinning disks", diskWrite, ssd)],
-  ["ymmr", modelOf("Yammer", yammerWrite, yammer)],
-  ["wan", modelOf("LinkedIn, spinning disks, all replicas but one 75 ms away", diskWrite, ssd, 75)],
+  ["lnkd-ssd", createModel("LinkedIn, SSDs", ssd, ssd)],
+  ["lnkd-disk", createModel("LinkedIn, spinning disks", diskWrite, ssd)],
+  ["ymmr", createModel("Yammer", yammerWrite, yammer)],
+  [
+    "wan",
+    createModel("LinkedIn, spinning disks, all replicas but one 75 ms away", diskWrite, ssd, 75),
+  ],
 ]);
 
 const lan = new TableLeg(
@@ -90,16 +93,17 @@ const lan = new TableLeg(
 );
 
 /** Latencies between machines in a rack, as in the simulation. */
-const LAN = modelOf("machines in a rack", lan, lan);
+const LAN = createModel("machines in a rack", lan, lan);
 
 export const LATENCY_MODEL_NAMES: readonly string[] = ["lan", ...PUBLISHED_MODELS.keys()];
 
 /**
  * Returns `lan` by default. Throws RangeError for an unknown name, and suggests the closest match.
  */
-export function namedModel(name: string | undefined): LatencyModel {
+export function getLatencyModel(name: string | undefined): LatencyModel {
   if (name === undefined || name === "lan") return LAN;
   const model = PUBLISHED_MODELS.get(name);
-  if (model === undefined) throw new RangeError(unknownName("model", name, LATENCY_MODEL_NAMES));
+  if (model === undefined)
+    throw new RangeError(describeUnknownName("model", name, LATENCY_MODEL_NAMES));
   return model;
 }

@@ -3,13 +3,13 @@
 import assert from "node:assert";
 
 /** A source of random numbers. */
-interface Chance {
+interface UniformRandom {
   /** Draws uniformly from [0, 1). */
   nextDouble(): number;
 }
 
 /** A component of a distribution with known quantiles. */
-interface LegPart {
+interface LegComponent {
   /** Weight of the component; those of a leg add up to 1. */
   readonly share: number;
   /**
@@ -22,8 +22,8 @@ export interface Leg {
   /** P(latency > ms); 1 for a negative `ms`. */
   survival(ms: number): number;
   /** Draws a latency in milliseconds. */
-  drawMs(random: Chance): number;
-  readonly parts: readonly LegPart[];
+  drawMs(random: UniformRandom): number;
+  readonly parts: readonly LegComponent[];
   /** Differences of up to this many milliseconds are artefacts and count as equal; at least 0. */
   readonly slackMs: number;
 }
@@ -39,7 +39,7 @@ interface MixtureParameters {
 
 /** A mixture of an exponential and a Pareto distribution, as fitted to the published systems. */
 export class MixtureLeg implements Leg {
-  readonly parts: readonly LegPart[];
+  readonly parts: readonly LegComponent[];
   readonly slackMs = 0;
   readonly #exponentialShare: number;
   readonly #ratePerMs: number;
@@ -68,7 +68,7 @@ export class MixtureLeg implements Leg {
     return exponential + (1 - share) * (this.#scaleMs / ms) ** this.#shape;
   }
 
-  drawMs(random: Chance): number {
+  drawMs(random: UniformRandom): number {
     const share = this.#exponentialShare;
     const uniform = random.nextDouble();
     // The draw selects the component; rescaled, it is again uniform over [0, 1).
@@ -86,11 +86,11 @@ export class MixtureLeg implements Leg {
 }
 
 /** Equal latencies in a table are moved apart by one nanosecond, which is too small to measure. */
-const APART_MS = 1e-6;
+const MIN_GAP_MS = 1e-6;
 
 /** Measured latencies: a table of quantiles with linear interpolation. */
 export class TableLeg implements Leg {
-  readonly parts: readonly LegPart[];
+  readonly parts: readonly LegComponent[];
   readonly slackMs: number;
   readonly #quantiles: Float64Array;
   readonly #latenciesMs: Float64Array;
@@ -108,8 +108,8 @@ export class TableLeg implements Leg {
     // Make the distribution continuous, so that replicas never tie and their order does not matter.
     let slackMs = 0;
     for (let row = 1; row < length; row++) {
-      const least = this.#latenciesMs[row - 1]! + APART_MS;
-      if (this.#latenciesMs[row]! < least) this.#latenciesMs[row] = least;
+      const minimumMs = this.#latenciesMs[row - 1]! + MIN_GAP_MS;
+      if (this.#latenciesMs[row]! < minimumMs) this.#latenciesMs[row] = minimumMs;
       slackMs = Math.max(slackMs, this.#latenciesMs[row]! - latenciesMs[row]!);
     }
     this.slackMs = slackMs;
@@ -121,29 +121,29 @@ export class TableLeg implements Leg {
     const last = latencies.length - 1;
     if (ms <= latencies[0]!) return 1;
     if (ms >= latencies[last]!) return 0;
-    const row = rowBelow(latencies, ms);
+    const row = findRowAtOrBelow(latencies, ms);
     const from = latencies[row]!;
-    const part = (ms - from) / (latencies[row + 1]! - from);
+    const fraction = (ms - from) / (latencies[row + 1]! - from);
     const quantile = this.#quantiles[row]!;
-    return 1 - quantile - part * (this.#quantiles[row + 1]! - quantile);
+    return 1 - quantile - fraction * (this.#quantiles[row + 1]! - quantile);
   }
 
-  drawMs(random: Chance): number {
+  drawMs(random: UniformRandom): number {
     return this.#quantileMs(random.nextDouble());
   }
 
   #quantileMs(quantile: number): number {
     const quantiles = this.#quantiles;
-    const row = rowBelow(quantiles, quantile);
+    const row = findRowAtOrBelow(quantiles, quantile);
     const from = quantiles[row]!;
-    const part = (quantile - from) / (quantiles[row + 1]! - from);
+    const fraction = (quantile - from) / (quantiles[row + 1]! - from);
     const latency = this.#latenciesMs[row]!;
-    return latency + part * (this.#latenciesMs[row + 1]! - latency);
+    return latency + fraction * (this.#latenciesMs[row + 1]! - latency);
   }
 }
 
 /** Returns the index of the last row whose value is at most `value`, clamped to [0, length - 2]. */
-function rowBelow(ascending: Float64Array, value: number): number {
+function findRowAtOrBelow(ascending: Float64Array, value: number): number {
   let low = 0;
   let high = ascending.length - 2;
   while (low < high) {

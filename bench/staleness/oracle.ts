@@ -28,22 +28,22 @@ import assert from "node:assert";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import type { Staleness } from "../../reports/model/result.ts";
-import { atSeat, CENTRE } from "../measure/centres.ts";
-import { wilson } from "./confidence.ts";
-import { type HistoryLog, textOfKey } from "./history-log.ts";
+import { DEFAULT_CENTRE, selectForClient } from "../measure/centres.ts";
+import { computeWilsonInterval } from "./confidence.ts";
+import { formatHistoryKey, type HistoryLog } from "./history-log.ts";
 import {
-  BEFORE,
+  appendStamp,
   isCovered,
   KeyWrites,
   NO_WRITES,
   NOTHING_READ,
-  numbersOf,
-  stamped,
+  PREEXISTING_WRITE,
+  readWriteNumbers,
   VersionedWrite,
 } from "./key-writes.ts";
 
 /** The current operation of a client. */
-interface Open {
+interface PendingOperation {
   readonly keyNumber: number;
   readonly writes: KeyWrites | undefined;
   readonly startNs: number;
@@ -54,14 +54,14 @@ interface Open {
 }
 
 /** Read counters of one data centre. */
-interface ReaderCentre {
+interface CentreReadCounts {
   readonly name: string;
   reads: number;
   staleReads: number;
 }
 
 /** The client ID under which the final read of every key is recorded. */
-const LAST_READER = -1;
+const FINAL_READ_CLIENT = -1;
 
 export class StalenessOracle {
   readonly #clock: Clock;
@@ -69,8 +69,8 @@ export class StalenessOracle {
   readonly #keepsSiblings: boolean;
   readonly #keys = new Map<number, KeyWrites>();
   /** The operation in progress of each client, oldest first. */
-  readonly #open = new Map<number, Open>();
-  readonly #centres: readonly ReaderCentre[];
+  readonly #pending = new Map<number, PendingOperation>();
+  readonly #centres: readonly CentreReadCounts[];
   /** Optional log of all operations. Must be set before the first operation. */
   history: HistoryLog | undefined;
   /** Time from the acknowledgement of the newest write to the start of a read of its key. */
@@ -93,10 +93,10 @@ export class StalenessOracle {
   /** When the measurement began. */
   #startNs = 0;
   #ownWritesMissed = 0;
-  #readsGoneBack = 0;
+  #monotonicReadViolations = 0;
 
   /** @param centres the data centres with clients; clients are assigned to them round-robin */
-  constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [CENTRE]) {
+  constructor(clock: Clock, keepsSiblings: boolean, centres: readonly string[] = [DEFAULT_CENTRE]) {
     this.#clock = clock;
     this.#keepsSiblings = keepsSiblings;
     this.#centres = centres.map((name) => ({ name, reads: 0, staleReads: 0 }));
@@ -112,7 +112,7 @@ export class StalenessOracle {
   }
 
   /** All written keys, for the final reads. */
-  written(): IterableIterator<KeyWrites> {
+  listWrittenKeys(): IterableIterator<KeyWrites> {
     return this.#keys.values();
   }
 
@@ -123,7 +123,7 @@ export class StalenessOracle {
     this.#behindNs.reset();
     this.#reads = this.#staleReads = this.#versionsBehindMax = 0;
     this.#writes = this.#writesMissed = this.#lostUpdates = 0;
-    this.#ownWritesMissed = this.#readsGoneBack = 0;
+    this.#ownWritesMissed = this.#monotonicReadViolations = 0;
     for (const centre of this.#centres) centre.reads = centre.staleReads = 0;
   }
 
@@ -137,16 +137,17 @@ export class StalenessOracle {
   /** Returns the writes that the read observed, as the context for a subsequent write. */
   endRead(client: number, values: readonly Uint8Array[]): readonly VersionedWrite[] {
     const { keyNumber, newest, startNs } = this.#end(client);
-    const centre = atSeat(this.#centres, client);
+    const centre = selectForClient(this.#centres, client);
     this.#reads++;
     centre.reads++;
     // The first write of the key may have begun after the read.
     const writes = this.#keys.get(keyNumber);
-    this.history?.done(client, numbersOf(values, writes));
+    this.history?.recordSuccess(client, readWriteNumbers(values, writes));
     if (writes === undefined) return NO_WRITES;
-    const found = writes.found(values);
-    if (newest.length > 0 && this.#judge(writes, newest, found, startNs)) centre.staleReads++;
-    this.#judgeSession(client, writes, found);
+    const found = writes.identifyWrites(values);
+    if (newest.length > 0 && this.#checkStaleness(writes, newest, found, startNs))
+      centre.staleReads++;
+    this.#checkSessionGuarantees(client, writes, found);
     return found;
   }
 
@@ -171,17 +172,19 @@ export class StalenessOracle {
     const isBlind = seen === undefined;
     // If the read found no value, `seen` lists all deletes that could explain that. An
     // unacknowledged delete may still take effect later, so it does not count as superseded.
-    const after = seen?.filter(({ isDelete, ackedNs }) => !isDelete || Number.isFinite(ackedNs));
-    const replaced = isBlind && this.#keepsSiblings ? NO_WRITES : (after ?? newest);
+    const superseded = seen?.filter(
+      ({ isDelete, ackedNs }) => !isDelete || Number.isFinite(ackedNs),
+    );
+    const replaced = isBlind && this.#keepsSiblings ? NO_WRITES : (superseded ?? newest);
     const write = new VersionedWrite(++this.#lastNumber, client, !isBlind);
     write.hasFoundNothing = seen?.some(({ isDelete }) => isDelete) ?? false;
     write.isDelete = value === undefined;
     write.startNs = this.#clock.now();
-    const [oldest] = this.#open.values();
+    const [oldest] = this.#pending.values();
     writes.begin(write, replaced, oldest?.startNs ?? write.startNs);
     this.#begin(client, { keyNumber, writes, newest, write });
     this.history?.write(client, key, write.isDelete ? undefined : write.number);
-    return value === undefined ? undefined : stamped(value, write.number);
+    return value === undefined ? undefined : appendStamp(value, write.number);
   }
 
   endWrite(client: number): void {
@@ -193,56 +196,56 @@ export class StalenessOracle {
         // The other write may have superseded this one before this one was acknowledged.
         if (!write!.isUpdate || write!.isBefore(each) || isCovered(each, [write!])) continue;
         if (each.isDelete && write!.hasFoundNothing) continue;
-        this.#lose(each);
+        this.#markLost(each);
       }
       writes!.replace(write!, newest);
     }
     writes!.acknowledge(write!, this.#clock.now());
-    this.history?.done(client);
+    this.history?.recordSuccess(client);
   }
 
   /** Ends a write that the store rejected, and that therefore had no effect. */
-  refuse(client: number): void {
+  endRejectedWrite(client: number): void {
     const { writes, write } = this.#end(client);
     writes!.forget(write!);
-    this.history?.refused(client);
+    this.history?.recordRejection(client);
   }
 
   /** Ends any operation whose outcome is unknown (I2). */
   fail(client: number, error: string): void {
-    const open = this.#open.get(client);
-    if (open === undefined) return;
-    this.#open.delete(client);
-    if (open.write !== undefined) open.writes!.setAside(open.write);
-    this.history?.failed(client, error);
+    const operation = this.#pending.get(client);
+    if (operation === undefined) return;
+    this.#pending.delete(client);
+    if (operation.write !== undefined) operation.writes!.trackFailed(operation.write);
+    this.history?.recordUnknownOutcome(client, error);
   }
 
   /** Compares the final values of a key with its writes. */
-  endKey(writes: KeyWrites, values: readonly Uint8Array[]): void {
-    this.history?.read(LAST_READER, writes.key);
-    this.history?.done(LAST_READER, numbersOf(values, writes));
-    const found = writes.found(values);
+  checkFinalValues(writes: KeyWrites, values: readonly Uint8Array[]): void {
+    this.history?.read(FINAL_READ_CLIENT, writes.key);
+    this.history?.recordSuccess(FINAL_READ_CLIENT, readWriteNumbers(values, writes));
+    const found = writes.identifyWrites(values);
     for (const write of writes.newest) {
       if (write.isLost || !this.#isMissed(write, found, writes)) continue;
-      this.#lose(write);
+      this.#markLost(write);
       // Writes from the load phase or the warm-up are counted separately.
       if (write.ackedNs <= this.#startNs) {
         this.#goneEarlier++;
         continue;
       }
       this.#gone++;
-      this.#goneExample ??= this.#historyOf(write, writes.key, values);
+      this.#goneExample ??= this.#describeLostWrite(write, writes.key, values);
     }
   }
 
-  figures(): Staleness {
+  computeStaleness(): Staleness {
     const behind = this.#behindNs;
     const [p50, p99] = behind.valuesAtPercentiles([50, 99]);
     return {
       reads: this.#reads,
       staleReads: this.#staleReads,
-      interval: wilson(this.#staleReads, this.#reads),
-      ...(this.#centres.length === 1 ? {} : { centres: this.#byCentre() }),
+      interval: computeWilsonInterval(this.#staleReads, this.#reads),
+      ...(this.#centres.length === 1 ? {} : { centres: this.#countByCentre() }),
       versionsBehindMax: this.#versionsBehindMax,
       ...(behind.totalCount === 0
         ? {}
@@ -254,30 +257,33 @@ export class StalenessOracle {
       ...(this.#goneEarlier > 0 && { goneEarlier: this.#goneEarlier }),
       ...(this.#goneExample && { goneExample: [...this.#goneExample] }),
       ownWritesMissed: this.#ownWritesMissed,
-      readsGoneBack: this.#readsGoneBack,
+      readsGoneBack: this.#monotonicReadViolations,
     };
   }
 
-  #byCentre(): Staleness["centres"] {
+  #countByCentre(): Staleness["centres"] {
     const counts = this.#centres.map(({ name, reads, staleReads }) => {
       return [name, { reads, staleReads }] as const;
     });
     return Object.fromEntries(counts);
   }
 
-  #begin(client: number, open: Pick<Open, "keyNumber" | "writes" | "newest" | "write">): void {
-    this.#open.set(client, { ...open, startNs: this.#clock.now() });
+  #begin(
+    client: number,
+    operation: Pick<PendingOperation, "keyNumber" | "writes" | "newest" | "write">,
+  ): void {
+    this.#pending.set(client, { ...operation, startNs: this.#clock.now() });
   }
 
-  #end(client: number): Open {
-    const open = this.#open.get(client);
-    assert(open !== undefined, "I1: the client has no operation in progress");
-    this.#open.delete(client);
-    return open;
+  #end(client: number): PendingOperation {
+    const operation = this.#pending.get(client);
+    assert(operation !== undefined, "I1: the client has no operation in progress");
+    this.#pending.delete(client);
+    return operation;
   }
 
   /** Returns whether the read is stale, and updates the staleness statistics. */
-  #judge(
+  #checkStaleness(
     writes: KeyWrites,
     newest: readonly VersionedWrite[],
     found: readonly VersionedWrite[],
@@ -287,7 +293,7 @@ export class StalenessOracle {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (!newest.some(isMissed)) return false;
     this.#staleReads++;
-    const missed = writes.known().filter((write) => {
+    const missed = writes.listKnownWrites().filter((write) => {
       return write.ackedNs <= startNs && isCovered(write, newest) && isMissed(write);
     });
     for (const write of missed) {
@@ -299,7 +305,11 @@ export class StalenessOracle {
     return true;
   }
 
-  #judgeSession(client: number, writes: KeyWrites, found: readonly VersionedWrite[]): void {
+  #checkSessionGuarantees(
+    client: number,
+    writes: KeyWrites,
+    found: readonly VersionedWrite[],
+  ): void {
     const isMissed = (write: VersionedWrite) => this.#isMissed(write, found, writes);
     if (writes.own.get(client)?.some(isMissed)) this.#ownWritesMissed++;
     const { values, deletes } = writes.read.get(client) ?? NOTHING_READ;
@@ -307,10 +317,10 @@ export class StalenessOracle {
     // Any of several deletes could explain why an earlier read found no value, so a violation
     // requires that this read misses all of them.
     const isUndone = deletes.length > 0 && deletes.every(isMissed);
-    if (missed.length > 0 || isUndone) this.#readsGoneBack++;
+    if (missed.length > 0 || isUndone) this.#monotonicReadViolations++;
     // Keep the missed writes, so that every later read that misses them also counts as a violation.
     writes.read.set(client, {
-      values: [...missed, ...found.filter((each) => !each.isDelete && each !== BEFORE)],
+      values: [...missed, ...found.filter((each) => !each.isDelete && each !== PREEXISTING_WRITE)],
       deletes: isUndone ? deletes : found.filter(({ isDelete }) => isDelete),
     });
   }
@@ -322,18 +332,22 @@ export class StalenessOracle {
     return !isCovered(write, found) && !isCovered(write, writes.deletes());
   }
 
-  #historyOf(write: VersionedWrite, key: Uint8Array, values: readonly Uint8Array[]): string[] {
-    const what = write.isDelete ? "delete" : "write";
+  #describeLostWrite(
+    write: VersionedWrite,
+    key: Uint8Array,
+    values: readonly Uint8Array[],
+  ): string[] {
+    const operationName = write.isDelete ? "delete" : "write";
     const seconds = ((write.ackedNs - this.#startNs) / 1e9).toFixed(3);
-    const name = textOfKey(key);
-    const left = values.length === 0 ? "has no value" : "has the value of an earlier write";
+    const name = formatHistoryKey(key);
+    const finalState = values.length === 0 ? "has no value" : "has the value of an earlier write";
     return [
-      `${seconds} s: the ${what} of ${name} by client ${write.client} is acknowledged`,
-      `at the end: ${name} ${left}`,
+      `${seconds} s: the ${operationName} of ${name} by client ${write.client} is acknowledged`,
+      `at the end: ${name} ${finalState}`,
     ];
   }
 
-  #lose(write: VersionedWrite): void {
+  #markLost(write: VersionedWrite): void {
     if (write.isLost) return;
     write.isLost = true;
     this.#lostUpdates++;

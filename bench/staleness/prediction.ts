@@ -3,7 +3,7 @@
 
 import { Random } from "../../workloads/random.ts";
 import type { LatencyModel } from "./latency-model.ts";
-import { fallsTo, waitQuantilesMs } from "./trip-latency.ts";
+import { computeWaitQuantilesMs, findThresholdCrossing } from "./trip-latency.ts";
 import { WarsSamples } from "./wars-samples.ts";
 
 /**
@@ -13,7 +13,7 @@ export const REPLICAS_MAX = 25;
 /** The maximum of samples * replicas. Each draw takes 25 bytes of memory. */
 export const DRAWS_MAX = 4e7;
 
-const TAIL = 0.001;
+const TAIL_PROBABILITY = 0.001;
 /** Relative tolerance of the search for t999Ms, well below the sampling error. */
 const TOLERANCE = 1e-5;
 
@@ -47,15 +47,15 @@ export interface PredictionRow {
 }
 
 /** Returns enough samples to estimate t999Ms of the published models within 0.5 %, in 75 MB. */
-export function defaultSamples(replicas: number): number {
+export function getDefaultSampleCount(replicas: number): number {
   return Math.min(1_000_000, Math.floor(3_000_000 / replicas));
 }
 
 /** One row for each 1 <= R, W <= N, ordered by R and then W. */
-export function predict(options: PredictionOptions): PredictionRow[] {
+export function predictStaleness(options: PredictionOptions): PredictionRow[] {
   const { model, replicas, samples, seed, onProgress } = options;
-  const readsMs = waitQuantilesMs(model.read, model, replicas, TAIL);
-  const writesMs = waitQuantilesMs(model.write, model, replicas, TAIL);
+  const readsMs = computeWaitQuantilesMs(model.read, model, replicas, TAIL_PROBABILITY);
+  const writesMs = computeWaitQuantilesMs(model.write, model, replicas, TAIL_PROBABILITY);
   const rows: PredictionRow[] = [];
   const wars = new WarsSamples({
     model,
@@ -66,8 +66,8 @@ export function predict(options: PredictionOptions): PredictionRow[] {
   });
   for (let r = 1; r <= replicas; r++) {
     for (let w = 1; w <= replicas; w++) {
-      const misses = wars.misses(r, w);
-      const missAt = (tMs: number) => misses.probability(tMs);
+      const misses = wars.selectMisses(r, w);
+      const missAt = (tMs: number) => misses.computeProbability(tMs);
       rows.push({
         n: replicas,
         r,
@@ -75,7 +75,7 @@ export function predict(options: PredictionOptions): PredictionRow[] {
         readP999Ms: readsMs[r - 1]!,
         writeP999Ms: writesMs[w - 1]!,
         pConsistentAtZero: 1 - missAt(0),
-        t999Ms: fallsTo(missAt, TAIL, TOLERANCE),
+        t999Ms: findThresholdCrossing(missAt, TAIL_PROBABILITY, TOLERANCE),
       });
       onProgress?.({ samplesDrawn: samples, rowsDone: rows.length });
     }
@@ -91,12 +91,12 @@ export function predict(options: PredictionOptions): PredictionRow[] {
  * read misses each of the last k versions with the same probability. The result is exactly 0 only
  * if a miss is impossible; 1 minus a tiny result would be rounded to 1.
  */
-export function missesVersions(n: number, r: number, w: number, k: number): number {
-  return missProbability(n, r, w) ** k;
+export function computeKStalenessProbability(n: number, r: number, w: number, k: number): number {
+  return computeMissProbability(n, r, w) ** k;
 }
 
 /** P(none of R replicas is among the W that have the write): C(N-W, R) / C(N, R). */
-function missProbability(n: number, r: number, w: number): number {
+function computeMissProbability(n: number, r: number, w: number): number {
   let miss = 1;
   for (let i = 0; i < r; i++) miss *= Math.max(0, n - w - i) / (n - i);
   return miss;

@@ -11,26 +11,29 @@ import type { HistoryLog } from "./history-log.ts";
  */
 const STATES_MAX = 200_000;
 
-export function judgeRegisters({ events }: Pick<HistoryLog, "events">): Linearizable {
+export function checkRegisterHistory({ events }: Pick<HistoryLog, "events">): Linearizable {
   const options = { model: "register", statesMax: STATES_MAX } as const;
   const { linearizable, operations, violations } = checkLinearizability(events, options);
-  const [broken] = violations;
+  const [firstViolation] = violations;
   const keys = new Set(events.map(({ key }) => key)).size;
   const verdict = { verdict: linearizable, operations, keys };
-  if (broken === undefined) return verdict;
-  const example = shortestViolation(events.filter(({ key }) => key === broken.key));
-  return { ...verdict, example: example.map(describe) };
+  if (firstViolation === undefined) return verdict;
+  const example = shortestViolation(events.filter(({ key }) => key === firstViolation.key));
+  return { ...verdict, example: example.map(describeOperation) };
 }
 
-function describe({ invoke, completion }: ReturnType<typeof shortestViolation>[number]): string {
+function describeOperation({
+  invoke,
+  completion,
+}: ReturnType<typeof shortestViolation>[number]): string {
   const { f, key, value, process, time } = invoke;
   const seconds = (ns: number) => `${(ns / 1e9).toFixed(6)} s`;
   const end = completion?.type === "ok" ? seconds(completion.time) : "no response";
-  const did = {
+  const actions = {
     get: `reads ${completion?.value ?? "nothing"} from ${key}`,
     put: `writes ${value} to ${key}`,
     delete: `deletes ${key}`,
     cas: `changes ${key}`,
   };
-  return `${seconds(time)} to ${end}: client ${process} ${did[f]}`;
+  return `${seconds(time)} to ${end}: client ${process} ${actions[f]}`;
 }

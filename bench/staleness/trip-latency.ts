@@ -15,7 +15,7 @@ import type { Leg } from "./leg.ts";
 /**
  * Intervals per decade of tail probability, down to 10^-9, for each component of a distribution.
  */
-const PIECES_PER_DECADE = 256;
+const INTERVALS_PER_DECADE = 256;
 const DECADES = 9;
 /** Relative error of quantiles. */
 const TOLERANCE = 1e-7;
@@ -24,7 +24,7 @@ const TOLERANCE = 1e-7;
  * Returns, for each k from 1 to N, the wait in milliseconds for the k-th response that is exceeded
  * with probability `tail`.
  */
-export function waitQuantilesMs(
+export function computeWaitQuantilesMs(
   trip: Trip,
   model: LatencyModel,
   replicas: number,
@@ -38,9 +38,9 @@ export function waitQuantilesMs(
     const tailAt = (ms: number): number => {
       const near = latency.survival(ms);
       const far = farMs === 0 ? near : latency.survival(ms - farMs);
-      return fewerThan(k, near, far, counts);
+      return computeProbabilityOfFewer(k, near, far, counts);
     };
-    waits[k - 1] = fallsTo(tailAt, tail, TOLERANCE);
+    waits[k - 1] = findThresholdCrossing(tailAt, tail, TOLERANCE);
   }
   return waits;
 }
@@ -53,17 +53,17 @@ class TripLatency {
   readonly #weights: Float64Array;
 
   constructor({ out, back }: Trip) {
-    const pieces = PIECES_PER_DECADE * DECADES + 1;
+    const intervals = INTERVALS_PER_DECADE * DECADES + 1;
     const parts = back?.parts ?? [];
     this.#out = out;
     this.#halved = back === undefined;
-    this.#backMs = new Float64Array(pieces * parts.length);
-    this.#weights = new Float64Array(pieces * parts.length);
+    this.#backMs = new Float64Array(intervals * parts.length);
+    this.#weights = new Float64Array(intervals * parts.length);
     let at = 0;
     for (const part of parts) {
       let above = 1;
-      for (let piece = 1; piece <= pieces; piece++) {
-        const below = piece === pieces ? 0 : 10 ** (-piece / PIECES_PER_DECADE);
+      for (let interval = 1; interval <= intervals; interval++) {
+        const below = interval === intervals ? 0 : 10 ** (-interval / INTERVALS_PER_DECADE);
         this.#backMs[at] = part.quantileMs((above + below) / 2);
         this.#weights[at++] = part.share * (above - below);
         above = below;
@@ -87,19 +87,24 @@ class TripLatency {
  * probability `near` and each other's with probability `far` (step 2). `counts` is scratch space
  * with N + 1 elements.
  */
-function fewerThan(k: number, near: number, far: number, counts: Float64Array): number {
+function computeProbabilityOfFewer(
+  k: number,
+  near: number,
+  far: number,
+  counts: Float64Array,
+): number {
   const replicas = counts.length - 1;
   counts.fill(0);
   counts[0] = 1;
   for (let replica = 0; replica < replicas; replica++) {
-    const out = replica === 0 ? near : far;
-    for (let came = replica + 1; came > 0; came--) {
-      counts[came] = counts[came]! * out + counts[came - 1]! * (1 - out);
+    const outstanding = replica === 0 ? near : far;
+    for (let arrived = replica + 1; arrived > 0; arrived--) {
+      counts[arrived] = counts[arrived]! * outstanding + counts[arrived - 1]! * (1 - outstanding);
     }
-    counts[0]! *= out;
+    counts[0]! *= outstanding;
   }
   let sum = 0;
-  for (let came = 0; came < k; came++) sum += counts[came]!;
+  for (let arrived = 0; arrived < k; arrived++) sum += counts[arrived]!;
   return sum;
 }
 
@@ -114,8 +119,12 @@ function fewerThan(k: number, near: number, far: number, counts: Float64Array): 
  *     retained twice in a row, halve its value (the Illinois algorithm).
  *  3. If three steps have not halved the bracket, for example at a discontinuity, bisect it.
  */
-export function fallsTo(falling: (x: number) => number, bound: number, tolerance: number): number {
-  const excess = (x: number) => Math.log(falling(x) / bound);
+export function findThresholdCrossing(
+  nonIncreasing: (x: number) => number,
+  bound: number,
+  tolerance: number,
+): number {
+  const excess = (x: number) => Math.log(nonIncreasing(x) / bound);
   let low = 0;
   let atLow = excess(low);
   if (atLow <= 0) return 0;
@@ -128,32 +137,34 @@ export function fallsTo(falling: (x: number) => number, bound: number, tolerance
     assert(high < Number.MAX_VALUE / 4, "the function never reaches the bound");
     atHigh = excess(high);
   }
-  let cuts = 0;
+  let steps = 0;
   let widthBefore = high - low;
-  let stayed = 0;
+  let retainedEnd = 0;
   // Values below EPSILON are treated as 0.
   while (high - low > tolerance * high && high > Number.EPSILON) {
-    let share = atLow / (atLow - atHigh);
-    if (++cuts % 4 === 0) {
-      if (high - low > widthBefore / 2) share = 0.5;
+    let fraction = atLow / (atLow - atHigh);
+    if (++steps % 4 === 0) {
+      if (high - low > widthBefore / 2) fraction = 0.5;
       widthBefore = high - low;
     }
     // Keep away from the ends, where a step makes no progress. Bisect if the value at the upper end
     // is -Infinity.
-    const least = (tolerance * high) / 2 / (high - low);
-    share = Number.isFinite(atHigh) ? Math.min(Math.max(share, least), 1 - least) : 0.5;
-    const middle = low + share * (high - low);
+    const minFraction = (tolerance * high) / 2 / (high - low);
+    fraction = Number.isFinite(atHigh)
+      ? Math.min(Math.max(fraction, minFraction), 1 - minFraction)
+      : 0.5;
+    const middle = low + fraction * (high - low);
     const atMiddle = excess(middle);
     if (atMiddle > 0) {
       low = middle;
       atLow = atMiddle;
-      if (stayed === 1) atHigh /= 2;
-      stayed = 1;
+      if (retainedEnd === 1) atHigh /= 2;
+      retainedEnd = 1;
     } else {
       high = middle;
       atHigh = atMiddle;
-      if (stayed === -1) atLow /= 2;
-      stayed = -1;
+      if (retainedEnd === -1) atLow /= 2;
+      retainedEnd = -1;
     }
   }
   return high;

@@ -36,7 +36,7 @@ interface WarsOptions {
 }
 
 /** Number of samples between two calls of `onDrawn`. */
-const BEAT = 1 << 14;
+const SAMPLES_PER_PROGRESS_UPDATE = 1 << 14;
 
 /** Samples of writes and reads, shared by all R and W. */
 export class WarsSamples {
@@ -75,33 +75,33 @@ export class WarsSamples {
 
   #draw(model: LatencyModel, random: Random, onDrawn: (drawn: number) => void): void {
     const { write, read, remoteMs, isCoordinatorReplica = false } = model;
-    const hasHome = remoteMs > 0 || isCoordinatorReplica;
+    const hasLocalReplica = remoteMs > 0 || isCoordinatorReplica;
     const replicas = this.#replicas;
     const writeMs = new Float64Array(replicas);
     const outMs = new Float64Array(replicas);
-    const lessMs = new Float64Array(replicas);
+    const backOffsetMs = new Float64Array(replicas);
     const readMs = new Float64Array(replicas);
     const ranks = new Uint8Array(replicas);
     const byWrite = new Uint8Array(replicas);
     const byRead = new Uint8Array(replicas);
     for (let sample = 0, at = 0; sample < this.#samples; sample++) {
-      const writeHome = hasHome ? random.nextBelow(replicas) : 0;
-      const readHome = hasHome ? random.nextBelow(replicas) : 0;
+      const writeLocalReplica = hasLocalReplica ? random.nextBelow(replicas) : 0;
+      const readLocalReplica = hasLocalReplica ? random.nextBelow(replicas) : 0;
       for (let i = 0; i < replicas; i++) {
-        const writeFarMs = i === writeHome ? 0 : remoteMs;
-        const readFarMs = i === readHome ? 0 : remoteMs;
+        const writeFarMs = i === writeLocalReplica ? 0 : remoteMs;
+        const readFarMs = i === readLocalReplica ? 0 : remoteMs;
         let w = write.out.drawMs(random) + writeFarMs;
         let a = write.back === undefined ? w : write.back.drawMs(random) + writeFarMs;
         let r = read.out.drawMs(random) + readFarMs;
         let s = read.back === undefined ? r : read.back.drawMs(random) + readFarMs;
-        if (isCoordinatorReplica && i === writeHome) w = a = 0;
-        if (isCoordinatorReplica && i === readHome) r = s = 0;
+        if (isCoordinatorReplica && i === writeLocalReplica) w = a = 0;
+        if (isCoordinatorReplica && i === readLocalReplica) r = s = 0;
         writeMs[i] = w + a;
         readMs[i] = r + s;
         // The leg's distribution excludes the extra delay to remote replicas, so subtract that
         // delay in both the numerator and the denominator.
         outMs[i] = r - writeFarMs;
-        lessMs[i] = writeFarMs + (write.back === undefined ? 0 : a);
+        backOffsetMs[i] = writeFarMs + (write.back === undefined ? 0 : a);
       }
       sortReplicas(byWrite, writeMs);
       sortReplicas(byRead, readMs);
@@ -113,41 +113,41 @@ export class WarsSamples {
         const replica = byRead[i]!;
         this.#ackRank[at] = ranks[replica]!;
         this.#readMs[at] = outMs[replica]!;
-        this.#backMs[at] = lessMs[replica]!;
+        this.#backMs[at] = backOffsetMs[replica]!;
       }
-      if ((sample + 1) % BEAT === 0) onDrawn(sample + 1);
+      if ((sample + 1) % SAMPLES_PER_PROGRESS_UPDATE === 0) onDrawn(sample + 1);
     }
     onDrawn(this.#samples);
   }
 
   /** Returns the samples that can be stale for this R and W, each from 1 to N. */
-  misses(r: number, w: number): Misses {
+  selectMisses(r: number, w: number): MissSamples {
     const replicas = this.#replicas;
     assert(r >= 1 && r <= replicas && w >= 1 && w <= replicas, "1 <= R, W <= N");
     let count = 0;
     for (let at = 0; at < this.#ackRank.length; at += replicas) {
-      if (this.#allLate(at, r, w)) count++;
+      if (this.#areQuorumsDisjoint(at, r, w)) count++;
     }
-    const writeOverMs = new Float64Array(count * r);
+    const writeDeadlinesMs = new Float64Array(count * r);
     const scale = new Float64Array(count * r);
     let next = 0;
     for (let at = 0; at < this.#ackRank.length; at += replicas) {
-      if (!this.#allLate(at, r, w)) continue;
+      if (!this.#areQuorumsDisjoint(at, r, w)) continue;
       const ackedMs = this.#ackedMs[at + w - 1]!;
       for (let i = at; i < at + r; i++, next++) {
         // A write that arrives at the same time as the read is visible. Adding the slack restores
         // the ties that TableLeg moved apart.
-        writeOverMs[next] = ackedMs + this.#readMs[i]! + this.#leg.slackMs;
+        writeDeadlinesMs[next] = ackedMs + this.#readMs[i]! + this.#leg.slackMs;
         const late = this.#leg.survival(ackedMs * this.#outShare - this.#backMs[i]!);
         // Rounding may place a draw at the very end of a table beyond that end.
         scale[next] = late > 0 ? 1 / late : 0;
       }
     }
-    return new Misses(this.#leg, this.#samples, r, writeOverMs, scale);
+    return new MissSamples(this.#leg, this.#samples, r, writeDeadlinesMs, scale);
   }
 
   /** Whether the read quorum and the write quorum of a sample are disjoint (step 2). */
-  #allLate(at: number, r: number, w: number): boolean {
+  #areQuorumsDisjoint(at: number, r: number, w: number): boolean {
     for (let i = at; i < at + r; i++) {
       if (this.#ackRank[i]! < w) return false;
     }
@@ -156,12 +156,12 @@ export class WarsSamples {
 }
 
 /** The relevant samples for one R and W (step 3). */
-class Misses {
+class MissSamples {
   readonly #leg: Leg;
   readonly #samples: number;
   readonly #r: number;
   /** R values per sample. A write misses a read at time t if its latency exceeds this value + t. */
-  readonly #writeOverMs: Float64Array;
+  readonly #writeDeadlinesMs: Float64Array;
   /** 1 / P(W > acknowledged - A), the denominator in step 3. */
   readonly #scale: Float64Array;
 
@@ -169,26 +169,26 @@ class Misses {
     leg: Leg,
     samples: number,
     r: number,
-    writeOverMs: Float64Array,
+    writeDeadlinesMs: Float64Array,
     scale: Float64Array,
   ) {
     this.#leg = leg;
     this.#samples = samples;
     this.#r = r;
-    this.#writeOverMs = writeOverMs;
+    this.#writeDeadlinesMs = writeDeadlinesMs;
     this.#scale = scale;
   }
 
   /** P(a read that starts `tMs` after the acknowledgement misses the write), `tMs` at least 0. */
-  probability(tMs: number): number {
+  computeProbability(tMs: number): number {
     const r = this.#r;
-    const writeOverMs = this.#writeOverMs;
+    const writeDeadlinesMs = this.#writeDeadlinesMs;
     const scale = this.#scale;
     let sum = 0;
     for (let at = 0; at < scale.length; at += r) {
       let miss = 1;
       for (let i = at; i < at + r; i++) {
-        miss *= this.#leg.survival(writeOverMs[i]! + tMs) * scale[i]!;
+        miss *= this.#leg.survival(writeDeadlinesMs[i]! + tMs) * scale[i]!;
       }
       sum += miss;
     }
@@ -211,9 +211,9 @@ function sortReplicas(order: Uint8Array, timesMs: Float64Array): void {
 
 /** Enough to estimate a probability of 0.5 with an error of a third of a percentage point. */
 const SAMPLES = 50_000;
-const GAPS = 64;
+const GAP_QUANTILES = 64;
 
-interface PredictedParts {
+interface StaleFractionOptions {
   readonly model: LatencyModel;
   /** N, R and W. */
   readonly replicas: number;
@@ -240,16 +240,19 @@ interface PredictedParts {
  *  2. This probability is averaged over the measured times of all reads of written keys; other
  *     reads miss nothing.
  */
-export function predictStaleFraction(parts: PredictedParts): number {
-  const { model, replicas, r, w, gapsNs, clientTripMs, reads, seed } = parts;
+export function predictStaleFraction(options: StaleFractionOptions): number {
+  const { model, replicas, r, w, gapsNs, clientTripMs, reads, seed } = options;
   if (r + w > replicas || gapsNs.totalCount === 0) return 0;
   const random = new Random(seed);
   const wars = new WarsSamples({ model, replicas, samples: SAMPLES, random, onDrawn: () => {} });
-  const misses = wars.misses(r, w);
-  const percentiles = Array.from({ length: GAPS }, (_, i) => (100 * (i + 0.5)) / GAPS);
+  const misses = wars.selectMisses(r, w);
+  const percentiles = Array.from(
+    { length: GAP_QUANTILES },
+    (_, i) => (100 * (i + 0.5)) / GAP_QUANTILES,
+  );
   let sum = 0;
   for (const gapNs of gapsNs.valuesAtPercentiles(percentiles)) {
-    sum += misses.probability(clientTripMs + gapNs / 1e6);
+    sum += misses.computeProbability(clientTripMs + gapNs / 1e6);
   }
-  return ((sum / GAPS) * gapsNs.totalCount) / reads;
+  return ((sum / GAP_QUANTILES) * gapsNs.totalCount) / reads;
 }

@@ -11,23 +11,23 @@
 // siblings.
 
 import { type Operation, OperationKind } from "../../workloads/workload.ts";
-import { atSeat } from "../measure/centres.ts";
-import { Phase, StoreTarget, type TargetParts } from "../measure/store.ts";
+import { selectForClient } from "../measure/centres.ts";
+import { OperationStep, StoreTarget, type TargetOptions } from "../measure/store.ts";
 import type { Found, StoreClient } from "../measure/store-client.ts";
-import { Outcome, PENDING, type TargetAnswer } from "../measure/target.ts";
-import { abilitiesOf } from "../measure/wishes.ts";
+import { Outcome, PENDING, type TargetResult } from "../measure/target.ts";
+import { getStoreFeatures } from "../measure/workload-requirements.ts";
 import { type VersionedWrite, withoutStamp } from "../staleness/key-writes.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import { mayPass, STORE_ERRORS, StoreError } from "../system/store-error.ts";
+import { isTransientStoreError, STORE_ERRORS, StoreError } from "../system/store-error.ts";
 
 /**
  * Time limit for retrying a compare-and-set. Without it, an update whose reads stay stale would
  * retry forever.
  */
-const OUTRUN_SECONDS_MAX = 10;
+const CAS_RETRY_SECONDS_MAX = 10;
 
-interface ClientTargetParts {
-  /** One for each data centre with clients (`clientCentres`). */
+interface ClientTargetOptions {
+  /** One for each data centre with clients (`listClientCentres`). */
   readonly clients: readonly StoreClient[];
   /** Whether the store runs in other processes. */
   readonly isElsewhere?: boolean;
@@ -38,12 +38,12 @@ interface ClientTargetParts {
   /** Observes all reads and writes of single keys, and detects stale reads. */
   readonly oracle?: StalenessOracle | undefined;
   /** Shared by all targets of the store. By default, no write has been acknowledged yet. */
-  readonly taken?: TakenWrites;
+  readonly acknowledged?: AcknowledgedWrites;
 }
 
 /** Whether the store has acknowledged any write. */
-export interface TakenWrites {
-  isAny: boolean;
+export interface AcknowledgedWrites {
+  hasAny: boolean;
 }
 
 /** Bytes of keys and values as users see them, independent of the number of replicas. */
@@ -58,35 +58,35 @@ export class ClientTarget extends StoreTarget {
   readonly isElsewhere: boolean;
   readonly #clients: readonly StoreClient[];
   /** Whether writes must carry the context of a read. */
-  readonly #wantsContext: boolean;
+  readonly #needsContext: boolean;
   /** Whether inserts must also carry the context of a read. */
-  readonly #replaces: boolean;
+  readonly #insertsNeedContext: boolean;
   readonly #failures: readonly unknown[];
   readonly #userBytes: UserBytes;
   readonly #oracle: StalenessOracle | undefined;
-  readonly #taken: TakenWrites;
-  readonly #failed = new Map<string, number>();
+  readonly #acknowledged: AcknowledgedWrites;
+  readonly #failuresByCode = new Map<string, number>();
   /** When the operation of each client began. */
   readonly #startNs: Float64Array;
-  #readsOfSiblings = 0;
+  #readsWithSiblings = 0;
   #siblingsMax = 1;
   #retried = 0;
-  #outrun = 0;
+  #casConflicts = 0;
 
-  constructor(parts: TargetParts, given: ClientTargetParts) {
-    super(parts, true, abilitiesOf(given.clients[0]!));
+  constructor(parts: TargetOptions, given: ClientTargetOptions) {
+    super(parts, true, getStoreFeatures(given.clients[0]!));
     this.isElsewhere = given.isElsewhere ?? false;
     this.#clients = given.clients;
-    this.#wantsContext = given.clients[0]!.wantsContext;
-    this.#replaces = this.#wantsContext && parts.replaces === true;
+    this.#needsContext = given.clients[0]!.wantsContext;
+    this.#insertsNeedContext = this.#needsContext && parts.replaces === true;
     this.#failures = given.failures ?? [];
     this.#userBytes = given.userBytes;
     this.#oracle = given.oracle;
-    this.#taken = given.taken ?? { isAny: false };
+    this.#acknowledged = given.acknowledged ?? { hasAny: false };
     this.#startNs = new Float64Array(parts.clients);
   }
 
-  start(client: number, operation: Operation): TargetAnswer {
+  start(client: number, operation: Operation): TargetResult {
     if (this.#failures.length > 0) return this.fail(client, operation, this.#failures[0]);
     if (this.wishes.comparesAndSets) this.#startNs[client] = this.clock.now();
     switch (operation.kind) {
@@ -94,16 +94,20 @@ export class ClientTarget extends StoreTarget {
         this.#read(client, operation);
         return PENDING;
       case OperationKind.insert:
-        if (this.#replaces) return this.#readFirst(client, operation, Phase.readToWrite);
+        if (this.#insertsNeedContext)
+          return this.#readFirst(client, operation, OperationStep.readToWrite);
         return this.#write(client, operation, operation.value);
       case OperationKind.update:
-        if (operation.field >= 0) return this.#readFirst(client, operation, Phase.readToMerge);
-        if (this.#wantsContext) return this.#readFirst(client, operation, Phase.readToWrite);
+        if (operation.field >= 0)
+          return this.#readFirst(client, operation, OperationStep.readToMerge);
+        if (this.#needsContext)
+          return this.#readFirst(client, operation, OperationStep.readToWrite);
         return this.#write(client, operation, operation.value);
       case OperationKind.readModifyWrite:
-        return this.#readFirst(client, operation, Phase.readToMerge);
+        return this.#readFirst(client, operation, OperationStep.readToMerge);
       case OperationKind.delete:
-        if (this.#wantsContext) return this.#readFirst(client, operation, Phase.readToWrite);
+        if (this.#needsContext)
+          return this.#readFirst(client, operation, OperationStep.readToWrite);
         return this.#write(client, operation, undefined);
       case OperationKind.scan:
         this.pending = this.#scan(client, operation);
@@ -111,26 +115,28 @@ export class ClientTarget extends StoreTarget {
     }
   }
 
-  resume(client: number, operation: Operation, value: unknown): TargetAnswer {
+  resume(client: number, operation: Operation, value: unknown): TargetResult {
     const phase = this.phases[client]!;
-    this.phases[client] = Phase.single;
+    this.phases[client] = OperationStep.single;
     if (operation.kind === OperationKind.scan) {
       this.rows[client] = value as number;
       return Outcome.ok;
     }
-    if (phase === Phase.compareAndSet) return this.#endSwap(client, operation, value as boolean);
+    if (phase === OperationStep.compareAndSet)
+      return this.#endCompareAndSet(client, operation, value as boolean);
     const result = value as Found;
     if (result.attempts > 1) this.#retried++;
-    if (phase === Phase.readToMerge || phase === Phase.readToWrite) {
+    if (phase === OperationStep.readToMerge || phase === OperationStep.readToWrite) {
       try {
-        return this.#writeOn(client, operation, phase, result);
+        return this.#writeAfterRead(client, operation, phase, result);
       } catch (error) {
         return this.fail(client, operation, error);
       }
     }
-    if (phase === Phase.writeMerged) this.recordStep(client, operation, OperationKind.update);
+    if (phase === OperationStep.writeMerged)
+      this.recordStep(client, operation, OperationKind.update);
     if (operation.kind !== OperationKind.read) {
-      this.#taken.isAny = true;
+      this.#acknowledged.hasAny = true;
       this.#oracle?.endWrite(client);
       return Outcome.ok;
     }
@@ -140,27 +146,28 @@ export class ClientTarget extends StoreTarget {
     return record === undefined ? Outcome.notFound : Outcome.ok;
   }
 
-  override fail(client: number, operation: Operation, error: unknown): TargetAnswer {
-    const code = this.#codeOf(error) ?? "for another reason";
-    this.#failed.set(code, (this.#failed.get(code) ?? 0) + 1);
+  override fail(client: number, operation: Operation, error: unknown): TargetResult {
+    const code = this.#getErrorCode(error) ?? "for another reason";
+    this.#failuresByCode.set(code, (this.#failuresByCode.get(code) ?? 0) + 1);
     this.#oracle?.fail(client, code);
     return super.fail(client, operation, error);
   }
 
   notes(): readonly string[] {
     const notes: string[] = [];
-    if (this.#failed.size > 0) {
-      const counts = [...this.#failed].map(([code, count]) => `${count} ${code}`);
+    if (this.#failuresByCode.size > 0) {
+      const counts = [...this.#failuresByCode].map(([code, count]) => `${count} ${code}`);
       notes.push(`operations that failed: ${counts.join(", ")}`);
     }
-    if (this.#readsOfSiblings > 0) {
-      const most = `at most ${this.#siblingsMax} per key`;
-      const reads = this.#readsOfSiblings === 1 ? "1 read" : `${this.#readsOfSiblings} reads`;
-      notes.push(`${reads} returned multiple siblings, ${most}`);
+    if (this.#readsWithSiblings > 0) {
+      const maximum = `at most ${this.#siblingsMax} per key`;
+      const reads = this.#readsWithSiblings === 1 ? "1 read" : `${this.#readsWithSiblings} reads`;
+      notes.push(`${reads} returned multiple siblings, ${maximum}`);
     }
-    if (this.#outrun > 0) {
+    if (this.#casConflicts > 0) {
       notes.push(
-        `${this.#outrun} updates were retried after a compare-and-set conflict with another client`,
+        `${this.#casConflicts} updates were retried after a ` +
+          "compare-and-set conflict with another client",
       );
     }
     if (this.#retried > 0) notes.push(`${this.#retried} requests took more than one attempt`);
@@ -168,22 +175,24 @@ export class ClientTarget extends StoreTarget {
   }
 
   protected isFatal(error: unknown): boolean {
-    const code = this.#codeOf(error);
+    const code = this.#getErrorCode(error);
     if (code === undefined) return true;
-    return this.#clients[0]!.isFatal(code) && !(this.#taken.isAny && mayPass(code));
+    return (
+      this.#clients[0]!.isFatal(code) && !(this.#acknowledged.hasAny && isTransientStoreError(code))
+    );
   }
 
   /**
    * Returns the error's code. It falls back to the generic store codes, which cover updates that
    * this class abandons.
    */
-  #codeOf(error: unknown): string | undefined {
+  #getErrorCode(error: unknown): string | undefined {
     return this.#clients[0]!.codeOf(error) ?? STORE_ERRORS.codeOf(error);
   }
 
   #read(client: number, { key, keyNumber }: Operation): void {
     this.#oracle?.beginRead(client, keyNumber, key);
-    this.pending = atSeat(this.#clients, client).get(key);
+    this.pending = selectForClient(this.#clients, client).get(key);
   }
 
   /**
@@ -196,52 +205,52 @@ export class ClientTarget extends StoreTarget {
     given: Uint8Array | undefined,
     context?: Uint8Array,
     seen?: readonly VersionedWrite[],
-  ): TargetAnswer {
+  ): TargetResult {
     const value = this.#oracle?.beginWrite(client, keyNumber, key, given, seen) ?? given;
     this.#userBytes.written += key.length + (value === undefined ? 0 : value.length);
-    const asked = atSeat(this.#clients, client);
+    const storeClient = selectForClient(this.#clients, client);
     const { expireSeconds } = this.wishes;
-    if (value === undefined) this.pending = asked.delete(key, context);
-    else if (expireSeconds === 0) this.pending = asked.put(key, value, context);
-    else this.pending = asked.put(key, value, context, expireSeconds);
+    if (value === undefined) this.pending = storeClient.delete(key, context);
+    else if (expireSeconds === 0) this.pending = storeClient.put(key, value, context);
+    else this.pending = storeClient.put(key, value, context, expireSeconds);
     return PENDING;
   }
 
   /** Writes with compare-and-set, so that only the value that the read returned is replaced. */
-  #swap(
+  #compareAndSet(
     client: number,
     { key, keyNumber }: Operation,
     given: Uint8Array,
     expected: Uint8Array | undefined,
     seen: readonly VersionedWrite[] | undefined,
-  ): TargetAnswer {
+  ): TargetResult {
     const value = this.#oracle?.beginWrite(client, keyNumber, key, given, seen) ?? given;
     this.#userBytes.written += key.length + value.length;
-    this.phases[client] = Phase.compareAndSet;
+    this.phases[client] = OperationStep.compareAndSet;
     const { expireSeconds } = this.wishes;
-    const asked = atSeat(this.#clients, client);
+    const storeClient = selectForClient(this.#clients, client);
     this.pending =
       expireSeconds === 0
-        ? asked.compareAndSet!(key, expected, value)
-        : asked.compareAndSet!(key, expected, value, expireSeconds);
+        ? storeClient.compareAndSet!(key, expected, value)
+        : storeClient.compareAndSet!(key, expected, value, expireSeconds);
     return PENDING;
   }
 
-  #endSwap(client: number, operation: Operation, isWritten: boolean): TargetAnswer {
+  #endCompareAndSet(client: number, operation: Operation, isWritten: boolean): TargetResult {
     if (!isWritten) {
-      this.#outrun++;
-      this.#oracle?.refuse(client);
-      const isLate = this.clock.now() - this.#startNs[client]! > OUTRUN_SECONDS_MAX * 1e9;
-      if (isLate) return this.fail(client, operation, outrun());
-      return this.#readFirst(client, operation, Phase.readToMerge);
+      this.#casConflicts++;
+      this.#oracle?.endRejectedWrite(client);
+      const isLate = this.clock.now() - this.#startNs[client]! > CAS_RETRY_SECONDS_MAX * 1e9;
+      if (isLate) return this.fail(client, operation, createCasTimeoutError());
+      return this.#readFirst(client, operation, OperationStep.readToMerge);
     }
     this.recordStep(client, operation, OperationKind.update);
-    this.#taken.isAny = true;
+    this.#acknowledged.hasAny = true;
     this.#oracle?.endWrite(client);
     return Outcome.ok;
   }
 
-  #readFirst(client: number, operation: Operation, phase: number): TargetAnswer {
+  #readFirst(client: number, operation: Operation, phase: number): TargetResult {
     this.stepNs[client] = this.clock.now();
     this.phases[client] = phase;
     this.#read(client, operation);
@@ -249,7 +258,7 @@ export class ClientTarget extends StoreTarget {
   }
 
   /** Sends the write of an operation after its read. */
-  #writeOn(client: number, operation: Operation, phase: number, read: Found): TargetAnswer {
+  #writeAfterRead(client: number, operation: Operation, phase: number, read: Found): TargetResult {
     const { kind, field } = operation;
     const seen = this.#oracle?.endRead(client, read.values);
     const record = this.#recordRead(operation, read);
@@ -258,30 +267,31 @@ export class ClientTarget extends StoreTarget {
       this.recordStep(client, operation, OperationKind.read, outcome);
       if (this.checks) this.values[client] = record;
     }
-    if (field >= 0 && record === undefined && phase === Phase.readToMerge) return Outcome.notFound;
-    const value = this.#valueOf(operation, phase, record);
-    if (this.wishes.comparesAndSets && value !== undefined && phase === Phase.readToMerge) {
-      return this.#swap(client, operation, value, read.values[0], seen);
+    if (field >= 0 && record === undefined && phase === OperationStep.readToMerge)
+      return Outcome.notFound;
+    const value = this.#buildValue(operation, phase, record);
+    if (this.wishes.comparesAndSets && value !== undefined && phase === OperationStep.readToMerge) {
+      return this.#compareAndSet(client, operation, value, read.values[0], seen);
     }
-    this.phases[client] = Phase.writeMerged;
-    const context = this.#wantsContext ? read.context : undefined;
+    this.phases[client] = OperationStep.writeMerged;
+    const context = this.#needsContext ? read.context : undefined;
     return this.#write(client, operation, value, context, seen);
   }
 
-  #valueOf(
+  #buildValue(
     { kind, field, value }: Operation,
     phase: number,
     record: Uint8Array | undefined,
   ): Uint8Array | undefined {
     if (kind === OperationKind.delete) return undefined;
-    if (phase === Phase.readToWrite || field < 0) return value;
+    if (phase === OperationStep.readToWrite || field < 0) return value;
     // The next merge overwrites this view, but a retry still needs the value.
     return this.workload.mergeField(record!, field, value).slice();
   }
 
   #recordRead({ key }: Operation, result: Found): Uint8Array | undefined {
     this.#countRead(key, result.values);
-    return this.#recordOf(result);
+    return this.#resolveSiblings(result);
   }
 
   #countRead(key: Uint8Array, values: readonly Uint8Array[]): void {
@@ -290,29 +300,29 @@ export class ClientTarget extends StoreTarget {
     for (const value of values) this.#userBytes.read += value.length;
   }
 
-  #recordOf({ values }: Found): Uint8Array | undefined {
+  #resolveSiblings({ values }: Found): Uint8Array | undefined {
     let record = values[0];
-    if (values.length < 2) return record && this.#plain(record);
-    this.#readsOfSiblings++;
+    if (values.length < 2) return record && this.#removeStamp(record);
+    this.#readsWithSiblings++;
     if (values.length > this.#siblingsMax) this.#siblingsMax = values.length;
     for (const sibling of values) if (Buffer.compare(sibling, record!) > 0) record = sibling;
-    return this.#plain(record!);
+    return this.#removeStamp(record!);
   }
 
   /**
    * Removes the staleness oracle's stamp, which may also come from an earlier run on the same
    * cluster.
    */
-  #plain(record: Uint8Array): Uint8Array {
+  #removeStamp(record: Uint8Array): Uint8Array {
     return this.#oracle === undefined && !this.isElsewhere ? record : withoutStamp(record);
   }
 
   async #scan(client: number, { key, scanLength }: Operation): Promise<number> {
-    const asked = atSeat(this.#clients, client);
+    const storeClient = selectForClient(this.#clients, client);
     let rows = 0;
     let from = key;
     while (rows < scanLength) {
-      const page = await asked.scan(from, scanLength - rows);
+      const page = await storeClient.scan(from, scanLength - rows);
       rows += page.entries.length;
       for (const entry of page.entries) this.#countRead(entry.key, entry.values);
       if (page.next === undefined) break;
@@ -322,10 +332,10 @@ export class ClientTarget extends StoreTarget {
   }
 }
 
-function outrun(): StoreError {
+function createCasTimeoutError(): StoreError {
   const what =
-    `an update's compare-and-set kept failing for ${OUTRUN_SECONDS_MAX} s because the value ` +
+    `an update's compare-and-set kept failing for ${CAS_RETRY_SECONDS_MAX} s because the value ` +
     "differed from the one it had read";
-  const cure = "use a read consistency level that is never stale, more records, or fewer clients";
-  return new StoreError("STORE_OUTRUN", `${what}: ${cure}`);
+  const advice = "use a read consistency level that is never stale, more records, or fewer clients";
+  return new StoreError("STORE_OUTRUN", `${what}: ${advice}`);
 }

@@ -15,24 +15,28 @@ const FATAL_CODES: ReadonlySet<string> = new Set<ClusterErrorCode>([
   "CLUSTER_MESSAGE",
   "CLUSTER_CLOSED",
 ]);
-const FROM_ALL: ReadOptions = {
+const READ_ALL_REPLICAS: ReadOptions = {
   consistency: { level: "ALL" },
   mode: { fanOut: "all", digests: false },
 };
 
 /** Settings of the requests. */
-export type AskedCluster = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair">;
+export type ClusterRequestSettings = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair">;
 
-export class AskingClient implements StoreClient {
+export class ClusterStoreClient implements StoreClient {
   readonly wantsContext: boolean;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
   readonly #client: ClusterClient;
   readonly #keyspace: string;
-  readonly #reading: ReadOptions;
-  readonly #readingAll: ReadOptions;
-  readonly #writing: WriteOptions;
+  readonly #readOptions: ReadOptions;
+  readonly #readAllOptions: ReadOptions;
+  readonly #writeOptions: WriteOptions;
 
-  constructor(client: ClusterClient, { conflicts, name }: Keyspace, cluster: AskedCluster) {
+  constructor(
+    client: ClusterClient,
+    { conflicts, name }: Keyspace,
+    cluster: ClusterRequestSettings,
+  ) {
     const { read, write, fanOut, repair } = cluster;
     const isLinearizable = conflicts === "linearizable";
     this.#client = client;
@@ -42,9 +46,9 @@ export class AskingClient implements StoreClient {
     // replicas again and may see newer writes, which would make it slower and less stale than the
     // model for reads without repair predicts.
     const mode = { fanOut, repair, ...(repair === "off" ? { digests: false } : {}) };
-    this.#reading = isLinearizable ? {} : { consistency: read, mode };
-    this.#readingAll = isLinearizable ? {} : FROM_ALL;
-    this.#writing = isLinearizable ? {} : { consistency: write };
+    this.#readOptions = isLinearizable ? {} : { consistency: read, mode };
+    this.#readAllOptions = isLinearizable ? {} : READ_ALL_REPLICAS;
+    this.#writeOptions = isLinearizable ? {} : { consistency: write };
     if (!isLinearizable) return;
     this.compareAndSet = async (key, expected, value) => {
       return (await client.compareAndSet(name, key, expected, value)).isSwapped;
@@ -52,25 +56,28 @@ export class AskingClient implements StoreClient {
   }
 
   get(key: Uint8Array): Promise<Found> {
-    return this.#client.get(this.#keyspace, key, this.#reading);
+    return this.#client.get(this.#keyspace, key, this.#readOptions);
   }
 
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#client.get(this.#keyspace, key, this.#readingAll);
+    return this.#client.get(this.#keyspace, key, this.#readAllOptions);
   }
 
   put(key: Uint8Array, value: Uint8Array, context?: Uint8Array): Promise<Found> {
-    return this.#client.put(this.#keyspace, key, value, this.#with(context));
+    return this.#client.put(this.#keyspace, key, value, this.#buildWriteOptions(context));
   }
 
   delete(key: Uint8Array, context?: Uint8Array): Promise<Found> {
     // The benchmark has already read the key and counted that read, so the client must not read it
     // again.
-    return this.#client.delete(this.#keyspace, key, { ...this.#with(context), blind: true });
+    return this.#client.delete(this.#keyspace, key, {
+      ...this.#buildWriteOptions(context),
+      blind: true,
+    });
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    return this.#client.scanPage(this.#keyspace, { from, pageKeys: limit }, this.#reading);
+    return this.#client.scanPage(this.#keyspace, { from, pageKeys: limit }, this.#readOptions);
   }
 
   codeOf(error: unknown): string | undefined {
@@ -81,7 +88,7 @@ export class AskingClient implements StoreClient {
     return FATAL_CODES.has(code);
   }
 
-  #with(context: Uint8Array | undefined): WriteOptions {
-    return context === undefined ? this.#writing : { ...this.#writing, context };
+  #buildWriteOptions(context: Uint8Array | undefined): WriteOptions {
+    return context === undefined ? this.#writeOptions : { ...this.#writeOptions, context };
   }
 }

@@ -6,14 +6,14 @@ import {
   type ConnectOptions,
   connect,
 } from "../../cluster/transport/grpc/connect.ts";
-import { clientCentres } from "./measured-cluster.ts";
-import { type RealParts, realWorld } from "./real-runtime.ts";
+import { listClientCentres } from "./measured-cluster.ts";
+import { createRuntimeWithoutNetwork, type RealRuntimeDeps } from "./real-runtime.ts";
 import { PeerEvents } from "./remote-cluster.ts";
 
 /** The credentials that a client presents to a cluster or an agent. */
 export type Credentials = Pick<ConnectOptions, "credentials" | "token">;
 
-export interface Connected {
+export interface ClientConnections {
   /** One connection for each data centre with clients. */
   readonly connections: readonly Connection[];
   readonly keyspace: Keyspace;
@@ -22,16 +22,19 @@ export interface Connected {
 
 /** Rejects with the errors of `connect`. */
 export async function connectClients(
-  { clock, timer }: RealParts,
+  { clock, timer }: RealRuntimeDeps,
   addresses: readonly string[],
   credentials: Credentials = {},
-): Promise<Connected> {
+): Promise<ClientConnections> {
   const peers = new PeerEvents();
   const { onPeer } = peers;
-  const worldOf = (name: string) => ({ ...realWorld(name, { clock, timer }), turns: timer });
-  const first = await connect(worldOf("client"), { addresses, onPeer, ...credentials });
+  const createWorld = (name: string) => ({
+    ...createRuntimeWithoutNetwork(name, { clock, timer }),
+    turns: timer,
+  });
+  const first = await connect(createWorld("client"), { addresses, onPeer, ...credentials });
   const keyspace = first.keyspaces[0]!;
-  const centres = clientCentres(keyspace.replicas);
+  const centres = listClientCentres(keyspace.replicas);
   if (centres.length === 1) return { connections: [first], keyspace, peers };
   // The first connection only determines the data centres, and belongs to none of them.
   first.close();
@@ -39,12 +42,12 @@ export async function connectClients(
   try {
     for (const dc of centres) {
       connections.push(
-        await connect(worldOf(`client-${dc}`), { addresses, dc, onPeer, ...credentials }),
+        await connect(createWorld(`client-${dc}`), { addresses, dc, onPeer, ...credentials }),
       );
     }
     return { connections, keyspace, peers };
   } catch (error) {
-    for (const each of connections) each.close();
+    for (const connection of connections) connection.close();
     throw error;
   }
 }

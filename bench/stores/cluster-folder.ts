@@ -3,21 +3,21 @@
 import fs from "node:fs";
 import path from "node:path";
 import { MARK_NAME, readIdentity } from "../../engines/storage/folder.ts";
-import { shellWord } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/text/format.ts";
 import { UsageError } from "../system/usage.ts";
-import { clusterFlagsText, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
-import { type MeasuredCluster, totalOf } from "./measured-cluster.ts";
+import { formatClusterFlags, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
+import { type MeasuredCluster, sumCentreCounts } from "./measured-cluster.ts";
 
 /**
  * Reads the marker file that names the owner of a folder. Returns undefined for a new folder or a
  * corrupt marker; opening the store reports the details.
  */
-export function markOf(dir: string): string | undefined {
+export function readFolderMarker(dir: string): string | undefined {
   const file = path.join(dir, MARK_NAME);
   return fs.existsSync(file) ? readIdentity(fs.readFileSync(file))?.engine : undefined;
 }
 
-export interface AskedStore {
+export interface RequestedStore {
   /** The command by which the user calls this program. */
   readonly program: string;
   readonly dir: string;
@@ -37,33 +37,35 @@ export interface AskedStore {
  * Throws UsageError when the folder belongs to a cluster but another store is requested, or to an
  * engine but a cluster is requested, or when a cluster must exist and does not.
  */
-export function checkClusterFolder(store: AskedStore): void {
+export function checkClusterFolder(store: RequestedStore): void {
   const { program, dir, asked, engine, cluster, mustExist } = store;
-  const mark = markOf(dir);
-  const there = mark === undefined ? undefined : parseClusterMark(mark);
-  const flagsOf = (marked: MarkedCluster): string => {
-    const isAsked = marked.engine === engine;
-    return clusterFlagsText({ ...marked, engine: isAsked ? asked : marked.engine });
+  const marker = readFolderMarker(dir);
+  const existing = marker === undefined ? undefined : parseClusterMark(marker);
+  const formatFlags = (marked: MarkedCluster): string => {
+    const isRequestedEngine = marked.engine === engine;
+    return formatClusterFlags({ ...marked, engine: isRequestedEngine ? asked : marked.engine });
   };
   if (cluster === undefined) {
-    if (there === undefined) return;
-    throw new UsageError(`${dir} contains a cluster, not a single engine: use ${flagsOf(there)}`);
+    if (existing === undefined) return;
+    throw new UsageError(
+      `${dir} contains a cluster, not a single engine: use ${formatFlags(existing)}`,
+    );
   }
   const { conflicts } = cluster;
-  const counts = { nodes: totalOf(cluster.nodes), n: totalOf(cluster.replicas) };
-  const wanted: MarkedCluster = { engine, ...counts, conflicts };
-  if (mark === undefined) {
+  const counts = { nodes: sumCentreCounts(cluster.nodes), n: sumCentreCounts(cluster.replicas) };
+  const requested: MarkedCluster = { engine, ...counts, conflicts };
+  if (marker === undefined) {
     if (!mustExist || !isEmpty(dir)) return;
-    const load = `${program} ycsb load ${flagsOf(wanted)} --dir ${shellWord(dir)}`;
+    const load = `${program} ycsb load ${formatFlags(requested)} --dir ${quoteShellArg(dir)}`;
     throw new UsageError(`${dir} contains no cluster: load it first with ${load}`);
   }
-  if (there === undefined) {
-    const what = `${dir} contains data of engine ${mark}, not a cluster`;
+  if (existing === undefined) {
+    const what = `${dir} contains data of engine ${marker}, not a cluster`;
     throw new UsageError(`${what}: remove --nodes, or choose another folder`);
   }
-  if (flagsOf(there) === flagsOf(wanted)) return;
-  const what = `${dir} contains a cluster that does not match ${flagsOf(wanted)}`;
-  throw new UsageError(`${what}: use ${flagsOf(there)}, or choose another folder`);
+  if (formatFlags(existing) === formatFlags(requested)) return;
+  const what = `${dir} contains a cluster that does not match ${formatFlags(requested)}`;
+  throw new UsageError(`${what}: use ${formatFlags(existing)}, or choose another folder`);
 }
 
 /** Whether the folder is empty or does not exist. */

@@ -17,7 +17,7 @@ export interface MarkedCluster {
 }
 
 /** Formats the marker, which is stored in the place where a single engine stores its name. */
-export function clusterMark({ engine, nodes, n, conflicts }: MarkedCluster): string {
+export function formatClusterMark({ engine, nodes, n, conflicts }: MarkedCluster): string {
   return `cluster:${engine}:nodes=${nodes}:n=${n}:${conflicts}`;
 }
 
@@ -35,6 +35,6 @@ export function parseClusterMark(mark: string): MarkedCluster | undefined {
 }
 
 /** The flags that select this cluster. */
-export function clusterFlagsText({ engine, nodes, n, conflicts }: MarkedCluster): string {
+export function formatClusterFlags({ engine, nodes, n, conflicts }: MarkedCluster): string {
   return `--engine ${engine} --nodes ${nodes} --n ${n} --conflicts ${conflicts}`;
 }

@@ -10,7 +10,7 @@ import {
 import { systemClock } from "../../engines/storage/machine.ts";
 import { systemTimer } from "../measure/timer.ts";
 import { NODE_ADDRESS } from "./node-address.ts";
-import { realWorld } from "./real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "./real-runtime.ts";
 
 export interface ConnectClusterOptions extends Omit<ConnectOptions, "addresses" | "credentials"> {
   /** PEM-encoded certificates and key, as written by `ringbench certs client`. Default: no TLS. */
@@ -31,14 +31,17 @@ export async function connectCluster(
   addresses: string,
   { tls, ...options }: ConnectClusterOptions = {},
 ): Promise<Connection> {
-  const list = addresses.split(",").map((each) => each.trim());
-  const wrong = list.find((each) => !NODE_ADDRESS.test(each));
-  if (wrong !== undefined) {
-    const message = `invalid node address ${JSON.stringify(wrong)}: expected HOST:PORT`;
+  const list = addresses.split(",").map((address) => address.trim());
+  const invalid = list.find((address) => !NODE_ADDRESS.test(address));
+  if (invalid !== undefined) {
+    const message = `invalid node address ${JSON.stringify(invalid)}: expected HOST:PORT`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
   const parts = { clock: systemClock, timer: systemTimer };
-  const world = { ...realWorld(`client-${process.pid}`, parts), turns: systemTimer };
+  const world = {
+    ...createRuntimeWithoutNetwork(`client-${process.pid}`, parts),
+    turns: systemTimer,
+  };
   const credentials = tls && { credentials: clientCredentials(tls) };
   return connect(world, { ...options, ...credentials, addresses: list });
 }

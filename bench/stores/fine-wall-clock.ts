@@ -9,19 +9,19 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 
 /** The largest fraction of a millisecond that is added to the wall clock's reading. */
-const LAST_MS = 0.999;
+const FRACTION_MAX_MS = 0.999;
 
 /**
  * Creates a clock that returns milliseconds since the epoch, and follows jumps of the wall clock
  * immediately.
  */
-export function fineWallClock(wallMs: () => number, clock: Clock): () => number {
+export function createFineWallClock(wallMs: () => number, clock: Clock): () => number {
   let offsetMs = 0;
   return () => {
-    const passedMs = clock.now() / 1e6;
-    const wholeMs = wallMs();
-    const fineMs = Math.min(Math.max(passedMs + offsetMs, wholeMs), wholeMs + LAST_MS);
-    offsetMs = fineMs - passedMs;
+    const monotonicMs = clock.now() / 1e6;
+    const coarseMs = wallMs();
+    const fineMs = Math.min(Math.max(monotonicMs + offsetMs, coarseMs), coarseMs + FRACTION_MAX_MS);
+    offsetMs = fineMs - monotonicMs;
     return fineMs;
   };
 }

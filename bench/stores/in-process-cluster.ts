@@ -21,22 +21,22 @@ import type {
 } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { claimFolder, replaceFile } from "../../engines/storage/folder.ts";
-import type { OtherMeasured, StoreModule } from "../measure/store.ts";
+import type { NonEngineStore, StoreModule } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import { ClientTarget, type UserBytes } from "./client-target.ts";
-import { AskingClient } from "./cluster-client.ts";
-import { CLUSTER_FORMAT, clusterMark, RING_NAME } from "./cluster-mark.ts";
+import { ClusterStoreClient } from "./cluster-client.ts";
+import { CLUSTER_FORMAT, formatClusterMark, RING_NAME } from "./cluster-mark.ts";
 import {
-  clusterLabel,
-  clusterNote,
-  clusterSettings,
-  evenRing,
-  keyspaceOf,
+  createMeasuredKeyspace,
+  formatClusterLabel,
+  formatClusterNote,
   type MeasuredCluster,
-  totalOf,
+  planEvenRing,
+  sumCentreCounts,
+  toClusterSettings,
 } from "./measured-cluster.ts";
-import { realRuntime } from "./real-runtime.ts";
+import { createRealRuntime } from "./real-runtime.ts";
 import { sumStats } from "./sum-stats.ts";
 
 const CLIENT = "client";
@@ -51,7 +51,7 @@ const TIMEOUT_MS = 30_000;
 const ALL_UP: Liveness = { isUp: () => true, onChange: () => {} };
 
 /** Wraps a cluster so that it can be opened like an engine. */
-export function clusterModule(
+export function createClusterModule(
   engine: EngineModule,
   cluster: MeasuredCluster,
   timer: Timer,
@@ -59,11 +59,11 @@ export function clusterModule(
 ): StoreModule<InProcessCluster> {
   checkNodeEngine(engine);
   return {
-    name: clusterLabel(engine.name, cluster),
+    name: formatClusterLabel(engine.name, cluster),
     version: () => engine.version(),
-    supports: supportsOf(engine, cluster),
-    notes: [clusterNote(engine.name, cluster)],
-    cluster: clusterSettings(cluster),
+    supports: computeCapabilities(engine, cluster),
+    notes: [formatClusterNote(engine.name, cluster)],
+    cluster: toClusterSettings(cluster),
     open: (options) => openCluster({ engine, cluster, timer, oracle }, options),
   };
 }
@@ -76,7 +76,10 @@ export function checkNodeEngine({ name, supports }: EngineModule): void {
   throw new EngineError("ENGINE_UNSUPPORTED", message);
 }
 
-function supportsOf({ supports }: EngineModule, { conflicts }: MeasuredCluster): Capabilities {
+function computeCapabilities(
+  { supports }: EngineModule,
+  { conflicts }: MeasuredCluster,
+): Capabilities {
   const isLinearizable = conflicts === "linearizable";
   const durability = supports.durability.filter((level) => {
     return !isLinearizable || level === "group" || level === "sync";
@@ -84,7 +87,7 @@ function supportsOf({ supports }: EngineModule, { conflicts }: MeasuredCluster):
   return { ...supports, durability, scan: !isLinearizable, synchronous: false };
 }
 
-interface AskedCluster {
+interface InProcessClusterOptions {
   readonly engine: EngineModule;
   readonly cluster: MeasuredCluster;
   readonly timer: Timer;
@@ -92,18 +95,18 @@ interface AskedCluster {
   readonly oracle: StalenessOracle | undefined;
 }
 
-interface InProcessCluster extends OtherMeasured {
+interface InProcessCluster extends NonEngineStore {
   readonly client: ClusterClient;
   readonly keyspace: Keyspace;
 }
 
 /** Rejects with EngineError, and with ClusterError for an impossible configuration. */
 async function openCluster(
-  { engine: module, cluster, timer, oracle }: AskedCluster,
+  { engine: module, cluster, timer, oracle }: InProcessClusterOptions,
   options: EngineOptions,
 ): Promise<InProcessCluster> {
   const { dir, durability, clock } = options;
-  const keyspace = keyspaceOf(KEYSPACE, cluster, durability);
+  const keyspace = createMeasuredKeyspace(KEYSPACE, cluster, durability);
   const lock = claimCluster(module.name, cluster, options);
   const failures: unknown[] = [];
   const engines: Engine[] = [];
@@ -115,32 +118,32 @@ async function openCluster(
     lock.release();
   };
   try {
-    const ring = ringOf(cluster, options);
-    const openEngineOf = engineOpener(module, options, ring.nodes.length, engines);
+    const ring = loadOrCreateRing(cluster, options);
+    const getNodeEngineOpener = createEngineOpener(module, options, ring.nodes.length, engines);
     const real = { clock, timer };
     for (const { id } of ring.nodes) {
-      const runtime = realRuntime(id, network.networkOf(id), real);
+      const runtime = createRealRuntime(id, network.networkOf(id), real);
       names.push(id);
       const node = new ClusterNode(runtime, {
         ring,
         keyspaces: [keyspace],
         liveness: ALL_UP,
         dir: path.join(dir, id),
-        openEngine: openEngineOf(id),
+        openEngine: getNodeEngineOpener(id),
         watch: (work) => void work.catch((error: unknown) => failures.push(error)),
       });
       nodes.push(node);
     }
     // Start all nodes concurrently, since a new node waits up to a second for the other nodes of
     // its ring.
-    await allOf(nodes.map((node) => node.start()));
-    const runtime = realRuntime(CLIENT, network.networkOf(CLIENT), real);
-    const times = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
-    const client = new ClusterClient(runtime, { ring, keyspaces: [keyspace], ...times });
+    await settleAll(nodes.map((node) => node.start()));
+    const runtime = createRealRuntime(CLIENT, network.networkOf(CLIENT), real);
+    const timeouts = { timeoutMs: TIMEOUT_MS, attemptTimeoutMs: TIMEOUT_MS };
+    const client = new ClusterClient(runtime, { ring, keyspaces: [keyspace], ...timeouts });
     const userBytes: UserBytes = { written: 0, read: 0 };
     const stop = async (): Promise<void> => {
       client.close();
-      await allOf(nodes.map((node) => node.stop())).finally(release);
+      await settleAll(nodes.map((node) => node.stop())).finally(release);
       if (failures.length > 0) throw failures[0];
     };
     let closing: Promise<void> | undefined;
@@ -148,9 +151,9 @@ async function openCluster(
       client,
       keyspace,
       durability,
-      supports: supportsOf(module, cluster),
+      supports: computeCapabilities(module, cluster),
       newTarget: (parts) => {
-        const clients = [new AskingClient(client, keyspace, cluster)];
+        const clients = [new ClusterStoreClient(client, keyspace, cluster)];
         return new ClientTarget(parts, { clients, failures, userBytes, oracle });
       },
       /** Sums the statistics of all engines, and adds the bytes that clients wrote and read. */
@@ -165,16 +168,16 @@ async function openCluster(
       close: () => (closing ??= stop()),
     };
   } catch (error) {
-    for (const each of engines) await each.close().catch(() => {});
+    for (const opened of engines) await opened.close().catch(() => {});
     release();
     throw error;
   }
 }
 
 /** Waits for all promises to settle, and then rejects with the first error, if any. */
-async function allOf(works: readonly Promise<void>[]): Promise<void> {
-  const ends = await Promise.allSettled(works);
-  const failed = ends.find((end) => end.status === "rejected");
+async function settleAll(promises: readonly Promise<void>[]): Promise<void> {
+  const results = await Promise.allSettled(promises);
+  const failed = results.find((end) => end.status === "rejected");
   if (failed !== undefined) throw failed.reason;
 }
 
@@ -183,8 +186,8 @@ function claimCluster(
   { nodes, replicas, conflicts }: MeasuredCluster,
   { fileSystem, dir, errorIfMissing }: EngineOptions,
 ) {
-  const marked = { engine, nodes: totalOf(nodes), n: totalOf(replicas), conflicts };
-  const mark = { engine: clusterMark(marked), format: CLUSTER_FORMAT };
+  const marked = { engine, nodes: sumCentreCounts(nodes), n: sumCentreCounts(replicas), conflicts };
+  const mark = { engine: formatClusterMark(marked), format: CLUSTER_FORMAT };
   return claimFolder(fileSystem, dir, mark, errorIfMissing);
 }
 
@@ -192,27 +195,30 @@ function claimCluster(
  * Loads the ring that was planned when the folder was created, since it determines where the data
  * is. Plans and saves a ring for a new folder.
  */
-function ringOf({ nodes, replicas }: MeasuredCluster, { fileSystem, dir }: EngineOptions): Ring {
+function loadOrCreateRing(
+  { nodes, replicas }: MeasuredCluster,
+  { fileSystem, dir }: EngineOptions,
+): Ring {
   const file = path.join(dir, RING_NAME);
   if (fileSystem.existsSync(file)) {
     return decodeRing(new TextDecoder().decode(fileSystem.readFileSync(file)));
   }
-  const ring = evenRing(nodes, replicas);
+  const ring = planEvenRing(nodes, replicas);
   replaceFile(fileSystem, dir, RING_NAME, new TextEncoder().encode(encodeRing(ring)));
   return ring;
 }
 
 /** Creates a function that opens a node's engines with their share of the cache. */
-function engineOpener(
+function createEngineOpener(
   module: EngineModule,
   options: EngineOptions,
   nodes: number,
   engines: Engine[],
 ): (node: string) => (name: string, durability: Durability, dir: string) => Promise<Engine> {
-  const share = Math.floor(options.cacheBytes / nodes);
-  let places = 0;
+  const nodeCacheBytes = Math.floor(options.cacheBytes / nodes);
+  let engineCount = 0;
   return (node) => async (name, durability, dir) => {
-    const place = places++;
+    const engineIndex = engineCount++;
     const engine = await module.open({
       ...options,
       dir,
@@ -220,13 +226,13 @@ function engineOpener(
       errorIfMissing: false,
       // Hints are not measured, and their cache is too small for the engine's settings.
       ...(name === "hints"
-        ? { cacheBytes: Math.min(share, HINT_CACHE_BYTES), settings: {} }
-        : { cacheBytes: share }),
+        ? { cacheBytes: Math.min(nodeCacheBytes, HINT_CACHE_BYTES), settings: {} }
+        : { cacheBytes: nodeCacheBytes }),
       // Event IDs are unique only within one engine, so combine them with the engine's index. Each
       // node has two engines: data and hints.
       onEvent: (event: EngineEvent) => {
         const { detail = "" } = event;
-        const id = event.id * nodes * 2 + place;
+        const id = event.id * nodes * 2 + engineIndex;
         options.onEvent({ ...event, id, detail: `${node} ${name}: ${detail}` });
       },
     });

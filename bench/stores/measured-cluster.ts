@@ -35,12 +35,12 @@ export interface MeasuredCluster {
 }
 
 /** Sums the counts of all data centres. */
-export function totalOf(counts: ByCentre): number {
+export function sumCentreCounts(counts: ByCentre): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }
 
 /** @throws ClusterError CLUSTER_SETTINGS if the conflict mode requires a higher durability level */
-export function keyspaceOf(
+export function createMeasuredKeyspace(
   name: string,
   { replicas, conflicts, sloppy }: MeasuredCluster,
   durability: Durability,
@@ -62,21 +62,27 @@ export function keepsSiblings({ conflicts }: MeasuredCluster): boolean {
  *
  * @param location where the cluster ran, if not in this process.
  */
-export function clusterLabel(engine: string, cluster: MeasuredCluster, place = ""): string {
+export function formatClusterLabel(
+  engine: string,
+  cluster: MeasuredCluster,
+  location = "",
+): string {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
   const { sloppy, wanMs, latency } = cluster;
   const isLinearizable = conflicts === "linearizable";
   const centres = Object.keys(nodes).length;
-  const { pr, pw } = primariesOf(cluster);
+  const { pr, pw } = getPrimaryCounts(cluster);
   return [
-    `${engine} x${totalOf(nodes)} n${totalOf(replicas)}`,
-    ...(isLinearizable ? [] : [levelOf(cluster) ?? `r${askText(read)} w${askText(write)}`]),
+    `${engine} x${sumCentreCounts(nodes)} n${sumCentreCounts(replicas)}`,
+    ...(isLinearizable
+      ? []
+      : [getCommonLevel(cluster) ?? `r${formatConsistency(read)} w${formatConsistency(write)}`]),
     ...(pr === undefined ? [] : [`pr${pr}`]),
     ...(pw === undefined ? [] : [`pw${pw}`]),
     ...(conflicts === "dvv" ? [] : [conflicts]),
     ...(fanOut === "all" || isLinearizable ? [] : ["fan-out r"]),
     ...(repair === "background" || isLinearizable ? [] : [`repair ${repair}`]),
-    ...(place === "" ? [] : [place]),
+    ...(location === "" ? [] : [location]),
     ...(centres > 1 ? [`${centres} centres`] : []),
     ...(sloppy ? ["sloppy"] : []),
     ...(wanMs > 0 ? [`${wanMs} ms apart`] : []),
@@ -89,34 +95,38 @@ export function clusterLabel(engine: string, cluster: MeasuredCluster, place = "
  * @param clients the number of clients; if undefined, their distribution over data centres is
  *        omitted.
  */
-export function clusterSettings(cluster: MeasuredCluster, clients?: number): ClusterSettings {
+export function toClusterSettings(cluster: MeasuredCluster, clients?: number): ClusterSettings {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
   const { sloppy, wanMs, latency } = cluster;
-  const level = levelOf(cluster);
-  const asked = {
+  const level = getCommonLevel(cluster);
+  const consistency = {
     ...(read.count === undefined ? {} : { r: read.count }),
     ...(write.count === undefined ? {} : { w: write.count }),
     ...(level === undefined ? {} : { level }),
-    ...levelFacts(cluster),
-    ...primariesOf(cluster),
+    ...getLevelInfo(cluster),
+    ...getPrimaryCounts(cluster),
   };
   const isSpread = clients !== undefined && Object.keys(replicas).length > 1;
   return {
-    nodes: totalOf(nodes),
-    n: totalOf(replicas),
-    ...(conflicts === "linearizable" ? { conflicts } : { ...asked, conflicts, fanOut, repair }),
+    nodes: sumCentreCounts(nodes),
+    n: sumCentreCounts(replicas),
+    ...(conflicts === "linearizable"
+      ? { conflicts }
+      : { ...consistency, conflicts, fanOut, repair }),
     ...(sloppy ? { sloppy } : {}),
     ...(Object.keys(nodes).length > 1 ? { centres: nodes } : {}),
-    ...(isSpread ? { replicas, clients: seatsOf(clientCentres(replicas), clients) } : {}),
+    ...(isSpread
+      ? { replicas, clients: countClientsPerCentre(listClientCentres(replicas), clients) }
+      : {}),
     ...(wanMs > 0 ? { wanMs } : {}),
     ...(latency === undefined ? {} : { latency }),
   };
 }
 
 /** Settings by their names in an experiment file, with values short enough for a legend. */
-export function clusterFactors(cluster: MeasuredCluster): Record<string, string | number> {
+export function toClusterFactors(cluster: MeasuredCluster): Record<string, string | number> {
   const { nodes, replicas, conflicts, sloppy, read, write, wanMs, latency } = cluster;
-  const level = levelOf(cluster);
+  const level = getCommonLevel(cluster);
   const quorum =
     level === undefined
       ? { r: read.level ?? read.count!, w: write.level ?? write.count! }
@@ -124,10 +134,10 @@ export function clusterFactors(cluster: MeasuredCluster): Record<string, string 
   const primaries = { pr: read.primaries ?? 0, pw: write.primaries ?? 0 };
   const { fanOut, repair } = cluster;
   return {
-    nodes: centresText(nodes),
+    nodes: formatCentreCounts(nodes),
     wanMs,
     ...(latency === undefined ? {} : { latency }),
-    n: centresText(replicas),
+    n: formatCentreCounts(replicas),
     conflicts,
     quorum: sloppy ? "sloppy" : "strict",
     ...(conflicts === "linearizable" ? {} : { ...quorum, ...primaries, fanOut, repair }),
@@ -135,21 +145,22 @@ export function clusterFactors(cluster: MeasuredCluster): Record<string, string 
 }
 
 /** Describes a cluster in this process for the notes of its rows. */
-export function clusterNote(engine: string, cluster: MeasuredCluster): string {
+export function formatClusterNote(engine: string, cluster: MeasuredCluster): string {
   const { nodes, replicas, read, write, conflicts, fanOut, repair } = cluster;
-  const how =
+  const requestSettings =
     conflicts === "linearizable"
       ? "consensus per key"
-      : `R ${askText(read)}, W ${askText(write)}, reads sent to ${fanOut}, repair ${repair}`;
+      : `R ${formatConsistency(read)}, W ${formatConsistency(write)}, ` +
+        `reads sent to ${fanOut}, repair ${repair}`;
   return (
-    `a cluster of ${totalOf(nodes)} nodes in this process, each on ${engine}: N ` +
-    `${totalOf(replicas)}, ${how}, conflicts ${conflicts}; each replica acknowledges a write ` +
-    "at the row's durability level"
+    `a cluster of ${sumCentreCounts(nodes)} nodes in this process, each on ${engine}: N ` +
+    `${sumCentreCounts(replicas)}, ${requestSettings}, conflicts ${conflicts}; each replica ` +
+    "acknowledges a write at the row's durability level"
   );
 }
 
 /** The common level of reads and writes; undefined if they use counts or different levels. */
-function levelOf({ read, write }: MeasuredCluster): Consistency["level"] {
+function getCommonLevel({ read, write }: MeasuredCluster): Consistency["level"] {
   return read.level === write.level ? read.level : undefined;
 }
 
@@ -157,32 +168,32 @@ function levelOf({ read, write }: MeasuredCluster): Consistency["level"] {
  * Returns the read and write levels if they differ, and whether their quorums always overlap
  * (`alwaysMeet`). Returns nothing for numeric R and W, from which the overlap is evident.
  */
-function levelFacts(
+function getLevelInfo(
   cluster: MeasuredCluster,
 ): Pick<ClusterSettings, "readLevel" | "writeLevel" | "alwaysMeet"> {
   const { read, write, replicas } = cluster;
   if (read.level === undefined || write.level === undefined) return {};
   const levels = { readLevel: read.level, writeLevel: write.level };
-  const meet = { alwaysMeet: alwaysMeet(replicas, cluster) };
-  return { ...(read.level === write.level ? {} : levels), ...meet };
+  const overlap = { alwaysMeet: quorumsAlwaysOverlap(replicas, cluster) };
+  return { ...(read.level === write.level ? {} : levels), ...overlap };
 }
 
 /**
  * Returns PR and PW, the numbers of primaries that reads and writes require, where they are set.
  */
-function primariesOf({ read, write }: MeasuredCluster): Pick<ClusterSettings, "pr" | "pw"> {
+function getPrimaryCounts({ read, write }: MeasuredCluster): Pick<ClusterSettings, "pr" | "pw"> {
   return {
     ...(read.primaries === undefined ? {} : { pr: read.primaries }),
     ...(write.primaries === undefined ? {} : { pw: write.primaries }),
   };
 }
 
-function askText({ level, count }: Consistency): string {
+function formatConsistency({ level, count }: Consistency): string {
   return level ?? String(count);
 }
 
 /** `eu:3+us:3`, or just the number for a single data centre. */
-function centresText(centres: ByCentre): string | number {
+function formatCentreCounts(centres: ByCentre): string | number {
   const counts = Object.entries(centres);
   return counts.length === 1 ? counts[0]![1] : counts.map(([dc, n]) => `${dc}:${n}`).join("+");
 }
@@ -198,9 +209,13 @@ export function checkQuorums(
   { nodes, read, write }: Pick<MeasuredCluster, "nodes" | "read" | "write">,
 ): void {
   if (keyspace.conflicts === "linearizable") return;
-  const of = { ...placed(keyspace, nodes), localDc: Object.keys(nodes)[0]!, pending: [] };
-  needOf(read, { ...of, operation: "read" });
-  needOf(write, { ...of, operation: "write" });
+  const context = {
+    ...buildPlacement(keyspace, nodes),
+    localDc: Object.keys(nodes)[0]!,
+    pending: [],
+  };
+  needOf(read, { ...context, operation: "read" });
+  needOf(write, { ...context, operation: "write" });
 }
 
 /**
@@ -208,7 +223,7 @@ export function checkQuorums(
  * @param replicas the number of replicas per data centre.
  * @throws ClusterError CLUSTER_SETTINGS
  */
-export function needIn(
+export function computeQuorumNeedInCentre(
   replicas: ByCentre,
   dc: string,
   consistency: Consistency,
@@ -217,7 +232,7 @@ export function needIn(
   const key = JSON.stringify(replicas);
   let placement = placements.get(key);
   if (placement === undefined) {
-    placement = placed(createKeyspace({ name: "data", replicas }), replicas);
+    placement = buildPlacement(createKeyspace({ name: "data", replicas }), replicas);
     placements.set(key, placement);
   }
   const { keyspace, topology } = placement;
@@ -228,13 +243,13 @@ export function needIn(
  * Cached, because each row's summary computes several quorum requirements, and building the ring
  * dominates their cost.
  */
-const placements = new Map<string, ReturnType<typeof placed>>();
+const placements = new Map<string, ReturnType<typeof buildPlacement>>();
 
 /**
  * Builds a minimal ring with the given number of nodes per data centre, for computing a keyspace's
  * quorum requirements.
  */
-function placed(keyspace: Keyspace, centres: ByCentre) {
+function buildPlacement(keyspace: Keyspace, centres: ByCentre) {
   const names = Object.entries(centres).flatMap(([dc, count]) => Array<string>(count).fill(dc));
   const nodes = names.map((dc, i) => {
     return { id: `n${i + 1}`, capacity: 1, rack: `rack${i + 1}`, dc };
@@ -249,13 +264,15 @@ function placed(keyspace: Keyspace, centres: ByCentre) {
  * Returns the number of replicas that a request waits for, minimised over the clients' data
  * centres.
  */
-export function replicasWaitedFor(
+export function countAwaitedReplicas(
   replicas: ByCentre,
   consistency: Consistency,
   operation: "read" | "write",
 ): number {
-  const needs = clientCentres(replicas).map((dc) => needIn(replicas, dc, consistency, operation));
-  return Math.min(...needs.map(({ nodes, perDc }) => nodes + sumOf(perDc)));
+  const needs = listClientCentres(replicas).map((dc) =>
+    computeQuorumNeedInCentre(replicas, dc, consistency, operation),
+  );
+  return Math.min(...needs.map(({ nodes, perDc }) => nodes + sumRequiredNodes(perDc)));
 }
 
 /** How many replicas, or how many data centres, can be lost, whichever ones they are. */
@@ -270,30 +287,37 @@ export interface Losses {
  * succeed.
  * @param operation only determines whether the level ANY is allowed.
  */
-export function lossesSurvived(
+export function countTolerableLosses(
   replicas: ByCentre,
   consistency: Consistency,
   operation: "read" | "write" = "read",
 ): Losses {
-  const homes = clientCentres(replicas).map((dc) => {
-    const need = needIn(replicas, dc, consistency, operation);
-    return { nodes: spareNodes(replicas, need), centres: spareCentres(replicas, need, dc) };
+  const perClientCentre = listClientCentres(replicas).map((dc) => {
+    const need = computeQuorumNeedInCentre(replicas, dc, consistency, operation);
+    return {
+      nodes: countSpareNodes(replicas, need),
+      centres: countSpareCentres(replicas, need, dc),
+    };
   });
   return {
-    nodes: Math.min(...homes.map(({ nodes }) => nodes)),
-    centres: Math.min(...homes.map(({ centres }) => centres)),
+    nodes: Math.min(...perClientCentre.map(({ nodes }) => nodes)),
+    centres: Math.min(...perClientCentre.map(({ centres }) => centres)),
   };
 }
 
-function spareNodes(replicas: ByCentre, { nodes, perDc }: QuorumNeed): number {
-  const spare = perDc.map((it) => replicas[it.dc]! - it.nodes);
-  return Math.min(totalOf(replicas) - nodes, ...spare);
+function countSpareNodes(replicas: ByCentre, { nodes, perDc }: QuorumNeed): number {
+  const spare = perDc.map((need) => replicas[need.dc]! - need.nodes);
+  return Math.min(sumCentreCounts(replicas) - nodes, ...spare);
 }
 
-function spareCentres(replicas: ByCentre, { nodes, perDc }: QuorumNeed, home: string): number {
-  const others = clientCentres(replicas).filter((dc) => dc !== home);
-  if (perDc.some(({ dc }) => dc !== home)) return 0;
-  let left = totalOf(replicas);
+function countSpareCentres(
+  replicas: ByCentre,
+  { nodes, perDc }: QuorumNeed,
+  clientCentre: string,
+): number {
+  const others = listClientCentres(replicas).filter((dc) => dc !== clientCentre);
+  if (perDc.some(({ dc }) => dc !== clientCentre)) return 0;
+  let left = sumCentreCounts(replicas);
   // The worst case is the loss of the data centres with the most replicas.
   const largest = others.map((dc) => replicas[dc]!).sort((a, b) => b - a);
   const lost = largest.findIndex((count) => {
@@ -308,17 +332,17 @@ function spareCentres(replicas: ByCentre, { nodes, perDc }: QuorumNeed, home: st
  * centres are destroyed just after the acknowledgement.
  */
 export function countDurableLosses(replicas: ByCentre, write: Consistency, sloppy = false): Losses {
-  const homes = clientCentres(replicas).map((dc) => {
-    const { nodes, primaries, perDc } = needIn(replicas, dc, write, "write");
+  const perClientCentre = listClientCentres(replicas).map((dc) => {
+    const { nodes, primaries, perDc } = computeQuorumNeedInCentre(replicas, dc, write, "write");
     // A write at ANY has one copy, which may be a hint.
-    const copies = Math.max(1, nodes, primaries, sumOf(perDc));
+    const copies = Math.max(1, nodes, primaries, sumRequiredNodes(perDc));
     // Fallback nodes may all be in one data centre.
     const spread = countCentresHolding(replicas, sloppy ? primaries : copies);
     return { copies, centres: Math.max(1, perDc.length, spread) };
   });
   return {
-    nodes: Math.min(...homes.map(({ copies }) => copies)) - 1,
-    centres: Math.min(...homes.map(({ centres }) => centres)) - 1,
+    nodes: Math.min(...perClientCentre.map(({ copies }) => copies)) - 1,
+    centres: Math.min(...perClientCentre.map(({ centres }) => centres)) - 1,
   };
 }
 
@@ -339,29 +363,34 @@ function countCentresHolding(replicas: ByCentre, copies: number): number {
  * guarantees that only for writes of the same data centre. In a sloppy quorum any node may respond,
  * so only the primaries are certain to overlap (PR + PW > N).
  */
-export function alwaysMeet(
+export function quorumsAlwaysOverlap(
   replicas: ByCentre,
   { read, write, sloppy }: Pick<MeasuredCluster, "read" | "write"> & { readonly sloppy?: boolean },
 ): boolean {
-  if (sloppy === true) return (read.primaries ?? 0) + (write.primaries ?? 0) > totalOf(replicas);
-  const homes = clientCentres(replicas);
-  const writes = homes.map((dc) => needIn(replicas, dc, write, "write"));
-  return homes.every((dc) => {
-    const asked = needIn(replicas, dc, read, "read");
-    return writes.every((stored) => {
-      const both = [asked, stored];
-      const nodes = both.map((need) => Math.max(need.nodes, need.primaries, sumOf(need.perDc)));
-      if (nodes[0]! + nodes[1]! > totalOf(replicas)) return true;
+  if (sloppy === true)
+    return (read.primaries ?? 0) + (write.primaries ?? 0) > sumCentreCounts(replicas);
+  const perClientCentre = listClientCentres(replicas);
+  const writes = perClientCentre.map((dc) =>
+    computeQuorumNeedInCentre(replicas, dc, write, "write"),
+  );
+  return perClientCentre.every((dc) => {
+    const readNeed = computeQuorumNeedInCentre(replicas, dc, read, "read");
+    return writes.every((writeNeed) => {
+      const both = [readNeed, writeNeed];
+      const nodes = both.map((need) =>
+        Math.max(need.nodes, need.primaries, sumRequiredNodes(need.perDc)),
+      );
+      if (nodes[0]! + nodes[1]! > sumCentreCounts(replicas)) return true;
       // Majorities within the same data centre overlap, however small they are compared with N.
-      return homes.some((place) => {
-        const there = both.flatMap(({ perDc }) => perDc.filter((each) => each.dc === place));
-        return sumOf(there) > replicas[place]!;
+      return perClientCentre.some((centre) => {
+        const localNeeds = both.flatMap(({ perDc }) => perDc.filter((each) => each.dc === centre));
+        return sumRequiredNodes(localNeeds) > replicas[centre]!;
       });
     });
   });
 }
 
-function sumOf(perDc: QuorumNeed["perDc"]): number {
+function sumRequiredNodes(perDc: QuorumNeed["perDc"]): number {
   return perDc.reduce((sum, { nodes }) => sum + nodes, 0);
 }
 
@@ -375,9 +404,9 @@ const plans = new Map<string, Ring>();
  * Plans the ring of a cluster with identical nodes n1, n2, ..., equal shares of the keys, and one
  * rack per node.
  */
-export function evenRing(nodes: ByCentre, replicas: ByCentre): Ring {
-  const text = JSON.stringify([nodes, replicas]);
-  const known = plans.get(text);
+export function planEvenRing(nodes: ByCentre, replicas: ByCentre): Ring {
+  const cacheKey = JSON.stringify([nodes, replicas]);
+  const known = plans.get(cacheKey);
   if (known !== undefined) return known;
   const centres = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
   const members = centres.map((dc, i) => {
@@ -391,7 +420,7 @@ export function evenRing(nodes: ByCentre, replicas: ByCentre): Ring {
     fixedPartitions(partitions),
     new Random(1),
   );
-  plans.set(text, ring);
+  plans.set(cacheKey, ring);
   return ring;
 }
 
@@ -399,11 +428,14 @@ export function evenRing(nodes: ByCentre, replicas: ByCentre): Ring {
 // centre i mod C. Each client prefers nodes in its data centre.
 
 /** Returns the data centres that have clients, which are those with at least one replica. */
-export function clientCentres(replicas: ByCentre): string[] {
+export function listClientCentres(replicas: ByCentre): string[] {
   return Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
 }
 
-function seatsOf(centres: readonly string[], clients: number): Record<string, number> {
-  const inCentre = (place: number) => Math.ceil(Math.max(0, clients - place) / centres.length);
-  return Object.fromEntries(centres.map((dc, place) => [dc, inCentre(place)]));
+function countClientsPerCentre(
+  centres: readonly string[],
+  clients: number,
+): Record<string, number> {
+  const inCentre = (index: number) => Math.ceil(Math.max(0, clients - index) / centres.length);
+  return Object.fromEntries(centres.map((dc, index) => [dc, inCentre(index)]));
 }

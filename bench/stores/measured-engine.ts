@@ -12,11 +12,11 @@ const HOT_BYTES_MIN = 64 * 1024;
 const HOT_BYTES_MAX = 2 ** 35;
 
 /** Loads an engine whose `cacheBytes` cover all its caches. Rejects as `loadEngine` does. */
-export async function loadMeasured(name: string): Promise<EngineModule> {
+export async function loadMeasuredEngine(name: string): Promise<EngineModule> {
   const engine = await loadEngine(name);
   if (name !== MEMORY) return engine;
   const open: EngineModule["open"] = (options) => {
-    const settings = settingsWithin(name, options.cacheBytes, options.settings);
+    const settings = fitSettingsToCache(name, options.cacheBytes, options.settings);
     return engine.open({ ...options, settings });
   };
   return { ...engine, open };
@@ -26,12 +26,12 @@ export async function loadMeasured(name: string): Promise<EngineModule> {
  * Returns settings that keep all the engine's caches within `cacheBytes`. Explicit settings take
  * precedence.
  */
-export function settingsWithin(
+export function fitSettingsToCache(
   engine: string,
   cacheBytes: number,
-  given: EngineOptions["settings"] = {},
+  explicit: EngineOptions["settings"] = {},
 ): EngineOptions["settings"] {
-  if (engine !== MEMORY) return given;
+  if (engine !== MEMORY) return explicit;
   const hotBytes = cacheBytes - logBufferBytes(cacheBytes);
-  return { memoryBytes: Math.min(HOT_BYTES_MAX, Math.max(HOT_BYTES_MIN, hotBytes)), ...given };
+  return { memoryBytes: Math.min(HOT_BYTES_MAX, Math.max(HOT_BYTES_MIN, hotBytes)), ...explicit };
 }

@@ -17,7 +17,7 @@ const HELPER_THREADS_MAX = 4;
  * of the cores: extra helpers would take CPU time from the main thread, which would also wait for
  * helpers that are not scheduled.
  */
-export function nodeCommand(
+export function buildNodeCommand(
   settingsFile: string,
   nodes: number,
   cores = os.availableParallelism(),

@@ -6,8 +6,8 @@
 // directly.
 
 import { PeerProxy } from "../faults/peer-proxy.ts";
-import { type LinkWorld, ServerLinks } from "../faults/server-links.ts";
-import { nodesIn, portOf } from "./process-cluster.ts";
+import { type ServerLinkDeps, ServerLinks } from "../faults/server-links.ts";
+import { parsePort, readNodeList } from "./process-cluster.ts";
 
 export class NodeLinks {
   readonly #dir: string;
@@ -16,25 +16,25 @@ export class NodeLinks {
   readonly #proxies = new Map<string, PeerProxy>();
 
   /** @param dir the folder of the cluster */
-  constructor(dir: string, world: LinkWorld) {
+  constructor(dir: string, deps: ServerLinkDeps) {
     this.#dir = dir;
-    this.#links = new ServerLinks(this.#ports, world);
+    this.#links = new ServerLinks(this.#ports, deps);
   }
 
   /** Returns the environment variables that make a node connect through its proxy. */
-  async envOf(id: string): Promise<Record<string, string>> {
+  async getProxyEnv(id: string): Promise<Record<string, string>> {
     // Refresh the ports, since nodes may have joined.
-    for (const node of nodesIn(this.#dir)) this.#ports.set(node.id, portOf(node.address));
+    for (const node of readNodeList(this.#dir)) this.#ports.set(node.id, parsePort(node.address));
     let proxy = this.#proxies.get(id);
     if (proxy === undefined) {
       proxy = await PeerProxy.open((port) => {
-        const peer = [...this.#ports].find(([, each]) => each === port);
-        return peer && this.#links.portFor(id, peer[0]);
+        const peer = [...this.#ports].find(([, peerPort]) => peerPort === port);
+        return peer && this.#links.getLinkPort(id, peer[0]);
       });
       this.#proxies.set(id, proxy);
     }
-    const none = { no_proxy: "", no_grpc_proxy: "" };
-    return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...none };
+    const noBypass = { no_proxy: "", no_grpc_proxy: "" };
+    return { RINGBENCH_USE_PROXY: "1", grpc_proxy: proxy.address, ...noBypass };
   }
 
   /** Blocks all traffic between these nodes and the rest, without closing any connection. */

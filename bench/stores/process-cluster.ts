@@ -19,18 +19,18 @@ import { wallClockMs } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { absoluteModule } from "../../engines/user-module.ts";
 import type { StartedNode } from "../../reports/model/cluster.ts";
-import { freePorts, HOST, portsFrom, takenPorts } from "../faults/free-ports.ts";
-import { TcpProxy, type TcpProxyParts } from "../faults/tcp-proxy.ts";
+import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../faults/free-ports.ts";
+import { TcpProxy, type TcpProxyOptions } from "../faults/tcp-proxy.ts";
 import type { Timer } from "../measure/timer.ts";
-import { childEnvironment } from "../system/child-environment.ts";
+import { createChildEnvironment } from "../system/child-environment.ts";
 import type { MemoryGroups } from "../system/memory-group.ts";
-import { killAtEnd } from "../system/reaper.ts";
-import { settingsWithin } from "./measured-engine.ts";
-import { nodeCommand } from "./node-command.ts";
+import { killOnExit } from "../system/reaper.ts";
+import { fitSettingsToCache } from "./measured-engine.ts";
+import { buildNodeCommand } from "./node-command.ts";
 import type { ProviderReply, ProviderRequest } from "./process-provider.ts";
-import { uniqueRandom } from "./real-runtime.ts";
+import { createUniqueRandom } from "./real-runtime.ts";
 
-export interface ProcessClusterShape {
+export interface ProcessClusterLayout {
   /** Prefix of the cluster's name. */
   readonly cluster: string;
   readonly engine: string;
@@ -55,7 +55,7 @@ export interface ProcessClusterShape {
 }
 
 /** A node in the output of `cluster up --json`. */
-interface PlacedNode {
+interface NodeEntry {
   readonly id: string;
   readonly address: string;
   readonly dc: string;
@@ -68,7 +68,7 @@ interface PlacedNode {
 
 export const NODE_LIST_NAME = "cluster.json";
 export const SETTINGS_NAME = "node.yaml";
-const COMPLAINT_LINES = 5;
+const ERROR_LOG_LINES = 5;
 const NAME_DIGITS = 8;
 /** Matches the ports of nodes in the files of a cluster. */
 const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
@@ -90,17 +90,29 @@ export function isCluster(dir: string): boolean {
  * Writes the settings of all nodes, unless the folder already contains a cluster. Rejects with
  * ClusterError CLUSTER_SETTINGS when there are not enough free ports.
  */
-export async function layOut(dir: string, shape: ProcessClusterShape): Promise<void> {
+export async function createClusterFolder(
+  dir: string,
+  layout: ProcessClusterLayout,
+): Promise<void> {
   if (isCluster(dir)) return;
-  const { cluster: prefix, nodes: wanted, port, isPortFixed = false, delayMs, ...rest } = shape;
+  const {
+    cluster: prefix,
+    nodes: nodeCounts,
+    port,
+    isPortFixed = false,
+    delayMs,
+    ...rest
+  } = layout;
   const engineSettings = withAbsoluteModules(
-    settingsWithin(rest.engine, rest.cacheBytes, rest.engineSettings),
+    fitSettingsToCache(rest.engine, rest.cacheBytes, rest.engineSettings),
   );
-  const settings = { cluster: newName(prefix), ...rest, engineSettings };
-  const centres = Object.entries(wanted).flatMap(([dc, count]) => Array<string>(count).fill(dc));
+  const settings = { cluster: generateClusterName(prefix), ...rest, engineSettings };
+  const centres = Object.entries(nodeCounts).flatMap(([dc, count]) =>
+    Array<string>(count).fill(dc),
+  );
   const count = centres.length * (delayMs > 0 ? 2 : 1);
-  const ports = await (isPortFixed ? portsFrom(port, count) : freePorts(port, count));
-  const placed = centres.map((dc, i): PlacedNode => {
+  const ports = await (isPortFixed ? requirePortRange(port, count) : findFreePorts(port, count));
+  const placed = centres.map((dc, i): NodeEntry => {
     const behind = delayMs > 0 ? { behind: { port: ports[centres.length + i]!, delayMs } } : {};
     return { id: `n${i + 1}`, address: `${HOST}:${ports[i]}`, dc, ...behind };
   });
@@ -109,15 +121,15 @@ export async function layOut(dir: string, shape: ProcessClusterShape): Promise<v
     fs.mkdirSync(path.join(dir, id), { recursive: true });
     const listen = behind === undefined ? address : `${HOST}:${behind.port}`;
     const own = { id, listen, advertise: address, dir: path.join(dir, id, "data"), dc };
-    saveFile(settingsOf(dir, id), stringify({ ...own, ...settings, nodes }));
+    saveFile(getSettingsPath(dir, id), stringify({ ...own, ...settings, nodes }));
   }
   // This file is written last, since its presence marks the folder as a cluster.
   writeNodes(dir, placed);
 }
 
 /** A unique name prevents confusion with another cluster that used the same addresses. */
-function newName(prefix: string): string {
-  return `${prefix}-${uniqueRandom("cluster")
+function generateClusterName(prefix: string): string {
+  return `${prefix}-${createUniqueRandom("cluster")
     .nextBelow(36 ** NAME_DIGITS)
     .toString(36)}`;
 }
@@ -126,10 +138,10 @@ function newName(prefix: string): string {
  * Returns all ports of a cluster in the order in which they were assigned: the advertised ports
  * first, then those behind proxies.
  */
-function portsIn(dir: string): readonly { readonly id: string; readonly port: number }[] {
-  const nodes = nodesIn(dir);
+function listPorts(dir: string): readonly { readonly id: string; readonly port: number }[] {
+  const nodes = readNodeList(dir);
   const behind = nodes.flatMap((node) => (node.behind ? [{ id: node.id, ...node.behind }] : []));
-  return [...nodes.map(({ id, address }) => ({ id, port: portOf(address) })), ...behind];
+  return [...nodes.map(({ id, address }) => ({ id, port: parsePort(address) })), ...behind];
 }
 
 /**
@@ -137,10 +149,10 @@ function portsIn(dir: string): readonly { readonly id: string; readonly port: nu
  * CLUSTER_SETTINGS if any of them is in use.
  */
 export async function movePorts(dir: string, first: number): Promise<void> {
-  const old = portsIn(dir);
-  const ports = await portsFrom(first, old.length);
+  const old = listPorts(dir);
+  const ports = await requirePortRange(first, old.length);
   const moved = new Map(old.map(({ port }, i) => [String(port), ports[i]]));
-  const files = nodesIn(dir).map(({ id }) => path.join(id, SETTINGS_NAME));
+  const files = readNodeList(dir).map(({ id }) => path.join(id, SETTINGS_NAME));
   for (const name of [...files, NODE_LIST_NAME]) {
     const file = path.join(dir, name);
     const text = fs.readFileSync(file, "utf8");
@@ -153,36 +165,39 @@ export async function movePorts(dir: string, first: number): Promise<void> {
 
 /** Rejects with ClusterError CLUSTER_SETTINGS if other processes use the ports of the nodes. */
 export async function checkPorts(dir: string): Promise<void> {
-  const own = portsIn(dir);
-  const taken = await takenPorts(own.map(({ port }) => port));
+  const own = listPorts(dir);
+  const taken = await findPortsInUse(own.map(({ port }) => port));
   if (taken.length === 0) return;
   const names = own.filter(({ port }) => taken.includes(port));
   const what = names.map(({ id, port }) => `${port} (${id})`).join(", ");
-  const cure = "stop the processes that listen on them, or move the nodes with --port";
+  const advice = "stop the processes that listen on them, or move the nodes with --port";
   throw new ClusterError(
     "CLUSTER_SETTINGS",
-    `ports of the cluster in ${dir} are in use: ${what}; ${cure}`,
+    `ports of the cluster in ${dir} are in use: ${what}; ${advice}`,
   );
 }
 
-export function portOf(address: string): number {
+export function parsePort(address: string): number {
   return Number(address.split(":").at(-1));
 }
 
 /** Opens the proxies that delay the nodes' traffic. The caller must close them with the cluster. */
-export function openWires(dir: string, world: Omit<TcpProxyParts, "target">): Promise<TcpProxy[]> {
-  const far = nodesIn(dir).filter(({ behind }) => behind !== undefined);
+export function openDelayProxies(
+  dir: string,
+  world: Omit<TcpProxyOptions, "target">,
+): Promise<TcpProxy[]> {
+  const delayed = readNodeList(dir).filter(({ behind }) => behind !== undefined);
   return Promise.all(
-    far.map(async ({ address, behind }) => {
+    delayed.map(async ({ address, behind }) => {
       const target = { host: HOST, port: behind!.port };
-      const wire = await TcpProxy.open({ ...world, target }, portOf(address));
-      wire.set({ delayMs: behind!.delayMs });
-      return wire;
+      const proxy = await TcpProxy.open({ ...world, target }, parsePort(address));
+      proxy.set({ delayMs: behind!.delayMs });
+      return proxy;
     }),
   );
 }
 
-export function writeNodes(dir: string, nodes: readonly PlacedNode[]): void {
+export function writeNodes(dir: string, nodes: readonly NodeEntry[]): void {
   saveFile(path.join(dir, NODE_LIST_NAME), `${JSON.stringify({ nodes }, null, 2)}\n`);
 }
 
@@ -210,31 +225,31 @@ export function readSettings(file: string): NodeSettings | undefined {
  * Reconstructs the node list of `cluster.json` from the nodes' settings. Returns undefined if they
  * are insufficient, for example because the delay of a node behind a proxy is stored nowhere else.
  */
-export function nodesBySettings(dir: string): readonly PlacedNode[] | undefined {
+export function reconstructNodeList(dir: string): readonly NodeEntry[] | undefined {
   const files = fs.readdirSync(dir).map((id) => path.join(dir, id, SETTINGS_NAME));
   const nodes = files
     .filter((file) => fs.existsSync(file))
     .map((file) => {
       const { id, listen, advertise, dc } = readSettings(file) ?? {};
-      const isTold = id !== undefined && dc !== undefined && listen === advertise;
-      return isTold && advertise !== undefined ? { id, address: advertise, dc } : undefined;
+      const isComplete = id !== undefined && dc !== undefined && listen === advertise;
+      return isComplete && advertise !== undefined ? { id, address: advertise, dc } : undefined;
     });
   const known = nodes.filter((node) => node !== undefined);
   return known.length > 0 && known.length === nodes.length ? known : undefined;
 }
 
 /** Returns the real path of a node's settings file, which is the same however `dir` was spelled. */
-function settingsOf(dir: string, id: string): string {
+function getSettingsPath(dir: string, id: string): string {
   return path.join(fs.realpathSync(dir), id, SETTINGS_NAME);
 }
 
 /** @throws ClusterError CLUSTER_SETTINGS for a folder without a cluster */
-export function nodesIn(dir: string): readonly PlacedNode[] {
+export function readNodeList(dir: string): readonly NodeEntry[] {
   try {
     return JSON.parse(fs.readFileSync(path.join(dir, NODE_LIST_NAME), "utf8")).nodes;
   } catch {
-    const cure = "create one with `ringbench cluster up --dir`";
-    throw new ClusterError("CLUSTER_SETTINGS", `${dir} contains no cluster: ${cure}`);
+    const advice = "create one with `ringbench cluster up --dir`";
+    throw new ClusterError("CLUSTER_SETTINGS", `${dir} contains no cluster: ${advice}`);
   }
 }
 
@@ -243,24 +258,24 @@ export function nodesIn(dir: string): readonly PlacedNode[] {
  * command line, which is wrong in another working directory or after the folder has moved, so such
  * a path is corrected here. A custom path that the user put in the file is kept.
  */
-function dataOf(dir: string, id: string): string {
+function resolveDataDir(dir: string, id: string): string {
   const own = path.resolve(dir, id, "data");
-  const { dir: given } = parse(fs.readFileSync(settingsOf(dir, id), "utf8"));
+  const { dir: given } = parse(fs.readFileSync(getSettingsPath(dir, id), "utf8"));
   if (!given.endsWith(path.join(id, "data"))) return given;
   const isMoved = !path.isAbsolute(given) || (fs.existsSync(own) && !fs.existsSync(given));
   return isMoved ? own : given;
 }
 
-interface NodeParent {
+interface NodeStartOptions {
   /**
    * Called with the node's process, to serve its IPC requests. Without it, the node has no IPC
    * channel.
    */
   readonly onChild?: (child: ChildProcess) => void;
   /** Whether the node exits when this process does, even after kill -9. */
-  readonly isTied?: boolean;
+  readonly exitsWithParent?: boolean;
   /** Returns environment variables for a node, in addition to those of this process. */
-  readonly envOf?: (id: string) => Promise<Readonly<Record<string, string>>>;
+  readonly getEnv?: (id: string) => Promise<Readonly<Record<string, string>>>;
   /** Limits the memory of each node. Default: no limits. */
   readonly groups?: MemoryGroups;
 }
@@ -272,35 +287,39 @@ interface NodeParent {
 export async function startNodeProcess(
   dir: string,
   id: string,
-  { onChild, isTied = false, envOf = async () => ({}), groups }: NodeParent = {},
+  { onChild, exitsWithParent = false, getEnv = async () => ({}), groups }: NodeStartOptions = {},
 ): Promise<StartedNode> {
-  const home = path.join(dir, id);
-  if (!nodesIn(dir).some((node) => node.id === id)) {
-    const known = nodesIn(dir)
+  const nodeDir = path.join(dir, id);
+  if (!readNodeList(dir).some((node) => node.id === id)) {
+    const known = readNodeList(dir)
       .map((node) => node.id)
       .join(", ");
     throw new ClusterError("CLUSTER_SETTINGS", `${dir} has no node ${id}: its nodes are ${known}`);
   }
-  const running = pidOf(dir, id);
+  const running = findNodePid(dir, id);
   if (running !== undefined) {
     throw new ClusterError("CLUSTER_SETTINGS", `${id} is already running as process ${running}`);
   }
-  const own = await envOf(id);
-  const log = fs.openSync(path.join(home, "log"), "a");
-  const words = nodeCommand(settingsOf(dir, id), nodesIn(dir).length);
+  const extraEnv = await getEnv(id);
+  const log = fs.openSync(path.join(nodeDir, "log"), "a");
+  const args = buildNodeCommand(getSettingsPath(dir, id), readNodeList(dir).length);
   // The node's standard input closes when this process exits, and `--until-eof` makes the node exit
   // then.
-  if (isTied) words.push("--until-eof");
+  if (exitsWithParent) args.push("--until-eof");
   const ipc = onChild === undefined ? [] : ["ipc"];
-  const stdio = [isTied ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
-  const env = { ...childEnvironment(), ...own, RINGBENCH_NODE_DIR: dataOf(dir, id) };
-  const [program, ...rest] = groups?.of(id)?.enter(words) ?? words;
+  const stdio = [exitsWithParent ? "pipe" : "ignore", "pipe", log, ...ipc] as StdioOptions;
+  const env = {
+    ...createChildEnvironment(),
+    ...extraEnv,
+    RINGBENCH_NODE_DIR: resolveDataDir(dir, id),
+  };
+  const [program, ...rest] = groups?.getOrCreate(id)?.wrapCommand(args) ?? args;
   const child = spawn(program!, rest, { stdio, detached: true, env });
-  if (isTied) killAtEnd(child, "group");
+  if (exitsWithParent) killOnExit(child, "group");
   fs.closeSync(log);
   try {
-    fs.writeFileSync(path.join(home, "pid"), String(child.pid));
-    const line = await firstLine(child.stdout!, child);
+    fs.writeFileSync(path.join(nodeDir, "pid"), String(child.pid));
+    const line = await waitForFirstLine(child.stdout!, child);
     child.stdout!.destroy();
     child.unref();
     (child.stdin as Socket | null)?.unref();
@@ -309,14 +328,14 @@ export async function startNodeProcess(
     return JSON.parse(line);
   } catch (error) {
     child.kill("SIGKILL");
-    const said = fs.readFileSync(path.join(home, "log"), "utf8").trim().split("\n");
-    const complaint = groups?.whyKilled() ?? said.slice(-COMPLAINT_LINES).join("; ");
-    throw new ClusterError("CLUSTER_CLOSED", `${id} ${(error as Error).message}: ${complaint}`);
+    const logLines = fs.readFileSync(path.join(nodeDir, "log"), "utf8").trim().split("\n");
+    const reason = groups?.describeOomKill() ?? logLines.slice(-ERROR_LOG_LINES).join("; ");
+    throw new ClusterError("CLUSTER_CLOSED", `${id} ${(error as Error).message}: ${reason}`);
   }
 }
 
 /** Resolves to the first line that a process prints. Rejects if the process exits first. */
-export function firstLine(
+export function waitForFirstLine(
   output: NodeJS.ReadableStream,
   child: ReturnType<typeof spawn>,
 ): Promise<string> {
@@ -338,19 +357,21 @@ export function firstLine(
  *
  * Throws ClusterError CLUSTER_SETTINGS if the command line cannot be read.
  */
-export function pidOf(dir: string, id: string): number | undefined {
+export function findNodePid(dir: string, id: string): number | undefined {
   const file = path.join(dir, id, "pid");
   if (!fs.existsSync(file)) return undefined;
   const pid = Number(fs.readFileSync(file, "utf8"));
-  if (!(pid > 0) || !isThere(pid)) return undefined;
-  const command = commandOf(pid);
+  if (!(pid > 0) || !processExists(pid)) return undefined;
+  const command = readCommandLine(pid);
   // The node may have been started with another path to the folder.
-  const settings = [settingsOf(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
-  return settings.some((each) => isWithin(command, `--config ${each} --json`)) ? pid : undefined;
+  const settings = [getSettingsPath(dir, id), path.resolve(dir, id, SETTINGS_NAME)];
+  return settings.some((each) => containsAscii(command, `--config ${each} --json`))
+    ? pid
+    : undefined;
 }
 
 /** Whether a process with this id exists. */
-export function isThere(pid: number): boolean {
+export function processExists(pid: number): boolean {
   try {
     process.kill(pid, 0);
     return true;
@@ -361,7 +382,7 @@ export function isThere(pid: number): boolean {
 }
 
 /** Returns the command line of a process, or "" if it has exited. */
-function commandOf(pid: number): string {
+function readCommandLine(pid: number): string {
   if (fs.existsSync("/proc/self/cmdline")) {
     try {
       return fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
@@ -369,8 +390,8 @@ function commandOf(pid: number): string {
       return "";
     }
   }
-  const words = ["-ww", "-o", "args=", "-p", String(pid)];
-  const { error, stdout, stderr } = spawnSync("ps", words, { encoding: "utf8" });
+  const args = ["-ww", "-o", "args=", "-p", String(pid)];
+  const { error, stdout, stderr } = spawnSync("ps", args, { encoding: "utf8" });
   const why = error?.message ?? stderr.trim();
   if (why === "") return stdout;
   const what = `cannot determine whether process ${pid} is a node: ${why}`;
@@ -381,7 +402,7 @@ function commandOf(pid: number): string {
  * Whether `command` contains `part`. Compares only printable ASCII characters, since `ps` may
  * replace others.
  */
-function isWithin(command: string, part: string): boolean {
+function containsAscii(command: string, part: string): boolean {
   let from = 0;
   return part.split(/[^ -~]+/).every((text) => {
     const at = command.indexOf(text, from);
@@ -402,11 +423,11 @@ export function isStopped(dir: string): boolean {
   return fs.existsSync(path.join(dir, STOPPED));
 }
 
-const STOP_EVERY_MS = 50;
+const STOP_POLL_INTERVAL_MS = 50;
 /** The time that nodes have to shut down before they are killed. */
-const STOP_MS = 20_000;
+const STOP_TIMEOUT_MS = 20_000;
 /** The time to wait for killed nodes to exit, which blocked disk I/O can delay. */
-const KILL_MS = 10_000;
+const KILL_TIMEOUT_MS = 10_000;
 
 /**
  * Shuts down all nodes in the folder, and kills those that exceed the time limit. If some cannot be
@@ -419,30 +440,30 @@ export async function stopAll(
   sleep: (ms: number) => Promise<void>,
   signal: "SIGTERM" | "SIGKILL" = "SIGTERM",
 ): Promise<void> {
-  const ids = nodesIn(dir).map(({ id }) => id);
+  const ids = readNodeList(dir).map(({ id }) => id);
   /** The reason why a node could not be stopped, by node ID. */
-  const refusals = new Map<string, string>();
-  const end = (id: string, by: NodeJS.Signals): void => {
+  const failures = new Map<string, string>();
+  const stopNode = (id: string, stopSignal: NodeJS.Signals): void => {
     try {
-      endNode(dir, id, by);
+      signalNode(dir, id, stopSignal);
     } catch (error) {
-      refusals.set(id, (error as ClusterError).message);
+      failures.set(id, (error as ClusterError).message);
     }
   };
-  for (const id of ids) end(id, signal);
-  for (let waitedMs = 0; ; waitedMs += STOP_EVERY_MS) {
-    const left = ids.filter((id) => !refusals.has(id) && pidOf(dir, id) !== undefined);
-    if (left.length === 0) break;
-    if (waitedMs >= STOP_MS) for (const id of left) end(id, "SIGKILL");
-    if (waitedMs >= STOP_MS + KILL_MS) {
+  for (const id of ids) stopNode(id, signal);
+  for (let waitedMs = 0; ; waitedMs += STOP_POLL_INTERVAL_MS) {
+    const running = ids.filter((id) => !failures.has(id) && findNodePid(dir, id) !== undefined);
+    if (running.length === 0) break;
+    if (waitedMs >= STOP_TIMEOUT_MS) for (const id of running) stopNode(id, "SIGKILL");
+    if (waitedMs >= STOP_TIMEOUT_MS + KILL_TIMEOUT_MS) {
       const why =
         "was killed but has not exited: check whether its disk is responding, and try again";
-      for (const id of left) refusals.set(id, `${id} (process ${pidOf(dir, id)}) ${why}`);
+      for (const id of running) failures.set(id, `${id} (process ${findNodePid(dir, id)}) ${why}`);
     }
-    await sleep(STOP_EVERY_MS);
+    await sleep(STOP_POLL_INTERVAL_MS);
   }
-  if (refusals.size > 0) {
-    throw new ClusterError("CLUSTER_SETTINGS", [...refusals.values()].join("; "));
+  if (failures.size > 0) {
+    throw new ClusterError("CLUSTER_SETTINGS", [...failures.values()].join("; "));
   }
 }
 
@@ -451,25 +472,25 @@ export async function stopAll(
  * processes without a matching pid file: they were started manually, or the folder was moved or
  * copied.
  */
-export async function answering(dir: string): Promise<readonly PlacedNode[]> {
-  const nodes = nodesIn(dir);
-  const taken = await takenPorts(nodes.map(({ address }) => portOf(address)));
-  const asked = nodes.filter(({ address }) => taken.includes(portOf(address)));
+export async function findRespondingNodes(dir: string): Promise<readonly NodeEntry[]> {
+  const nodes = readNodeList(dir);
+  const taken = await findPortsInUse(nodes.map(({ address }) => parsePort(address)));
+  const candidates = nodes.filter(({ address }) => taken.includes(parsePort(address)));
   const found = await Promise.all(
-    asked.map(async ({ id, address }) => {
-      const { cluster = "ringbench" } = readSettings(settingsOf(dir, id)) ?? {};
+    candidates.map(async ({ id, address }) => {
+      const { cluster = "ringbench" } = readSettings(getSettingsPath(dir, id)) ?? {};
       const admin = new AdminClient(`${cluster}@${address}`, wallClockMs);
       const status = await admin.status().catch(() => undefined);
       admin.close();
       return status?.node === id;
     }),
   );
-  return asked.filter((_, i) => found[i]);
+  return candidates.filter((_, i) => found[i]);
 }
 
 /** Throws ClusterError CLUSTER_SETTINGS when the node belongs to another user. */
-function endNode(dir: string, id: string, signal: NodeJS.Signals): void {
-  const pid = pidOf(dir, id);
+function signalNode(dir: string, id: string, signal: NodeJS.Signals): void {
+  const pid = findNodePid(dir, id);
   if (pid === undefined) return;
   try {
     process.kill(pid, signal);
@@ -488,14 +509,16 @@ export async function addNodes(
   dir: string,
   count: number,
   { dc, racks }: Wish,
-  parent: NodeParent,
+  parent: NodeStartOptions,
 ): Promise<readonly RingNode[]> {
-  const nodes = nodesIn(dir);
-  const last = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
-  const highest = Math.max(...nodes.map(({ address, behind }) => behind?.port ?? portOf(address)));
-  const ports = await freePorts(highest + 1, count);
+  const nodes = readNodeList(dir);
+  const lastRequest = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
+  const highest = Math.max(
+    ...nodes.map(({ address, behind }) => behind?.port ?? parsePort(address)),
+  );
+  const ports = await findFreePorts(highest + 1, count);
   const added = ports.map((port, i) => ({
-    id: `n${last + 1 + i}`,
+    id: `n${lastRequest + 1 + i}`,
     address: `${HOST}:${port}`,
     dc,
   }));
@@ -505,14 +528,14 @@ export async function addNodes(
     nodes: _,
     http: __,
     ...settings
-  } = parse(fs.readFileSync(settingsOf(dir, nodes[0]!.id), "utf8"));
+  } = parse(fs.readFileSync(getSettingsPath(dir, nodes[0]!.id), "utf8"));
   const seeds = nodes.map(({ address }) => address);
   const started = added.map(async ({ id, address }, i) => {
     const rack = racks[i] ?? id;
     fs.mkdirSync(path.join(dir, id), { recursive: true });
-    const place = { listen: address, advertise: address, dc, rack, seeds };
-    const own = { id, ...place, dir: path.join(dir, id, "data") };
-    saveFile(settingsOf(dir, id), stringify({ ...settings, ...own }));
+    const location = { listen: address, advertise: address, dc, rack, seeds };
+    const own = { id, ...location, dir: path.join(dir, id, "data") };
+    saveFile(getSettingsPath(dir, id), stringify({ ...settings, ...own }));
     await startNodeProcess(dir, id, parent);
     return { id, dc, rack, capacity: 1 };
   });
@@ -523,33 +546,33 @@ export async function addNodes(
 }
 
 /** Deletes the data of a stopped node, as if its disk had been replaced. */
-export function loseData(dir: string, id: string): void {
+export function wipeNodeData(dir: string, id: string): void {
   fs.rmSync(path.join(dir, id, "data"), { recursive: true, force: true });
 }
 
 /** Kills a node and removes its folder. */
 export async function removeNode(dir: string, id: string): Promise<void> {
-  endNode(dir, id, "SIGKILL");
+  signalNode(dir, id, "SIGKILL");
   writeNodes(
     dir,
-    nodesIn(dir).filter((node) => node.id !== id),
+    readNodeList(dir).filter((node) => node.id !== id),
   );
   fs.rmSync(path.join(dir, id), { recursive: true, force: true });
 }
 
-const ASK_EVERY_MS = 50;
+const READY_POLL_INTERVAL_MS = 50;
 /**
  * Limits the wait, since nodes may need a long time to rebuild lost data, and can serve requests
  * meanwhile.
  */
-const TRIES = 200;
+const READY_POLLS_MAX = 200;
 
-type Part = Pick<StatusResponse, "lacking" | "unreached">;
+type NodeReadiness = Pick<StatusResponse, "lacking" | "unreached">;
 
 /**
  * The status assumed for a node that responds, but withholds details from clients without a token.
  */
-const UNTOLD: Part = { lacking: [], unreached: [] };
+const UNDISCLOSED_STATUS: NodeReadiness = { lacking: [], unreached: [] };
 
 /**
  * Waits until nodes that were started together can reach each other, and each has confirmed that it
@@ -559,34 +582,34 @@ const UNTOLD: Part = { lacking: [], unreached: [] };
  * @param hasEnded whether a node has exited, and so need not be waited for.
  * @returns one message per missing connection; empty if all nodes can reach each other.
  */
-export async function untilWhole(
+export async function waitForClusterReady(
   timer: Timer,
   nodes: readonly { readonly id: string; readonly address: string }[],
   hasEnded: (id: string) => boolean,
   signal?: AbortSignal,
 ): Promise<string[]> {
   const admins = nodes.map(({ address }) => new AdminClient(address, wallClockMs));
-  let apart: string[] = [];
-  for (let left = TRIES; left > 0 && signal?.aborted !== true; left--) {
-    const states = await Promise.all(admins.map(partOf));
-    apart = nodes.flatMap(({ id }, i) => {
+  let problems: string[] = [];
+  for (let left = READY_POLLS_MAX; left > 0 && signal?.aborted !== true; left--) {
+    const states = await Promise.all(admins.map(fetchReadiness));
+    problems = nodes.flatMap(({ id }, i) => {
       const state = states[i];
       if (state === undefined) return hasEnded(id) ? [] : [`${id} is not responding`];
       const missed = state.unreached.filter((other) => !hasEnded(other));
       return missed.map((other) => `${id} cannot reach ${other}`);
     });
-    const isWhole = states.every((state) => state === undefined || state.lacking.length === 0);
-    if (apart.length === 0 && isWhole) break;
-    await new Promise<void>((resolve) => void timer.after(ASK_EVERY_MS * 1e6, resolve));
+    const hasAllData = states.every((state) => state === undefined || state.lacking.length === 0);
+    if (problems.length === 0 && hasAllData) break;
+    await new Promise<void>((resolve) => void timer.after(READY_POLL_INTERVAL_MS * 1e6, resolve));
   }
   for (const admin of admins) admin.close();
-  return apart;
+  return problems;
 }
 
 /** Returns undefined if the node does not respond. */
-function partOf(admin: AdminClient): Promise<Part | undefined> {
+function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> {
   return admin.status().catch(({ code }: ClusterError) => {
-    return code === "CLUSTER_REFUSED" ? UNTOLD : undefined;
+    return code === "CLUSTER_REFUSED" ? UNDISCLOSED_STATUS : undefined;
   });
 }
 
@@ -594,7 +617,7 @@ function partOf(admin: AdminClient): Promise<Part | undefined> {
  * The most recent request from any node. Requests run one at a time, because concurrent requests
  * would choose the same ports.
  */
-let last: Promise<unknown> = Promise.resolve();
+let lastRequest: Promise<unknown> = Promise.resolve();
 
 /**
  * Starts and stops nodes at the request of a node's autoscaler (process-provider.ts), one request
@@ -603,7 +626,7 @@ let last: Promise<unknown> = Promise.resolve();
 export function serveProvider(child: ChildProcess, dir: string): void {
   const serve = async (request: ProviderRequest): Promise<readonly RingNode[]> => {
     if (!("stop" in request)) {
-      const onChild = (it: ChildProcess) => serveProvider(it, dir);
+      const onChild = (newChild: ChildProcess) => serveProvider(newChild, dir);
       return addNodes(dir, request.start, request.wish, { onChild });
     }
     await removeNode(dir, request.stop);
@@ -611,8 +634,8 @@ export function serveProvider(child: ChildProcess, dir: string): void {
   };
   child.on("message", (request: ProviderRequest) => {
     const { id } = request;
-    const done = last.then(() => serve(request));
-    last = done.catch(() => {});
+    const done = lastRequest.then(() => serve(request));
+    lastRequest = done.catch(() => {});
     done.then(
       (nodes) => child.send({ id, nodes } satisfies ProviderReply),
       (error: Error) => child.send({ id, error: error.message } satisfies ProviderReply),

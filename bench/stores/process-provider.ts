@@ -16,29 +16,29 @@ export interface ProviderReply {
 }
 
 /** Returns undefined if this process has no IPC channel to its parent. */
-export function parentProvider(): Provider | undefined {
+export function createParentProvider(): Provider | undefined {
   if (process.send === undefined) return undefined;
   const waiting = new Map<number, PromiseWithResolvers<readonly RingNode[]>>();
-  let asked = 0;
+  let lastRequestId = 0;
   process.on("message", ({ id, nodes = [], error }: ProviderReply) => {
     if (error === undefined) waiting.get(id)?.resolve(nodes);
     else waiting.get(id)?.reject(new Error(error));
     waiting.delete(id);
   });
   process.on("disconnect", () => {
-    for (const each of waiting.values())
-      each.reject(new Error("the parent process that starts nodes has disconnected"));
+    for (const pending of waiting.values())
+      pending.reject(new Error("the parent process that starts nodes has disconnected"));
   });
   // The channel must not keep the node alive.
   process.channel?.unref();
-  const ask = (request: object): Promise<readonly RingNode[]> => {
-    const answer = Promise.withResolvers<readonly RingNode[]>();
-    waiting.set(++asked, answer);
-    process.send!({ id: asked, ...request });
-    return answer.promise;
+  const sendRequest = (request: object): Promise<readonly RingNode[]> => {
+    const response = Promise.withResolvers<readonly RingNode[]>();
+    waiting.set(++lastRequestId, response);
+    process.send!({ id: lastRequestId, ...request });
+    return response.promise;
   };
   return {
-    start: (count, wish) => ask({ start: count, wish }),
-    stop: async (node) => void (await ask({ stop: node })),
+    start: (count, placement) => sendRequest({ start: count, wish: placement }),
+    stop: async (node) => void (await sendRequest({ stop: node })),
   };
 }

@@ -3,62 +3,66 @@
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import type { Connection } from "../../cluster/transport/grpc/connect.ts";
 import type { Capabilities } from "../../engines/engine.ts";
-import type { OtherMeasured, StoreModule, WatchedEvent } from "../measure/store.ts";
+import type { NonEngineStore, StoreModule, WatchedEvent } from "../measure/store.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
-import { ringbenchVersion } from "../system/package-info.ts";
-import { AskingClient } from "./cluster-client.ts";
+import { getRingbenchVersion } from "../system/package-info.ts";
+import { ClusterStoreClient } from "./cluster-client.ts";
+import { createExternalMeasuredStore } from "./external-store.ts";
 import {
-  clusterLabel,
-  clusterSettings,
+  formatClusterLabel,
   type MeasuredCluster,
-  totalOf,
+  sumCentreCounts,
+  toClusterSettings,
 } from "./measured-cluster.ts";
-import { measuredElsewhere } from "./measured-elsewhere.ts";
 
 /** Converts lost and restored connections to nodes into events of the store. */
 export class PeerEvents {
   onEvent: (event: WatchedEvent) => void = () => {};
-  readonly #away = new Map<string, number>();
-  #count = 0;
+  readonly #outageIdByNode = new Map<string, number>();
+  #lastOutageId = 0;
 
   /** Callback for `connect`. */
-  readonly onPeer = (node: string, isThere: boolean): void => {
-    if (!isThere && this.#away.has(node)) return;
-    const id = isThere ? this.#away.get(node) : ++this.#count;
+  readonly onPeer = (node: string, isConnected: boolean): void => {
+    if (!isConnected && this.#outageIdByNode.has(node)) return;
+    const id = isConnected ? this.#outageIdByNode.get(node) : ++this.#lastOutageId;
     if (id === undefined) return;
-    if (isThere) this.#away.delete(node);
-    else this.#away.set(node, id);
-    const phase = isThere ? "end" : "begin";
+    if (isConnected) this.#outageIdByNode.delete(node);
+    else this.#outageIdByNode.set(node, id);
+    const phase = isConnected ? "end" : "begin";
     this.onEvent({ kind: "node-away", phase, id, detail: `this client cannot reach ${node}` });
   };
 }
 
 /**
- * @param connections one for each data centre with clients (`clientCentres`).
+ * @param connections one for each data centre with clients (`listClientCentres`).
  * @param cluster settings for requests, with the running cluster's node count, N and conflict mode.
  */
-export function remoteClusterModule(
+export function createRemoteClusterModule(
   connections: readonly Connection[],
   keyspace: Keyspace,
   cluster: MeasuredCluster,
   peers: PeerEvents,
   oracle?: StalenessOracle,
-): StoreModule<OtherMeasured> {
-  const supports = supportsOf(keyspace);
+): StoreModule<NonEngineStore> {
+  const supports = computeCapabilities(keyspace);
   return {
-    name: clusterLabel("cluster", cluster),
-    version: ringbenchVersion,
+    name: formatClusterLabel("cluster", cluster),
+    version: getRingbenchVersion,
     supports,
-    notes: [`${totalOf(cluster.nodes)} nodes, each in its own process, accessed over gRPC streams`],
-    cluster: clusterSettings(cluster),
+    notes: [
+      `${sumCentreCounts(cluster.nodes)} nodes, each in its own ` +
+        "process, accessed over gRPC streams",
+    ],
+    cluster: toClusterSettings(cluster),
     open: async ({ onEvent }) => {
       // The cast is safe: the run's event listeners accept any kind of event, not only engine
       // events.
       peers.onEvent = onEvent as (event: WatchedEvent) => void;
-      return measuredElsewhere({
+      return createExternalMeasuredStore({
         supports,
         oracle,
-        clients: () => connections.map(({ client }) => new AskingClient(client, keyspace, cluster)),
+        clients: () =>
+          connections.map(({ client }) => new ClusterStoreClient(client, keyspace, cluster)),
         close: async () => {
           for (const connection of connections) connection.close();
         },
@@ -67,7 +71,12 @@ export function remoteClusterModule(
   };
 }
 
-function supportsOf({ conflicts, durability, keyBytesMax, valueBytesMax }: Keyspace): Capabilities {
+function computeCapabilities({
+  conflicts,
+  durability,
+  keyBytesMax,
+  valueBytesMax,
+}: Keyspace): Capabilities {
   return {
     durability: [durability],
     scan: conflicts !== "linearizable",

@@ -31,14 +31,14 @@ export function sumStats(all: readonly EngineStats[]): EngineStats {
   const sums: Sums = {};
   for (const stats of all) {
     for (const name of SUMS) {
-      const figure = stats[name];
-      if (figure !== undefined) sums[name] = (sums[name] ?? 0) + figure;
+      const value = stats[name];
+      if (value !== undefined) sums[name] = (sums[name] ?? 0) + value;
     }
     for (const name of SUMS_BY_PART) {
       const parts = stats[name];
       if (parts === undefined) continue;
       const sum: Record<string, number> = { ...sums[name] };
-      for (const [part, figure] of Object.entries(parts)) sum[part] = (sum[part] ?? 0) + figure;
+      for (const [part, value] of Object.entries(parts)) sum[part] = (sum[part] ?? 0) + value;
       sums[name] = sum;
     }
   }

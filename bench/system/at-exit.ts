@@ -11,11 +11,11 @@ const callbacks = new Set<() => void>();
  */
 export function atExit(callback: () => void): () => void {
   // Wrap the callback, because the same function may be registered twice.
-  const own = () => callback();
+  const wrapper = () => callback();
   if (callbacks.size === 0) process.on("exit", runAll);
-  callbacks.add(own);
+  callbacks.add(wrapper);
   return () => {
-    if (callbacks.delete(own) && callbacks.size === 0) process.off("exit", runAll);
+    if (callbacks.delete(wrapper) && callbacks.size === 0) process.off("exit", runAll);
   };
 }
 

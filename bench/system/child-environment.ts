@@ -6,10 +6,12 @@ const HUGE_PAGES = "glibc.malloc.hugetlb";
 const INPUT_TYPE = /(?<=^|\s)--input[-_]type(?:=|\s+)\S+/g;
 
 /** Returns a copy of the environment, adjusted for child processes. */
-export function childEnvironment(given: NodeJS.ProcessEnv = process.env): NodeJS.ProcessEnv {
+export function createChildEnvironment(
+  parentEnv: NodeJS.ProcessEnv = process.env,
+): NodeJS.ProcessEnv {
   // Under `node --watch`, this variable makes a child send Node's internal messages over our IPC
   // channel.
-  const { WATCH_REPORT_DEPENDENCIES: _, ...env } = given;
+  const { WATCH_REPORT_DEPENDENCIES: _, ...env } = parentEnv;
   // Without huge pages, lookups in a large store spend more time on TLB misses than on the data.
   // glibc reads the setting when a process starts. A value set by the user is kept.
   const { GLIBC_TUNABLES: tunables = "" } = env;

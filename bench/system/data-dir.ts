@@ -4,12 +4,12 @@
 import fs from "node:fs";
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
-import { removeAtEnd } from "./reaper.ts";
+import { removeOnExit } from "./reaper.ts";
 import { removeFolders } from "./resources.ts";
 
-const NAME = /^ringbench-data-(?:(\d+)-)?\w{6}$/;
+const DATA_DIR_NAME = /^ringbench-data-(?:(\d+)-)?\w{6}$/;
 
-const open = new Set<DataDir>();
+const openDirs = new Set<DataDir>();
 
 export class DataDir {
   readonly path: string;
@@ -27,7 +27,7 @@ export class DataDir {
     const absolute = path.resolve(parent);
     // When concurrent runs share a parent directory, the first run creates it and the last must
     // remove it.
-    const shared = [...open]
+    const shared = [...openDirs]
       .flatMap((other) => other.#parents)
       .filter((dir) => `${absolute}${path.sep}`.startsWith(`${dir}${path.sep}`));
     this.#parents = [...new Set([...shared, ...makeFolders(absolute)])];
@@ -37,8 +37,8 @@ export class DataDir {
     } catch (cause) {
       throw ioError(cause, `cannot create a data directory in ${absolute}`);
     }
-    this.#release = removeAtEnd({ kind: "folder", path: this.path, parents: this.#parents });
-    open.add(this);
+    this.#release = removeOnExit({ kind: "folder", path: this.path, parents: this.#parents });
+    openDirs.add(this);
   }
 
   /**
@@ -54,12 +54,12 @@ export class DataDir {
   /**
    * Lets other users traverse the directory but not list it, for servers that run as another user.
    */
-  letThrough(): void {
+  allowTraversal(): void {
     fs.chmodSync(this.path, 0o711);
   }
 
   close(): void {
-    open.delete(this);
+    openDirs.delete(this);
     fs.rmSync(this.path, { recursive: true, force: true });
     removeFolders(this.#parents);
     this.#release();
@@ -73,21 +73,25 @@ export class DataDir {
  */
 export function makeFolders(dir: string): string[] {
   const missing: string[] = [];
-  for (let each = path.resolve(dir); !fs.existsSync(each); each = path.dirname(each)) {
-    missing.unshift(each);
+  for (
+    let ancestor = path.resolve(dir);
+    !fs.existsSync(ancestor);
+    ancestor = path.dirname(ancestor)
+  ) {
+    missing.unshift(ancestor);
   }
-  const made: string[] = [];
+  const created: string[] = [];
   try {
-    for (const each of missing) if (makeOne(each)) made.push(each);
+    for (const ancestor of missing) if (tryMakeFolder(ancestor)) created.push(ancestor);
   } catch (cause) {
-    removeFolders(made);
+    removeFolders(created);
     throw ioError(cause, `cannot create the directory ${dir}`);
   }
-  return made;
+  return created;
 }
 
 /** Creates one directory. Returns false if another process has just created it. */
-function makeOne(dir: string): boolean {
+function tryMakeFolder(dir: string): boolean {
   try {
     fs.mkdirSync(dir);
     return true;
@@ -101,20 +105,20 @@ function makeOne(dir: string): boolean {
  * Finds the data directories of killed runs in `parent`. Also searches its immediate
  * subdirectories, because a run's data may be stored next to its report.
  */
-export function leftoverDataDirs(parent: string): string[] {
-  const left: string[] = [];
-  for (const name of folderNames(parent)) {
+export function findLeftoverDataDirs(parent: string): string[] {
+  const leftovers: string[] = [];
+  for (const name of listFolderNames(parent)) {
     const dir = path.join(parent, name);
-    if (isLeftover(name)) left.push(dir);
-    else if (!NAME.test(name)) {
-      const inside = folderNames(dir).filter(isLeftover);
-      left.push(...inside.map((each) => path.join(dir, each)));
+    if (isLeftover(name)) leftovers.push(dir);
+    else if (!DATA_DIR_NAME.test(name)) {
+      const inside = listFolderNames(dir).filter(isLeftover);
+      leftovers.push(...inside.map((child) => path.join(dir, child)));
     }
   }
-  return left;
+  return leftovers;
 }
 
-function folderNames(dir: string): string[] {
+function listFolderNames(dir: string): string[] {
   try {
     const entries = fs.readdirSync(dir, { withFileTypes: true });
     return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
@@ -124,7 +128,7 @@ function folderNames(dir: string): string[] {
 }
 
 function isLeftover(name: string): boolean {
-  const match = NAME.exec(name);
+  const match = DATA_DIR_NAME.exec(name);
   return match !== null && (match[1] === undefined || !isRunning(Number(match[1])));
 }
 

@@ -3,8 +3,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
-import { shellWord } from "../../reports/text/format.ts";
-import { leftoverDataDirs, makeFolders } from "./data-dir.ts";
+import { quoteShellArg } from "../../reports/text/format.ts";
+import { findLeftoverDataDirs, makeFolders } from "./data-dir.ts";
 import { removeFolders } from "./resources.ts";
 import type { WarningSink } from "./usage.ts";
 import { UsageError } from "./usage.ts";
@@ -13,7 +13,7 @@ import { UsageError } from "./usage.ts";
  * Resolves a result file, or a directory that contains one, to the path of the file. Throws
  * UsageError if the directory has no result.json.
  */
-export function resultFile(given: string): string {
+export function resolveResultFile(given: string): string {
   // For a missing file, the reader reports the error.
   if (!fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) return given;
   const file = path.join(given, "result.json");
@@ -28,27 +28,27 @@ export function resultFile(given: string): string {
 export function checkFolder(flag: string, given: string | undefined): void {
   if (given === undefined) return;
   checkNoFile(flag, given);
-  let made: readonly string[] = [];
+  let created: readonly string[] = [];
   try {
-    made = makeFolders(given);
+    created = makeFolders(given);
     // Test by creating a directory, because `access` checks the real user ID whereas writes use the
     // effective one. An engine that is using this directory ignores names that end in ".tmp".
-    const trial = path.join(given, `ringbench-${process.pid}.tmp`);
-    fs.mkdirSync(trial);
-    fs.rmdirSync(trial);
+    const probeDir = path.join(given, `ringbench-${process.pid}.tmp`);
+    fs.mkdirSync(probeDir);
+    fs.rmdirSync(probeDir);
   } catch (error) {
-    const { code, message } = systemError(error);
+    const { code, message } = unwrapSystemError(error);
     throw new UsageError(
       `cannot write to ${flag} ${given} (${code ?? message}); choose another directory, or ` +
         "check its permissions and the disk",
     );
   } finally {
-    removeFolders(made);
+    removeFolders(created);
   }
 }
 
 /** Returns the underlying operating system error, which may be wrapped in another error. */
-function systemError(error: unknown): NodeJS.ErrnoException {
+function unwrapSystemError(error: unknown): NodeJS.ErrnoException {
   const { cause } = error as Error;
   return (cause instanceof Error ? cause : error) as NodeJS.ErrnoException;
 }
@@ -64,18 +64,22 @@ export function checkDataFolder(
 ): string {
   checkFolder(flag, given ?? "results");
   const parent = path.resolve(given ?? "results");
-  warnOfLeftovers(context, parent);
+  warnAboutLeftovers(context, parent);
   return parent;
 }
 
 /** Prints a one-line warning if killed runs have left data in the directory. */
-export function warnOfLeftovers(context: WarningSink, parent: string): void {
-  const left = leftoverDataDirs(parent);
-  if (left.length === 0) return;
-  const [what, them] =
-    left.length === 1 ? ["a data directory", "it"] : [`${left.length} data directories`, "them"];
-  const words = left.map((dir) => shellWord(path.relative("", dir)));
-  context.warn(`found ${what} left by a killed run; to remove ${them}: rm -r ${words.join(" ")}`);
+export function warnAboutLeftovers(context: WarningSink, parent: string): void {
+  const leftovers = findLeftoverDataDirs(parent);
+  if (leftovers.length === 0) return;
+  const [description, pronoun] =
+    leftovers.length === 1
+      ? ["a data directory", "it"]
+      : [`${leftovers.length} data directories`, "them"];
+  const args = leftovers.map((dir) => quoteShellArg(path.relative("", dir)));
+  context.warn(
+    `found ${description} left by a killed run; to remove ${pronoun}: rm -r ${args.join(" ")}`,
+  );
 }
 
 function checkNoFile(flag: string, given: string): void {
@@ -83,8 +87,8 @@ function checkNoFile(flag: string, given: string): void {
     const found = fs.statSync(dir, { throwIfNoEntry: false });
     if (found?.isDirectory() || dir === path.dirname(dir)) return;
     if (found === undefined) continue;
-    const what = dir === path.resolve(given) ? "it" : dir;
-    throw new UsageError(`cannot use ${flag} ${given} as a directory: ${what} is a file`);
+    const culprit = dir === path.resolve(given) ? "it" : dir;
+    throw new UsageError(`cannot use ${flag} ${given} as a directory: ${culprit} is a file`);
   }
 }
 
@@ -98,8 +102,8 @@ export function checkReadable(dir: string): void {
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code !== "EACCES" && code !== "EPERM") return;
-    const what = `cannot read ${dir} (${code}); run the command as the owner of the directory`;
-    throw new EngineError("ENGINE_IO", what, { cause: error });
+    const message = `cannot read ${dir} (${code}); run the command as the owner of the directory`;
+    throw new EngineError("ENGINE_IO", message, { cause: error });
   }
 }
 
@@ -116,21 +120,21 @@ export function checkReportFolder(given: string | undefined): void {
 }
 
 /** Throws UsageError when the file cannot be written. */
-export function checkOutputFile(what: string, given: string | undefined): void {
+export function checkOutputFile(label: string, given: string | undefined): void {
   if (given === undefined) return;
   if (fs.statSync(given, { throwIfNoEntry: false })?.isDirectory()) {
-    throw new UsageError(`cannot write ${what} ${given}: it is a directory`);
+    throw new UsageError(`cannot write ${label} ${given}: it is a directory`);
   }
   const dir = path.dirname(path.resolve(given));
   if (fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory()) return;
-  throw new UsageError(`cannot write ${what} ${given}: the directory ${dir} does not exist`);
+  throw new UsageError(`cannot write ${label} ${given}: the directory ${dir} does not exist`);
 }
 
 /**
  * Sends SIGTERM to this process when stdin closes. That shuts it down gracefully, or immediately if
  * it is still starting up.
  */
-export function endWithInput(): void {
+export function exitWhenStdinCloses(): void {
   const { stdin } = process;
   stdin.once("end", () => process.kill(process.pid, "SIGTERM"));
   stdin.resume();

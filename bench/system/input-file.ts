@@ -3,7 +3,7 @@
 import { isUtf8 } from "node:buffer";
 import fs from "node:fs";
 import path from "node:path";
-import { shellWord } from "../../reports/text/format.ts";
+import { quoteShellArg } from "../../reports/text/format.ts";
 import { UsageError } from "./usage.ts";
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -21,8 +21,8 @@ const REASONS: Readonly<Record<string, string>> = {
  *
  * @param otherwise the encoding to assume instead of throwing, if the file format defines one
  */
-export function readInput(file: string, otherwise?: "latin1"): string {
-  return readAs(file, (bytes) => decodeText(bytes, otherwise));
+export function readInput(file: string, fallbackEncoding?: "latin1"): string {
+  return readAndDecode(file, (bytes) => decodeText(bytes, fallbackEncoding));
 }
 
 /**
@@ -30,30 +30,30 @@ export function readInput(file: string, otherwise?: "latin1"): string {
  * a string.
  */
 export function readInputBytes(file: string): Buffer {
-  return readAs(file, toUtf8);
+  return readAndDecode(file, toUtf8);
 }
 
-function readAs<T>(file: string, decode: (bytes: Buffer) => T): T {
+function readAndDecode<T>(file: string, decode: (bytes: Buffer) => T): T {
   try {
     return decode(fs.readFileSync(file));
   } catch (error) {
-    if (error instanceof NoTextError) {
-      throw new UsageError(`${file} ${error.message}${cureOf(error, file)}`);
+    if (error instanceof NotTextError) {
+      throw new UsageError(`${file} ${error.message}${formatConversionAdvice(error, file)}`);
     }
     const { code } = error as NodeJS.ErrnoException;
     throw new UsageError(`cannot read ${file}: ${REASONS[code ?? ""] ?? code ?? String(error)}`);
   }
 }
 
-function cureOf({ isOtherEncoding }: NoTextError, file: string): string {
+function formatConversionAdvice({ isOtherEncoding }: NotTextError, file: string): string {
   if (!isOtherEncoding) return "";
-  const words = [shellWord(file), ">", `utf8-${shellWord(path.basename(file))}`].join(" ");
-  const command = `iconv -f WINDOWS-1252 -t UTF-8 ${words}`;
+  const args = [quoteShellArg(file), ">", `utf8-${quoteShellArg(path.basename(file))}`].join(" ");
+  const command = `iconv -f WINDOWS-1252 -t UTF-8 ${args}`;
   return `; save it as UTF-8, or convert it from its current encoding, for example: ${command}`;
 }
 
 /** The bytes cannot be decoded as text. The message is phrased to follow the file name. */
-class NoTextError extends Error {
+class NotTextError extends Error {
   /** Whether saving the text in another encoding would help. */
   readonly isOtherEncoding: boolean;
 
@@ -84,30 +84,30 @@ const SIGNATURES: readonly (readonly [magic: string, message: string])[] = [
  *  3. Other encodings are rejected, with the position of the invalid byte. They are not guessed,
  *     because a wrong code page could make two different keys equal.
  *
- * @throws NoTextError, or Node's ERR_STRING_TOO_LONG
+ * @throws NotTextError, or Node's ERR_STRING_TOO_LONG
  */
-function decodeText(bytes: Buffer, otherwise?: "latin1"): string {
-  const text = toUtf8(bytes, otherwise).toString();
+function decodeText(bytes: Buffer, fallbackEncoding?: "latin1"): string {
+  const text = toUtf8(bytes, fallbackEncoding).toString();
   return text.includes("\r") ? text.replace(/\r\n?/g, "\n") : text;
 }
 
-/** Converts to UTF-8 without a byte-order mark; line endings are unchanged. @throws NoTextError */
-function toUtf8(bytes: Buffer, otherwise?: "latin1"): Buffer {
+/** Converts to UTF-8 without a byte-order mark; line endings are unchanged. @throws NotTextError */
+function toUtf8(bytes: Buffer, fallbackEncoding?: "latin1"): Buffer {
   const start = bytes.toString("hex", 0, 4);
   const signature = SIGNATURES.find(([begin]) => start.startsWith(begin));
-  if (signature !== undefined) throw new NoTextError(signature[1], false);
-  const utf16 = utf16Of(bytes);
+  if (signature !== undefined) throw new NotTextError(signature[1], false);
+  const utf16 = detectUtf16(bytes);
   if (utf16 !== undefined) return Buffer.from(decodeUtf16(bytes, utf16));
   const zero = bytes.indexOf(0);
-  if (zero >= 0) throw notUtf8(bytes, zero);
+  if (zero >= 0) throw createNotUtf8Error(bytes, zero);
   if (!isUtf8(bytes)) {
-    if (otherwise !== undefined) return Buffer.from(bytes.toString(otherwise));
-    throw notUtf8(bytes, firstInvalid(bytes));
+    if (fallbackEncoding !== undefined) return Buffer.from(bytes.toString(fallbackEncoding));
+    throw createNotUtf8Error(bytes, findFirstInvalidByte(bytes));
   }
   return start.startsWith("efbbbf") ? bytes.subarray(3) : bytes;
 }
 
-function utf16Of([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+function detectUtf16([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
   if (first === undefined || second === undefined) return undefined;
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
@@ -122,13 +122,13 @@ function decodeUtf16(bytes: Buffer, encoding: string): string {
     if ((error as NodeJS.ErrnoException).code !== "ERR_ENCODING_INVALID_ENCODED_DATA") throw error;
   }
   if (text !== undefined && !text.includes("\0")) return text;
-  throw new NoTextError(
+  throw new NotTextError(
     `starts as ${encoding.toUpperCase()} but contains invalid data; save it again as UTF-8`,
     false,
   );
 }
 
-function notUtf8(bytes: Buffer, at: number): NoTextError {
+function createNotUtf8Error(bytes: Buffer, at: number): NotTextError {
   let line = 1;
   let lineStart = 0;
   for (let i = 0; i < at; i++) {
@@ -139,23 +139,23 @@ function notUtf8(bytes: Buffer, at: number): NoTextError {
   }
   const byte = `0x${bytes.toString("hex", at, at + 1)}`;
   const where = `line ${line} has the byte ${byte} at position ${at - lineStart + 1}`;
-  return new NoTextError(`is not UTF-8: ${where}`, true);
+  return new NotTextError(`is not UTF-8: ${where}`, true);
 }
 
 /** Returns the offset of the first invalid byte. The input must be invalid UTF-8. */
-function firstInvalid(bytes: Buffer): number {
+function findFirstInvalidByte(bytes: Buffer): number {
   // A line feed byte never occurs inside a multi-byte character, so the search can proceed line by
   // line.
-  const endOf = (start: number) => {
+  const findLineEnd = (start: number) => {
     const found = bytes.indexOf(LINE_FEED, start);
     return found < 0 ? bytes.length : found;
   };
   let start = 0;
-  while (isUtf8(bytes.subarray(start, endOf(start)))) start = endOf(start) + 1;
-  const line = bytes.toString("utf8", start, endOf(start));
+  while (isUtf8(bytes.subarray(start, findLineEnd(start)))) start = findLineEnd(start) + 1;
+  const line = bytes.toString("utf8", start, findLineEnd(start));
   for (let at = line.indexOf("\ufffd"); ; at = line.indexOf("\ufffd", at + 1)) {
-    const place = start + Buffer.byteLength(line.slice(0, at));
+    const offset = start + Buffer.byteLength(line.slice(0, at));
     // The text may contain the replacement character itself.
-    if (bytes.toString("hex", place, place + 3) !== "efbfbd") return place;
+    if (bytes.toString("hex", offset, offset + 3) !== "efbfbd") return offset;
   }
 }

@@ -9,14 +9,14 @@
 import fs from "node:fs";
 import path from "node:path";
 import { isRunning } from "./data-dir.ts";
-import { removeAtEnd } from "./reaper.ts";
+import { removeOnExit } from "./reaper.ts";
 import { tryRemove } from "./resources.ts";
 import { UsageError } from "./usage.ts";
 
 const ROOT = "/sys/fs/cgroup";
 
 /** The parent directory and the control file names for one version of the cgroup interface. */
-interface Version {
+interface CgroupLayout {
   readonly parent: string;
   readonly limit: string;
   readonly peak: string;
@@ -35,11 +35,11 @@ const GROUP_NAME = /^ringbench-(\d+)-\d+/;
  */
 export const RUNNER_GROUP = "ringbench-runner";
 
-function versionTwo(): Version | undefined {
+function findV2Layout(): CgroupLayout | undefined {
   // An earlier command may have moved the shell into the leaf.
-  const own = ownGroup("")?.replace(new RegExp(`/${RUNNER_GROUP}$`), "/");
-  if (own === undefined) return undefined;
-  const parent = [path.join(ROOT, own), path.join(ROOT, "unified", own)].find((dir) =>
+  const ownPath = readOwnGroup("")?.replace(new RegExp(`/${RUNNER_GROUP}$`), "/");
+  if (ownPath === undefined) return undefined;
+  const parent = [path.join(ROOT, ownPath), path.join(ROOT, "unified", ownPath)].find((dir) =>
     readText(path.join(dir, "cgroup.controllers")).split(/\s/).includes("memory"),
   );
   if (parent === undefined || !isWritable(parent)) return undefined;
@@ -52,10 +52,10 @@ function versionTwo(): Version | undefined {
   };
 }
 
-function versionOne(): Version | undefined {
-  const own = ownGroup("memory");
-  if (own === undefined) return undefined;
-  const parent = path.join(ROOT, "memory", own);
+function findV1Layout(): CgroupLayout | undefined {
+  const ownPath = readOwnGroup("memory");
+  if (ownPath === undefined) return undefined;
+  const parent = path.join(ROOT, "memory", ownPath);
   if (!fs.existsSync(path.join(parent, "memory.limit_in_bytes")) || !isWritable(parent)) {
     return undefined;
   }
@@ -72,7 +72,7 @@ function versionOne(): Version | undefined {
  * Returns the path of this process's cgroup for a v1 controller, or its v2 cgroup if `controller`
  * is "".
  */
-function ownGroup(controller: string): string | undefined {
+function readOwnGroup(controller: string): string | undefined {
   for (const line of readText("/proc/self/cgroup").split("\n")) {
     const [, controllers, group] = /^\d+:([^:]*):(.*)$/.exec(line) ?? [];
     if (controllers === undefined || group === undefined) continue;
@@ -84,16 +84,16 @@ function ownGroup(controller: string): string | undefined {
 }
 
 /** Finds where this process can create cgroups without first moving to another cgroup. */
-function ownVersion(): Version | undefined {
-  const found = versionTwo();
-  if (found === undefined) return versionOne();
+function findUsableLayout(): CgroupLayout | undefined {
+  const found = findV2Layout();
+  if (found === undefined) return findV1Layout();
   const enabled = readText(path.join(found.parent, "cgroup.subtree_control"));
   return enabled.split(/\s/).includes("memory") ? found : undefined;
 }
 
 /** Returns this process's v2 cgroup, if it is writable and has the memory controller. */
 export function findDelegatedGroup(): string | undefined {
-  return versionTwo()?.parent;
+  return findV2Layout()?.parent;
 }
 
 /**
@@ -102,7 +102,7 @@ export function findDelegatedGroup(): string | undefined {
  *
  * @param found where to create cgroups; by default, the location available to this process
  */
-export function canLimitMemory(found = ownVersion()): boolean {
+export function canLimitMemory(found = findUsableLayout()): boolean {
   if (found !== undefined) removeLeftovers(found.parent);
   return found !== undefined;
 }
@@ -116,59 +116,59 @@ export function checkCanLimitMemory(): void {
 let created = 0;
 
 export class MemoryGroup {
-  readonly #version: Version;
+  readonly #layout: CgroupLayout;
   readonly #dir: string;
   readonly #release: () => void;
   #limitBytes = Number.POSITIVE_INFINITY;
 
   /** Throws UsageError if this process cannot create cgroups. */
   constructor(limitBytes: number) {
-    const found = ownVersion();
+    const found = findUsableLayout();
     if (found === undefined) throw new UsageError(explainNoLimit());
-    this.#version = found;
+    this.#layout = found;
     this.#dir = createGroup(found.parent);
-    this.#release = removeAtEnd({ kind: "controlGroup", path: this.#dir });
+    this.#release = removeOnExit({ kind: "controlGroup", path: this.#dir });
     this.limit(limitBytes);
   }
 
   /** Changes the limit. The cgroup must have no processes. */
   limit(bytes: number): void {
-    const { limit, noSwap } = this.#version;
+    const { limit, noSwap } = this.#layout;
     // The memory-plus-swap limit must never be below the memory limit, so the write order matters.
     // Kernels without swap support do not have the swap files.
-    const all = [...Object.entries(noSwap(bytes)), [limit, String(bytes)] as const];
-    for (const [file, text] of bytes < this.#limitBytes ? all.reverse() : all) {
-      const place = path.join(this.#dir, file);
-      if (fs.existsSync(place)) fs.writeFileSync(place, text);
+    const writes = [...Object.entries(noSwap(bytes)), [limit, String(bytes)] as const];
+    for (const [file, text] of bytes < this.#limitBytes ? writes.reverse() : writes) {
+      const filePath = path.join(this.#dir, file);
+      if (fs.existsSync(filePath)) fs.writeFileSync(filePath, text);
     }
     this.#limitBytes = bytes;
   }
 
   /** Wraps a command so that it joins the cgroup before it opens any file. */
-  enter(command: readonly string[]): string[] {
-    const within = 'echo $$ > "$0" && exec "$@"';
-    return ["/bin/sh", "-c", within, procsOf(this.#dir), ...command];
+  wrapCommand(command: readonly string[]): string[] {
+    const joinScript = 'echo $$ > "$0" && exec "$@"';
+    return ["/bin/sh", "-c", joinScript, getProcsFile(this.#dir), ...command];
   }
 
   /** Moves a process into the cgroup. Children that it starts later inherit the cgroup. */
   add(pid: number): void {
-    fs.writeFileSync(procsOf(this.#dir), String(pid));
+    fs.writeFileSync(getProcsFile(this.#dir), String(pid));
   }
 
   /**
    * Returns an explanation if the kernel has killed a process in the cgroup for exceeding the
    * limit.
    */
-  whyKilled(who = "it"): string | undefined {
-    const events = readText(path.join(this.#dir, this.#version.events));
+  describeOomKill(processName = "it"): string | undefined {
+    const events = readText(path.join(this.#dir, this.#layout.events));
     if (!/^oom_kill [1-9]/m.test(events)) return undefined;
     const limit = `${Math.floor(this.#limitBytes / 2 ** 20)} MiB`;
-    return `${who} exceeded its memory limit of ${limit}; raise the limit`;
+    return `${processName} exceeded its memory limit of ${limit}; raise the limit`;
   }
 
   /** Returns the peak memory usage so far in bytes, including the page cache. */
-  peakBytes(): number {
-    return Number(readText(path.join(this.#dir, this.#version.peak)));
+  readPeakBytes(): number {
+    return Number(readText(path.join(this.#dir, this.#layout.peak)));
   }
 
   /**
@@ -194,7 +194,7 @@ export class MemoryGroups {
    * Returns the cgroup of a named process, creating it on first use. A restarted process gets the
    * same cgroup.
    */
-  of(name: string): MemoryGroup | undefined {
+  getOrCreate(name: string): MemoryGroup | undefined {
     if (this.#limitBytes === undefined) return undefined;
     const group = this.#groups.get(name) ?? new MemoryGroup(this.#limitBytes);
     this.#groups.set(name, group);
@@ -204,8 +204,8 @@ export class MemoryGroups {
   /**
    * Returns an explanation if the kernel has killed one of the processes for exceeding its limit.
    */
-  whyKilled(): string | undefined {
-    return [...this.#groups].map(([name, group]) => group.whyKilled(name)).find(Boolean);
+  describeOomKill(): string | undefined {
+    return [...this.#groups].map(([name, group]) => group.describeOomKill(name)).find(Boolean);
   }
 
   close(): void {
@@ -237,7 +237,7 @@ const NO_PERMISSION =
   "run as root, or in a systemd user session where `systemd-run --user --scope true` works; " +
   "in a container, the control groups must be writable (see docs/container.md)";
 
-function procsOf(dir: string): string {
+function getProcsFile(dir: string): string {
   return path.join(dir, "cgroup.procs");
 }
 

@@ -12,18 +12,18 @@ interface PackageInfo {
   readonly version: string;
 }
 
-let found: PackageInfo | undefined;
+let cachedInfo: PackageInfo | undefined;
 
-function packageInfo(): PackageInfo {
-  if (found !== undefined) return found;
+function getPackageInfo(): PackageInfo {
+  if (cachedInfo !== undefined) return cachedInfo;
   // The sources are one level deeper in the published package than in a repository.
   for (let dir = import.meta.dirname; ; dir = path.dirname(dir)) {
     const file = path.join(dir, "package.json");
     if (fs.existsSync(file)) {
       const { name, version } = JSON.parse(fs.readFileSync(file, "utf8")) as PackageJson;
       if (name === NAME) {
-        found = { dir, version: version ?? "0.0.0" };
-        return found;
+        cachedInfo = { dir, version: version ?? "0.0.0" };
+        return cachedInfo;
       }
     }
     if (dir === path.dirname(dir)) return { dir: import.meta.dirname, version: "0.0.0" };
@@ -39,21 +39,21 @@ interface PackageJson {
  * Returns the directory that contains package.json: a clone of the repository, or the installed
  * package.
  */
-export function packageDir(): string {
-  return packageInfo().dir;
+export function getPackageDir(): string {
+  return getPackageInfo().dir;
 }
 
-export function ringbenchVersion(): string {
-  return packageInfo().version;
+export function getRingbenchVersion(): string {
+  return getPackageInfo().version;
 }
 
 /**
  * Replaces each `docs/x.md` in the text with the page's actual path, which is relative if the page
  * is under the current directory.
  */
-export function withPagePaths(text: string): string {
+export function resolveDocPaths(text: string): string {
   return text.replaceAll(/\bdocs\/[\w-]+\.md\b/g, (page) => {
-    const file = path.join(packageInfo().dir, page);
+    const file = path.join(getPackageInfo().dir, page);
     const fromHere = path.relative(process.cwd(), file);
     return fromHere.startsWith("..") ? file : fromHere;
   });
@@ -77,7 +77,7 @@ const states = new Map<string, GitState>();
  *
  * @param dir the root of the repository; by default, the directory of this package
  */
-export function gitState(dir = packageInfo().dir): GitState {
+export function getGitState(dir = getPackageInfo().dir): GitState {
   const state = states.get(dir) ?? readGitState(dir);
   states.set(dir, state);
   return state;
@@ -86,8 +86,8 @@ export function gitState(dir = packageInfo().dir): GitState {
 function readGitState(dir: string): GitState {
   if (!fs.existsSync(path.join(dir, ".git"))) return {};
   try {
-    const git = (...words: string[]) =>
-      execFileSync("git", words, {
+    const git = (...args: string[]) =>
+      execFileSync("git", args, {
         cwd: dir,
         encoding: "utf8",
         stdio: ["ignore", "pipe", "ignore"],
@@ -100,7 +100,7 @@ function readGitState(dir: string): GitState {
     if (names.length === 0) return { ...commit, gitDirty: false };
     const hashes = names.map((name) => {
       const file = path.join(dir, name);
-      return [name, fs.existsSync(file) ? sha256Of(fs.readFileSync(file)) : ""];
+      return [name, fs.existsSync(file) ? computeSha256(fs.readFileSync(file)) : ""];
     });
     return { ...commit, gitDirty: true, gitChanges: Object.fromEntries(hashes) };
   } catch {
@@ -109,6 +109,6 @@ function readGitState(dir: string): GitState {
   }
 }
 
-export function sha256Of(content: string | Buffer): string {
+export function computeSha256(content: string | Buffer): string {
   return createHash("sha256").update(content).digest("hex");
 }

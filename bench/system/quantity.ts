@@ -1,6 +1,6 @@
 // Parses human-readable quantities: 1_000_000, 1e6, 1M; 32MiB, 300 MB; 200ms, 5 s.
 
-import { quoted } from "../../workloads/nearest.ts";
+import { quoteInput } from "../../workloads/nearest.ts";
 
 const QUANTITY = /^([+-]?)(\d+(?:_\d+)*(?:\.\d+)?|\.\d+)(e[+-]?\d+)?\s*([a-zµ]*)$/i;
 
@@ -41,9 +41,11 @@ export function parseEngineSetting(name: string, text: string): string | number 
  * Formats a value for `parseEngineSetting`, with a byte unit if the value is an exact multiple of
  * one: 12MiB.
  */
-export function engineSettingText(name: string, value: string | number | boolean): string {
+export function formatEngineSetting(name: string, value: string | number | boolean): string {
   if (!name.endsWith("Bytes") || typeof value !== "number" || value <= 0) return String(value);
-  const unit = ["GiB", "MiB", "KiB"].find((each) => value % BYTE_UNITS[each.toLowerCase()]! === 0);
+  const unit = ["GiB", "MiB", "KiB"].find(
+    (candidate) => value % BYTE_UNITS[candidate.toLowerCase()]! === 0,
+  );
   return unit === undefined ? String(value) : `${value / BYTE_UNITS[unit.toLowerCase()]!}${unit}`;
 }
 
@@ -80,34 +82,39 @@ const GROUPED = /^([1-9]\d*)([.,'’ \u00a0\u202f])(\d{3})((?:\2\d{3})*)\s*([a-z
  * possible meanings: `"100.000" could mean 100 or 100000; write one of these`. Returns undefined
  * for any other text.
  *
- * @param isWhole whether to suggest only integers
+ * @param integersOnly whether to suggest only integers
  */
-export function explainSigns(text: string, units: Units, isWhole: boolean): string | undefined {
-  const [, first, sign = "", digits, more = "", unit] = GROUPED.exec(text.trim()) ?? [];
+export function explainSeparators(
+  text: string,
+  units: Units,
+  integersOnly: boolean,
+): string | undefined {
+  const [, first, separator = "", digits, more = "", unit] = GROUPED.exec(text.trim()) ?? [];
   if (first === undefined) {
-    const point = text.trim().replace(",", ".");
-    if (point === text.trim() || Number.isNaN(parseQuantity(point, units))) return undefined;
-    return `${quoted(text)} has a decimal comma; write ${point}`;
+    const withPoint = text.trim().replace(",", ".");
+    if (withPoint === text.trim() || Number.isNaN(parseQuantity(withPoint, units)))
+      return undefined;
+    return `${quoteInput(text)} has a decimal comma; write ${withPoint}`;
   }
-  const many = `${first}${digits}${more.replaceAll(sign, "")}${unit}`;
-  if (Number.isNaN(parseQuantity(many, units))) return undefined;
-  const few = `${Number(`${first}.${digits}`)}${unit}`;
-  const isDecimal = more === "" && (sign === "." || sign === ",");
-  if (isDecimal && (!isWhole || Number.isInteger(parseQuantity(few, units)))) {
-    return `${quoted(text)} could mean ${few} or ${many}; write one of these`;
+  const asThousands = `${first}${digits}${more.replaceAll(separator, "")}${unit}`;
+  if (Number.isNaN(parseQuantity(asThousands, units))) return undefined;
+  const asDecimal = `${Number(`${first}.${digits}`)}${unit}`;
+  const isDecimal = more === "" && (separator === "." || separator === ",");
+  if (isDecimal && (!integersOnly || Number.isInteger(parseQuantity(asDecimal, units)))) {
+    return `${quoteInput(text)} could mean ${asDecimal} or ${asThousands}; write one of these`;
   }
-  return `${quoted(text)} has a thousands separator; write ${many}`;
+  return `${quoteInput(text)} has a thousands separator; write ${asThousands}`;
 }
 
 /**
  * Matches a comma that is part of a number: 1,000 or 1,5KiB. "16,128" may be a list, but a list
  * item never has a leading zero, as in 000 or 024.
  */
-const OWN_COMMA = /,0\d|^\d{1,2},\d+(%|[a-zµ]+)$/i;
+const COMMA_IN_NUMBER = /,0\d|^\d{1,2},\d+(%|[a-zµ]+)$/i;
 
 /** Returns whether a text with commas is a single number rather than a list. */
-export function hasOwnComma(text: string): boolean {
-  return OWN_COMMA.test(text.trim());
+export function isNumberWithComma(text: string): boolean {
+  return COMMA_IN_NUMBER.test(text.trim());
 }
 
 /** Returns NaN for a text that is not a number, or has an unknown unit. */
@@ -121,6 +128,6 @@ export function parseQuantity(text: string, units: Units): number {
 }
 
 /** Formats a size in flag syntax, rounded down to megabytes: 300MB. */
-export function megabytes(bytes: number): string {
+export function formatMegabytes(bytes: number): string {
   return `${Math.floor(bytes / 2 ** 20)}MB`;
 }

@@ -12,9 +12,9 @@ const ATTEMPTS = 1200;
 const resources = (await json(process.stdin)) as readonly Resource[];
 // Kill the processes first, because they write to the directories and keep the control groups in
 // use.
-for (const each of resources) if (each.kind === "process") tryRemove(each);
-let left = resources.filter(({ kind }) => kind !== "process").reverse();
-for (let attempt = 0; attempt < ATTEMPTS && left.length > 0; attempt++) {
+for (const resource of resources) if (resource.kind === "process") tryRemove(resource);
+let remaining = resources.filter(({ kind }) => kind !== "process").reverse();
+for (let attempt = 0; attempt < ATTEMPTS && remaining.length > 0; attempt++) {
   if (attempt > 0) await sleep(RETRY_MS);
-  left = left.filter((each) => !tryRemove(each));
+  remaining = remaining.filter((resource) => !tryRemove(resource));
 }

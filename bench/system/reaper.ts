@@ -33,7 +33,7 @@ let isEnabled = true;
 /**
  * Registers a resource for removal when this process exits. Returns a function that unregisters it.
  */
-export function removeAtEnd(resource: Resource): () => void {
+export function removeOnExit(resource: Resource): () => void {
   const release = (): void => {
     cancel();
     if (registered.delete(resource)) sendList();
@@ -53,11 +53,11 @@ export function removeAtEnd(resource: Resource): () => void {
  * @param scope "group" also kills the child's descendants; the child must have been spawned with
  *        `detached`
  */
-export function killAtEnd(child: ChildProcess, scope: "process" | "group"): void {
+export function killOnExit(child: ChildProcess, scope: "process" | "group"): void {
   // A child that failed to spawn has no PID.
   if (child.pid === undefined) return;
   const pid = scope === "group" ? -child.pid : child.pid;
-  child.once("exit", removeAtEnd({ kind: "process", pid }));
+  child.once("exit", removeOnExit({ kind: "process", pid }));
 }
 
 /**

@@ -32,10 +32,10 @@ export function tryRemove(resource: Resource): boolean {
 }
 
 /** Removes the folders created by `makeFolders`, if they are empty. */
-export function removeFolders(made: readonly string[]): void {
-  for (const each of made.toReversed()) {
+export function removeFolders(created: readonly string[]): void {
+  for (const dir of created.toReversed()) {
     try {
-      fs.rmdirSync(each);
+      fs.rmdirSync(dir);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") return;
     }

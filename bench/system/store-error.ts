@@ -48,7 +48,7 @@ export type StoreErrorCode =
  * Conditions that may be temporary: they end when a failover completes or space is freed. If the
  * store has not yet accepted any write, they indicate a misconfiguration instead.
  */
-const PASSING_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
   "STORE_READ_ONLY",
   "STORE_FULL",
 ]);
@@ -60,14 +60,14 @@ const FATAL_CODES: ReadonlySet<string> = new Set<StoreErrorCode>([
   "STORE_LEVEL",
   "STORE_UNSUPPORTED",
   "STORE_FOREIGN",
-  ...(PASSING_CODES as ReadonlySet<StoreErrorCode>),
+  ...(TRANSIENT_CODES as ReadonlySet<StoreErrorCode>),
 ]);
 
 /**
  * Returns whether a store that has accepted writes before may recover from an error with this code.
  */
-export function mayPass(code: string): boolean {
-  return PASSING_CODES.has(code);
+export function isTransientStoreError(code: string): boolean {
+  return TRANSIENT_CODES.has(code);
 }
 
 export class StoreError extends Error {

@@ -1,7 +1,7 @@
 // Exit codes and usage errors. A usage error is one line that states the problem and suggests valid
 // choices.
 
-import { quoted, unknownName } from "../../workloads/nearest.ts";
+import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 
 /** Exit codes, shared by all commands. */
 export const Exit = {
@@ -9,7 +9,7 @@ export const Exit = {
   /** The verdict is negative: a regression, a violation or a conformance failure. */
   bad: 1,
   /** Nothing was measured, or too little to reach a verdict. */
-  cannotTell: 2,
+  inconclusive: 2,
   usage: 64,
   failed: 70,
   interrupted: 130,
@@ -42,13 +42,17 @@ const LISTED_MAX = 9;
  * Returns `given` if it is a valid choice. Otherwise throws UsageError, listing all choices or
  * suggesting the closest.
  */
-export function oneOf<T extends string>(what: string, given: string, choices: readonly T[]): T {
+export function parseChoice<T extends string>(
+  label: string,
+  given: string,
+  choices: readonly T[],
+): T {
   if ((choices as readonly string[]).includes(given)) return given as T;
   if (choices.length > 0 && choices.length <= LISTED_MAX) {
-    const all = choices.length === 1 ? choices[0] : `one of ${choices.join(", ")}`;
-    throw new UsageError(`unknown ${what} ${quoted(given)}; expected ${all}`);
+    const expected = choices.length === 1 ? choices[0] : `one of ${choices.join(", ")}`;
+    throw new UsageError(`unknown ${label} ${quoteInput(given)}; expected ${expected}`);
   }
-  throw new UsageError(unknownName(what, given, choices));
+  throw new UsageError(describeUnknownName(label, given, choices));
 }
 
 /** Splits a list "a,b,c"; throws UsageError when it is empty. */

@@ -3,57 +3,59 @@
 
 import type { StoreClient } from "../measure/store-client.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { judgeRegisters } from "../staleness/registers.ts";
-import { AskingClient } from "../stores/cluster-client.ts";
+import { checkRegisterHistory } from "../staleness/registers.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { keepsSiblings, type MeasuredCluster } from "../stores/measured-cluster.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
-import { rowNames } from "./row-names.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
+import { describeClusterForRows } from "./row-names.ts";
 import {
-  type JudgedStore,
-  openedTarget,
+  type CheckedStore,
+  createSessionTarget,
   type RunTarget,
-  type RunTargetParts,
+  type RunTargetOptions,
 } from "./run-target.ts";
 
 /**
  * Pairs a ringbench cluster with its staleness oracle. Only a linearizable keyspace has a
  * consistency guarantee to check.
  */
-export function judgedCluster(
-  clientNow: () => StoreClient,
+export function createCheckedCluster(
+  getClient: () => StoreClient,
   oracle: StalenessOracle,
   { conflicts }: MeasuredCluster,
-): JudgedStore {
+): CheckedStore {
   return {
     get client() {
-      return clientNow();
+      return getClient();
     },
     oracle,
-    ...(conflicts === "linearizable" && { promise: { name: conflicts, judge: judgeRegisters } }),
+    ...(conflicts === "linearizable" && {
+      promise: { name: conflicts, check: checkRegisterHistory },
+    }),
   };
 }
 
 /**
  * Creates the target for an in-process cluster, whose nodes have no network latency and never fail.
  */
-export async function inProcessTarget(parts: RunTargetParts): Promise<RunTarget> {
+export async function createInProcessTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir } = parts;
   const cluster = run.cluster!;
   const oracle =
     run.isJudged === false ? undefined : new StalenessOracle(clock, keepsSiblings(cluster));
   // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in
   // other processes.
-  const { clusterModule } = await import("../stores/in-process-cluster.ts");
-  const module = clusterModule(await loadMeasured(run.engine), cluster, timer, oracle);
-  const opened = openedTarget(module, { ...parts, dir: dataDir.emptyDir("run") });
+  const { createClusterModule } = await import("../stores/in-process-cluster.ts");
+  const module = createClusterModule(await loadMeasuredEngine(run.engine), cluster, timer, oracle);
+  const opened = createSessionTarget(module, { ...parts, dir: dataDir.emptyDir("run") });
   let client: StoreClient | undefined;
   return {
     ...opened,
-    judged: oracle && judgedCluster(() => client!, oracle, cluster),
-    module: { ...module, ...rowNames(run, cluster) },
+    checked: oracle && createCheckedCluster(() => client!, oracle, cluster),
+    module: { ...module, ...describeClusterForRows(run, cluster) },
     open: async () => {
       const store = await opened.open(run.durability);
-      client = new AskingClient(store.client, store.keyspace, cluster);
+      client = new ClusterStoreClient(store.client, store.keyspace, cluster);
       return store;
     },
   };

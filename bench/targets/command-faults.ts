@@ -9,24 +9,24 @@
 
 import assert from "node:assert";
 import { formatCommand } from "../../reports/text/format.ts";
-import { RunningCommand, startAlone } from "../faults/command.ts";
+import { RunningCommand, startDetachedCommand } from "../faults/command.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { atExit } from "../system/at-exit.ts";
 import { StoreError } from "../system/store-error.ts";
-import { commandWithoutPasswords } from "../system/without-passwords.ts";
-import type { JudgedStore, RunTarget } from "./run-target.ts";
+import { redactCommand } from "../system/without-passwords.ts";
+import type { CheckedStore, RunTarget } from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 
-const ANSWER_SECONDS = 60;
-const ASK_EVERY_MS = 100;
+const RECOVERY_TIMEOUT_SECONDS = 60;
+const POLL_INTERVAL_MS = 100;
 /**
  * Number of keys read to check that the store has recovered. One is not enough, because keys may be
  * on different servers.
  */
-const KEYS_ASKED = 32;
+const POLLED_KEYS = 32;
 
-interface CommandParts {
+interface CommandDeps {
   readonly timer: Timer;
   /** Aborted by Ctrl-C. */
   readonly signal: AbortSignal;
@@ -39,29 +39,29 @@ interface CommandParts {
 }
 
 class CommandFaults extends ScheduledFaults {
-  readonly #parts: CommandParts;
+  readonly #deps: CommandDeps;
   /** Faults that have been injected and not yet undone. */
-  readonly #hurting = new Set<RunFault>();
+  readonly #active = new Set<RunFault>();
   /** The running fault commands. Unlike undo commands, they are killed when this process exits. */
   readonly #running = new Set<RunningCommand>();
   readonly #onAbort = () => {
     for (const command of this.#running) command.stop();
     void this.end();
   };
-  #forget = () => {};
+  #removeExitHook = () => {};
   #ended: Promise<void> | undefined;
 
-  constructor(parts: CommandParts) {
-    super(parts.timer);
-    this.#parts = parts;
+  constructor(deps: CommandDeps) {
+    super(deps.timer);
+    this.#deps = deps;
   }
 
   override begin(faults: readonly RunFault[]): void {
-    const { signal } = this.#parts;
+    const { signal } = this.#deps;
     if (signal.aborted) return;
     signal.addEventListener("abort", this.#onAbort);
-    this.#forget = atExit(() => {
-      for (const { undo } of this.#left()) startAlone(undo!);
+    this.#removeExitHook = atExit(() => {
+      for (const { undo } of this.#listPendingUndos()) startDetachedCommand(undo!);
     });
     super.begin(faults);
   }
@@ -74,68 +74,68 @@ class CommandFaults extends ScheduledFaults {
 
   protected async inject(fault: RunFault): Promise<void> {
     const { run, forMs } = fault;
-    this.#hurting.add(fault);
-    const command = new RunningCommand(run!, this.#parts);
-    command.tieToProcess();
+    this.#active.add(fault);
+    const command = new RunningCommand(run!, this.#deps);
+    command.killOnExit();
     this.#running.add(command);
     try {
       await command.ended;
     } catch (error) {
       // After an abort the failure is expected, because this process stopped the command.
-      if (!this.#parts.signal.aborted) throw error;
+      if (!this.#deps.signal.aborted) throw error;
     } finally {
       this.#running.delete(command);
     }
-    if (forMs !== undefined) this.at(forMs, () => this.#undo(fault));
+    if (forMs !== undefined) this.schedule(forMs, () => this.#undo(fault));
   }
 
   async #end(): Promise<void> {
     await super.end();
-    for (const fault of this.#left()) {
+    for (const fault of this.#listPendingUndos()) {
       await this.#undo(fault).catch((error: Error) => void this.failures.push(error));
     }
-    this.#forget();
-    this.#parts.signal.removeEventListener("abort", this.#onAbort);
+    this.#removeExitHook();
+    this.#deps.signal.removeEventListener("abort", this.#onAbort);
   }
 
   /** Returns the faults that must still be undone, most recent first. */
-  #left(): RunFault[] {
-    return [...this.#hurting].filter(({ undo }) => undo !== undefined).reverse();
+  #listPendingUndos(): RunFault[] {
+    return [...this.#active].filter(({ undo }) => undo !== undefined).reverse();
   }
 
   async #undo(fault: RunFault): Promise<void> {
     // From here on the undo command runs independently, even if this process exits.
-    this.#hurting.delete(fault);
+    this.#active.delete(fault);
     try {
-      await new RunningCommand(fault.undo!, this.#parts).ended;
+      await new RunningCommand(fault.undo!, this.#deps).ended;
     } catch (error) {
-      this.#parts.warn(`cannot undo a fault: ${(error as Error).message}; undo it manually`);
+      this.#deps.warn(`cannot undo a fault: ${(error as Error).message}; undo it manually`);
       throw error;
     }
   }
 }
 
 /** Wraps a target so that it also injects the run's command faults. */
-export function withCommands(
+export function withCommandFaults(
   target: RunTarget,
   faults: readonly RunFault[],
-  parts: CommandParts & { readonly mayRun: boolean },
+  deps: CommandDeps & { readonly mayRun: boolean },
 ): RunTarget {
   if (!faults.some(isCommand)) return target;
-  assert(parts.mayRun, "command faults require --allow-commands");
-  const commands = new CommandFaults(parts);
+  assert(deps.mayRun, "command faults require --allow-commands");
+  const commands = new CommandFaults(deps);
   return {
     ...target,
     injectFaults: (all) => {
       target.injectFaults(all.filter((each) => !isCommand(each)));
       commands.begin(all.filter(isCommand));
     },
-    recovered: async () => {
+    recover: async () => {
       await commands.end();
-      await target.recovered?.();
+      await target.recover?.();
       const [first] = commands.failures;
       if (first !== undefined) throw first;
-      if (target.judged !== undefined) await untilAnswers(target.judged, parts);
+      if (target.checked !== undefined) await waitForRecovery(target.checked, deps);
     },
     close: async () => {
       await commands.end().finally(() => target.close());
@@ -151,14 +151,14 @@ function isCommand({ kind }: RunFault): boolean {
  * Waits until the store serves reads again. Rejects with STORE_UNREACHABLE on a timeout, and
  * returns immediately after Ctrl-C.
  */
-async function untilAnswers(
-  { client, oracle }: JudgedStore,
-  { timer, signal }: CommandParts,
+async function waitForRecovery(
+  { client, oracle }: CheckedStore,
+  { timer, signal }: CommandDeps,
 ): Promise<void> {
-  const keys = [...oracle.written()].slice(0, KEYS_ASKED).map(({ key }) => key);
-  let isLate = false;
-  const cancel = timer.after(ANSWER_SECONDS * 1e9, () => {
-    isLate = true;
+  const keys = [...oracle.listWrittenKeys()].slice(0, POLLED_KEYS).map(({ key }) => key);
+  let isTimedOut = false;
+  const cancel = timer.after(RECOVERY_TIMEOUT_SECONDS * 1e9, () => {
+    isTimedOut = true;
   });
   try {
     while (!signal.aborted) {
@@ -167,25 +167,26 @@ async function untilAnswers(
         return;
       } catch (error) {
         if (client.codeOf(error) === undefined) throw error;
-        if (isLate) throw silent(error as Error);
+        if (isTimedOut) throw createUnreachableError(error as Error);
       }
-      await new Promise<void>((resolve) => void timer.after(ASK_EVERY_MS * 1e6, resolve));
+      await new Promise<void>((resolve) => void timer.after(POLL_INTERVAL_MS * 1e6, resolve));
     }
   } finally {
     cancel();
   }
 }
 
-function silent({ message }: Error): StoreError {
-  const cure = "add an `undo` command to the fault";
-  const what = `the store is still not responding ${ANSWER_SECONDS} s after the last fault`;
-  return new StoreError("STORE_UNREACHABLE", `${what} (${message}); ${cure}`);
+function createUnreachableError({ message }: Error): StoreError {
+  const advice = "add an `undo` command to the fault";
+  const problem =
+    "the store is still not responding " + `${RECOVERY_TIMEOUT_SECONDS} s after the last fault`;
+  return new StoreError("STORE_UNREACHABLE", `${problem} (${message}); ${advice}`);
 }
 
 /** Converts faults to the form stored in rows, where a command is one string without passwords. */
-export function toldFaults(faults: readonly RunFault[]) {
+export function toRowFaults(faults: readonly RunFault[]) {
   return faults.map(({ run, undo: _, ...fault }) => {
-    const of = run === undefined ? [...fault.of] : [formatCommand(commandWithoutPasswords(run))];
+    const of = run === undefined ? [...fault.of] : [formatCommand(redactCommand(run))];
     return { ...fault, of };
   });
 }

@@ -3,11 +3,11 @@
 
 import type { Loop, Row } from "../../reports/model/result.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
-import { toldFaults } from "./command-faults.ts";
-import { rowNames } from "./row-names.ts";
+import { toRowFaults } from "./command-faults.ts";
+import { describeClusterForRows } from "./row-names.ts";
 import { withSettings } from "./run-target.ts";
 
-export function emptyRow(run: PlannedRun): Row {
+export function createEmptyRow(run: PlannedRun): Row {
   const { workload, clients, offer, faults, engine, engineSettings } = run;
   // The settings of a running cluster are unknown without a connection.
   const cluster = run.target === "remote" ? undefined : run.cluster;
@@ -21,7 +21,7 @@ export function emptyRow(run: PlannedRun): Row {
           clients,
           invalid: false,
         };
-  const names = cluster === undefined ? undefined : rowNames(run, cluster);
+  const names = cluster === undefined ? undefined : describeClusterForRows(run, cluster);
   return {
     engine: names?.name ?? withSettings(engine, engineSettings),
     engineVersion: "",
@@ -38,7 +38,7 @@ export function emptyRow(run: PlannedRun): Row {
     engineSettings,
     ...(names === undefined ? {} : { cluster: names.cluster }),
     target: run.target,
-    ...(faults.length === 0 ? {} : { faults: toldFaults(faults) }),
+    ...(faults.length === 0 ? {} : { faults: toRowFaults(faults) }),
     loop,
     elapsedNs: 0,
     opsPerSec: 0,

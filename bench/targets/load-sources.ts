@@ -3,8 +3,8 @@
 
 import type { Agents } from "../agents/agents.ts";
 import { Generators, type GeneratorThreads } from "../agents/generators.ts";
-import type { LoadPlace } from "../agents/protocol.ts";
-import { type MeasureShared, namedWorkload } from "../measure/shared-workload.ts";
+import type { LoadDestination } from "../agents/protocol.ts";
+import { type MeasureShared, toNamedWorkload } from "../measure/shared-workload.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 
@@ -14,7 +14,7 @@ export interface LoadSources {
   readonly end: () => Promise<void>;
 }
 
-interface Senders {
+interface LoadSourceOptions {
   readonly run: Pick<PlannedRun, "cores" | "engine">;
   readonly agents?: Agents | undefined;
   /** The threads that generate an engine's load, reused across runs. Default: new threads. */
@@ -31,11 +31,11 @@ interface Senders {
  *        can use.
  */
 export async function startLoadSources(
-  { run: { cores, engine }, agents: others, threads, tls, onOutput }: Senders,
-  place: LoadPlace | undefined,
+  { run: { cores, engine }, agents: remoteAgents, threads, tls, onOutput }: LoadSourceOptions,
+  destination: LoadDestination | undefined,
 ): Promise<LoadSources> {
-  if (others === undefined && cores === undefined) return { end: async () => {} };
-  if (place === undefined) {
+  if (remoteAgents === undefined && cores === undefined) return { end: async () => {} };
+  if (destination === undefined) {
     const generators = new Generators(cores!, engine, threads);
     return {
       measure: generators.run.bind(generators),
@@ -43,11 +43,12 @@ export async function startLoadSources(
     };
   }
   const { startLocalAgents } = await import("../agents/local-agents.ts");
-  const local = others === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
-  const agents = others ?? local!.agents;
+  const local =
+    remoteAgents === undefined ? await startLocalAgents(cores!, tls, onOutput) : undefined;
+  const agents = remoteAgents ?? local!.agents;
   return {
     measure: (options, shared) =>
-      agents.run(options, "core" in shared ? namedWorkload(shared.core) : shared, place),
+      agents.run(options, "core" in shared ? toNamedWorkload(shared.core) : shared, destination),
     end: async () => local?.close(),
   };
 }

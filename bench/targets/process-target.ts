@@ -8,89 +8,98 @@ import { completeOptions } from "../../engines/options.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { lockPorts } from "../faults/free-ports.ts";
 import { checkCompactions } from "../measure/background-failure.ts";
-import { CENTRE } from "../measure/centres.ts";
-import { accountsOf } from "../measure/process-costs.ts";
+import { DEFAULT_CENTRE } from "../measure/centres.ts";
+import { createProcessCounters } from "../measure/process-costs.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { AskingClient } from "../stores/cluster-client.ts";
-import { type Connected, connectClients } from "../stores/cluster-clients.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
+import { type ClientConnections, connectClients } from "../stores/cluster-clients.ts";
 import {
-  clientCentres,
+  createMeasuredKeyspace,
   keepsSiblings,
-  keyspaceOf,
+  listClientCentres,
   type MeasuredCluster,
-  totalOf,
+  sumCentreCounts,
 } from "../stores/measured-cluster.ts";
 import { NodeLinks } from "../stores/node-links.ts";
 import {
   addNodes,
-  layOut,
-  loseData,
-  nodesIn,
-  type ProcessClusterShape,
-  pidOf,
+  createClusterFolder,
+  findNodePid,
+  type ProcessClusterLayout,
+  readNodeList,
   startNodeProcess,
   stopAll,
-  untilWhole,
+  waitForClusterReady,
+  wipeNodeData,
 } from "../stores/process-cluster.ts";
-import { remoteClusterModule } from "../stores/remote-cluster.ts";
+import { createRemoteClusterModule } from "../stores/remote-cluster.ts";
 import { MemoryGroups } from "../system/memory-group.ts";
-import { judgedCluster } from "./cluster-target.ts";
+import { createCheckedCluster } from "./cluster-target.ts";
 import { type LoadSources, startLoadSources } from "./load-sources.ts";
-import { rowNames } from "./row-names.ts";
-import { type RunTarget, type RunTargetParts, refusingFaults, stayingOpen } from "./run-target.ts";
+import { describeClusterForRows } from "./row-names.ts";
+import {
+  keepStoreOpen,
+  type RunTarget,
+  type RunTargetOptions,
+  rejectAllFaults,
+} from "./run-target.ts";
 import { ScheduledFaults } from "./scheduled-faults.ts";
 
 /** First port to try; `cluster up` uses another range. */
-const PORT = 7301;
+const FIRST_PORT = 7301;
 
-export async function processesTarget(parts: RunTargetParts): Promise<RunTarget> {
-  const { run, clock, timer, dataDir, watch } = parts;
+export async function createProcessesTarget(options: RunTargetOptions): Promise<RunTarget> {
+  const { run, clock, timer, dataDir, watch } = options;
   const { nodes } = run.cluster!;
-  const canCut = run.faults.some(({ kind }) => kind === "partition");
-  const shape = {
+  const hasPartitions = run.faults.some(({ kind }) => kind === "partition");
+  const config = {
     cluster: "experiment",
     engine: run.engine,
     engineSettings: run.engineSettings,
     nodes,
-    port: PORT,
+    port: FIRST_PORT,
     delayMs: 0,
     scratch: true,
-    cacheBytes: Math.floor(run.cacheBytes / totalOf(nodes)),
+    cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
     replicaCalls: "stream" as const,
-    keyspaces: [keyspaceOf("data", run.cluster!, run.durability)],
+    keyspaces: [createMeasuredKeyspace("data", run.cluster!, run.durability)],
   };
   const dir = dataDir.emptyDir("run");
-  const links = canCut ? new NodeLinks(dir, { clock, timer }) : undefined;
+  const links = hasPartitions ? new NodeLinks(dir, { clock, timer }) : undefined;
   const groups = new MemoryGroups(run.memoryBytes);
-  const started = await StartedCluster.start(dir, shape, { timer, links, groups });
+  const started = await TemporaryCluster.start(dir, config, { timer, links, groups });
   // Resource usage is measured only in runs without faults, because the counters of a node are lost
   // when its process exits.
-  if (run.faults.length === 0) watch.processes = started.processIds.map((id) => accountsOf(id));
-  const faults = new RealFaults(started, timer);
+  if (run.faults.length === 0)
+    watch.processes = started.processIds.map((id) => createProcessCounters(id));
+  const faults = new ProcessFaults(started, timer);
   const end = async () => {
     await faults.end();
     await started.close();
   };
   try {
-    const connected = await connectClients(parts, started.addresses);
-    const load = await loadFrom(parts, started.addresses, run.cluster!, connected);
+    const connected = await connectClients(options, started.addresses);
+    const load = await startClusterLoad(options, started.addresses, run.cluster!, connected);
     const endAll = async () => {
       await load.end();
       await end();
     };
-    const target = await connectedTarget(parts, connected, run.cluster!, { ...load, end: endAll });
+    const target = await createConnectedTarget(options, connected, run.cluster!, {
+      ...load,
+      end: endAll,
+    });
     return {
       ...target,
-      injectFaults: (all) => faults.begin(all),
+      injectFaults: (planned) => faults.begin(planned),
       checkMemory: () => {
-        const why = groups.whyKilled();
-        if (why !== undefined) throw new ClusterError("CLUSTER_CLOSED", why);
+        const reason = groups.describeOomKill();
+        if (reason !== undefined) throw new ClusterError("CLUSTER_CLOSED", reason);
       },
-      recovered: async () => {
+      recover: async () => {
         await faults.end();
-        await started.startAll();
+        await started.restoreAll();
         const [first] = faults.failures;
         if (first !== undefined) throw first;
         await started.checkCompactions();
@@ -106,106 +115,109 @@ export async function processesTarget(parts: RunTargetParts): Promise<RunTarget>
  * Connects to a running cluster. The experiment file defines the requests, but the replication and
  * durability settings come from the cluster itself.
  */
-export async function remoteTarget(parts: RunTargetParts): Promise<RunTarget> {
-  const addresses = parts.run.addresses!;
-  const connected = await connectClients(parts, addresses, parts.credentials);
+export async function createRemoteTarget(options: RunTargetOptions): Promise<RunTarget> {
+  const addresses = options.run.addresses!;
+  const connected = await connectClients(options, addresses, options.credentials);
   const [{ nodes }] = connected.connections as [Connection];
   const { conflicts, durability, replicas, quorum } = connected.keyspace;
-  const asked = parts.run.cluster!;
+  const planned = options.run.cluster!;
   const cluster = {
-    ...asked,
-    nodes: { [CENTRE]: nodes },
+    ...planned,
+    nodes: { [DEFAULT_CENTRE]: nodes },
     replicas,
     conflicts,
     sloppy: quorum === "sloppy",
   };
-  const run = { ...parts.run, engine: "cluster" };
-  const load = await loadFrom(parts, addresses, cluster, connected);
-  return { ...(await connectedTarget({ ...parts, run }, connected, cluster, load)), durability };
+  const run = { ...options.run, engine: "cluster" };
+  const load = await startClusterLoad(options, addresses, cluster, connected);
+  return {
+    ...(await createConnectedTarget({ ...options, run }, connected, cluster, load)),
+    durability,
+  };
 }
 
 /** Starts the load generators. Closes the connections if the generators fail to start. */
-async function loadFrom(
-  parts: RunTargetParts,
+async function startClusterLoad(
+  options: RunTargetOptions,
   addresses: readonly string[],
   cluster: MeasuredCluster,
-  { connections }: Connected,
+  { connections }: ClientConnections,
 ): Promise<LoadSources> {
   try {
-    return await startLoadSources(parts, { addresses, cluster });
+    return await startLoadSources(options, { addresses, cluster });
   } catch (error) {
-    for (const each of connections) each.close();
+    for (const connection of connections) connection.close();
     throw error;
   }
 }
 
-async function connectedTarget(
-  { run, clock, timer, watch, dataDir }: RunTargetParts,
-  { connections, keyspace, peers }: Connected,
+async function createConnectedTarget(
+  { run, clock, timer, watch, dataDir }: RunTargetOptions,
+  { connections, keyspace, peers }: ClientConnections,
   cluster: MeasuredCluster,
   { measure, end }: LoadSources,
 ): Promise<RunTarget> {
-  const centres = clientCentres(keyspace.replicas);
+  const centres = listClientCentres(keyspace.replicas);
   // Stale reads can be detected only if this process sends all the requests.
   const oracle =
     measure === undefined ? new StalenessOracle(clock, keepsSiblings(cluster), centres) : undefined;
-  const module = remoteClusterModule(connections, keyspace, cluster, peers, oracle);
-  const client = new AskingClient(connections[0]!.client, keyspace, cluster);
-  const options = completeOptions({ dir: dataDir.path, onEvent: watch.opened() });
+  const module = createRemoteClusterModule(connections, keyspace, cluster, peers, oracle);
+  const client = new ClusterStoreClient(connections[0]!.client, keyspace, cluster);
+  const options = completeOptions({ dir: dataDir.path, onEvent: watch.createEventListener() });
   const store = await module.open(options);
   return {
     clock,
     timer,
-    judged: oracle && judgedCluster(() => client, oracle, cluster),
+    checked: oracle && createCheckedCluster(() => client, oracle, cluster),
     ...(measure && { measure }),
-    module: { ...module, ...rowNames(run, cluster) },
-    ...stayingOpen(store),
+    module: { ...module, ...describeClusterForRows(run, cluster) },
+    ...keepStoreOpen(store),
     close: async () => {
       await store.close();
       await end();
     },
-    injectFaults: refusingFaults(run),
+    injectFaults: rejectAllFaults(run),
   };
 }
 
 /** Injects scheduled faults into a cluster of processes during the measurement. */
-class RealFaults extends ScheduledFaults {
-  readonly #cluster: StartedCluster;
+class ProcessFaults extends ScheduledFaults {
+  readonly #cluster: TemporaryCluster;
 
-  constructor(cluster: StartedCluster, timer: Timer) {
+  constructor(cluster: TemporaryCluster, timer: Timer) {
     super(timer);
     this.#cluster = cluster;
   }
 
   protected async inject({ kind, forMs, of }: RunFault): Promise<void> {
     const cluster = this.#cluster;
-    const nodes = cluster.nodesOf(of);
+    const nodes = cluster.resolveNodeNames(of);
     if (kind === "join" || kind === "leave") {
       // The ring accepts one change at a time.
       for (const name of of) await (kind === "join" ? cluster.join() : cluster.leave(name));
       return;
     }
     if (kind === "partition") {
-      await cluster.cut(nodes);
-      if (forMs !== undefined) this.at(forMs, () => cluster.heal(nodes));
+      await cluster.partition(nodes);
+      if (forMs !== undefined) this.schedule(forMs, () => cluster.heal(nodes));
       return;
     }
     if (kind === "pause") {
       for (const node of nodes) cluster.pauseNode(node);
       if (forMs !== undefined) {
-        this.at(forMs, async () => {
-          for (const node of nodes) cluster.goOn(node);
+        this.schedule(forMs, async () => {
+          for (const node of nodes) cluster.resumeNode(node);
         });
       }
       return;
     }
     const signal = kind === "restart" ? "SIGTERM" : "SIGKILL";
-    await Promise.all(nodes.map((node) => cluster.endNode(node, signal)));
-    if (kind === "disk-loss") for (const node of nodes) cluster.loseData(node);
+    await Promise.all(nodes.map((node) => cluster.stopNode(node, signal)));
+    if (kind === "disk-loss") for (const node of nodes) cluster.removeData(node);
     const start = async () => {
       await Promise.all(nodes.map((node) => cluster.startNode(node)));
     };
-    if (forMs !== undefined) this.at(forMs, start);
+    if (forMs !== undefined) this.schedule(forMs, start);
     // A killed node stays down, unless the fault has a duration.
     else if (kind === "restart" || kind === "disk-loss") await start();
   }
@@ -216,9 +228,9 @@ class RealFaults extends ScheduledFaults {
 //
 // Invariant: no node outlives `close` or this process, however this process exits.
 
-const WAIT_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
-interface NodeWorld {
+interface NodeDeps {
   readonly timer: Timer;
   /**
    * Proxies between the nodes, used to inject partitions; undefined if the nodes connect directly.
@@ -227,22 +239,26 @@ interface NodeWorld {
   readonly groups: MemoryGroups;
 }
 
-class StartedCluster {
+class TemporaryCluster {
   readonly #dir: string;
   readonly #timer: Timer;
   readonly #links: NodeLinks | undefined;
   readonly #groups: MemoryGroups;
-  readonly #parent: Parameters<typeof startNodeProcess>[2];
+  readonly #processOptions: Parameters<typeof startNodeProcess>[2];
   /** Process ids of the started nodes, by name. */
   readonly #pids = new Map<string, number>();
   #isClosing = false;
 
-  private constructor(dir: string, { timer, links, groups }: NodeWorld) {
+  private constructor(dir: string, { timer, links, groups }: NodeDeps) {
     this.#dir = dir;
     this.#timer = timer;
     this.#links = links;
     this.#groups = groups;
-    this.#parent = { isTied: true, groups, ...(links && { envOf: (id) => links.envOf(id) }) };
+    this.#processOptions = {
+      exitsWithParent: true,
+      groups,
+      ...(links && { getEnv: (id) => links.getProxyEnv(id) }),
+    };
   }
 
   /**
@@ -251,22 +267,22 @@ class StartedCluster {
    */
   static async start(
     dir: string,
-    shape: ProcessClusterShape,
-    world: NodeWorld,
-  ): Promise<StartedCluster> {
-    const lock = await lockPorts(world.timer);
+    config: ProcessClusterLayout,
+    deps: NodeDeps,
+  ): Promise<TemporaryCluster> {
+    const lock = await lockPorts(deps.timer);
     try {
-      await layOut(dir, shape);
-      return await StartedCluster.#startIn(dir, world);
+      await createClusterFolder(dir, config);
+      return await TemporaryCluster.#startIn(dir, deps);
     } finally {
       lock.release();
     }
   }
 
-  static async #startIn(dir: string, world: NodeWorld): Promise<StartedCluster> {
-    const cluster = new StartedCluster(dir, world);
+  static async #startIn(dir: string, deps: NodeDeps): Promise<TemporaryCluster> {
+    const cluster = new TemporaryCluster(dir, deps);
     try {
-      await cluster.startAll();
+      await cluster.restoreAll();
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -279,19 +295,19 @@ class StartedCluster {
   }
 
   get addresses(): string[] {
-    return nodesIn(this.#dir).map(({ address }) => address);
+    return readNodeList(this.#dir).map(({ address }) => address);
   }
 
   /** Resolves a list of node names and data centre names to node names. */
-  nodesOf(names: readonly string[]): string[] {
-    const all = nodesIn(this.#dir);
+  resolveNodeNames(names: readonly string[]): string[] {
+    const all = readNodeList(this.#dir);
     return all.filter(({ id, dc }) => names.includes(id) || names.includes(dc)).map(({ id }) => id);
   }
 
   /** Starts a node. Rejects with the errors of `startNodeProcess`. */
   async startNode(id: string): Promise<void> {
     if (this.#isClosing) return;
-    this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#parent)).pid);
+    this.#pids.set(id, (await startNodeProcess(this.#dir, id, this.#processOptions)).pid);
     // If `close` ran while this node was starting, it stopped only the other nodes.
     if (this.#isClosing) this.#signal(id, "SIGKILL");
   }
@@ -299,9 +315,9 @@ class StartedCluster {
   /**
    * Stops a node, gracefully with SIGTERM or immediately with SIGKILL. Resolves when it has exited.
    */
-  async endNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+  async stopNode(id: string, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
     this.#signal(id, signal);
-    while (pidOf(this.#dir, id) !== undefined) await this.#sleep(WAIT_MS);
+    while (findNodePid(this.#dir, id) !== undefined) await this.#sleep(POLL_INTERVAL_MS);
     this.#pids.delete(id);
   }
 
@@ -310,14 +326,14 @@ class StartedCluster {
     this.#signal(id, "SIGSTOP");
   }
 
-  goOn(id: string): void {
+  resumeNode(id: string): void {
     this.#signal(id, "SIGCONT");
   }
 
   /**
    * Partitions these nodes from the rest until `heal` is called. Clients can still reach all nodes.
    */
-  async cut(ids: readonly string[]): Promise<void> {
+  async partition(ids: readonly string[]): Promise<void> {
     await this.#links!.cut(ids);
   }
 
@@ -326,8 +342,8 @@ class StartedCluster {
   }
 
   /** Removes the data of a stopped node. */
-  loseData(id: string): void {
-    loseData(this.#dir, id);
+  removeData(id: string): void {
+    wipeNodeData(this.#dir, id);
   }
 
   /**
@@ -335,36 +351,43 @@ class StartedCluster {
    * ClusterError.
    */
   async join(): Promise<void> {
-    const [first] = nodesIn(this.#dir);
-    const [node] = await addNodes(this.#dir, 1, { dc: first!.dc, racks: [] }, this.#parent!);
+    const [first] = readNodeList(this.#dir);
+    const [node] = await addNodes(
+      this.#dir,
+      1,
+      { dc: first!.dc, racks: [] },
+      this.#processOptions!,
+    );
     if (node === undefined) return;
-    this.#pids.set(node.id, pidOf(this.#dir, node.id) ?? 0);
+    this.#pids.set(node.id, findNodePid(this.#dir, node.id) ?? 0);
     const { id, dc: dataCentre, rack, capacity } = node;
-    await this.#change({ join: [{ id, dataCentre, rack, capacity }] });
+    await this.#changeMembership({ join: [{ id, dataCentre, rack, capacity }] });
   }
 
   /** Moves the node's data to the other nodes. Rejects with ClusterError. */
   leave(id: string): Promise<void> {
-    return this.#change({ leave: [id] });
+    return this.#changeMembership({ leave: [id] });
   }
 
   /**
    * Heals partitions, resumes suspended nodes and restarts stopped nodes. Resolves when no node is
    * missing any of its data.
    */
-  async startAll(): Promise<void> {
+  async restoreAll(): Promise<void> {
     await this.#links?.healAll();
-    for (const id of this.#pids.keys()) this.goOn(id);
-    const down = nodesIn(this.#dir).filter(({ id }) => pidOf(this.#dir, id) === undefined);
+    for (const id of this.#pids.keys()) this.resumeNode(id);
+    const down = readNodeList(this.#dir).filter(
+      ({ id }) => findNodePid(this.#dir, id) === undefined,
+    );
     await Promise.all(down.map(({ id }) => this.startNode(id)));
-    const hasEnded = (id: string): boolean => pidOf(this.#dir, id) === undefined;
-    await untilWhole(this.#timer, nodesIn(this.#dir), hasEnded);
+    const hasExited = (id: string): boolean => findNodePid(this.#dir, id) === undefined;
+    await waitForClusterReady(this.#timer, readNodeList(this.#dir), hasExited);
   }
 
   /** Rejects with ENGINE_UNAVAILABLE if a compaction failed on any node. */
   async checkCompactions(): Promise<void> {
     for (const address of this.addresses) {
-      const { compactionFailures } = await askNode(address, (admin) => admin.status());
+      const { compactionFailures } = await withAdminClient(address, (admin) => admin.status());
       const [backgroundFailure] = compactionFailures;
       if (backgroundFailure !== undefined) checkCompactions({ recovery: { backgroundFailure } });
     }
@@ -380,11 +403,11 @@ class StartedCluster {
   }
 
   /** Sends a membership change to any running node. */
-  async #change(request: Parameters<AdminClient["change"]>[0]): Promise<void> {
-    const up = nodesIn(this.#dir).find(({ id }) => pidOf(this.#dir, id) !== undefined);
-    const { address } = up ?? nodesIn(this.#dir)[0]!;
+  async #changeMembership(request: Parameters<AdminClient["change"]>[0]): Promise<void> {
+    const up = readNodeList(this.#dir).find(({ id }) => findNodePid(this.#dir, id) !== undefined);
+    const { address } = up ?? readNodeList(this.#dir)[0]!;
     const change = { ...request, force: false, dryRun: false };
-    await askNode(address, (admin) => admin.change(change));
+    await withAdminClient(address, (admin) => admin.change(change));
   }
 
   #signal(id: string, signal: NodeJS.Signals): void {
@@ -402,10 +425,13 @@ class StartedCluster {
   }
 }
 
-async function askNode<T>(address: string, ask: (admin: AdminClient) => Promise<T>): Promise<T> {
+async function withAdminClient<T>(
+  address: string,
+  request: (admin: AdminClient) => Promise<T>,
+): Promise<T> {
   const admin = new AdminClient(address, wallClockMs);
   try {
-    return await ask(admin);
+    return await request(admin);
   } finally {
     admin.close();
   }

@@ -3,10 +3,14 @@
 import type { StoreModule } from "../measure/store.ts";
 import type { PlannedRun } from "../plan/planned-run.ts";
 import type { TargetKind } from "../spec/targets.ts";
-import { clusterLabel, clusterSettings, type MeasuredCluster } from "../stores/measured-cluster.ts";
+import {
+  formatClusterLabel,
+  type MeasuredCluster,
+  toClusterSettings,
+} from "../stores/measured-cluster.ts";
 import { withSettings } from "./run-target.ts";
 
-const PLACES: Readonly<Record<TargetKind, string>> = {
+const TARGET_LABELS: Readonly<Record<TargetKind, string>> = {
   engine: "",
   process: "",
   sim: "sim",
@@ -20,10 +24,13 @@ const PLACES: Readonly<Record<TargetKind, string>> = {
  * Returns the name and settings that identify a cluster in result rows. Different settings produce
  * different names.
  */
-export function rowNames(
+export function describeClusterForRows(
   { engine, engineSettings, target, clients }: PlannedRun,
   cluster: MeasuredCluster,
 ): Required<Pick<StoreModule, "name" | "cluster">> {
-  const name = withSettings(clusterLabel(engine, cluster, PLACES[target]), engineSettings);
-  return { name, cluster: clusterSettings(cluster, clients) };
+  const name = withSettings(
+    formatClusterLabel(engine, cluster, TARGET_LABELS[target]),
+    engineSettings,
+  );
+  return { name, cluster: toClusterSettings(cluster, clients) };
 }

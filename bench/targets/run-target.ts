@@ -9,9 +9,9 @@ import type { Linearizable, StorePromise } from "../../reports/model/result.ts";
 import { MIX } from "../../workloads/patterns/mix.ts";
 import type { Agents } from "../agents/agents.ts";
 import type { GeneratorThreads } from "../agents/generators.ts";
-import type { LoadPlace } from "../agents/protocol.ts";
+import type { LoadDestination } from "../agents/protocol.ts";
 import { StoreSession } from "../measure/session.ts";
-import type { Measured, MeasureShared } from "../measure/shared-workload.ts";
+import type { MeasuredOutcome, MeasureShared } from "../measure/shared-workload.ts";
 import type { MeasuredStore, StoreModule } from "../measure/store.ts";
 import type { StoreClient } from "../measure/store-client.ts";
 import type { Timer } from "../measure/timer.ts";
@@ -27,13 +27,13 @@ import type { HistoryLog } from "../staleness/history-log.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import type { StalenessOracle } from "../staleness/oracle.ts";
 import type { Credentials } from "../stores/cluster-clients.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import type { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
 import { startLoadSources } from "./load-sources.ts";
 
 /** Options for creating a target that runs in real time. */
-export interface RunTargetParts {
+export interface RunTargetOptions {
   readonly run: PlannedRun;
   /** The engine's data directory, if it is kept after the run. */
   readonly kept?: KeptFolder | undefined;
@@ -65,13 +65,13 @@ export interface RunTargetParts {
  * A store's consistency guarantee and its checker. The checker is passed in so that single-engine
  * runs need not load it.
  */
-interface JudgedPromise {
+interface CheckedGuarantee {
   readonly name: StorePromise;
-  readonly judge: (history: HistoryLog) => Linearizable;
+  readonly check: (history: HistoryLog) => Linearizable;
 }
 
 /** A store whose reads are checked for consistency. */
-export interface JudgedStore {
+export interface CheckedStore {
   /** Client for the final reads of every key. */
   readonly client: StoreClient;
   /** Detects stale reads. */
@@ -79,7 +79,7 @@ export interface JudgedStore {
   /**
    * The consistency guarantee to check; undefined if consistency depends on the quorum settings.
    */
-  readonly promise?: JudgedPromise | undefined;
+  readonly promise?: CheckedGuarantee | undefined;
   /**
    * Whether the store guarantees that no acknowledged write is lost, even if reads can be stale.
    */
@@ -92,7 +92,7 @@ export interface RunTarget {
   readonly clock: Clock;
   readonly timer: Timer;
   /** Present if reads are checked for consistency; always undefined for a single engine. */
-  readonly judged: JudgedStore | undefined;
+  readonly checked: CheckedStore | undefined;
   /**
    * Calls `load` on the empty store, at the weakest durability that retains the records, then
    * flushes.
@@ -106,22 +106,24 @@ export interface RunTarget {
    * Closes the store until the next `open`, and returns its data directory. Absent if ringbench
    * does not own the store's files.
    */
-  shut?(): Promise<string>;
+  closeTemporarily?(): Promise<string>;
   /** Shuts down the store and releases its data. Also called after `fill` or `open` has failed. */
   close(): Promise<void>;
   /**
    * Runs `work` while advancing virtual time. All access to a simulated store must happen inside
    * it.
    */
-  readonly live?: <T>(work: () => Promise<T>) => Promise<T>;
+  readonly runInVirtualTime?: <T>(work: () => Promise<T>) => Promise<T>;
   /**
    * Whether the store still holds the records of an earlier trial, so that it need not be loaded.
    */
-  readonly isLeft?: boolean;
+  readonly isPreloaded?: boolean;
   /**
    * Sends the measured load from several generators. Absent if this thread is the only generator.
    */
-  readonly measure?: (...given: [...Parameters<MeasureShared>, PlannedRun]) => Promise<Measured>;
+  readonly measure?: (
+    ...args: [...Parameters<MeasureShared>, PlannedRun]
+  ) => Promise<MeasuredOutcome>;
   /**
    * Schedules the faults, relative to now.
    *
@@ -132,7 +134,7 @@ export interface RunTarget {
    * Resolves when all nodes are back, so that lost writes can be distinguished from unreachable
    * ones. Absent if nodes never go down. Rejects when a fault could not be injected.
    */
-  recovered?(): Promise<void>;
+  recover?(): Promise<void>;
   /** Throws if the operating system killed a store process for exceeding its memory limit. */
   checkMemory?(): void;
   /** Durability of a running cluster, which overrides that of the run. */
@@ -151,7 +153,7 @@ export interface RunTarget {
  *
  * @param changes the inserts and deletes that earlier runs made on the same records
  */
-export function sharedWorkloadOf(
+export function toSharedWorkload(
   { workload, seed, clients }: Pick<PlannedRun, "workload" | "seed" | "clients">,
   centres = 1,
   changes: RecordChanges = { inserted: 0, deleted: 0 },
@@ -164,7 +166,7 @@ export function sharedWorkloadOf(
     const { records } = workload;
     return { dbBench: { benchmark: name, records, operations, seed, ...values } };
   }
-  const { records, properties } = afterChanges(workload, changes);
+  const { records, properties } = applyRecordChanges(workload, changes);
   // The warm-up also inserts records, so the key generators must be sized to include it.
   const sizes = { records, operations: operations + warmupOperations, ...values, properties };
   return { name, options: { ...sizes, seed, clients, centres }, trace: workload.trace };
@@ -174,7 +176,7 @@ export function sharedWorkloadOf(
  * Adjusts a workload for earlier inserts and deletes. `mix` needs both counts; other workloads need
  * only the new number of records.
  */
-function afterChanges(
+function applyRecordChanges(
   { name, records, properties }: RunWorkload,
   { inserted, deleted }: RecordChanges,
 ): Pick<RunWorkload, "records" | "properties"> {
@@ -185,7 +187,7 @@ function afterChanges(
 }
 
 /** Returns `fill` and `open` for a store that stays open between loading and measuring. */
-export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
+export function keepStoreOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "open"> {
   return {
     fill: async (load) => {
       await load(store);
@@ -196,12 +198,16 @@ export function stayingOpen(store: MeasuredStore): Pick<RunTarget, "fill" | "ope
 }
 
 /** Creates the target for a single engine in this process. */
-export async function engineTarget(parts: RunTargetParts): Promise<RunTarget> {
+export async function createEngineTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, kept, dataDir } = parts;
-  const engine = await loadMeasured(run.engine);
+  const engine = await loadMeasuredEngine(run.engine);
   const { measure, end } = await startLoadSources(parts, undefined);
   const dir = kept?.dir ?? dataDir.emptyDir("run");
-  const opened = openedTarget(engine, { ...parts, dir, isLeft: kept?.changes !== undefined });
+  const opened = createSessionTarget(engine, {
+    ...parts,
+    dir,
+    isPreloaded: kept?.changes !== undefined,
+  });
   return {
     ...opened,
     module: {
@@ -216,33 +222,42 @@ export async function engineTarget(parts: RunTargetParts): Promise<RunTarget> {
   };
 }
 
-interface OpenedParts
-  extends Pick<RunTargetParts, "run" | "isSample" | "clock" | "timer" | "watch"> {
+interface SessionTargetOptions
+  extends Pick<RunTargetOptions, "run" | "isSample" | "clock" | "timer" | "watch"> {
   readonly dir: string;
-  readonly isLeft?: boolean;
+  readonly isPreloaded?: boolean;
 }
 
-export function openedTarget<S extends MeasuredStore>(module: StoreModule<S>, parts: OpenedParts) {
-  const { run, clock, timer, watch, dir, isLeft = false, isSample: isKept = false } = parts;
+export function createSessionTarget<S extends MeasuredStore>(
+  module: StoreModule<S>,
+  parts: SessionTargetOptions,
+) {
+  const { run, clock, timer, watch, dir, isPreloaded = false, isSample: isKept = false } = parts;
   const { durability, cacheBytes, clients, engineSettings: settings, cluster } = run;
   // Nodes always group the writes of their clients.
   const writeGrouping = clients > 1 || cluster !== undefined ? "tick" : "one";
-  const how = { durability, cacheBytes, writeGrouping, settings, watch } as const;
-  const session = new StoreSession({ module, dir, ...how, mustExist: isLeft, isKept });
+  const sessionOptions = { durability, cacheBytes, writeGrouping, settings, watch } as const;
+  const session = new StoreSession({
+    module,
+    dir,
+    ...sessionOptions,
+    mustExist: isPreloaded,
+    isKept,
+  });
   return {
     module,
     clock,
     timer,
-    judged: undefined,
-    isLeft,
+    checked: undefined,
+    isPreloaded,
     fill: session.fill.bind(session),
-    open: session.engine.bind(session),
-    shut: async () => {
+    open: session.getEngine.bind(session),
+    closeTemporarily: async () => {
       await session.close();
       return dir;
     },
     close: session.close.bind(session),
-    injectFaults: refusingFaults(run),
+    injectFaults: rejectAllFaults(run),
   } satisfies RunTarget;
 }
 
@@ -250,20 +265,20 @@ export function openedTarget<S extends MeasuredStore>(module: StoreModule<S>, pa
 export interface KeptStore {
   readonly module: StoreModule;
   /** Where load generators connect. Present only for a running cluster or database. */
-  readonly place?: LoadPlace;
+  readonly place?: LoadDestination;
 }
 
-export function keptTarget(
+export function createKeptTarget(
   { module, place }: KeptStore,
-  parts: OpenedParts & Pick<RunTargetParts, "tls" | "onOutput">,
+  parts: SessionTargetOptions & Pick<RunTargetOptions, "tls" | "onOutput">,
 ): RunTarget {
-  const { fill, ...others } = openedTarget(module, parts);
+  const { fill, ...rest } = createSessionTarget(module, parts);
   // The module of a running store wraps a single connection that cannot be reopened, so the store
   // must stay open after it is loaded.
   const fillOpen: RunTarget["fill"] = async (load) => {
-    await stayingOpen(await others.open(parts.run.durability)).fill(load);
+    await keepStoreOpen(await rest.open(parts.run.durability)).fill(load);
   };
-  const opened = { ...others, fill: place === undefined ? fill : fillOpen };
+  const opened = { ...rest, fill: place === undefined ? fill : fillOpen };
   if (parts.run.cores === undefined) return opened;
   return {
     ...opened,
@@ -277,20 +292,20 @@ export function keptTarget(
   };
 }
 
-export function unableTo({ kind }: RunFault, target: string): ClusterError {
+export function createUnsupportedFaultError({ kind }: RunFault, target: string): ClusterError {
   const text =
     `fault ${kind} is not supported on target ${target}: ` + "remove the fault, or use target sim";
   return new ClusterError("CLUSTER_SETTINGS", text);
 }
 
 /** Returns an `injectFaults` that rejects every fault, for targets without fault injection. */
-export function refusingFaults({ target }: PlannedRun): RunTarget["injectFaults"] {
+export function rejectAllFaults({ target }: PlannedRun): RunTarget["injectFaults"] {
   return ([fault]) => {
-    if (fault !== undefined) throw unableTo(fault, target);
+    if (fault !== undefined) throw createUnsupportedFaultError(fault, target);
   };
 }
 
 export function withSettings(name: string, settings: PlannedRun["engineSettings"]): string {
-  const words = Object.entries(settings).map(([setting, value]) => `${setting}=${value}`);
-  return [name, ...words].join(" ");
+  const assignments = Object.entries(settings).map(([setting, value]) => `${setting}=${value}`);
+  return [name, ...assignments].join(" ");
 }

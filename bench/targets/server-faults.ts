@@ -18,23 +18,23 @@ export class ServerFaults extends ScheduledFaults {
 
   protected async inject({ kind, forMs, of }: RunFault): Promise<void> {
     const servers = this.#servers;
-    const onAll = (act: (name: string) => Promise<void>) => Promise.all(of.map(act));
-    const later = (act: (name: string) => Promise<void>) => {
-      if (forMs !== undefined) this.at(forMs, async () => void (await onAll(act)));
+    const applyToAll = (action: (name: string) => Promise<void>) => Promise.all(of.map(action));
+    const scheduleUndo = (action: (name: string) => Promise<void>) => {
+      if (forMs !== undefined) this.schedule(forMs, async () => void (await applyToAll(action)));
     };
     if (kind === "promote") {
       for (const name of of) await servers.promote(name);
       await this.#onPromoted();
     } else if (kind === "partition") {
-      await onAll((name) => servers.cut(name));
-      later((name) => servers.heal(name));
+      await applyToAll((name) => servers.cut(name));
+      scheduleUndo((name) => servers.heal(name));
     } else if (kind === "pause") {
-      await onAll((name) => servers.pause(name));
-      later((name) => servers.goOn(name));
-    } else if (kind === "restart") await onAll((name) => servers.restart(name));
+      await applyToAll((name) => servers.pause(name));
+      scheduleUndo((name) => servers.resume(name));
+    } else if (kind === "restart") await applyToAll((name) => servers.restart(name));
     else {
-      await onAll((name) => servers.kill(name));
-      later((name) => servers.restart(name));
+      await applyToAll((name) => servers.kill(name));
+      scheduleUndo((name) => servers.restart(name));
     }
   }
 

@@ -2,100 +2,117 @@
 // running, or local servers that are started for the run and can have faults injected.
 
 import { completeOptions } from "../../engines/options.ts";
-import { knownNames, quoted } from "../../workloads/nearest.ts";
+import { quoteInput, suggestNames } from "../../workloads/nearest.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 import { makeWorkload } from "../measure/shared-workload.ts";
 import type { Found, FoundRange, StoreClient } from "../measure/store-client.ts";
-import { abilitiesOf, refuseLacking, wishesOf } from "../measure/wishes.ts";
+import {
+  checkWorkloadRequirements,
+  getStoreFeatures,
+  getWorkloadRequirements,
+} from "../measure/workload-requirements.ts";
 import type { PlannedRun, PlannedStore } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
-import { judgeRegisters } from "../staleness/registers.ts";
-import { servedModule } from "../stores/served/measured-store.ts";
+import { checkRegisterHistory } from "../staleness/registers.ts";
+import { createServedModule } from "../stores/served/measured-store.ts";
 import {
-  enterSpace,
-  newSpace,
+  claimSpace,
+  createSpaceName,
   type ServedStore,
   type StoreUse,
 } from "../stores/served/served-store.ts";
-import { countsOf, LOCAL_KINDS, type LocalStore } from "../stores/served/start-local.ts";
+import {
+  LOCAL_KINDS,
+  type LocalStore,
+  normaliseServerCounts,
+} from "../stores/served/start-local.ts";
 import { parseStoreAddress } from "../stores/served/store-kinds.ts";
 import { StoreError } from "../system/store-error.ts";
-import { withoutPasswords } from "../system/without-passwords.ts";
+import { redactPasswords } from "../system/without-passwords.ts";
 import { startLoadSources } from "./load-sources.ts";
 import {
+  keepStoreOpen,
   type RunTarget,
-  type RunTargetParts,
-  refusingFaults,
-  sharedWorkloadOf,
-  stayingOpen,
+  type RunTargetOptions,
+  rejectAllFaults,
+  toSharedWorkload,
 } from "./run-target.ts";
 import { ServerFaults } from "./server-faults.ts";
 
-export async function storeTarget(parts: RunTargetParts): Promise<RunTarget> {
+export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir } = parts;
   const store = run.store!;
-  const isLeft = parts.kept?.changes !== undefined;
-  const servers = store.start === undefined ? undefined : await startServersOf(parts, store.start);
+  const isPreloaded = parts.kept?.changes !== undefined;
+  const servers =
+    store.start === undefined ? undefined : await startLocalServers(parts, store.start);
   try {
-    const addressNow = () => servers?.address ?? store.address!;
-    const use = await useOf(run, addressNow());
-    const opened = await connect(addressNow(), use);
+    const getAddress = () => servers?.address ?? store.address!;
+    const connectOptions = await createConnectOptions(run, getAddress());
+    const opened = await connect(getAddress(), connectOptions);
     try {
-      const place = withoutPasswords(addressNow());
-      await enterSpace(opened, { ...use, place, isNew: !isLeft });
+      const place = redactPasswords(getAddress());
+      await claimSpace(opened, { ...connectOptions, endpoint: place, isNew: !isPreloaded });
     } catch (error) {
       await opened.close();
       throw error;
     }
-    const now = new CurrentStore(opened, () => {
-      return connect(addressNow(), { ...use, isHurt: true });
+    const current = new CurrentStore(opened, () => {
+      return connect(getAddress(), { ...connectOptions, isHurt: true });
     });
-    const { clients: _, ...shared } = use;
+    const { clients: _, ...shared } = connectOptions;
     const { measure, end } = await startLoadSources(parts, {
-      store: { ...shared, address: addressNow(), isLoaded: true },
+      store: { ...shared, address: getAddress(), isLoaded: true },
     });
-    const isJudged =
-      run.isJudged !== false && measure === undefined && wishesOf(run.workload).expireSeconds === 0;
-    const oracle = isJudged ? new StalenessOracle(clock, false) : undefined;
-    const module = servedModule(run.engine, opened, use, {
-      clients: now.clients,
+    const isChecked =
+      run.isJudged !== false &&
+      measure === undefined &&
+      getWorkloadRequirements(run.workload).expireSeconds === 0;
+    const oracle = isChecked ? new StalenessOracle(clock, false) : undefined;
+    const module = createServedModule(run.engine, opened, connectOptions, {
+      clients: current.clients,
       ...(oracle && { oracle }),
     });
     const onPromoted = async () => {
-      if (opened.findsPrimaries !== true) await now.follow();
+      if (opened.findsPrimaries !== true) await current.reconnect();
     };
     const { keepsWrites } = opened;
-    const promise = { name: opened.promise, judge: judgeRegisters };
+    const promise = { name: opened.promise, check: checkRegisterHistory };
     const faults = servers && new ServerFaults(servers, timer, onPromoted);
-    const recovered = async () => {
+    const recover = async () => {
       await faults!.recover();
-      await now.follow();
+      await current.reconnect();
     };
     return {
       clock,
       timer,
-      isLeft,
-      module: { ...module, notes: [...(module.notes ?? []), ...otherLevel(run, opened)] },
-      judged: oracle && { client: now.clients[0]!, oracle, promise, keepsWrites },
+      isPreloaded,
+      module: {
+        ...module,
+        notes: [...(module.notes ?? []), ...describeDurabilityMismatch(run, opened)],
+      },
+      checked: oracle && { client: current.clients[0]!, oracle, promise, keepsWrites },
       ...(measure && { measure }),
       durability: opened.durability,
-      ...stayingOpen(await module.open(completeOptions({ dir: dataDir.path }))),
+      ...keepStoreOpen(await module.open(completeOptions({ dir: dataDir.path }))),
       close: async () => {
         await end();
         await faults?.end();
         // Servers that were started for this run need no cleanup: their data is removed with them.
         if (servers === undefined && store.space === undefined) {
-          await now.clear().catch((error) => parts.warn(left(use, error)));
+          await current
+            .clear()
+            .catch((error) => parts.warn(formatLeftoverWarning(connectOptions, error)));
         }
-        await now.close();
+        await current.close();
         await servers?.close();
       },
       checkMemory: () => {
-        const why = servers?.whyKilled();
-        if (why !== undefined) throw new StoreError("STORE_PROGRAM", why);
+        const reason = servers?.describeOomKill();
+        if (reason !== undefined) throw new StoreError("STORE_PROGRAM", reason);
       },
-      injectFaults: faults === undefined ? refusingFaults(run) : (all) => faults.begin(all),
-      ...(faults === undefined ? {} : { recovered }),
+      injectFaults:
+        faults === undefined ? rejectAllFaults(run) : (planned) => faults.begin(planned),
+      ...(faults === undefined ? {} : { recover }),
     };
   } catch (error) {
     await servers?.close();
@@ -107,52 +124,62 @@ export async function storeTarget(parts: RunTargetParts): Promise<RunTarget> {
  * Test-connects to the already running stores that these runs use, and resolves to their addresses
  * without passwords. Rejects with StoreError if a store cannot be measured.
  */
-export async function tryStores(runs: readonly PlannedRun[]): Promise<string[]> {
-  const places = new Set<string>();
+export async function probeStores(runs: readonly PlannedRun[]): Promise<string[]> {
+  const addresses = new Set<string>();
   const tried = new Set<string>();
   for (const run of runs) {
     const address = run.store?.address;
     if (address === undefined) continue;
-    const use = { ...(await useOf(run, address)), clients: 1 };
+    const connectOptions = { ...(await createConnectOptions(run, address)), clients: 1 };
     const { workload } = run;
-    const how = JSON.stringify([address, use.read, use.write, use.scans, wishesOf(workload)]);
-    if (tried.has(how)) continue;
-    tried.add(how);
-    const store = await connect(address, use);
+    const key = JSON.stringify([
+      address,
+      connectOptions.read,
+      connectOptions.write,
+      connectOptions.scans,
+      getWorkloadRequirements(workload),
+    ]);
+    if (tried.has(key)) continue;
+    tried.add(key);
+    const store = await connect(address, connectOptions);
     try {
-      refuseLacking(workload, abilitiesOf(store.clients[0]!));
+      checkWorkloadRequirements(workload, getStoreFeatures(store.clients[0]!));
     } finally {
       await store.close();
     }
-    places.add(withoutPasswords(address));
+    addresses.add(redactPasswords(address));
   }
-  return [...places];
+  return [...addresses];
 }
 
 /**
  * Formats the warning for records that could not be removed. The store may have crashed, so this
  * does not invalidate the results.
  */
-function left({ space }: StoreUse, { message }: Error): string {
-  const cure = `run \`ringbench stores clear --space ${space} --store ADDRESS\` to remove them`;
-  return `the records of ringbench:${space} are still in the store: ${cure} (${message})`;
+function formatLeftoverWarning({ space }: StoreUse, { message }: Error): string {
+  const advice = `run \`ringbench stores clear --space ${space} --store ADDRESS\` to remove them`;
+  return `the records of ringbench:${space} are still in the store: ${advice} (${message})`;
 }
 
-function startServersOf({ run, clock, timer, dataDir }: RunTargetParts, kind: LocalStore) {
-  const canCut = run.faults.some((fault) => fault.kind === "partition");
+function startLocalServers({ run, clock, timer, dataDir }: RunTargetOptions, kind: LocalStore) {
+  const hasPartitions = run.faults.some((fault) => fault.kind === "partition");
   const { start } = LOCAL_KINDS[kind];
-  const counts = countsOf(kind, run.store!);
+  const counts = normaliseServerCounts(kind, run.store!);
   const { durability, memoryBytes } = run;
-  const shape = { ...counts, canCut, durability, memoryBytes };
-  dataDir.letThrough();
+  const shape = { ...counts, canCut: hasPartitions, durability, memoryBytes };
+  dataDir.allowTraversal();
   return start(dataDir.emptyDir("servers"), shape, { clock, timer });
 }
 
 /** Returns a note if the server's configured durability differs from the requested one. */
-function otherLevel({ durability: asked }: PlannedRun, { durability }: ServedStore): string[] {
-  if (durability === asked) return [];
+function describeDurabilityMismatch(
+  { durability: requested }: PlannedRun,
+  { durability }: ServedStore,
+): string[] {
+  if (durability === requested) return [];
   return [
-    `the server is configured for durability ${durability}, but the experiment requests ${asked}`,
+    `the server is configured for durability ${durability}, but ` +
+      `the experiment requests ${requested}`,
   ];
 }
 
@@ -160,11 +187,11 @@ function otherLevel({ durability: asked }: PlannedRun, { durability }: ServedSto
  * Rejects with STORE_ADDRESS for an invalid address, and with STORE_LEVEL for an unknown
  * consistency level.
  */
-async function useOf(run: PlannedRun, address: string): Promise<StoreUse> {
-  const { kinds } = makeWorkload(sharedWorkloadOf(run));
-  const levels = await levelsOf(run.store!, address);
+async function createConnectOptions(run: PlannedRun, address: string): Promise<StoreUse> {
+  const { kinds } = makeWorkload(toSharedWorkload(run));
+  const levels = await resolveLevels(run.store!, address);
   const scans = kinds.includes(OperationKind.scan);
-  return { space: run.store!.space ?? newSpace(), ...levels, clients: run.clients, scans };
+  return { space: run.store!.space ?? createSpaceName(), ...levels, clients: run.clients, scans };
 }
 
 /**
@@ -172,29 +199,33 @@ async function useOf(run: PlannedRun, address: string): Promise<StoreUse> {
  * errors as a run would.
  */
 export async function checkStore(store: PlannedStore): Promise<void> {
-  await levelsOf(store, store.address ?? `${store.start}://127.0.0.1`);
+  await resolveLevels(store, store.address ?? `${store.start}://127.0.0.1`);
 }
 
-async function levelsOf({ reads, writes }: PlannedStore, address: string) {
+async function resolveLevels({ reads, writes }: PlannedStore, address: string) {
   const { kind } = await parseStoreAddress(address);
   return {
-    read: levelOf("reads", reads, kind.reads),
-    write: levelOf("writes", writes, kind.writes),
+    read: resolveLevel("reads", reads, kind.reads),
+    write: resolveLevel("writes", writes, kind.writes),
   };
 }
 
-function levelOf(what: string, given: string | undefined, known: readonly string[]): string {
+function resolveLevel(
+  operations: string,
+  given: string | undefined,
+  known: readonly string[],
+): string {
   if (given === undefined) return known[0]!;
   if (known.includes(given)) return given;
   const text =
-    `unknown consistency level ${quoted(given)} for ${what} on this store; ` +
-    `${knownNames(given, known)}`;
+    `unknown consistency level ${quoteInput(given)} for ${operations} on this store; ` +
+    `${suggestNames(given, known)}`;
   throw new StoreError("STORE_LEVEL", text);
 }
 
-async function connect(address: string, use: StoreUse): Promise<ServedStore> {
+async function connect(address: string, connectOptions: StoreUse): Promise<ServedStore> {
   const { kind, url } = await parseStoreAddress(address);
-  return kind.connect(url, use);
+  return kind.connect(url, connectOptions);
 }
 
 /**
@@ -209,10 +240,10 @@ class CurrentStore {
   constructor(store: ServedStore, open: () => Promise<ServedStore>) {
     this.#store = store;
     this.#open = open;
-    this.clients = store.clients.map((_, i) => new MovingClient(() => this.#store.clients[i]!));
+    this.clients = store.clients.map((_, i) => new ForwardingClient(() => this.#store.clients[i]!));
   }
 
-  async follow(): Promise<void> {
+  async reconnect(): Promise<void> {
     const before = this.#store;
     this.#store = await this.#open();
     await before.close();
@@ -227,46 +258,46 @@ class CurrentStore {
   }
 }
 
-class MovingClient implements StoreClient {
+class ForwardingClient implements StoreClient {
   readonly wantsContext: boolean;
   readonly expires: boolean;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
-  readonly #now: () => StoreClient;
+  readonly #getClient: () => StoreClient;
 
-  constructor(now: () => StoreClient) {
-    this.#now = now;
-    const { wantsContext, expires = false, compareAndSet } = now();
+  constructor(getClient: () => StoreClient) {
+    this.#getClient = getClient;
+    const { wantsContext, expires = false, compareAndSet } = getClient();
     this.wantsContext = wantsContext;
     this.expires = expires;
     if (compareAndSet === undefined) return;
-    this.compareAndSet = (...asked) => this.#now().compareAndSet!(...asked);
+    this.compareAndSet = (...args) => this.#getClient().compareAndSet!(...args);
   }
 
   get(key: Uint8Array): Promise<Found> {
-    return this.#now().get(key);
+    return this.#getClient().get(key);
   }
 
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#now().getFromAll(key);
+    return this.#getClient().getFromAll(key);
   }
 
-  put(...asked: Parameters<StoreClient["put"]>): Promise<Found> {
-    return this.#now().put(...asked);
+  put(...args: Parameters<StoreClient["put"]>): Promise<Found> {
+    return this.#getClient().put(...args);
   }
 
   delete(key: Uint8Array, context?: Uint8Array): Promise<Found> {
-    return this.#now().delete(key, context);
+    return this.#getClient().delete(key, context);
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    return this.#now().scan(from, limit);
+    return this.#getClient().scan(from, limit);
   }
 
   codeOf(error: unknown): string | undefined {
-    return this.#now().codeOf(error);
+    return this.#getClient().codeOf(error);
   }
 
   isFatal(code: string): boolean {
-    return this.#now().isFatal(code);
+    return this.#getClient().isFatal(code);
   }
 }

@@ -18,66 +18,71 @@ import { completeOptions } from "../../engines/options.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { Random } from "../../workloads/random.ts";
-import type { OtherMeasured } from "../measure/store.ts";
+import type { NonEngineStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
 import type { PlannedRun, RunFault } from "../plan/planned-run.ts";
 import type { LatencyModel } from "../staleness/latency-model.ts";
 import { type Leg, TableLeg } from "../staleness/leg.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClientTarget, type UserBytes } from "../stores/client-target.ts";
-import { AskingClient } from "../stores/cluster-client.ts";
+import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import {
-  clientCentres,
-  evenRing,
+  createMeasuredKeyspace,
   keepsSiblings,
-  keyspaceOf,
+  listClientCentres,
   type MeasuredCluster,
+  planEvenRing,
 } from "../stores/measured-cluster.ts";
-import { loadMeasured } from "../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import { sumStats } from "../stores/sum-stats.ts";
-import { judgedCluster } from "./cluster-target.ts";
-import { rowNames } from "./row-names.ts";
-import { type RunTarget, stayingOpen, unableTo } from "./run-target.ts";
+import { createCheckedCluster } from "./cluster-target.ts";
+import { describeClusterForRows } from "./row-names.ts";
+import { createUnsupportedFaultError, keepStoreOpen, type RunTarget } from "./run-target.ts";
 
 /** @param model the latency distributions of messages between nodes */
-export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promise<RunTarget> {
+export async function createVirtualTarget(
+  run: PlannedRun,
+  model: LatencyModel,
+): Promise<RunTarget> {
   const cluster = run.cluster!;
-  const engine = await loadMeasured(run.engine);
+  const engine = await loadMeasuredEngine(run.engine);
   await engine.prepare?.(run.engineSettings);
-  const keyspace = keyspaceOf("data", cluster, run.durability);
-  const ring = evenRing(cluster.nodes, cluster.replicas);
-  const centres = clientCentres(cluster.replicas);
-  const names = new Map(centres.map((dc) => [clientIn(dc, centres), dc]));
+  const keyspace = createMeasuredKeyspace("data", cluster, run.durability);
+  const ring = planEvenRing(cluster.nodes, cluster.replicas);
+  const centres = listClientCentres(cluster.replicas);
+  const names = new Map(centres.map((dc) => [getClientName(dc, centres), dc]));
   const legs = new MessageLegs(model, (id) => names.has(id));
-  const placeOf = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
-  const away = { oneWayMs: cluster.wanMs, jitterMs: cluster.wanMs / 50 };
-  const isNear = (from: string, to: string) => placeOf.get(from) === placeOf.get(to);
+  const centreById = new Map([...names, ...ring.nodes.map(({ id, dc }) => [id, dc] as const)]);
+  const wanLatency = { oneWayMs: cluster.wanMs, jitterMs: cluster.wanMs / 50 };
+  const isSameCentre = (from: string, to: string) => centreById.get(from) === centreById.get(to);
   const random = new Random(run.seed);
-  const { world, engines, ready } = worldOf(run, {
+  const { world, engines, ready } = createClusterWorld(run, {
     engine,
     keyspace,
     ring,
     random,
-    delayOf: legs.delayOf,
+    delayOf: legs.sampleDelayUs,
     distanceOf:
-      cluster.wanMs === 0 ? undefined : (from, to) => (isNear(from, to) ? undefined : away),
+      cluster.wanMs === 0
+        ? undefined
+        : (from, to) => (isSameCentre(from, to) ? undefined : wanLatency),
   });
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
     const runtime = clientRuntime(world, id, random.split(id));
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
-    return new AskingClient(client, keyspace, cluster);
+    return new ClusterStoreClient(client, keyspace, cluster);
   });
-  const time = virtualTime(world.scheduler);
+  const time = createVirtualTime(world.scheduler);
   const oracle = new StalenessOracle(time.clock, keepsSiblings(cluster), centres);
   const userBytes: UserBytes = { written: 0, read: 0 };
-  const measured: OtherMeasured = {
+  const measured: NonEngineStore = {
     durability: keyspace.durability,
     supports: { ...engine.supports, scan: keyspace.conflicts !== "linearizable" },
     newTarget: (parts) => new ClientTarget(parts, { clients, oracle, userBytes }),
     stats: () => ({
-      ...sumStats([...engines.values()].map((each) => each.stats())),
+      ...sumStats([...engines.values()].map((nodeEngine) => nodeEngine.stats())),
       userBytesWritten: userBytes.written,
       userBytesRead: userBytes.read,
     }),
@@ -89,16 +94,17 @@ export async function virtualTarget(run: PlannedRun, model: LatencyModel): Promi
   return {
     ...time,
     module: {
-      ...rowNames(run, cluster),
+      ...describeClusterForRows(run, cluster),
       version: engine.version.bind(engine),
       notes: ["real node code in virtual time: latencies come from the simulated network"],
     },
-    judged: judgedCluster(() => clients[0]!, oracle, cluster),
-    ...stayingOpen(measured),
+    checked: createCheckedCluster(() => clients[0]!, oracle, cluster),
+    ...keepStoreOpen(measured),
     close: measured.close,
-    live: (work) => live(world, () => ready.then(work)),
-    injectFaults: (faults) => world.injectFaults(faults.flatMap((it) => simulated(it, cluster))),
-    latencies: () => legs.measured(),
+    runInVirtualTime: (work) => runSimulation(world, () => ready.then(work)),
+    injectFaults: (faults) =>
+      world.injectFaults(faults.flatMap((fault) => toSimulatedFaults(fault, cluster))),
+    latencies: () => legs.toObservedModel(),
     clientTripMs: MessageLegs.clientTripMs,
     oneWayMs,
   };
@@ -115,20 +121,20 @@ function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientOptions 
 }
 
 /** Network name of the client in a data centre. */
-function clientIn(dc: string, centres: readonly string[]): string {
+function getClientName(dc: string, centres: readonly string[]): string {
   return centres.length === 1 ? "client" : `client-${dc}`;
 }
 
 /** The nodes affected by a fault; the name of a data centre stands for all its nodes. */
-function nodesOf({ of }: RunFault, cluster: MeasuredCluster): string[] {
-  const { nodes } = evenRing(cluster.nodes, cluster.replicas);
+function findAffectedNodes({ of }: RunFault, cluster: MeasuredCluster): string[] {
+  const { nodes } = planEvenRing(cluster.nodes, cluster.replicas);
   const named = nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));
   return named.map(({ id }) => id);
 }
 
-function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] {
+function toSimulatedFaults(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] {
   const { kind, atMs, forMs = 1e8, factor = 10 } = fault;
-  const nodes = nodesOf(fault, cluster);
+  const nodes = findAffectedNodes(fault, cluster);
   switch (kind) {
     case "kill":
     case "restart":
@@ -143,7 +149,7 @@ function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] 
     case "partition":
       return [{ kind: "partition", atMs, forMs, group: nodes }];
     default:
-      throw unableTo(fault, "sim");
+      throw createUnsupportedFaultError(fault, "sim");
   }
 }
 
@@ -154,9 +160,9 @@ function simulated(fault: RunFault, cluster: MeasuredCluster): SimulatedFault[] 
 // only there.
 
 /** Longer than any measurement. */
-const FOR_EVER_MS = 1e9;
+const FOREVER_MS = 1e9;
 
-interface Parts {
+interface WorldOptions {
   readonly engine: EngineModule;
   readonly ring: Ring;
   readonly keyspace: Keyspace;
@@ -166,9 +172,9 @@ interface Parts {
   readonly distanceOf: DistanceOf | undefined;
 }
 
-function worldOf(
+function createClusterWorld(
   { engineSettings, cacheBytes }: PlannedRun,
-  { engine, ring, keyspace, ...parts }: Parts,
+  { engine, ring, keyspace, ...parts }: WorldOptions,
 ) {
   /** The engines opened since each node's last start, keyed by node and keyspace. */
   const engines = new Map<string, Engine>();
@@ -224,22 +230,22 @@ function worldOf(
  * Runs `work` while advancing virtual time, and rejects if `work` rejects. Call it only once per
  * world.
  */
-async function live<T>(world: World, work: () => Promise<T>): Promise<T> {
+async function runSimulation<T>(world: World, work: () => Promise<T>): Promise<T> {
   let end: Promise<T> | undefined;
   world.scheduler.schedule(0, () => {
     end = work().finally(() => world.end());
     end.catch(() => {});
   });
-  await world.run(FOR_EVER_MS, 0);
+  await world.run(FOREVER_MS, 0);
   const [error] = world.errors;
   if (error !== undefined) throw new Error(`${error.node} failed: ${error.message}`);
   return end!;
 }
 
-const kept = Promise.resolve();
+const resolvedPromise = Promise.resolve();
 
 /** Adapts the simulator's scheduler to the Clock and Timer interfaces that the load loops use. */
-function virtualTime(scheduler: Scheduler): {
+function createVirtualTime(scheduler: Scheduler): {
   readonly clock: Clock;
   readonly timer: Timer;
 } {
@@ -247,7 +253,7 @@ function virtualTime(scheduler: Scheduler): {
     clock: { now: () => scheduler.nowUs * 1000 },
     timer: {
       slackNs: 0,
-      microtask: (callback) => void kept.then(callback),
+      microtask: (callback) => void resolvedPromise.then(callback),
       nextTurn: (callback) => void scheduler.schedule(0, callback),
       after(delayNs, callback) {
         const handle = scheduler.schedule(Math.ceil(delayNs / 1000), callback);
@@ -274,7 +280,7 @@ type LegName = (typeof LEGS)[number];
 /** One-way latency between a client and a node. */
 const CLIENT_US = 50;
 
-const LEG_OF: ReadonlyMap<number | undefined, LegName> = new Map([
+const LEG_BY_MESSAGE_KIND: ReadonlyMap<number | undefined, LegName> = new Map([
   [Kind.coordinate, "W"],
   [Kind.merge, "W"],
   [Kind.coordinateAnswer, "A"],
@@ -299,27 +305,27 @@ class MessageLegs {
   static readonly clientTripMs = (2 * CLIENT_US) / 1000;
   readonly #model: LatencyModel;
   readonly #isClient: (id: string) => boolean;
-  readonly #drawnNs: Readonly<Record<LegName, Histogram>>;
+  readonly #sampledNs: Readonly<Record<LegName, Histogram>>;
 
   constructor(model: LatencyModel, isClient: (id: string) => boolean) {
     this.#model = model;
     this.#isClient = isClient;
-    const drawn = LEGS.map((name) => [name, new Histogram()] as const);
-    this.#drawnNs = Object.fromEntries(drawn) as Record<LegName, Histogram>;
+    const histograms = LEGS.map((name) => [name, new Histogram()] as const);
+    this.#sampledNs = Object.fromEntries(histograms) as Record<LegName, Histogram>;
   }
 
-  readonly delayOf: DelayOf = (from, to, datagram, random) => {
+  readonly sampleDelayUs: DelayOf = (from, to, datagram, random) => {
     if (this.#isClient(from) || this.#isClient(to)) return CLIENT_US;
-    const name = LEG_OF.get(datagram[0]);
+    const name = LEG_BY_MESSAGE_KIND.get(datagram[0]);
     if (name === undefined) return undefined;
-    const delayUs = Math.round(1000 * (this.#legOf(name).drawMs(random) + this.#model.remoteMs));
-    this.#drawnNs[name].record(1000 * delayUs);
+    const delayUs = Math.round(1000 * (this.#getLeg(name).drawMs(random) + this.#model.remoteMs));
+    this.#sampledNs[name].record(1000 * delayUs);
     return delayUs;
   };
 
   /** Returns the latencies sampled so far as a model, or undefined if a leg was never used. */
-  measured(): LatencyModel | undefined {
-    const [w, a, r, s] = LEGS.map((name) => tableOf(this.#drawnNs[name]));
+  toObservedModel(): LatencyModel | undefined {
+    const [w, a, r, s] = LEGS.map((name) => toTableLeg(this.#sampledNs[name]));
     if (w === undefined || a === undefined || r === undefined || s === undefined) return undefined;
     return {
       description: "one-way latencies observed in this run",
@@ -330,7 +336,7 @@ class MessageLegs {
     };
   }
 
-  #legOf(name: LegName): Leg {
+  #getLeg(name: LegName): Leg {
     const { write, read } = this.#model;
     switch (name) {
       case "W":
@@ -345,9 +351,9 @@ class MessageLegs {
   }
 }
 
-function tableOf(drawnNs: Histogram): TableLeg | undefined {
-  if (drawnNs.totalCount === 0) return undefined;
-  const inner = drawnNs.valuesAtPercentiles(QUANTILES.map((quantile) => 100 * quantile));
-  const latenciesMs = [drawnNs.min, ...inner, drawnNs.max].map((ns) => ns / 1e6);
+function toTableLeg(sampledNs: Histogram): TableLeg | undefined {
+  if (sampledNs.totalCount === 0) return undefined;
+  const inner = sampledNs.valuesAtPercentiles(QUANTILES.map((quantile) => 100 * quantile));
+  const latenciesMs = [sampledNs.min, ...inner, sampledNs.max].map((ns) => ns / 1e6);
   return new TableLeg([0, ...QUANTILES, 1], latenciesMs);
 }

@@ -9,15 +9,15 @@
 
 import type { ClusterSettings, Row } from "../model/result.ts";
 
-interface Part {
-  readonly one: string;
-  readonly several: string;
+interface ComponentName {
+  readonly singular: string;
+  readonly plural: string;
 }
 
-const DISK: Part = { one: "disk", several: "disks" };
-const FAILING: Readonly<Record<Row["durability"], Part>> = {
-  memory: { one: "process", several: "processes" },
-  os: { one: "machine", several: "machines" },
+const DISK: ComponentName = { singular: "disk", plural: "disks" };
+const FAILING_COMPONENTS: Readonly<Record<Row["durability"], ComponentName>> = {
+  memory: { singular: "process", plural: "processes" },
+  os: { singular: "machine", plural: "machines" },
   group: DISK,
   sync: DISK,
 };
@@ -26,26 +26,33 @@ const FAILING: Readonly<Record<Row["durability"], Part>> = {
  * Returns the end of the sentence "it loses acknowledged writes if ...", or undefined for an
  * unknown consistency level.
  */
-export function lossOf({ cluster, durability }: Row): string | undefined {
-  const part = FAILING[durability];
-  if (cluster === undefined || cluster.n === 1) return `its ${part.one} fails`;
-  if (cluster.reads === undefined) return severalFail(waitedFor(cluster, "w"), part);
-  return lossOfOthers(cluster, part);
+export function describeWriteLossCondition({ cluster, durability }: Row): string | undefined {
+  const component = FAILING_COMPONENTS[durability];
+  if (cluster === undefined || cluster.n === 1) return `its ${component.singular} fails`;
+  if (cluster.reads === undefined)
+    return describeFailures(countAwaitedReplicas(cluster, "w"), component);
+  return describeExternalLossCondition(cluster, component);
 }
 
-function severalFail(count: number | undefined, { one, several }: Part): string | undefined {
+function describeFailures(
+  count: number | undefined,
+  { singular, plural }: ComponentName,
+): string | undefined {
   if (count === undefined) return undefined;
-  return count > 1 ? `${count} ${several} fail at once` : `one ${one} fails`;
+  return count > 1 ? `${count} ${plural} fail at once` : `one ${singular} fails`;
 }
 
 /** Describes the loss condition for external databases, from the name of their write level. */
-function lossOfOthers({ n, writes = "" }: ClusterSettings, part: Part): string | undefined {
+function describeExternalLossCondition(
+  { n, writes = "" }: ClusterSettings,
+  component: ComponentName,
+): string | undefined {
   const replicas = /^WAIT (\d+)$/.exec(writes)?.[1];
-  const primary = `its primary's ${part.one} fails`;
+  const primary = `its primary's ${component.singular} fails`;
   // Redis may promote a replica that is missing the write, regardless of what WAIT returned.
   if (replicas !== undefined) {
     return (
-      `${severalFail(1 + Number(replicas), part)}, or a replica ` +
+      `${describeFailures(1 + Number(replicas), component)}, or a replica ` +
       "that is missing those writes takes over"
     );
   }
@@ -53,10 +60,11 @@ function lossOfOthers({ n, writes = "" }: ClusterSettings, part: Part): string |
   if (["on", "remote_write", "remote_apply"].includes(writes)) {
     return `${primary}, and no synchronous replica has those writes`;
   }
-  if (writes === "quorum" || writes === "LWT") return severalFail(majorityOf(n), part);
+  if (writes === "quorum" || writes === "LWT")
+    return describeFailures(computeMajority(n), component);
   // A row does not record how many replicas are in the clients' data centre.
-  if (writes === "LOCAL_QUORUM") return `most ${part.several} of a data centre fail at once`;
-  return severalFail(countOf(writes, [n]), part);
+  if (writes === "LOCAL_QUORUM") return `most ${component.plural} of a data centre fail at once`;
+  return describeFailures(countReplicasForLevel(writes, [n]), component);
 }
 
 /**
@@ -64,7 +72,7 @@ function lossOfOthers({ n, writes = "" }: ClusterSettings, part: Part): string |
  * miss all such replicas. Returns undefined if the store uses no quorums, or if its guarantee is
  * unknown.
  */
-export function overlapOf({ cluster, staleness }: Row): "yes" | "no" | undefined {
+export function findQuorumOverlap({ cluster, staleness }: Row): "yes" | "no" | undefined {
   if (cluster === undefined) return undefined;
   if (cluster.reads !== undefined) {
     const { promise } = staleness ?? {};
@@ -74,7 +82,7 @@ export function overlapOf({ cluster, staleness }: Row): "yes" | "no" | undefined
   const { n, pr = 0, pw = 0, sloppy, alwaysMeet } = cluster;
   if (pr + pw > n) return "yes";
   if (alwaysMeet !== undefined) return alwaysMeet ? "yes" : "no";
-  const [r, w] = [waitedFor(cluster, "r"), waitedFor(cluster, "w")];
+  const [r, w] = [countAwaitedReplicas(cluster, "r"), countAwaitedReplicas(cluster, "w")];
   if (r === undefined || w === undefined) return undefined;
   // In a sloppy quorum, only the responses of primary replicas are certain to overlap.
   return sloppy !== true && Math.max(r, pr) + Math.max(w, pw) > n ? "yes" : "no";
@@ -84,17 +92,17 @@ export function overlapOf({ cluster, staleness }: Row): "yes" | "no" | undefined
  * Returns the number of replicas that must respond. If that varies by data centre, returns the
  * lowest.
  */
-function waitedFor(cluster: ClusterSettings, of: "r" | "w"): number | undefined {
+function countAwaitedReplicas(cluster: ClusterSettings, quorum: "r" | "w"): number | undefined {
   const { n, conflicts, centres, replicas } = cluster;
-  const { level = of === "r" ? cluster.readLevel : cluster.writeLevel } = cluster;
+  const { level = quorum === "r" ? cluster.readLevel : cluster.writeLevel } = cluster;
   // In a linearizable keyspace, a majority must agree on each write.
-  if (conflicts === "linearizable") return majorityOf(n);
-  if (cluster[of] !== undefined) return cluster[of];
-  const isSplit = Object.keys(centres ?? {}).length > 1;
-  if (isSplit && replicas === undefined && /^(LOCAL|EACH)_QUORUM$/.test(level ?? "")) {
+  if (conflicts === "linearizable") return computeMajority(n);
+  if (cluster[quorum] !== undefined) return cluster[quorum];
+  const hasSeveralCentres = Object.keys(centres ?? {}).length > 1;
+  if (hasSeveralCentres && replicas === undefined && /^(LOCAL|EACH)_QUORUM$/.test(level ?? "")) {
     return undefined;
   }
-  return countOf(level ?? "", Object.values(replicas ?? { all: n }));
+  return countReplicasForLevel(level ?? "", Object.values(replicas ?? { all: n }));
 }
 
 /**
@@ -102,9 +110,12 @@ function waitedFor(cluster: ClusterSettings, of: "r" | "w"): number | undefined 
  *
  * @param each the number of replicas in each data centre
  */
-function countOf(level: string, each: readonly number[]): number | undefined {
-  const n = sumOf(each);
-  const used = each.filter((count) => count > 0).map(majorityOf);
+function countReplicasForLevel(
+  level: string,
+  replicasPerCentre: readonly number[],
+): number | undefined {
+  const n = sumCounts(replicasPerCentre);
+  const majorities = replicasPerCentre.filter((count) => count > 0).map(computeMajority);
   const counts: Readonly<Record<string, number>> = {
     ANY: 1,
     ONE: 1,
@@ -112,17 +123,17 @@ function countOf(level: string, each: readonly number[]): number | undefined {
     TWO: 2,
     THREE: 3,
     ALL: n,
-    QUORUM: majorityOf(n),
-    LOCAL_QUORUM: Math.min(...used),
-    EACH_QUORUM: sumOf(used),
+    QUORUM: computeMajority(n),
+    LOCAL_QUORUM: Math.min(...majorities),
+    EACH_QUORUM: sumCounts(majorities),
   };
   return Object.hasOwn(counts, level) ? counts[level] : undefined;
 }
 
-function majorityOf(count: number): number {
+function computeMajority(count: number): number {
   return Math.floor(count / 2) + 1;
 }
 
-function sumOf(counts: readonly number[]): number {
+function sumCounts(counts: readonly number[]): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }

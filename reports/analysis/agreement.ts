@@ -54,8 +54,10 @@ export function comparePairs(sets: readonly RepeatedSet[]): PairSummary {
   });
   const counts = { disagrees: 0, changed: 0, inconclusive: 0, agrees: 0 };
   for (const { outcome } of pairs) counts[outcome]++;
-  const isIncomplete = sets.some(({ entries }) => entries.some((it) => it.before && !it.now));
-  const outcome = OUTCOMES.find((it) => counts[it] > 0 || (it === "inconclusive" && isIncomplete));
+  const isIncomplete = sets.some(({ entries }) => entries.some((item) => item.before && !item.now));
+  const outcome = OUTCOMES.find(
+    (item) => counts[item] > 0 || (item === "inconclusive" && isIncomplete),
+  );
   return {
     ...(outcome && { outcome }),
     counts,
@@ -70,19 +72,24 @@ function compareSet({ title, metric, entries }: RepeatedSet, errorRate: number) 
     const ranked = entries.filter((entry) => entry[side] !== undefined);
     return rank(new Map(ranked.map((entry) => [entry, new Map(entry[side])])), { better });
   };
-  const [then, today] = [rankRuns("before"), rankRuns("now")];
-  const common = then.places.flat().filter((entry) => entry.now !== undefined);
-  const changes = rank(new Map(common.map((it) => [it, divideRuns(it)])), { errorRate, margin: 0 });
+  const [originalRanking, rerunRanking] = [rankRuns("before"), rankRuns("now")];
+  const common = originalRanking.places.flat().filter((entry) => entry.now !== undefined);
+  const changes = rank(new Map(common.map((item) => [item, divideRuns(item)])), {
+    errorRate,
+    margin: 0,
+  });
   return common.flatMap((a, i) => {
     return common.slice(i + 1).flatMap((b) => {
-      const [before, now] = [then.compare(a, b), today.compare(a, b)];
+      const [before, now] = [originalRanking.compare(a, b), rerunRanking.compare(a, b)];
       // Skipped, because with fewer than two common repeats the interval is infinite, which JSON
       // cannot represent.
       if (Math.min(before.runs, now.runs) < 2) return [];
       const { verdict } = changes.compare(a, b);
       const outcome = classify(before, now, verdict === "better" || verdict === "worse");
       const names = { set: title, metric, a: a.name, b: b.name };
-      return [{ ...names, before: shorten(before), now: shorten(now), outcome }];
+      return [
+        { ...names, before: toStoredComparison(before), now: toStoredComparison(now), outcome },
+      ];
     });
   });
 }
@@ -97,16 +104,22 @@ function divideRuns({ before, now }: Entry): Map<number, number> {
  * Returns undefined if the original verdict was inconclusive and the ratio has not changed much.
  */
 function classify(before: Comparison, now: Comparison, hasChanged: boolean): Outcome | undefined {
-  const isFar = Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
+  const isLargeChange =
+    Math.max(now.ratio / before.ratio, before.ratio / now.ratio) > RATIO_CHANGE_MAX;
   const isSame = before.verdict === now.verdict;
   const areDecided = before.verdict !== "inconclusive" && now.verdict !== "inconclusive";
   if (hasChanged && areDecided && !isSame) return "disagrees";
-  if (hasChanged && isFar) return "changed";
+  if (hasChanged && isLargeChange) return "changed";
   if (before.verdict === "inconclusive") return undefined;
-  return isSame && !isFar ? "agrees" : "inconclusive";
+  return isSame && !isLargeChange ? "agrees" : "inconclusive";
 }
 
-function shorten({ verdict, ratio, interval, runsNeeded }: Comparison): ComparedPair["now"] {
+function toStoredComparison({
+  verdict,
+  ratio,
+  interval,
+  runsNeeded,
+}: Comparison): ComparedPair["now"] {
   return {
     verdict,
     ratio: roundValue(ratio),
@@ -122,29 +135,32 @@ export function roundValue(value: number): number {
 
 // Text for the terminal and for pages
 
-export const PAIR_HEAD = ["pair", "outcome", "original", "now"] as const;
+export const PAIR_COLUMNS = ["pair", "outcome", "original", "now"] as const;
 
 function formatPair({ set, a, b }: Pick<ComparedPair, "set" | "a" | "b">): string {
   return `${a} / ${b} in ${set}`;
 }
 
 export function formatPairCells(pair: ComparedPair): string[] {
-  const ratios = [pair.before, pair.now].map((each) => {
-    return `${formatDigits(each.ratio)}x (${formatInterval(each)}), ${each.verdict}`;
+  const ratios = [pair.before, pair.now].map((comparison) => {
+    return (
+      `${formatDigits(comparison.ratio)}x (${formatInterval(comparison)}), ` +
+      `${comparison.verdict}`
+    );
   });
   return [`${formatPair(pair)}: ${pair.metric}`, pair.outcome, ...ratios];
 }
 
 /** Returns `3 pairs: 1 disagrees, 2 agree`. */
 export function formatCounts({ counts }: Pick<Agreement, "counts">): string {
-  const verbs = {
+  const phrases = {
     disagrees: ["disagrees", "disagree"],
     changed: ["has a different ratio", "have a different ratio"],
     inconclusive: ["is inconclusive", "are inconclusive"],
     agrees: ["agrees", "agree"],
   };
   const parts = OUTCOMES.filter((outcome) => counts[outcome] > 0).map((outcome) => {
-    return `${formatCount(counts[outcome])} ${verbs[outcome][counts[outcome] === 1 ? 0 : 1]}`;
+    return `${formatCount(counts[outcome])} ${phrases[outcome][counts[outcome] === 1 ? 0 : 1]}`;
   });
   const total = countPairs(counts);
   if (total === 0) return "no pair was compared";
@@ -173,8 +189,11 @@ export function describeAgreement(agreement: Agreement): string[] {
   if (countPairs(counts) > pairs.length) {
     lines.push(`The table shows the ${pairs.length} most serious pairs.`);
   }
-  const open = pairs.filter((pair) => pair.outcome === "inconclusive").map(({ now }) => now);
-  if (open.length > 0) lines.push(`For the inconclusive pairs, ${describeRunsNeeded(open)}.`);
+  const inconclusive = pairs
+    .filter((pair) => pair.outcome === "inconclusive")
+    .map(({ now }) => now);
+  if (inconclusive.length > 0)
+    lines.push(`For the inconclusive pairs, ${describeRunsNeeded(inconclusive)}.`);
   if (pairs.length > 0) {
     const ratio = `its ratio changed by a factor of at most ${RATIO_CHANGE_MAX}`;
     lines.push(`A pair agrees if its verdict is the same and ${ratio}.`);

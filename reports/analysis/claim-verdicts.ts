@@ -1,9 +1,9 @@
 // Combines the verdicts on the claims of a result.
 
-import type { ClaimVerdict, JudgedClaim } from "../model/claims.ts";
+import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
 
 /** Whether a claim failed in both the original result and the rerun, which counts as agreement. */
-export function failsAgain({ verdict, before }: JudgedClaim): boolean {
+export function failsAgain({ verdict, before }: EvaluatedClaim): boolean {
   return verdict === "fails" && before === verdict;
 }
 
@@ -11,7 +11,7 @@ export function failsAgain({ verdict, before }: JudgedClaim): boolean {
  * Returns the verdicts that count for the exit code. Machine-dependent claims (`holds: here`) and
  * claims that also failed in the original result do not count.
  */
-export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] {
+export function listCountedVerdicts(claims: readonly EvaluatedClaim[]): ClaimVerdict[] {
   const counted = claims.filter((claim) => claim.holds === undefined && !failsAgain(claim));
   return counted.map(({ verdict }) => verdict);
 }
@@ -19,7 +19,7 @@ export function countedVerdicts(claims: readonly JudgedClaim[]): ClaimVerdict[] 
 /**
  * Returns whether a rerun reproduces the verdicts of the original result: `holds` if they agree.
  */
-export function countedRepeat(claims: readonly JudgedClaim[]): ClaimVerdict {
+export function computeRerunVerdict(claims: readonly EvaluatedClaim[]): ClaimVerdict {
   const verdicts = claims.map(({ verdict, before }) => {
     if (verdict === "undecided" || before !== "fails") return verdict;
     return verdict === before ? "holds" : "fails";

@@ -11,11 +11,11 @@
 
 import { quantileOfNormal, quantileOfT } from "./distributions.ts";
 import {
-  hasLogarithms,
+  areAllPositive,
+  computeSampleVariance,
   mean,
   type Noise,
   type Samples,
-  sampleVariance,
   type Variance,
 } from "./noise.ts";
 
@@ -76,7 +76,7 @@ export interface Comparison {
   readonly runsNeeded?: number;
 }
 
-const UNKNOWN: Interval = [0, Number.POSITIVE_INFINITY];
+const UNBOUNDED: Interval = [0, Number.POSITIVE_INFINITY];
 
 export function compare(a: Samples, b: Samples, options: CompareOptions = {}): Comparison {
   const { better = "higher", errorRate = DEFAULT_ERROR_RATE, margin = DEFAULT_MARGIN } = options;
@@ -84,7 +84,7 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
   const left = repeats.map((repeat) => a.get(repeat)!);
   const right = repeats.map((repeat) => b.get(repeat)!);
   const runs = repeats.length;
-  const hasZero = !hasLogarithms(left) || !hasLogarithms(right);
+  const hasZero = !areAllPositive(left) || !areAllPositive(right);
   // With zeros, relative differences replace the logarithms when estimating the number of runs
   // needed.
   const scale = (mean(left) + mean(right)) / 2 || 1;
@@ -93,13 +93,13 @@ export function compare(a: Samples, b: Samples, options: CompareOptions = {}): C
   });
   const ratio = hasZero ? divide(mean(left), mean(right)) : Math.exp(mean(logs));
   if (runs < 2 || Math.min(...left, ...right) < 0)
-    return { verdict: "inconclusive", ratio, interval: UNKNOWN, runs };
-  const pooled = hasZero ? undefined : options.noise?.ofDifference;
+    return { verdict: "inconclusive", ratio, interval: UNBOUNDED, runs };
+  const pooled = hasZero ? undefined : options.noise?.pairedDifference;
   const { variance, degreesOfFreedom } = estimateVariance(logs, pooled);
-  const reach = Math.exp(quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / runs));
+  const halfWidth = Math.exp(quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / runs));
   const interval: Interval = hasZero
     ? findFiellerInterval(left, right, errorRate)
-    : [ratio / reach, ratio * reach];
+    : [ratio / halfWidth, ratio * halfWidth];
   const verdict = classify(ratio, interval, better, margin);
   if (verdict !== "inconclusive") return { verdict, ratio, interval, runs };
   const runsNeeded = countRunsNeeded({
@@ -131,17 +131,17 @@ function classify(
 export function estimateInterval(samples: Samples, options: EstimateOptions = {}): Interval {
   const { errorRate = DEFAULT_ERROR_RATE, noise } = options;
   const values = [...samples.values()];
-  if (values.length < 2) return UNKNOWN;
+  if (values.length < 2) return UNBOUNDED;
   // Rounding in log and exp could move a value that exactly equals its limit slightly past it.
   if (values.every((value) => value === values[0])) return [values[0]!, values[0]!];
-  const hasZero = !hasLogarithms(values);
+  const hasZero = !areAllPositive(values);
   const scaled = hasZero ? values : values.map(Math.log);
   const { variance, degreesOfFreedom } = estimateVariance(
     scaled,
-    hasZero ? undefined : noise?.ofValue,
+    hasZero ? undefined : noise?.singleRun,
   );
-  const reach = quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / values.length);
-  const [low, high] = [mean(scaled) - reach, mean(scaled) + reach];
+  const halfWidth = quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / values.length);
+  const [low, high] = [mean(scaled) - halfWidth, mean(scaled) + halfWidth];
   return hasZero ? [Math.max(low, Math.min(0, ...values)), high] : [Math.exp(low), Math.exp(high)];
 }
 
@@ -152,10 +152,10 @@ export function estimateInterval(samples: Samples, options: EstimateOptions = {}
  * would make false winners nine times as frequent.
  */
 function estimateVariance(values: readonly number[], pooled: Variance | undefined): Variance {
-  const own = sampleVariance(values);
-  if (pooled === undefined || pooled.degreesOfFreedom <= own.degreesOfFreedom) return own;
+  const sample = computeSampleVariance(values);
+  if (pooled === undefined || pooled.degreesOfFreedom <= sample.degreesOfFreedom) return sample;
   return {
-    variance: Math.max(own.variance, (own.variance + pooled.variance) / 2),
+    variance: Math.max(sample.variance, (sample.variance + pooled.variance) / 2),
     degreesOfFreedom: limitDegreesOfFreedom(pooled.degreesOfFreedom, values.length),
   };
 }
@@ -209,11 +209,11 @@ interface PlannedComparison {
 export function countRunsNeeded(planned: PlannedComparison): number {
   const { ratio, deviation, errorRate, entries = 2, power = 0.8 } = planned;
   const { runsMin = 2, runsMax = RUNS_NEEDED_MAX } = planned;
-  const luck = quantileOfNormal(2 * (1 - power));
+  const powerQuantile = quantileOfNormal(2 * (1 - power));
   for (let runs = runsMin; runs < runsMax; runs++) {
     const degreesOfFreedom = limitDegreesOfFreedom((entries - 1) * (runs - 1), runs);
-    const steps = quantileOfT(errorRate, degreesOfFreedom) + luck;
-    if (steps * deviation * Math.sqrt(2 / runs) <= Math.log(ratio)) return runs;
+    const standardErrors = quantileOfT(errorRate, degreesOfFreedom) + powerQuantile;
+    if (standardErrors * deviation * Math.sqrt(2 / runs) <= Math.log(ratio)) return runs;
   }
   return Math.max(runsMin, runsMax);
 }

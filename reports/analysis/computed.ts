@@ -3,20 +3,20 @@
 
 import type { Result, Row } from "../model/result.ts";
 import { formatDigits } from "../text/format.ts";
-import { spread } from "./groups.ts";
+import { computeSpread } from "./groups.ts";
 
 export type ComputedUnit = "share" | "periods";
 
-interface Figure {
+interface ComputedMetric {
   readonly unit: ComputedUnit;
   readonly text: string;
 }
 
 interface Computation {
   /** How the values are produced. Rows store this in their `engine` field. */
-  readonly how: "computed" | "simulated";
+  readonly source: "computed" | "simulated";
   readonly title: string;
-  readonly figures: Readonly<Record<string, Figure>>;
+  readonly figures: Readonly<Record<string, ComputedMetric>>;
 }
 
 const PLACEMENT = {
@@ -49,16 +49,20 @@ const STALENESS = {
 
 /** The computations by the name of their settings, which rows store in their `benchmark` field. */
 export const COMPUTATIONS = {
-  placement: { how: "computed", title: "Placement of keys on nodes", figures: PLACEMENT },
-  detection: { how: "simulated", title: "Failure detection", figures: DETECTION },
-  staleness: { how: "computed", title: "Staleness predicted by the PBS model", figures: STALENESS },
+  placement: { source: "computed", title: "Placement of keys on nodes", figures: PLACEMENT },
+  detection: { source: "simulated", title: "Failure detection", figures: DETECTION },
+  staleness: {
+    source: "computed",
+    title: "Staleness predicted by the PBS model",
+    figures: STALENESS,
+  },
 } as const satisfies Readonly<Record<string, Computation>>;
 
 /** Returns the computation that produced a row, or undefined for a measured row. */
-export function computationOf(engine: unknown, benchmark: unknown): Computation | undefined {
+export function findComputation(engine: unknown, benchmark: unknown): Computation | undefined {
   const all: Readonly<Record<string, Computation>> = COMPUTATIONS;
   const name = String(benchmark);
-  return Object.hasOwn(all, name) && all[name]!.how === engine ? all[name] : undefined;
+  return Object.hasOwn(all, name) && all[name]!.source === engine ? all[name] : undefined;
 }
 
 const FORMATS: Readonly<Record<ComputedUnit, (value: number) => string>> = {
@@ -67,20 +71,20 @@ const FORMATS: Readonly<Record<ComputedUnit, (value: number) => string>> = {
 };
 
 /** Formats the computed values of a row, such as `spread 31.6 %, efficiency 72.1 %`. */
-export function figuresText({ engine, benchmark, figures = {} }: Row): string {
-  const units = computationOf(engine, benchmark)?.figures;
-  return Object.entries(figures)
-    .map(([name, value]) => `${name} ${formatOf(units?.[name])(value)}`)
+export function formatComputedValues({ engine, benchmark, figures: metrics = {} }: Row): string {
+  const units = findComputation(engine, benchmark)?.figures;
+  return Object.entries(metrics)
+    .map(([name, value]) => `${name} ${getFormatter(units?.[name])(value)}`)
     .join(", ");
 }
 
-function formatOf(figure: Figure | undefined): (value: number) => string {
-  return FORMATS[figure?.unit ?? "periods"];
+function getFormatter(metric: ComputedMetric | undefined): (value: number) => string {
+  return FORMATS[metric?.unit ?? "periods"];
 }
 
 /** Returns the result without its computed rows. Measured and failed rows remain. */
-export function measuredOf(result: Result): Result {
-  return { ...result, rows: result.rows.filter(({ figures }) => figures === undefined) };
+export function omitComputedRows(result: Result): Result {
+  return { ...result, rows: result.rows.filter(({ figures: metrics }) => metrics === undefined) };
 }
 
 /** The table for one computation of a result, with a row for each setting. */
@@ -93,32 +97,38 @@ export interface ComputedTable {
   readonly legend: readonly string[];
 }
 
-export function computedTables({ rows }: Pick<Result, "rows">): ComputedTable[] {
-  const computed = rows.filter(({ figures }) => figures !== undefined);
-  return [...Map.groupBy(computed, ({ benchmark }) => benchmark).values()].map(tableOf);
+export function createComputedTables({ rows }: Pick<Result, "rows">): ComputedTable[] {
+  const computed = rows.filter(({ figures: metrics }) => metrics !== undefined);
+  return [...Map.groupBy(computed, ({ benchmark }) => benchmark).values()].map(createTable);
 }
 
-function tableOf(rows: readonly Row[]): ComputedTable {
+function createTable(rows: readonly Row[]): ComputedTable {
   const [{ engine, benchmark }] = rows as [Row];
-  const { title = benchmark, figures: known = {} } = computationOf(engine, benchmark) ?? {};
+  const { title = benchmark, figures: definitions = {} } = findComputation(engine, benchmark) ?? {};
   const settings = [...new Set(rows.flatMap(({ factors = {} }) => Object.keys(factors)))];
-  const figures = [...new Set(rows.flatMap(({ figures = {} }) => Object.keys(figures)))];
+  const metrics = [...new Set(rows.flatMap(({ figures: metrics = {} }) => Object.keys(metrics)))];
   const groups = Map.groupBy(rows, ({ factors }) => JSON.stringify(factors));
   return {
     title: `${title}: ${engine}, not measured`,
-    head: [...settings, "runs", ...figures],
+    head: [...settings, "runs", ...metrics],
     rows: [...groups.values()].map((group) => [
       ...settings.map((name) => String(group[0]!.factors?.[name] ?? "")),
       String(group.length),
-      ...figures.map((name) => rangeText(group, name, formatOf(known[name]))),
+      ...metrics.map((name) => formatRange(group, name, getFormatter(definitions[name]))),
     ]),
-    legend: figures.flatMap((name) => (known[name] ? [`${name}: ${known[name].text}`] : [])),
+    legend: metrics.flatMap((name) =>
+      definitions[name] ? [`${name}: ${definitions[name].text}`] : [],
+    ),
   };
 }
 
 /** Formats the median over the runs, and their range. */
-function rangeText(rows: readonly Row[], name: string, format: (value: number) => string): string {
-  const found = spread(rows.map(({ figures }) => figures?.[name]));
+function formatRange(
+  rows: readonly Row[],
+  name: string,
+  format: (value: number) => string,
+): string {
+  const found = computeSpread(rows.map(({ figures: metrics }) => metrics?.[name]));
   if (found === undefined) return "";
   const [middle, low, high] = [found.median, found.min, found.max].map(format);
   return low === high ? middle! : `${middle} (${low} to ${high})`;

@@ -10,14 +10,19 @@ import type { Comparison } from "./compare.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
 import {
   type ComparisonSet,
-  conditionsKey,
-  conditionsOf,
-  differing,
+  findDifferingIndexes,
   type Group,
+  getConditionsKey,
+  listRowConditions,
 } from "./groups.ts";
 import { isShort } from "./latencies.ts";
 import { SETTLED_OPS_PER_SEC } from "./metrics.ts";
-import { chooseRankingMetric, RANKING_RUNS_MIN, rankGroups, unrankable } from "./verdict.ts";
+import {
+  chooseRankingMetric,
+  findExclusionReason,
+  RANKING_RUNS_MIN,
+  rankGroups,
+} from "./verdict.ts";
 
 /** One store under one workload, measured with several numbers of cores. */
 interface Scaling {
@@ -27,42 +32,49 @@ interface Scaling {
    * The conditions that distinguish this scaling from others of the same store and benchmark, such
    * as ", 8 clients". Empty if there are none.
    */
-  readonly apart: string;
+  readonly suffix: string;
   /** At least two groups, in ascending order of cores. */
   readonly groups: readonly Group[];
 }
 
 /** Collects the groups that differ only in the number of cores. */
-function scalingsOf(sets: readonly ComparisonSet[]): Scaling[] {
+function findScalings(sets: readonly ComparisonSet[]): Scaling[] {
   const all = sets.flatMap(({ machine, groups }) => {
     return groups.flatMap((group) => {
       const row = group.rows[0]!;
       if (row.cores === undefined) return [];
-      const load = conditionsKey({ ...row, cores: 1 });
-      return [{ group, key: JSON.stringify([machine, keyOf(group), group.engineVersion, load]) }];
+      const load = getConditionsKey({ ...row, cores: 1 });
+      return [
+        { group, key: JSON.stringify([machine, getStoreKey(group), group.engineVersion, load]) },
+      ];
     });
   });
   const byKey = Map.groupBy(all, ({ key }) => key);
-  const several = [...byKey.values()].filter((same) => same.length > 1);
-  const scalings = several.map((same) => same.map(({ group }) => group));
-  const rivals = Map.groupBy(scalings, ([first]) => keyOf(first!));
-  const apart = new Map(
-    [...rivals].map(([key, each]) => [key, differing(each.map(([first]) => wordsOf(first!)))]),
+  const comparable = [...byKey.values()].filter((members) => members.length > 1);
+  const scalings = comparable.map((members) => members.map(({ group }) => group));
+  const byStore = Map.groupBy(scalings, ([first]) => getStoreKey(first!));
+  const differencesByStore = new Map(
+    [...byStore].map(([key, storeScalings]) => [
+      key,
+      findDifferingIndexes(storeScalings.map(([first]) => listConditionsWithoutCores(first!))),
+    ]),
   );
   return scalings.map((groups) => {
     const [first] = groups as [Group];
-    const differs = apart.get(keyOf(first))!;
-    const words = wordsOf(first).filter((word, i) => word !== "" && differs[i]);
+    const differs = differencesByStore.get(getStoreKey(first))!;
+    const labels = listConditionsWithoutCores(first).filter(
+      (label, i) => label !== "" && differs[i],
+    );
     return {
       benchmark: first.rows[0]!.benchmark,
       store: first.subject.name,
-      apart: words.map((word) => `, ${word}`).join(""),
-      groups: groups.toSorted((a, b) => coresOf(a) - coresOf(b)),
+      suffix: labels.map((label) => `, ${label}`).join(""),
+      groups: groups.toSorted((a, b) => getCores(a) - getCores(b)),
     };
   });
 }
 
-function coresOf(group: Group): number {
+function getCores(group: Group): number {
   return group.rows[0]!.cores!;
 }
 
@@ -72,63 +84,67 @@ export function isTooShort({ rows }: Group): boolean {
 }
 
 /** Key of the store and the benchmark. */
-function keyOf({ subject, rows }: Group): string {
+function getStoreKey({ subject, rows }: Group): string {
   return JSON.stringify([subject.name, rows[0]!.benchmark]);
 }
 
-function wordsOf({ rows }: Group): string[] {
-  return conditionsOf({ ...rows[0]!, cores: undefined });
+function listConditionsWithoutCores({ rows }: Group): string[] {
+  return listRowConditions({ ...rows[0]!, cores: undefined });
 }
 
 /**
  * Returns sentences that describe the effect of more cores, and list the stores for which it is
  * inconclusive.
  */
-export function coresLines(sets: readonly ComparisonSet[]): string[] {
+export function describeCoreScaling(sets: readonly ComparisonSet[]): string[] {
   const decided: string[] = [];
-  const short = new Set<string>();
-  const few = new Set<string>();
+  const tooShort = new Set<string>();
+  const tooFewRuns = new Set<string>();
   const equivalent: string[] = [];
   const inconclusive = new Map<string, Comparison>();
-  for (const { benchmark, store, apart, groups } of scalingsOf(sets)) {
+  for (const { benchmark, store, suffix, groups } of findScalings(sets)) {
     // In an open loop, the throughput is simply the offered rate.
     if (groups[0]!.rows[0]!.loop.kind === "open") continue;
     const metric = chooseRankingMetric({ open: false, groups });
     const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
     const { compare } = rankGroups(groups, metric);
-    const [fewest, ...others] = groups.filter((group) => unrankable(group, metric) === undefined);
-    const name = `${store} ${benchmark}${apart}`;
-    for (const more of others) {
-      const both = [fewest!, more];
-      const comparison = compare(more, fewest!);
-      const base = coresOf(fewest!) === 1 ? "one" : coresOf(fewest!);
-      const pair = `${name} (${coresOf(more)} cores versus ${base})`;
-      if (both.some(isTooShort)) short.add(name);
-      else if (both.some(({ rows }) => rows.length < RANKING_RUNS_MIN)) few.add(name);
+    const [fewest, ...others] = groups.filter(
+      (group) => findExclusionReason(group, metric) === undefined,
+    );
+    const name = `${store} ${benchmark}${suffix}`;
+    for (const group of others) {
+      const both = [fewest!, group];
+      const comparison = compare(group, fewest!);
+      const base = getCores(fewest!) === 1 ? "one" : getCores(fewest!);
+      const pair = `${name} (${getCores(group)} cores versus ${base})`;
+      if (both.some(isTooShort)) tooShort.add(name);
+      else if (both.some(({ rows }) => rows.length < RANKING_RUNS_MIN)) tooFewRuns.add(name);
       else if (comparison.verdict === "equivalent") equivalent.push(pair);
       else if (comparison.verdict === "inconclusive") inconclusive.set(pair, comparison);
       else {
         const times = describeRatio(comparison, `as much as ${base}`);
-        decided.push(`${name}: ${coresOf(more)} cores ${verbOf(more)} ${times}${settled}.`);
+        decided.push(
+          `${name}: ${getCores(group)} cores ${describeActivity(group)} ${times}${settled}.`,
+        );
       }
     }
   }
-  const line = (names: Iterable<string>, why: string) => {
+  const formatLine = (names: Iterable<string>, heading: string) => {
     const list = [...names].join(", ");
-    return list === "" ? [] : [`${why}: ${list}.`];
+    return list === "" ? [] : [`${heading}: ${list}.`];
   };
   const needed = describeRunsNeeded([...inconclusive.values()]);
   return [
     ...decided,
-    ...line(equivalent, `The rate with more cores is ${EQUIVALENT}`),
-    ...line(inconclusive.keys(), `The effect of more cores is inconclusive; ${needed}`),
-    ...line(
-      few,
+    ...formatLine(equivalent, `The rate with more cores is ${EQUIVALENT}`),
+    ...formatLine(inconclusive.keys(), `The effect of more cores is inconclusive; ${needed}`),
+    ...formatLine(
+      tooFewRuns,
       `At least ${RANKING_RUNS_MIN} runs per core count are ` +
         "needed to show the effect of more cores",
     ),
-    ...line(
-      short,
+    ...formatLine(
+      tooShort,
       "The runs are too short to show the effect of more cores; use more operations or records",
     ),
   ];
@@ -137,7 +153,7 @@ export function coresLines(sets: readonly ComparisonSet[]): string[] {
 const READS: readonly string[] = ["READ", "SCAN"];
 const WRITES: readonly string[] = ["INSERT", "UPDATE", "DELETE"];
 
-function verbOf({ rows }: Group): string {
+function describeActivity({ rows }: Group): string {
   const names = rows[0]!.perOperation.map(({ operation }) => operation);
   if (names.every((name) => READS.includes(name))) return "read";
   return names.every((name) => WRITES.includes(name)) ? "wrote" : "did";

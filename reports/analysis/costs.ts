@@ -2,9 +2,9 @@
 // A metric is undefined if any of its inputs is missing.
 
 import type { Row } from "../model/result.ts";
-import { succeededOf } from "./latencies.ts";
+import { countSucceeded } from "./latencies.ts";
 
-export interface CostFigures {
+export interface CostMetrics {
   readonly cpuNsPerOperation: number | undefined;
   readonly peakAnonymousBytes: number | undefined;
   readonly peakSharedBytes: number | undefined;
@@ -14,19 +14,23 @@ export interface CostFigures {
   readonly deviceWriteAmplification: number | undefined;
 }
 
-export function costFigures({ costs, operations = 0, errors = 0 }: Partial<Row>): CostFigures {
-  const succeeded = succeededOf({ operations, errors });
+export function computeCostMetrics({
+  costs,
+  operations = 0,
+  errors = 0,
+}: Partial<Row>): CostMetrics {
+  const succeeded = countSucceeded({ operations, errors });
   return {
     // The CPU time of other processes is counted in clock ticks, so a short run may report 0.
-    cpuNsPerOperation: costs?.cpuNs === 0 ? undefined : ratio(costs?.cpuNs, succeeded),
+    cpuNsPerOperation: costs?.cpuNs === 0 ? undefined : divide(costs?.cpuNs, succeeded),
     peakAnonymousBytes: costs?.peakAnonymousBytes,
     peakSharedBytes: costs?.peakSharedBytes,
-    deviceBytesReadPerOperation: ratio(costs?.deviceBytesRead, succeeded),
-    deviceBytesWrittenPerOperation: ratio(costs?.deviceBytesWritten, succeeded),
-    deviceWriteAmplification: ratio(costs?.deviceBytesWritten, costs?.userBytesWritten),
+    deviceBytesReadPerOperation: divide(costs?.deviceBytesRead, succeeded),
+    deviceBytesWrittenPerOperation: divide(costs?.deviceBytesWritten, succeeded),
+    deviceWriteAmplification: divide(costs?.deviceBytesWritten, costs?.userBytesWritten),
   };
 }
 
-function ratio(value: number | undefined, of: number | undefined): number | undefined {
-  return value === undefined || of === undefined || of <= 0 ? undefined : value / of;
+function divide(value: number | undefined, divisor: number | undefined): number | undefined {
+  return value === undefined || divisor === undefined || divisor <= 0 ? undefined : value / divisor;
 }

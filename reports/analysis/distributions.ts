@@ -6,7 +6,7 @@ const HALF_LOG_TWO_PI = Math.log(2 * Math.PI) / 2;
  * Probability that a standard normal variable is below `z`: the series of Marsaglia (Journal of
  * Statistical Software 11/4, 2004), accurate to about 15 decimals.
  */
-export function normalBelow(z: number): number {
+export function normalCdf(z: number): number {
   if (z < -8) return 0;
   if (z > 8) return 1;
   let sum = z;
@@ -46,7 +46,7 @@ export function quantileOfT(probability: number, degreesOfFreedom: number): numb
 
 /** Returns the two-sided critical value of the standard normal distribution: 1.96 for 0.05. */
 export function quantileOfNormal(probability: number): number {
-  return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalBelow(-z));
+  return findQuantile(probability, Number.POSITIVE_INFINITY, (z) => 2 * normalCdf(-z));
 }
 
 /**
@@ -59,27 +59,27 @@ const quantiles = new Map<number, Map<number, number>>();
 function findQuantile(
   probability: number,
   degreesOfFreedom: number,
-  pOf: (value: number) => number,
+  computeP: (value: number) => number,
 ): number {
-  let known = quantiles.get(probability);
-  if (known === undefined) {
-    known = new Map();
-    quantiles.set(probability, known);
+  let cache = quantiles.get(probability);
+  if (cache === undefined) {
+    cache = new Map();
+    quantiles.set(probability, cache);
   }
-  let quantile = known.get(degreesOfFreedom);
+  let quantile = cache.get(degreesOfFreedom);
   if (quantile === undefined) {
-    quantile = exceededWith(probability, pOf);
-    known.set(degreesOfFreedom, quantile);
+    quantile = bisectQuantile(probability, computeP);
+    cache.set(degreesOfFreedom, quantile);
   }
   return quantile;
 }
 
-function exceededWith(probability: number, pOf: (value: number) => number): number {
+function bisectQuantile(probability: number, computeP: (value: number) => number): number {
   let [low, high] = [0, 1];
-  while (pOf(high) > probability) high *= 2;
+  while (computeP(high) > probability) high *= 2;
   for (let step = 0; step < 60; step++) {
     const middle = (low + high) / 2;
-    if (pOf(middle) > probability) low = middle;
+    if (computeP(middle) > probability) low = middle;
     else high = middle;
   }
   return high;

@@ -12,7 +12,7 @@
 import type { RowEvent } from "../model/result.ts";
 
 /** Returns the milliseconds spent within an event, or undefined if it is unfinished. */
-export function busyMsOf(event: RowEvent): number | undefined {
+export function getEventBusyMs(event: RowEvent): number | undefined {
   if (event.busyMs !== undefined) return event.busyMs;
   return event.endMs === undefined ? undefined : event.endMs - event.startMs;
 }
@@ -42,9 +42,9 @@ function mergeInSlots(events: readonly RowEvent[], slotMs: number): RowEvent[] {
   for (const event of events) {
     const isShort = event.endMs !== undefined && event.endMs - event.startMs <= slotMs;
     const slot = `${event.kind} ${Math.floor(event.startMs / slotMs)}`;
-    const at = isShort ? slots.get(slot) : undefined;
-    if (at !== undefined) {
-      kept[at] = join(kept[at]!, event);
+    const index = isShort ? slots.get(slot) : undefined;
+    if (index !== undefined) {
+      kept[index] = mergePair(kept[index]!, event);
       continue;
     }
     if (isShort) slots.set(slot, kept.length);
@@ -54,14 +54,14 @@ function mergeInSlots(events: readonly RowEvent[], slotMs: number): RowEvent[] {
 }
 
 /** Merges two events that have ended. */
-function join(a: RowEvent, b: RowEvent): RowEvent {
+function mergePair(a: RowEvent, b: RowEvent): RowEvent {
   const bytes = a.bytes === undefined && b.bytes === undefined ? undefined : sum(a.bytes, b.bytes);
   return {
     kind: a.kind,
     startMs: Math.min(a.startMs, b.startMs),
     endMs: Math.max(a.endMs!, b.endMs!),
     count: (a.count ?? 1) + (b.count ?? 1),
-    busyMs: sum(busyMsOf(a), busyMsOf(b)),
+    busyMs: sum(getEventBusyMs(a), getEventBusyMs(b)),
     ...(a.detail !== undefined && a.detail === b.detail ? { detail: a.detail } : {}),
     ...(bytes === undefined ? {} : { bytes }),
   };

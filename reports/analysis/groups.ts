@@ -58,7 +58,7 @@ export interface Spread {
 }
 
 /** Median and range of the values that are present; absent when none is. */
-export function spread(values: readonly (number | undefined)[]): Spread | undefined {
+export function computeSpread(values: readonly (number | undefined)[]): Spread | undefined {
   const sorted = values.filter((v) => v !== undefined && Number.isFinite(v)) as number[];
   if (sorted.length === 0) return undefined;
   sorted.sort((a, b) => a - b);
@@ -72,9 +72,9 @@ export function spread(values: readonly (number | undefined)[]): Spread | undefi
  * The repeat with the median throughput; the lower of the middle two for an even number. Runs in
  * which all operations failed have no throughput and count only if all runs failed.
  */
-export function medianRun(group: Group): Row {
-  const answered = group.rows.filter((row) => !isAllFailed(row));
-  const rows = answered.length > 0 ? answered : group.rows;
+export function findMedianRun(group: Group): Row {
+  const successful = group.rows.filter((row) => !isAllFailed(row));
+  const rows = successful.length > 0 ? successful : group.rows;
   const sorted = [...rows].sort((a, b) => a.opsPerSec - b.opsPerSec);
   return sorted[(sorted.length - 1) >> 1]!;
 }
@@ -96,49 +96,54 @@ export function labelResults(results: readonly Result[], given: readonly string[
 }
 
 /** Groups all rows into sets by first appearance; groups within a set are in order of subjects. */
-export function comparisonSets(
+export function buildComparisonSets(
   results: readonly Result[],
   subjects: readonly Subject[],
 ): ComparisonSet[] {
-  const subjectOf = new Map(subjects.flatMap((each) => [...each.rows].map((row) => [row, each])));
+  const subjectByRow = new Map(
+    subjects.flatMap((subject) => [...subject.rows].map((row) => [row, subject])),
+  );
   const sets = new Map<string, Map<string, { subject: Subject; rows: Row[] }>>();
   for (const result of results) {
-    const machine = machineKey(result.environment);
+    const machine = getMachineKey(result.environment);
     for (const row of result.rows) {
       if (row.failure !== undefined || row.figures !== undefined) continue;
-      const setKey = `${machine} ${conditionsKey(row)}`;
+      const setKey = `${machine} ${getConditionsKey(row)}`;
       const groups = sets.get(setKey) ?? new Map();
       sets.set(setKey, groups);
-      const subject = subjectOf.get(row)!;
+      const subject = subjectByRow.get(row)!;
       const groupKey = JSON.stringify([subject.name, row.engineVersion]);
       const group = groups.get(groupKey) ?? { subject, rows: [] };
       groups.set(groupKey, group);
       group.rows.push(row);
     }
   }
-  const places = new Map(subjects.map((subject, index) => [subject, index]));
-  const order = (group: Group): number => places.get(group.subject)!;
+  const indexBySubject = new Map(subjects.map((subject, index) => [subject, index]));
+  const order = (group: Group): number => indexBySubject.get(group.subject)!;
   const failed = Map.groupBy(
     results.flatMap(({ rows }) => rows.filter(({ failure }) => failure !== undefined)),
-    (row) => subjectOf.get(row),
+    (row) => subjectByRow.get(row),
   );
   const list = [...sets.values()].map((groups) =>
     [...groups.values()]
       .map((found) => toGroup(found, failed.get(found.subject) ?? []))
       .sort((a, b) => order(a) - order(b)),
   );
-  const environmentOf = ([group]: readonly Group[]) =>
+  const getEnvironment = ([group]: readonly Group[]) =>
     results[group!.subject.resultIndex]!.environment;
-  const byBenchmark = Map.groupBy(list, benchmarkOf);
-  const apart = new Map(
-    [...byBenchmark].map(([name, rivals]) => [name, differences(rivals, environmentOf)]),
+  const byBenchmark = Map.groupBy(list, getBenchmark);
+  const distinguishing = new Map(
+    [...byBenchmark].map(([name, siblingSets]) => [
+      name,
+      findDifferences(siblingSets, getEnvironment),
+    ]),
   );
   return list.map((groups, index) =>
-    toSet(groups, index, environmentOf(groups), apart.get(benchmarkOf(groups))!),
+    toSet(groups, index, getEnvironment(groups), distinguishing.get(getBenchmark(groups))!),
   );
 }
 
-function benchmarkOf([group]: readonly Group[]): string {
+function getBenchmark([group]: readonly Group[]): string {
   return group!.rows[0]!.benchmark;
 }
 
@@ -157,29 +162,29 @@ function toGroup(found: { subject: Subject; rows: Row[] }, failed: readonly Row[
  * Whether a failed row is a repeat of another row. A run that failed before measuring is missing
  * some conditions, so it is matched by its factors.
  */
-function isFailedRepeat(row: Row, of: Row): boolean {
-  const hasSameFactors = wordsOf(row.factors) === wordsOf(of.factors);
-  const completed = row.operations === 0 && hasSameFactors ? { ...of, ...row } : row;
-  return conditionsKey(completed) === conditionsKey(of);
+function isFailedRepeat(row: Row, reference: Row): boolean {
+  const hasSameFactors = formatSettings(row.factors) === formatSettings(reference.factors);
+  const completed = row.operations === 0 && hasSameFactors ? { ...reference, ...row } : row;
+  return getConditionsKey(completed) === getConditionsKey(reference);
 }
 
 function toSet(
   groups: readonly Group[],
   index: number,
   environment: Environment,
-  apart: Differences,
+  distinguishing: Differences,
 ): ComparisonSet {
   const row = groups[0]!.rows[0]!;
-  const conditions = conditionsOf(row);
-  const words = conditions.filter((text, i) => text !== "" && apart.conditions[i]);
-  if (apart.machine) words.push(environment.cpuModel);
+  const conditions = listRowConditions(row);
+  const labels = conditions.filter((text, i) => text !== "" && distinguishing.conditions[i]);
+  if (distinguishing.machine) labels.push(environment.cpuModel);
   return {
     id: `set-${index + 1}`,
-    title: [row.benchmark, ...words].join(" · "),
+    title: [row.benchmark, ...labels].join(" · "),
     benchmark: row.benchmark,
     conditions: conditions.filter((text) => text !== "").join(" · "),
     open: row.loop.kind === "open",
-    machine: machineKey(environment),
+    machine: getMachineKey(environment),
     groups,
   };
 }
@@ -189,18 +194,20 @@ function toSet(
  * titles.
  */
 interface Differences {
-  /** Whether each condition differs, indexed like the result of `conditionsOf`. */
+  /** Whether each condition differs, indexed like the result of `listRowConditions`. */
   readonly conditions: readonly boolean[];
   readonly machine: boolean;
 }
 
-function differences(
-  rivals: readonly (readonly Group[])[],
-  environmentOf: (groups: readonly Group[]) => Environment,
+function findDifferences(
+  siblingSets: readonly (readonly Group[])[],
+  getEnvironment: (groups: readonly Group[]) => Environment,
 ): Differences {
   return {
-    conditions: differing(rivals.map(([group]) => conditionsOf(group!.rows[0]!))),
-    machine: new Set(rivals.map((each) => machineKey(environmentOf(each)))).size > 1,
+    conditions: findDifferingIndexes(
+      siblingSets.map(([group]) => listRowConditions(group!.rows[0]!)),
+    ),
+    machine: new Set(siblingSets.map((groups) => getMachineKey(getEnvironment(groups)))).size > 1,
   };
 }
 
@@ -208,7 +215,7 @@ function differences(
  * Returns a key for the hardware and system. Values are compared only between machines with equal
  * keys.
  */
-export function machineKey(environment: Environment): string {
+export function getMachineKey(environment: Environment): string {
   const { cpuModel, cores, memoryBytes, platform, fileSystem } = environment;
   // The kernel reserves a varying amount at each boot, so memory is rounded to GiB.
   const memoryGiB = Math.round(memoryBytes / 1024 ** 3);
@@ -250,12 +257,15 @@ export function measuresHarness(subject: Subject): boolean {
  * Lists the subjects of all results, ordered by first appearance of engine and setting, then by
  * result.
  */
-export function subjectsOf(results: readonly Result[], labels: readonly string[]): Subject[] {
-  const nameOf = storeNames(results);
+export function listReportSubjects(
+  results: readonly Result[],
+  labels: readonly string[],
+): Subject[] {
+  const getStoreName = createStoreNamer(results);
   const found = results.flatMap((result, resultIndex) => {
     const stores = new Map<string, Set<Row>>();
     for (const row of result.rows) {
-      const store = nameOf(row);
+      const store = getStoreName(row);
       stores.set(store, (stores.get(store) ?? new Set<Row>()).add(row));
     }
     return [...stores].map(([store, rows]) => {
@@ -277,7 +287,7 @@ export function subjectsOf(results: readonly Result[], labels: readonly string[]
  * Returns, for each index, whether the lists differ there. Requires at least one list, and all
  * lists must have the same length.
  */
-export function differing(lists: readonly (readonly string[])[]): boolean[] {
+export function findDifferingIndexes(lists: readonly (readonly string[])[]): boolean[] {
   return lists[0]!.map((text, i) => lists.some((other) => other[i] !== text));
 }
 
@@ -289,21 +299,24 @@ export interface Setting {
   readonly conditions: string;
 }
 
-export function settingsOf(results: readonly Result[]): (row: Row) => Setting {
-  const nameOf = storeNames(results);
+export function createSettingDescriber(results: readonly Result[]): (row: Row) => Setting {
+  const getStoreName = createStoreNamer(results);
   const byBenchmark = Map.groupBy(
     results.flatMap(({ rows }) => rows),
     ({ benchmark }) => benchmark,
   );
-  const apart = new Map(
-    [...byBenchmark].map(([name, rows]) => [name, differing(rows.map((row) => conditionsOf(row)))]),
+  const distinguishing = new Map(
+    [...byBenchmark].map(([name, rows]) => [
+      name,
+      findDifferingIndexes(rows.map((row) => listRowConditions(row))),
+    ]),
   );
   return (row) => {
-    const differs = apart.get(row.benchmark)!;
-    const words = conditionsOf(row).filter((text, i) => text !== "" && differs[i]);
+    const differs = distinguishing.get(row.benchmark)!;
+    const labels = listRowConditions(row).filter((text, i) => text !== "" && differs[i]);
     // Narrow no-break spaces become plain spaces, because this text is used by programs and in file
     // names.
-    return { setting: nameOf(row), conditions: words.join(", ").replaceAll("\u202f", " ") };
+    return { setting: getStoreName(row), conditions: labels.join(", ").replaceAll("\u202f", " ") };
   };
 }
 
@@ -311,17 +324,20 @@ export function settingsOf(results: readonly Result[]): (row: Row) => Setting {
  * Returns a function that names the store of a row: the engine, and those of its settings that
  * differ between rows.
  */
-function storeNames(results: readonly Result[]): (row: Row) => string {
+function createStoreNamer(results: readonly Result[]): (row: Row) => string {
   const rows = results.flatMap((result) => result.rows);
-  const factors = untoldFactors(results);
-  const words = new Map(rows.map((row) => [row, settingWords(row, factors)]));
-  const byEngine = Map.groupBy(words, ([{ engine }]) => engine);
-  const apart = new Map(
-    [...byEngine].map(([engine, all]) => [engine, differing(all.map(([, own]) => own))]),
+  const factors = listHiddenFactors(results);
+  const labels = new Map(rows.map((row) => [row, listSettingLabels(row, factors)]));
+  const byEngine = Map.groupBy(labels, ([{ engine }]) => engine);
+  const distinguishing = new Map(
+    [...byEngine].map(([engine, all]) => [
+      engine,
+      findDifferingIndexes(all.map(([, rowLabels]) => rowLabels)),
+    ]),
   );
   return (row) => {
-    const differs = apart.get(row.engine)!;
-    const shown = words.get(row)!.filter((word, i) => differs[i] && word !== "");
+    const differs = distinguishing.get(row.engine)!;
+    const shown = labels.get(row)!.filter((label, i) => differs[i] && label !== "");
     return [row.engine, ...shown].join(" ");
   };
 }
@@ -330,7 +346,9 @@ function storeNames(results: readonly Result[]): (row: Row) => string {
  * Formats the consistency levels of an external database, which are not part of its engine name: "
  * reads ONE writes QUORUM".
  */
-export function levelWords(cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined): string {
+export function formatExternalLevels(
+  cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined,
+): string {
   const { reads, writes } = cluster ?? {};
   return reads === undefined ? "" : ` reads ${reads} writes ${writes}`;
 }
@@ -338,53 +356,65 @@ export function levelWords(cluster: Pick<ClusterSettings, "reads" | "writes"> | 
 /**
  * Factors whose values are descriptive names, and are therefore shown without the factor's name.
  */
-const NAMED: ReadonlySet<string> = new Set(["cluster", "keyspace", "consistency", "load"]);
+const SELF_DESCRIBING_FACTORS: ReadonlySet<string> = new Set([
+  "cluster",
+  "keyspace",
+  "consistency",
+  "load",
+]);
 
 /**
  * Returns one label per setting, or "" if it is unset. A given index always refers to the same
  * setting.
  */
-function settingWords(row: Row, factors: readonly string[]): string[] {
+function listSettingLabels(row: Row, factors: readonly string[]): string[] {
   const { cluster } = row;
-  const word = (name: string, value: string | number | undefined) =>
+  const formatLabel = (name: string, value: string | number | undefined) =>
     value === undefined ? "" : `${name}${value}`;
   const centres = Object.entries(cluster?.centres ?? {}).map(([name, nodes]) => `${name}:${nodes}`);
   return [
-    word("x", cluster?.nodes),
+    formatLabel("x", cluster?.nodes),
     centres.join("+"),
-    word("n", cluster?.n),
-    word("", cluster?.level),
-    word("reads ", cluster?.reads),
-    word("writes ", cluster?.writes),
-    word("r", cluster?.r),
-    word("w", cluster?.w),
-    word("pr", cluster?.pr),
-    word("pw", cluster?.pw),
-    word("", cluster?.conflicts),
-    word("fan-out ", cluster?.fanOut),
-    word("repair ", cluster?.repair),
+    formatLabel("n", cluster?.n),
+    formatLabel("", cluster?.level),
+    formatLabel("reads ", cluster?.reads),
+    formatLabel("writes ", cluster?.writes),
+    formatLabel("r", cluster?.r),
+    formatLabel("w", cluster?.w),
+    formatLabel("pr", cluster?.pr),
+    formatLabel("pw", cluster?.pw),
+    formatLabel("", cluster?.conflicts),
+    formatLabel("fan-out ", cluster?.fanOut),
+    formatLabel("repair ", cluster?.repair),
     cluster?.sloppy === true ? "sloppy" : "",
-    ...factors.map((name) => word(NAMED.has(name) ? "" : `${name} `, row.factors?.[name])),
+    ...factors.map((name) =>
+      formatLabel(SELF_DESCRIBING_FACTORS.has(name) ? "" : `${name} `, row.factors?.[name]),
+    ),
   ];
 }
 
 /** Names of factors that differ between rows which are otherwise equal. */
-function untoldFactors(results: readonly Result[]): string[] {
-  const untold = new Set<string>();
+function listHiddenFactors(results: readonly Result[]): string[] {
+  const hidden = new Set<string>();
   for (const { rows } of results) {
     const first = new Map<string, Row>();
     for (const row of rows) {
-      const key = JSON.stringify([row.engine, row.engineVersion, row.cluster, conditionsKey(row)]);
+      const key = JSON.stringify([
+        row.engine,
+        row.engineVersion,
+        row.cluster,
+        getConditionsKey(row),
+      ]);
       const other = first.get(key);
       if (other === undefined) first.set(key, row);
       const names = Object.keys({ ...other?.factors, ...row.factors });
       if (other === undefined) continue;
       for (const name of names) {
-        if (other.factors?.[name] !== row.factors?.[name]) untold.add(name);
+        if (other.factors?.[name] !== row.factors?.[name]) hidden.add(name);
       }
     }
   }
-  return [...untold];
+  return [...hidden];
 }
 
 /** Texts for the values of `target`; unknown values are shown unchanged. */
@@ -401,7 +431,7 @@ const TARGETS: Readonly<Record<string, string>> = {
  * Lists the conditions under which a row was measured, as text. A given index always refers to the
  * same condition, and "" means that it is unset.
  */
-export function conditionsOf(row: Row, cacheBytes = cacheOf(row)): string[] {
+export function listRowConditions(row: Row, cacheBytes = getKnownCacheBytes(row)): string[] {
   const { cluster } = row;
   return [
     `durability ${row.durability}`,
@@ -410,21 +440,21 @@ export function conditionsOf(row: Row, cacheBytes = cacheOf(row)): string[] {
     `${formatCount(row.records)} records`,
     `values of ${formatBytes(row.valueBytes)}`,
     cacheBytes === undefined ? "" : `cache ${formatBytes(cacheBytes)}`,
-    loopText(row.loop),
-    row.target === undefined ? "" : targetText(row.target),
+    formatLoop(row.loop),
+    row.target === undefined ? "" : formatRowTarget(row.target),
     cluster?.latency === undefined ? "" : `latencies of ${cluster.latency}`,
     cluster?.wanMs === undefined ? "" : `${cluster.wanMs} ms between data centres`,
-    row.faults === undefined ? "" : row.faults.map(faultText).join(", "),
-    wordsOf(row.properties),
+    row.faults === undefined ? "" : row.faults.map(formatRowFault).join(", "),
+    formatSettings(row.properties),
     row.cold ? "cold store" : "",
     row.waitForCompactions ? "writes wait for compactions" : "",
     row.memoryBytes === undefined ? "" : `memory ${formatBytes(row.memoryBytes)}`,
-    wordsOf(row.conditions),
+    formatSettings(row.conditions),
   ];
 }
 
 /** Explains why a partial row does not cover its entire run. */
-export function whyPartial({ lostAgents = [] }: Row): string {
+export function explainPartialRow({ lostAgents = [] }: Row): string {
   if (lostAgents.length === 0) return "interrupted";
   if (lostAgents.length === 1) return `the agent at ${lostAgents[0]} was lost`;
   return `the agents at ${lostAgents.join(", ")} were lost`;
@@ -434,19 +464,19 @@ export function whyPartial({ lostAgents = [] }: Row): string {
  * Returns the cache size. Undefined for running clusters and external databases, whose cache size
  * is unknown.
  */
-export function cacheOf({ target, cacheBytes }: Row): number | undefined {
+export function getKnownCacheBytes({ target, cacheBytes }: Row): number | undefined {
   return target === "remote" || target === "store" ? undefined : cacheBytes;
 }
 
 /** Key of the conditions: rows may be compared only if their keys are equal. */
-export function conditionsKey(row: Row): string {
+export function getConditionsKey(row: Row): string {
   const { loop, concurrency } = row;
   const rates = loop.kind === "closed" ? [] : [loop.ratePerSec, loop.change];
-  return JSON.stringify([unloadedKey(row), concurrency, ...rates]);
+  return JSON.stringify([getKeyWithoutLoad(row), concurrency, ...rates]);
 }
 
-/** Like `conditionsKey` without the load: equal for the points of a load curve. */
-function unloadedKey(row: Row): string {
+/** Like `getConditionsKey` without the load: equal for the points of a load curve. */
+function getKeyWithoutLoad(row: Row): string {
   const { benchmark, durability, records, valueBytes, cacheBytes, loop, concurrency } = row;
   const load =
     loop.kind === "closed"
@@ -460,32 +490,34 @@ function unloadedKey(row: Row): string {
       row.cluster?.latency ?? "",
       row.cluster?.wanMs ?? 0,
       row.faults ?? [],
-      wordsOf(row.properties),
+      formatSettings(row.properties),
       ...(row.cold ? ["cold"] : []),
       ...(row.waitForCompactions ? ["waits"] : []),
       ...(row.memoryBytes === undefined ? [] : [row.memoryBytes]),
-      ...(row.conditions === undefined ? [] : [wordsOf(row.conditions)]),
+      ...(row.conditions === undefined ? [] : [formatSettings(row.conditions)]),
     ],
   ]);
 }
 
 /** Formats settings in sorted order, so that the text does not depend on their order. */
-function wordsOf(settings: Readonly<Record<string, string | number | boolean>> = {}): string {
-  const words = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
-  return words.sort().join(", ");
+function formatSettings(
+  settings: Readonly<Record<string, string | number | boolean>> = {},
+): string {
+  const labels = Object.entries(settings).map(([name, value]) => `${name} ${value}`);
+  return labels.sort().join(", ");
 }
 
-export function targetText(target: string): string {
+export function formatRowTarget(target: string): string {
   return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
 }
 
 /** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. */
-export function faultText({ kind, atMs, forMs, of }: RowFault): string {
-  const lasts = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
-  return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${lasts}`;
+export function formatRowFault({ kind, atMs, forMs, of }: RowFault): string {
+  const duration = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
+  return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${duration}`;
 }
 
-function loopText(loop: Loop): string {
+function formatLoop(loop: Loop): string {
   if (loop.kind === "closed") {
     const { thinkMs } = loop;
     return `closed loop${thinkMs === undefined ? "" : `, ${formatDuration(thinkMs)} think time`}`;

@@ -23,14 +23,14 @@ const NOT_REQUESTS: ReadonlySet<string> = new Set([
   ...["VERIFY", "CLEANUP", "SCAN-LATENCY-PER-RECORD"],
 ]);
 /** The suffix of the names under which YCSB reports failed operations. */
-const FAILED = "-FAILED";
+const FAILED_SUFFIX = "-FAILED";
 
 export const NOT_FOUND = "NOT_FOUND";
 /** Return codes that count as successful responses, not as errors. */
-export const ANSWERS: ReadonlySet<string> = new Set(["OK", NOT_FOUND]);
+export const SUCCESS_OUTCOMES: ReadonlySet<string> = new Set(["OK", NOT_FOUND]);
 
 /** The clock that a row's latencies are reported by. */
-export function rowClock(row: Row): LatencyClock {
+export function getRowClock(row: Row): LatencyClock {
   return row.loop.kind === "open" ? "response" : "service";
 }
 
@@ -38,7 +38,7 @@ export function rowClock(row: Row): LatencyClock {
  * Returns the number of successful operations of a row or interval. All rates count only these, so
  * that a store that rejects requests immediately does not look fast.
  */
-export function succeededOf({ operations, errors }: Pick<Row, "operations" | "errors">): number {
+export function countSucceeded({ operations, errors }: Pick<Row, "operations" | "errors">): number {
   return Math.max(0, operations - errors);
 }
 
@@ -66,7 +66,7 @@ export function isShort({ elapsedNs }: Row): boolean {
 }
 
 /** Operations per second; undefined when all failed. */
-export function rateOf(row: Row): number | undefined {
+export function getRowRate(row: Row): number | undefined {
   return isAllFailed(row) ? undefined : row.opsPerSec;
 }
 
@@ -74,31 +74,31 @@ export function rateOf(row: Row): number | undefined {
  * Returns the successful operations per second for one kind of operation. Undefined if none
  * succeeded, and for YCSB's `-FAILED` entries.
  */
-export function rateOfOperation(
+export function computeOperationRate(
   { elapsedNs }: Row,
   { operation, count, returns }: OperationResult,
 ): number | undefined {
-  const failed = Object.entries(returns).filter(([outcome]) => !ANSWERS.has(outcome));
-  const answered = count - failed.reduce((sum, [, each]) => sum + each, 0);
-  if (elapsedNs <= 0 || answered <= 0 || isOfFailed(operation)) return undefined;
-  return (answered * 1e9) / elapsedNs;
+  const failed = Object.entries(returns).filter(([outcome]) => !SUCCESS_OUTCOMES.has(outcome));
+  const successful = count - failed.reduce((sum, [, failures]) => sum + failures, 0);
+  if (elapsedNs <= 0 || successful <= 0 || isFailedOperationName(operation)) return undefined;
+  return (successful * 1e9) / elapsedNs;
 }
 
 /**
  * Returns the operations per second including the time for deferred syncs and compactions.
  * Undefined if the run did not wait for them.
  */
-export function settledRateOf(row: Row): number | undefined {
+export function getSettledRate(row: Row): number | undefined {
   return isAllFailed(row) ? undefined : row.settled?.opsPerSec;
 }
 
 /** The recorded latencies over all operations of a row; empty when all operations failed. */
-export function totalLatency(row: Row): Latencies {
+export function getTotalLatencies(row: Row): Latencies {
   if (row.latencyNs === undefined || isAllFailed(row)) return {};
   if (row.loop.kind === "closed") return { service: row.latencyNs };
   // The row stores only the latencies of its own clock; those of the other clock come from the
   // histograms.
-  if (!serviceLatencies.has(row)) rowHistogram(row, "service");
+  if (!serviceLatencies.has(row)) decodeRowHistogram(row, "service");
   const service = serviceLatencies.get(row);
   return { response: row.latencyNs, ...(service && { service }) };
 }
@@ -110,22 +110,22 @@ export function totalLatency(row: Row): Latencies {
 const serviceLatencies = new WeakMap<Row, Latency | undefined>();
 
 /**
- * Returns the histogram of all requests of a row. See `operationsHistogram` for undefined results
- * and errors.
+ * Returns the histogram of all requests of a row. See `mergeOperationHistograms` for undefined
+ * results and errors.
  */
-export function rowHistogram(row: Row, clock: LatencyClock): Histogram | undefined {
-  const histogram = operationsHistogram([row], clock, undefined);
-  if (clock !== rowClock(row)) serviceLatencies.set(row, histogram?.summary());
+export function decodeRowHistogram(row: Row, clock: LatencyClock): Histogram | undefined {
+  const histogram = mergeOperationHistograms([row], clock, undefined);
+  if (clock !== getRowClock(row)) serviceLatencies.set(row, histogram?.summary());
   return histogram;
 }
 
 /** Names of operations with a histogram in any of the rows, in the order of the rows. */
-export function operationNames(rows: readonly Row[]): string[] {
+export function listHistogramOperations(rows: readonly Row[]): string[] {
   const names = new Set<string>();
   for (const row of rows) {
-    for (const each of row.perOperation) {
-      if (each.serviceHistogram !== undefined || each.responseHistogram !== undefined) {
-        names.add(each.operation);
+    for (const entry of row.perOperation) {
+      if (entry.serviceHistogram !== undefined || entry.responseHistogram !== undefined) {
+        names.add(entry.operation);
       }
     }
   }
@@ -138,24 +138,28 @@ export function operationNames(rows: readonly Row[]): string[] {
  *
  * @throws ReportError REPORT_HISTOGRAM when a payload cannot be decoded.
  */
-export function operationsHistogram(
+export function mergeOperationHistograms(
   rows: readonly Row[],
   clock: LatencyClock,
   operation: string | undefined,
 ): Histogram | undefined {
   const encoded: [string, string][] = [];
   for (const row of rows) {
-    if (operation === undefined && clock === rowClock(row) && row.latencyHistogram !== undefined) {
-      encoded.push([`${rowName(row)}, ${clock} time`, row.latencyHistogram]);
+    if (
+      operation === undefined &&
+      clock === getRowClock(row) &&
+      row.latencyHistogram !== undefined
+    ) {
+      encoded.push([`${formatRowName(row)}, ${clock} time`, row.latencyHistogram]);
       continue;
     }
-    const requests = requestNames(row);
-    for (const each of row.perOperation) {
-      const wanted =
-        operation === undefined ? requests.has(each.operation) : each.operation === operation;
-      const base64 = clock === "service" ? each.serviceHistogram : each.responseHistogram;
-      if (!wanted || base64 === undefined) continue;
-      encoded.push([`${rowName(row)}, ${each.operation}, ${clock} time`, base64]);
+    const requests = listRequestNames(row);
+    for (const entry of row.perOperation) {
+      const isSelected =
+        operation === undefined ? requests.has(entry.operation) : entry.operation === operation;
+      const base64 = clock === "service" ? entry.serviceHistogram : entry.responseHistogram;
+      if (!isSelected || base64 === undefined) continue;
+      encoded.push([`${formatRowName(row)}, ${entry.operation}, ${clock} time`, base64]);
     }
   }
   return mergeEncoded(encoded);
@@ -164,20 +168,20 @@ export function operationsHistogram(
 /**
  * Decodes a histogram of a result.
  *
- * @throws ReportError REPORT_HISTOGRAM with `what` as the histogram's name.
+ * @throws ReportError REPORT_HISTOGRAM with `name` as the histogram's name.
  */
-export function decodeHistogram(base64: string, what: string): Histogram {
-  return readHistogram(what, () => decodeBase64(base64));
+export function decodeHistogram(base64: string, name: string): Histogram {
+  return readHistogram(name, () => decodeBase64(base64));
 }
 
 /** Calls `read`, which decodes a histogram. Throws the same ReportError as `decodeHistogram`. */
-export function readHistogram<T>(what: string, read: () => T): T {
+export function readHistogram<T>(name: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    const message = `the histogram of ${what} cannot be decoded: ${reason}`;
-    throw new ReportError("REPORT_HISTOGRAM", message, what, error);
+    const message = `the histogram of ${name} cannot be decoded: ${reason}`;
+    throw new ReportError("REPORT_HISTOGRAM", message, name, error);
   }
 }
 
@@ -185,13 +189,18 @@ export function readHistogram<T>(what: string, read: () => T): T {
  * Returns the number of measured operations of a row, successful or not, excluding warm-up. For
  * older rows, whose throughput includes failed operations, it is derived from the throughput.
  */
-export function measuredOperations({ operations, succeeded, opsPerSec, elapsedNs }: Row): number {
+export function countMeasuredOperations({
+  operations,
+  succeeded,
+  opsPerSec,
+  elapsedNs,
+}: Row): number {
   return succeeded === undefined ? Math.round((opsPerSec * elapsedNs) / 1e9) : operations;
 }
 
 /** Whether this is one of YCSB's `-FAILED` entries. */
-export function isOfFailed(operation: string): boolean {
-  return operation.endsWith(FAILED);
+export function isFailedOperationName(operation: string): boolean {
+  return operation.endsWith(FAILED_SUFFIX);
 }
 
 /**
@@ -200,17 +209,18 @@ export function isOfFailed(operation: string): boolean {
  * counts exceed the measured operations, the combined operation is dropped and its parts are kept.
  * Failed operations are included only if the row's own totals include them.
  */
-function requestNames(row: Row): Set<string> {
-  const requests = row.perOperation.filter((each) => !NOT_REQUESTS.has(each.operation));
-  const names = new Set(requests.map((each) => each.operation));
-  const sum = requests.reduce((total: number, each: OperationResult) => total + each.count, 0);
-  if (names.size > 1 && sum > measuredOperations(row) * 1.001 + 1) names.delete(READ_MODIFY_WRITE);
+function listRequestNames(row: Row): Set<string> {
+  const requests = row.perOperation.filter((entry) => !NOT_REQUESTS.has(entry.operation));
+  const names = new Set(requests.map((entry) => entry.operation));
+  const sum = requests.reduce((total: number, entry: OperationResult) => total + entry.count, 0);
+  if (names.size > 1 && sum > countMeasuredOperations(row) * 1.001 + 1)
+    names.delete(READ_MODIFY_WRITE);
   if (row.succeeded === undefined) return names;
   for (const { operation, returns } of requests) {
     // A `-FAILED` entry with errors may also include not-found reads, which cannot be separated
     // from the errors.
-    const isFailing = Object.keys(returns).some((outcome) => !ANSWERS.has(outcome));
-    if (isFailing) names.delete(`${operation}${FAILED}`);
+    const isFailing = Object.keys(returns).some((outcome) => !SUCCESS_OUTCOMES.has(outcome));
+    if (isFailing) names.delete(`${operation}${FAILED_SUFFIX}`);
   }
   return names;
 }
@@ -224,15 +234,15 @@ export function mergeEncoded(
 ): Histogram | undefined {
   if (encoded.length === 0) return undefined;
   const merged = new Histogram();
-  for (const [what, base64] of encoded) readHistogram(what, () => addBase64(merged, base64));
+  for (const [name, base64] of encoded) readHistogram(name, () => addBase64(merged, base64));
   return merged;
 }
 
 /** Names a histogram of an interval, for errors. */
-export function intervalName(row: Row, operation: string): string {
-  return `${rowName(row)}, an interval of ${operation}`;
+export function formatIntervalName(row: Row, operation: string): string {
+  return `${formatRowName(row)}, an interval of ${operation}`;
 }
 
-function rowName(row: Row): string {
+function formatRowName(row: Row): string {
   return `${row.engine}, ${row.benchmark}, run ${row.run}`;
 }

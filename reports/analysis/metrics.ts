@@ -11,14 +11,14 @@ import {
 } from "../text/format.ts";
 import type { Direction } from "./compare.ts";
 import { COMPUTATIONS, type ComputedUnit } from "./computed.ts";
-import { costFigures } from "./costs.ts";
-import { isAllFailed, mergeEncoded, rateOf, rowClock, settledRateOf } from "./latencies.ts";
+import { computeCostMetrics } from "./costs.ts";
+import { getRowClock, getRowRate, getSettledRate, isAllFailed, mergeEncoded } from "./latencies.ts";
 import type { Samples } from "./noise.ts";
 
 export type MetricUnit = "ops/s" | "ns" | "bytes" | "times" | "count" | ComputedUnit;
 
 /** A number of events among a number of operations. */
-export interface Counted {
+export interface EventCount {
   readonly count: number;
   readonly total: number;
 }
@@ -40,7 +40,7 @@ export interface Metric {
   /** Returns undefined if the row does not have the metric. */
   read(row: Row): number | undefined;
   /** Present if the metric counts events among operations. */
-  count?(row: Row): Counted | undefined;
+  count?(row: Row): EventCount | undefined;
   /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
   /** The computation that produces the metric, if it is not measured. */
@@ -54,7 +54,7 @@ const WRITES = ["UPDATE", "INSERT", "DELETE", "READ-MODIFY-WRITE"];
 
 /** Whether the measured part of a row wrote to the store. */
 function hasWrites({ perOperation, settled }: Row): boolean {
-  const wrote = perOperation.some((each) => WRITES.includes(each.operation) && each.count > 0);
+  const wrote = perOperation.some((entry) => WRITES.includes(entry.operation) && entry.count > 0);
   return wrote || settled !== undefined;
 }
 
@@ -73,7 +73,7 @@ export const OPS_PER_SEC = define({
   unit: "ops/s",
   better: "higher",
   kind: "rate",
-  read: (row) => (row.operations === 0 ? undefined : rateOf(row)),
+  read: (row) => (row.operations === 0 ? undefined : getRowRate(row)),
 });
 
 /** The rate including the time until all writes were synced and compacted. */
@@ -84,7 +84,7 @@ export const SETTLED_OPS_PER_SEC = define({
   unit: "ops/s",
   better: "higher",
   kind: "rate",
-  read: (row) => (hasWrites(row) ? settledRateOf(row) : OPS_PER_SEC.read(row)),
+  read: (row) => (hasWrites(row) ? getSettledRate(row) : OPS_PER_SEC.read(row)),
 });
 
 function defineLatency(name: keyof Latency, label: string = name, ...aliases: string[]): Metric {
@@ -140,7 +140,7 @@ const COSTS = [
     aliases: ["cpu"],
     title: "Processor time per operation",
     unit: "ns",
-    read: (row) => costFigures(row).cpuNsPerOperation,
+    read: (row) => computeCostMetrics(row).cpuNsPerOperation,
   }),
   PEAK_MEMORY,
   define({
@@ -161,19 +161,19 @@ const COSTS = [
     name: "deviceBytesReadPerOperation",
     title: "Read from the device per operation",
     unit: "bytes",
-    read: (row) => costFigures(row).deviceBytesReadPerOperation,
+    read: (row) => computeCostMetrics(row).deviceBytesReadPerOperation,
   }),
   define({
     name: "deviceBytesWrittenPerOperation",
     title: "Written to the device per operation",
     unit: "bytes",
-    read: (row) => costFigures(row).deviceBytesWrittenPerOperation,
+    read: (row) => computeCostMetrics(row).deviceBytesWrittenPerOperation,
   }),
   define({
     name: "deviceWriteAmplification",
     title: "Write amplification (device)",
     unit: "times",
-    read: (row) => costFigures(row).deviceWriteAmplification,
+    read: (row) => computeCostMetrics(row).deviceWriteAmplification,
   }),
   REOPEN,
 ];
@@ -302,12 +302,19 @@ const STATS_PREFIX = "stats.";
 export function findMetric(name: string): Metric | undefined {
   const wanted = name.toLowerCase();
   const known = METRICS.find((metric) => {
-    return [metric.name, ...metric.aliases].some((each) => each.toLowerCase() === wanted);
+    return [metric.name, ...metric.aliases].some((candidate) => candidate.toLowerCase() === wanted);
   });
   if (known !== undefined || !name.startsWith(STATS_PREFIX)) return known;
-  const own = name.slice(STATS_PREFIX.length);
-  const unit = own.endsWith("Bytes") ? "bytes" : "count";
-  return { name, aliases: [], title: own, unit, kind: "cost", read: (row) => readStat(row, own) };
+  const statName = name.slice(STATS_PREFIX.length);
+  const unit = statName.endsWith("Bytes") ? "bytes" : "count";
+  return {
+    name,
+    aliases: [],
+    title: statName,
+    unit,
+    kind: "cost",
+    read: (row) => readStat(row, statName),
+  };
 }
 
 /** An offset that keeps the sample keys distinct when rows have the same run number. */
@@ -345,7 +352,7 @@ export function formatMetric(unit: string, value: number): string {
  * Counts lost writes. Writes from before the measurement (`goneEarlier`) were acknowledged too, but
  * only the lost ones among them are known, so only those are added to the total.
  */
-function countLostWrites({ staleness }: Row): Counted | undefined {
+function countLostWrites({ staleness }: Row): EventCount | undefined {
   if (staleness?.gone === undefined) return undefined;
   const { gone, goneEarlier = 0, writes } = staleness;
   return { count: gone + goneEarlier, total: writes + goneEarlier };
@@ -354,13 +361,15 @@ function countLostWrites({ staleness }: Row): Counted | undefined {
 /** Returns the p99 of all reads or all writes of the rows together. */
 export function mergeP99(rows: readonly Row[], kind: "reads" | "writes"): number | undefined {
   const parts = rows.flatMap((row) => {
-    const clock = rowClock(row);
+    const clock = getRowClock(row);
     return row.perOperation
-      .filter((each) => (kind === "reads" ? READS : WRITES).includes(each.operation) && each[clock])
-      .map((each) => ({
-        ...each[clock]!,
-        name: each.operation,
-        encoded: each[`${clock}Histogram`],
+      .filter(
+        (entry) => (kind === "reads" ? READS : WRITES).includes(entry.operation) && entry[clock],
+      )
+      .map((entry) => ({
+        ...entry[clock]!,
+        name: entry.operation,
+        encoded: entry[`${clock}Histogram`],
       }));
   });
   if (parts.length < 2) return parts[0]?.p99;
@@ -380,9 +389,11 @@ function readTableAmplification({ stats }: Row): number | undefined {
 }
 
 function readFalseReads({ stats }: Row): number | undefined {
-  const { filterNegatives, filterFalsePositives: read } = stats;
-  if (typeof filterNegatives !== "number" || typeof read !== "number") return undefined;
-  return read + filterNegatives > 0 ? read / (read + filterNegatives) : undefined;
+  const { filterNegatives, filterFalsePositives: falsePositives } = stats;
+  if (typeof filterNegatives !== "number" || typeof falsePositives !== "number") return undefined;
+  return falsePositives + filterNegatives > 0
+    ? falsePositives / (falsePositives + filterNegatives)
+    : undefined;
 }
 
 /**
@@ -392,7 +403,9 @@ function readFalseReads({ stats }: Row): number | undefined {
 function readSpaceAmplification(row: Row): number | undefined {
   const { dataBytes, stats, samples = [] } = row;
   if (dataBytes === undefined) return readStat(row, "spaceAmplification");
-  const sizes = [...samples.map((sample) => sample.stats), stats].map((each) => each.diskBytes);
+  const sizes = [...samples.map((sample) => sample.stats), stats].map(
+    (snapshot) => snapshot.diskBytes,
+  );
   const known = sizes.filter((size) => typeof size === "number");
   if (known.length === 0) return undefined;
   return known.reduce((sum, size) => sum + size, 0) / known.length / dataBytes;

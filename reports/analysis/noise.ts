@@ -13,11 +13,11 @@ export interface Variance {
 /** Run-to-run noise, as variances of the logarithms of the values. */
 export interface Noise {
   /** The variance of a single run, which includes the drift of the machine's speed over time. */
-  readonly ofValue: Variance;
+  readonly singleRun: Variance;
   /**
    * The variance of the difference between two runs of the same repeat, where the drift cancels.
    */
-  readonly ofDifference: Variance;
+  readonly pairedDifference: Variance;
 }
 
 /**
@@ -27,43 +27,48 @@ export interface Noise {
 export function poolNoise(entries: Iterable<Samples>): Noise {
   const logs = [...entries].flatMap((samples) => {
     const sorted = [...samples].sort(([a], [b]) => a - b);
-    if (sorted.length < 2 || !hasLogarithms([...samples.values()])) return [];
+    if (sorted.length < 2 || !areAllPositive([...samples.values()])) return [];
     const repeats = sorted.map(([repeat]) => repeat).join();
     return [{ repeats, values: sorted.map(([, value]) => Math.log(value)) }];
   });
   // The effect that the runs of one repeat share can only be estimated from entries that have the
   // same set of repeats.
   const blocks = [...Map.groupBy(logs, ({ repeats }) => repeats).values()];
-  const residual = pool(blocks.map((block) => findResidual(block.map(({ values }) => values))));
+  const residual = poolVariances(
+    blocks.map((block) => computeResidualVariance(block.map(({ values }) => values))),
+  );
   return {
-    ofValue: pool(logs.map(({ values }) => sampleVariance(values))),
-    ofDifference: { ...residual, variance: 2 * residual.variance },
+    singleRun: poolVariances(logs.map(({ values }) => computeSampleVariance(values))),
+    pairedDifference: { ...residual, variance: 2 * residual.variance },
   };
 }
 
-export function hasLogarithms(values: readonly number[]): boolean {
+export function areAllPositive(values: readonly number[]): boolean {
   return values.every((value) => value > 0);
 }
 
 /** Returns the unbiased sample variance. Requires at least two values. */
-export function sampleVariance(values: readonly number[]): Variance {
-  const middle = mean(values);
-  const squares = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
+export function computeSampleVariance(values: readonly number[]): Variance {
+  const average = mean(values);
+  const squares = values.reduce((sum, value) => sum + (value - average) ** 2, 0);
   return { variance: squares / (values.length - 1), degreesOfFreedom: values.length - 1 };
 }
 
 /** Returns the variance that neither the entry nor the repeat explains, as in a two-way ANOVA. */
-function findResidual(block: readonly (readonly number[])[]): Variance {
-  const ofRepeats = block[0]!.map((_, repeat) => mean(block.map((values) => values[repeat]!)));
-  const centred = block.map((values) => values.map((value, i) => value - ofRepeats[i]!));
-  const sum = centred.reduce((total, values) => total + sampleVariance(values).variance, 0);
-  const degreesOfFreedom = (block.length - 1) * (ofRepeats.length - 1);
+function computeResidualVariance(block: readonly (readonly number[])[]): Variance {
+  const repeatMeans = block[0]!.map((_, repeat) => mean(block.map((values) => values[repeat]!)));
+  const centred = block.map((values) => values.map((value, i) => value - repeatMeans[i]!));
+  const sum = centred.reduce((total, values) => total + computeSampleVariance(values).variance, 0);
+  const degreesOfFreedom = (block.length - 1) * (repeatMeans.length - 1);
   return { variance: degreesOfFreedom === 0 ? 0 : sum / (block.length - 1), degreesOfFreedom };
 }
 
-function pool(all: readonly Variance[]): Variance {
-  const degreesOfFreedom = all.reduce((sum, each) => sum + each.degreesOfFreedom, 0);
-  const squares = all.reduce((sum, each) => sum + each.variance * each.degreesOfFreedom, 0);
+function poolVariances(estimates: readonly Variance[]): Variance {
+  const degreesOfFreedom = estimates.reduce((sum, estimate) => sum + estimate.degreesOfFreedom, 0);
+  const squares = estimates.reduce(
+    (sum, estimate) => sum + estimate.variance * estimate.degreesOfFreedom,
+    0,
+  );
   return { variance: degreesOfFreedom === 0 ? 0 : squares / degreesOfFreedom, degreesOfFreedom };
 }
 

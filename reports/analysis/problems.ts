@@ -16,7 +16,7 @@ export function findGroupProblem({ rows, failed }: Runs, metric: Metric): RowPro
 }
 
 /** Returns a group's name in a chart, with its problem if any, such as `lsm (not comparable)`. */
-export function markName(group: Group, metric: Metric): string {
+export function formatNameWithProblem(group: Group, metric: Metric): string {
   const problem = findGroupProblem(group, metric);
   return problem === undefined ? group.subject.name : `${group.subject.name} (${problem.kind})`;
 }
@@ -32,14 +32,21 @@ export function describeProblems(runs: Runs, metrics: readonly Metric[] = METRIC
   const rows = [...runs.failed, ...runs.rows];
   const shown = metrics.filter(({ read }) => rows.some((row) => read(row) !== undefined));
   const found = shown.flatMap((metric) => {
-    return rows.flatMap((row) => findRowProblems(row, metric).map((each) => ({ ...each, metric })));
+    return rows.flatMap((row) =>
+      findRowProblems(row, metric).map((problem) => ({ ...problem, metric })),
+    );
   });
-  const texts = [...Map.groupBy(found, ({ kind }) => kind).values()].map((same) => {
-    const affected = shown.filter((metric) => same.some((each) => each.metric === metric));
-    const others = shown.filter((metric) => !affected.includes(metric));
-    const list = (some: readonly Metric[]) => some.map(({ name }) => name).join(", ");
-    const which = others.length < affected.length ? `all but ${list(others)}` : list(affected);
-    return `${same[0]!.reason}${others.length === 0 ? "" : ` (affects ${which})`}`;
+  const texts = [...Map.groupBy(found, ({ kind }) => kind).values()].map((sameKind) => {
+    const affected = shown.filter((metric) =>
+      sameKind.some((problem) => problem.metric === metric),
+    );
+    const unaffected = shown.filter((metric) => !affected.includes(metric));
+    const joinNames = (subset: readonly Metric[]) => subset.map(({ name }) => name).join(", ");
+    const affectedNames =
+      unaffected.length < affected.length
+        ? `all but ${joinNames(unaffected)}`
+        : joinNames(affected);
+    return `${sameKind[0]!.reason}${unaffected.length === 0 ? "" : ` (affects ${affectedNames})`}`;
   });
   return texts.join("; ");
 }

@@ -1,6 +1,6 @@
 // Identifies the machine and the code that measured a row, and recognises rows that were copied.
 
-import { digestOf, rounded } from "../model/digest.ts";
+import { hashJsonValue, roundMeasurement } from "../model/digest.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 
 /** Changes to other files of a checkout, such as experiments and docs, do not affect rows. */
@@ -28,22 +28,22 @@ function describeEnvironment(environment: Environment): Record<string, string | 
     Node: node,
     ringbench,
     commit: gitCommit.slice(0, 10),
-    "uncommitted changes": changes.length === 0 ? "none" : digestOf(changes).slice(0, 10),
+    "uncommitted changes": changes.length === 0 ? "none" : hashJsonValue(changes).slice(0, 10),
   };
 }
 
 /** Lists the differences between two environments, such as `cores 2, not 8`. */
-export function compareEnvironments(then: Environment, now: Environment): string[] {
-  const ours = describeEnvironment(now);
-  return Object.entries(describeEnvironment(then))
-    .filter(([name, value]) => value !== ours[name])
-    .map(([name, value]) => `${name} ${value}, not ${ours[name]}`);
+export function compareEnvironments(previous: Environment, current: Environment): string[] {
+  const currentProperties = describeEnvironment(current);
+  return Object.entries(describeEnvironment(previous))
+    .filter(([name, value]) => value !== currentProperties[name])
+    .map(([name, value]) => `${name} ${value}, not ${currentProperties[name]}`);
 }
 
 /** Adds `measuredOn` to a row that has just been measured in real time. */
-export function withEnvironment(row: Row, environment: Environment): Row {
+export function addEnvironmentHash(row: Row, environment: Environment): Row {
   if (row.measuredAt === undefined || row.measuredOn !== undefined) return row;
-  return { ...row, measuredOn: digestOf(describeEnvironment(environment)).slice(0, 10) };
+  return { ...row, measuredOn: hashJsonValue(describeEnvironment(environment)).slice(0, 10) };
 }
 
 /**
@@ -66,5 +66,5 @@ export function fingerprintRows({ kind, rows, sessions = [] }: Result): string[]
 function fingerprintRow({ benchmark, run, operations, elapsedNs, latencyNs }: Row): string {
   const { mean, p50, p99, max } = latencyNs ?? {};
   const values = [benchmark, run, operations, elapsedNs, mean, p50, p99, max];
-  return digestOf(values.map(rounded)).slice(0, 12);
+  return hashJsonValue(values.map(roundMeasurement)).slice(0, 12);
 }

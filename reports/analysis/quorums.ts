@@ -11,13 +11,13 @@ import type { Latency, Result, Row } from "../model/result.ts";
 import type { BarChart } from "../page/chart-spec.ts";
 import {
   type ComparisonSet,
-  conditionsKey,
+  computeSpread,
   type Group,
+  getConditionsKey,
   type Spread,
   type Subject,
-  spread,
 } from "./groups.ts";
-import { rowClock } from "./latencies.ts";
+import { getRowClock } from "./latencies.ts";
 
 export interface QuorumLine {
   readonly subject: Subject;
@@ -32,11 +32,11 @@ export interface QuorumLine {
 }
 
 /** The operations that count as reads. */
-export const READS: readonly string[] = ["READ"];
-export const WRITES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
+export const QUORUM_READ_OPERATIONS: readonly string[] = ["READ"];
+export const QUORUM_WRITE_OPERATIONS: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 
 /** Returns one line per quorum setting, or an empty list if no reads were checked for staleness. */
-export function quorumLines(
+export function buildQuorumLines(
   results: readonly Result[],
   sets: readonly ComparisonSet[],
   subjects: readonly Subject[],
@@ -44,36 +44,44 @@ export function quorumLines(
   const lines = sets.flatMap((set) =>
     set.groups
       .filter(({ rows }) => rows.some((row) => row.cluster !== undefined && row.staleness))
-      .map((group) => lineOf(set, group)),
+      .map((group) => buildLine(set, group)),
   );
   if (lines.length === 0) return [];
   const failed = results.flatMap(({ rows }) => {
     return rows.filter(({ failure, cluster }) => failure !== undefined && cluster !== undefined);
   });
-  const places = new Map(subjects.flatMap(({ rows }, i) => [...rows].map((row) => [row, i])));
-  const keyOf = (row: Row) => `${places.get(row)} ${conditionsKey(row)}`;
-  const bySetting = Map.groupBy(failed, keyOf);
-  const known = lines.map((line) => {
-    const key = keyOf(line.rows[0]!);
-    const own = bySetting.get(key) ?? [];
-    bySetting.delete(key);
-    return { ...line, failed: own };
+  const subjectIndexByRow = new Map(
+    subjects.flatMap(({ rows }, i) => [...rows].map((row) => [row, i])),
+  );
+  const getSettingKey = (row: Row) => `${subjectIndexByRow.get(row)} ${getConditionsKey(row)}`;
+  const failedBySetting = Map.groupBy(failed, getSettingKey);
+  const linesWithFailures = lines.map((line) => {
+    const key = getSettingKey(line.rows[0]!);
+    const failedRows = failedBySetting.get(key) ?? [];
+    failedBySetting.delete(key);
+    return { ...line, failed: failedRows };
   });
-  const others = [...bySetting.values()].map((own) => {
-    return { subject: subjects[places.get(own[0]!)!]!, rows: [], failed: own };
+  const failedOnlyLines = [...failedBySetting.values()].map((failedRows) => {
+    return {
+      subject: subjects[subjectIndexByRow.get(failedRows[0]!)!]!,
+      rows: [],
+      failed: failedRows,
+    };
   });
-  return [...known, ...others];
+  return [...linesWithFailures, ...failedOnlyLines];
 }
 
-function lineOf(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
-  const judged = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
-  const median = spread(judged.map(({ staleReads, reads }) => (100 * staleReads) / reads));
+function buildLine(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
+  const checked = rows.flatMap(({ staleness }) => (staleness?.reads ? [staleness] : []));
+  const median = computeSpread(checked.map(({ staleReads, reads }) => (100 * staleReads) / reads));
   const stale = median && {
     ...median,
-    min: 100 * Math.min(...judged.map(({ interval }) => interval[0])),
-    max: 100 * Math.max(...judged.map(({ interval }) => interval[1])),
+    min: 100 * Math.min(...checked.map(({ interval }) => interval[0])),
+    max: 100 * Math.max(...checked.map(({ interval }) => interval[1])),
   };
-  const predicted = spread(judged.map((each) => each.predicted?.staleFraction))?.median;
+  const predicted = computeSpread(
+    checked.map((staleness) => staleness.predicted?.staleFraction),
+  )?.median;
   return {
     subject,
     set,
@@ -86,16 +94,16 @@ function lineOf(set: ComparisonSet, { subject, rows }: Group): QuorumLine {
 
 /**
  * Returns the latency of the row's most frequent operation among `names`: response time or service
- * time, as selected by `rowClock`.
+ * time, as selected by `getRowClock`.
  */
-export function kindLatency(row: Row, names: readonly string[]): Latency | undefined {
+export function findDominantLatency(row: Row, names: readonly string[]): Latency | undefined {
   const found = row.perOperation.filter(({ operation }) => names.includes(operation));
-  const most = found.sort((a, b) => b.count - a.count)[0];
-  return rowClock(row) === "response" ? most?.response : most?.service;
+  const mostFrequent = found.sort((a, b) => b.count - a.count)[0];
+  return getRowClock(row) === "response" ? mostFrequent?.response : mostFrequent?.service;
 }
 
 /** Returns the RMSE of the predictions in percentage points, or undefined if there are none. */
-export function predictionError(lines: readonly QuorumLine[]): number | undefined {
+export function computePredictionRmse(lines: readonly QuorumLine[]): number | undefined {
   const squares = lines.flatMap(({ stale, predicted }) =>
     stale === undefined || predicted === undefined ? [] : [(stale.median - predicted) ** 2],
   );
@@ -104,7 +112,7 @@ export function predictionError(lines: readonly QuorumLine[]): number | undefine
 }
 
 /** Creates a bar chart of the measured and predicted stale reads of each setting. */
-export function stalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
+export function createStalenessChart(lines: readonly QuorumLine[]): BarChart | undefined {
   // The same setting may have been measured under several conditions.
   const measured = lines.filter(({ set }) => set !== undefined);
   const byName = Map.groupBy(measured, ({ subject }) => subject.name);

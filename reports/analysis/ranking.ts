@@ -24,12 +24,19 @@ export function rank<Entry>(
 ): Ranking<Entry> {
   const { errorRate = DEFAULT_ERROR_RATE, better = "higher" } = options;
   const pairs = Math.max(1, (entries.size * (entries.size - 1)) / 2);
-  const shared = { ...options, errorRate: errorRate / pairs, noise: poolNoise(entries.values()) };
-  const comparePair = (a: Entry, b: Entry) => compare(entries.get(a)!, entries.get(b)!, shared);
+  const pairOptions = {
+    ...options,
+    errorRate: errorRate / pairs,
+    noise: poolNoise(entries.values()),
+  };
+  const comparePair = (a: Entry, b: Entry) =>
+    compare(entries.get(a)!, entries.get(b)!, pairOptions);
   const sign = better === "higher" ? -1 : 1;
-  const all = [...entries.values()];
+  const allSamples = [...entries.values()];
   const summarize = (samples: Samples) => {
-    const common = [...samples].filter(([repeat]) => all.every((each) => each.has(repeat)));
+    const common = [...samples].filter(([repeat]) =>
+      allSamples.every((otherSamples) => otherSamples.has(repeat)),
+    );
     return geometricMean((common.length > 0 ? common : [...samples]).map(([, value]) => value));
   };
   const sorted = [...entries]
@@ -42,10 +49,10 @@ export function rank<Entry>(
   for (const [i, entry] of sorted.entries()) {
     if (i > placeEnd) places.push([]);
     places.at(-1)!.push(entry);
-    const tied = sorted.findLastIndex((other, j) => {
+    const lastUnbeatenIndex = sorted.findLastIndex((other, j) => {
       return j > Math.max(i, placeEnd) && comparePair(entry, other).verdict !== "better";
     });
-    placeEnd = Math.max(placeEnd, tied);
+    placeEnd = Math.max(placeEnd, lastUnbeatenIndex);
   }
   return { places, compare: comparePair };
 }

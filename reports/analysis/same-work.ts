@@ -9,32 +9,37 @@
 //     use it.
 
 import type { Row } from "../model/result.ts";
-import { listOf } from "../text/choice-sentences.ts";
+import { joinWithConjunction } from "../text/choice-sentences.ts";
 import { formatBytes, formatTimes } from "../text/format.ts";
-import { lossOf } from "./acknowledgements.ts";
+import { describeWriteLossCondition } from "./acknowledgements.ts";
 import type { Verdict } from "./compare.ts";
 import { describeRunsNeeded, EQUIVALENT, formatInterval } from "./comparison-text.ts";
 import {
   type ComparisonSet,
-  cacheOf,
-  conditionsKey,
-  conditionsOf,
+  formatRowTarget,
   type Group,
-  targetText,
+  getConditionsKey,
+  getKnownCacheBytes,
+  listRowConditions,
 } from "./groups.ts";
-import { listAssumptions, overallVerdict, type SetVerdict, setVerdict } from "./verdict.ts";
+import {
+  computeSetVerdict,
+  formatOverallVerdict,
+  formatRankingCaveats,
+  type SetVerdict,
+} from "./verdict.ts";
 
-export interface MixedAnswer {
+export interface MixedStoreSummary {
   readonly text: string;
   /** Notes on the confidence of the summary, and on the stores that were not ranked. */
   readonly notes: readonly string[];
   /** A verdict for each workload. Its title names the conditions that distinguish the workload. */
-  readonly works: readonly SetVerdict[];
+  readonly workloads: readonly SetVerdict[];
 }
 
 type StoreKind = "engine" | "cluster" | "other";
 
-function kindOf({ cluster }: Row): StoreKind {
+function getStoreKind({ cluster }: Row): StoreKind {
   if (cluster === undefined) return "engine";
   return cluster.reads === undefined ? "cluster" : "other";
 }
@@ -43,100 +48,118 @@ function kindOf({ cluster }: Row): StoreKind {
  * Summarises a comparison between different kinds of store. Returns undefined unless several kinds
  * were measured with the same benchmark.
  */
-export function mixedAnswer(sets: readonly ComparisonSet[]): MixedAnswer | undefined {
+export function summarizeMixedStores(
+  sets: readonly ComparisonSet[],
+): MixedStoreSummary | undefined {
   const real = sets.filter(({ groups }) => groups[0]!.rows[0]!.target !== "sim");
   const benchmarks = new Set(real.map(({ benchmark }) => benchmark));
   const all = [...benchmarks].flatMap((benchmark) => {
-    const works = worksOf(real.filter((set) => set.benchmark === benchmark));
-    return kindsIn(works.flatMap(({ groups }) => groups)).size > 1 ? works : [];
+    const workloads = mergeByWorkload(real.filter((set) => set.benchmark === benchmark));
+    return collectStoreKinds(workloads.flatMap(({ groups }) => groups)).size > 1 ? workloads : [];
   });
   if (all.length === 0) return undefined;
-  const shared = all.filter(({ groups }) => kindsIn(groups).size > 1);
+  const shared = all.filter(({ groups }) => collectStoreKinds(groups).size > 1);
   const ranked = new Set(shared.flatMap(({ groups }) => groups.map(({ subject }) => subject.name)));
-  const apart = all.filter(({ groups }) => groups.some(({ subject }) => !ranked.has(subject.name)));
-  const others = apart.filter((work) => !shared.includes(work));
-  const verdicts = shared.map(setVerdict);
-  const works = [...verdicts, ...others.map(setVerdict)];
-  const beside = others.map(({ title, groups }) => `${namesOf(groups)} (${title})`);
+  const withUnranked = all.filter(({ groups }) =>
+    groups.some(({ subject }) => !ranked.has(subject.name)),
+  );
+  const unranked = withUnranked.filter((workload) => !shared.includes(workload));
+  const verdicts = shared.map(computeSetVerdict);
+  const workloads = [...verdicts, ...unranked.map(computeSetVerdict)];
+  const unrankedNames = unranked.map(({ title, groups }) => `${formatNames(groups)} (${title})`);
   const rule =
     "stores are comparable only with the same workload and durability, on the same machine";
-  const cure = durabilityCure(all.flatMap(({ groups }) => groups));
+  const advice = formatDurabilityAdvice(all.flatMap(({ groups }) => groups));
   if (shared.length === 0)
-    return { text: `No ranking: ${rule}. ${beside.join("; ")}.${cure}`, notes: [], works };
+    return {
+      text: `No ranking: ${rule}. ${unrankedNames.join("; ")}.${advice}`,
+      notes: [],
+      workloads,
+    };
   const notes =
-    beside.length === 0 ? [] : [`Not ranked, because ${rule}: ${beside.join("; ")}.${cure}`];
+    unrankedNames.length === 0
+      ? []
+      : [`Not ranked, because ${rule}: ${unrankedNames.join("; ")}.${advice}`];
   if (verdicts.length === 1) {
     const [only] = verdicts as [SetVerdict];
-    return { text: sentenceOf(only), notes: [...certaintyOf(only), ...notes], works };
+    return {
+      text: describeVerdict(only),
+      notes: [...describeConfidence(only), ...notes],
+      workloads,
+    };
   }
-  const each = verdicts.map((verdict) => `${verdict.set.title}: ${sentenceOf(verdict)}`);
-  return { text: overallVerdict(verdicts), notes: [...each, ...notes], works };
+  const sentences = verdicts.map((verdict) => `${verdict.set.title}: ${describeVerdict(verdict)}`);
+  return { text: formatOverallVerdict(verdicts), notes: [...sentences, ...notes], workloads };
 }
 
-function kindsIn(groups: readonly Group[]): Set<StoreKind> {
-  return new Set(groups.map(({ rows }) => kindOf(rows[0]!)));
+function collectStoreKinds(groups: readonly Group[]): Set<StoreKind> {
+  return new Set(groups.map(({ rows }) => getStoreKind(rows[0]!)));
 }
 
 /**
  * Returns advice for stores that were not ranked because of their durability. An external server
  * keeps its configured durability, regardless of what the experiment requests.
  */
-function durabilityCure(groups: readonly Group[]): string {
-  const ours = groups.filter(({ rows }) => kindOf(rows[0]!) !== "other");
-  const asked = new Set(ours.map(({ rows }) => rows[0]!.durability));
-  const apart = groups.filter(({ rows }) => !asked.has(rows[0]!.durability));
-  if (apart.length === 0) return "";
+function formatDurabilityAdvice(groups: readonly Group[]): string {
+  const ownGroups = groups.filter(({ rows }) => getStoreKind(rows[0]!) !== "other");
+  const requested = new Set(ownGroups.map(({ rows }) => rows[0]!.durability));
+  const mismatched = groups.filter(({ rows }) => !requested.has(rows[0]!.durability));
+  if (mismatched.length === 0) return "";
   return (
-    ` To rank ${namesOf(apart)} too, change the durability of the server or of the other ` +
-    "stores so that they match."
+    ` To rank ${formatNames(mismatched)} too, change the durability of the server or of the ` +
+    "other stores so that they match."
   );
 }
 
-function namesOf(groups: readonly Group[]): string {
-  return listOf(groups.map(({ subject }) => subject.name));
+function formatNames(groups: readonly Group[]): string {
+  return joinWithConjunction(groups.map(({ subject }) => subject.name));
 }
 
 // Workloads
 
 /** Merges the comparison sets of a benchmark that differ only in their stores. */
-function worksOf(sets: readonly ComparisonSet[]): ComparisonSet[] {
-  const byWork = new Map<string, ComparisonSet[]>();
+function mergeByWorkload(sets: readonly ComparisonSet[]): ComparisonSet[] {
+  const byWorkload = new Map<string, ComparisonSet[]>();
   for (const set of sets) {
     const { cluster: _, target: __, ...row } = set.groups[0]!.rows[0]!;
-    const key = `${set.machine} ${conditionsKey({ ...row, cacheBytes: 0 })}`;
-    byWork.set(key, [...(byWork.get(key) ?? []), set]);
+    const key = `${set.machine} ${getConditionsKey({ ...row, cacheBytes: 0 })}`;
+    byWorkload.set(key, [...(byWorkload.get(key) ?? []), set]);
   }
-  const works = [...byWork.values()];
-  const conditions = works.map(([set]) => workConditions(set!.groups[0]!.rows[0]!));
-  return works.map((same, i) => {
-    const own = conditions[i]!;
-    const telling = own.filter((text, at) => conditions.some((other) => other[at] !== text));
-    const [first] = same as [ComparisonSet];
-    const title = [first.benchmark, ...telling.filter((text) => text !== "")].join(" · ");
-    const told = own.filter((text) => text !== "").join(" · ");
+  const workloads = [...byWorkload.values()];
+  const conditions = workloads.map(([set]) => listWorkloadConditions(set!.groups[0]!.rows[0]!));
+  return workloads.map((sameWorkload, i) => {
+    const ownConditions = conditions[i]!;
+    const distinguishing = ownConditions.filter((text, index) =>
+      conditions.some((other) => other[index] !== text),
+    );
+    const [first] = sameWorkload as [ComparisonSet];
+    const title = [first.benchmark, ...distinguishing.filter((text) => text !== "")].join(" · ");
+    const conditionsText = ownConditions.filter((text) => text !== "").join(" · ");
     return {
       ...first,
       title,
-      conditions: told,
-      groups: distinct(same.flatMap(({ groups }) => groups)),
+      conditions: conditionsText,
+      groups: disambiguateNames(sameWorkload.flatMap(({ groups }) => groups)),
     };
   });
 }
 
 /** Returns a row's conditions except the target. Each condition has the same index for all rows. */
-function workConditions(row: Row): string[] {
-  const elsewhere = "store";
-  const all = conditionsOf({ ...row, target: elsewhere });
-  return all.filter((text) => text !== targetText(elsewhere));
+function listWorkloadConditions(row: Row): string[] {
+  const placeholderTarget = "store";
+  const all = listRowConditions({ ...row, target: placeholderTarget });
+  return all.filter((text) => text !== formatRowTarget(placeholderTarget));
 }
 
 /** Adds the cache size to the name of a store that was measured with several cache sizes. */
-function distinct(groups: readonly Group[]): Group[] {
+function disambiguateNames(groups: readonly Group[]): Group[] {
   return groups.map((group) => {
     const { subject, rows } = group;
-    const isAlone = groups.every((other) => other === group || other.subject.name !== subject.name);
-    const cacheBytes = cacheOf(rows[0]!);
-    if (isAlone || cacheBytes === undefined) return group;
+    const isUnique = groups.every(
+      (other) => other === group || other.subject.name !== subject.name,
+    );
+    const cacheBytes = getKnownCacheBytes(rows[0]!);
+    if (isUnique || cacheBytes === undefined) return group;
     return {
       ...group,
       subject: { ...subject, name: `${subject.name}, cache ${formatBytes(cacheBytes)}` },
@@ -150,48 +173,52 @@ function distinct(groups: readonly Group[]): Group[] {
  * Describes how the fastest ringbench cluster compares with the other stores. If the verdict has no
  * such cluster, describes which store was fastest.
  */
-function sentenceOf(verdict: SetVerdict): string {
+function describeVerdict(verdict: SetVerdict): string {
   const { set, places, text, notRanked } = verdict;
   const ranked = places.flat().map(({ group }) => group);
-  const clusters = ranked.filter(({ rows }) => kindOf(rows[0]!) === "cluster");
-  const others = ranked.filter((each) => !clusters.includes(each));
-  const [ours] = clusters;
-  if (ours === undefined || others.length === 0) return text;
-  const compare = (other: Group) => verdict.compare(ours, other)!;
+  const clusters = ranked.filter(({ rows }) => getStoreKind(rows[0]!) === "cluster");
+  const others = ranked.filter((group) => !clusters.includes(group));
+  const [bestCluster] = clusters;
+  if (bestCluster === undefined || others.length === 0) return text;
+  const compare = (other: Group) => verdict.compare(bestCluster, other)!;
   const select = (wanted: Verdict) => others.filter((other) => compare(other).verdict === wanted);
-  const describe = (how: string, some: readonly Group[]) => {
-    const names = some.slice(0, NAMED_MAX).map((other) => {
+  const describe = (relation: string, groups: readonly Group[]) => {
+    const names = groups.slice(0, LISTED_NAMES_MAX).map((other) => {
       const { name } = other.subject;
       // A factor of at least 1 is easier to read than its inverse.
-      const factor = compare(other).ratio >= 1 ? compare(other) : verdict.compare(other, ours)!;
+      const factor =
+        compare(other).ratio >= 1 ? compare(other) : verdict.compare(other, bestCluster)!;
       const by = `${formatTimes(factor.ratio)}, ${formatInterval(factor)}`;
-      return `${kindOf(other.rows[0]!) === "engine" ? `standalone ${name}` : name} (${by})`;
+      return `${getStoreKind(other.rows[0]!) === "engine" ? `standalone ${name}` : name} (${by})`;
     });
-    if (some.length > NAMED_MAX) names.push(`${some.length - NAMED_MAX} more`);
-    return some.length === 0 ? [] : [`${how} ${listOf(names)}`];
+    if (groups.length > LISTED_NAMES_MAX) names.push(`${groups.length - LISTED_NAMES_MAX} more`);
+    return groups.length === 0 ? [] : [`${relation} ${joinWithConjunction(names)}`];
   };
   const by = set.open ? " at p99" : "";
-  const open = select("inconclusive");
+  const inconclusive = select("inconclusive");
   const parts = [
     ...describe(`slower${by} than`, select("worse").reverse()),
     ...describe(`faster${by} than`, select("better")),
     ...describe(`${EQUIVALENT}${by} to`, select("equivalent")),
-    ...describe(`inconclusive${by} against`, open),
-    ...(open.length === 0 ? [] : [describeRunsNeeded(open.map(compare))]),
+    ...describe(`inconclusive${by} against`, inconclusive),
+    ...(inconclusive.length === 0 ? [] : [describeRunsNeeded(inconclusive.map(compare))]),
   ];
-  const { subject, rows } = ours;
+  const { subject, rows } = bestCluster;
   const cluster = /^cluster\b/.test(subject.name) ? subject.name : `cluster ${subject.name}`;
   const isLeading = clusters.slice(1).every((other) => compare(other).verdict === "better");
-  const which = isLeading ? "fastest cluster" : "cluster with the best average";
-  const name = clusters.length > 1 ? `${which}, ${subject.name},` : cluster;
-  const loss = lossOf(rows[0]!);
-  const loses = loss === undefined ? "" : ` It loses acknowledged writes if ${loss}.`;
-  return `The ${name} was ${parts.join("; ")}.${loses}${listAssumptions([verdict])}${notRanked}`;
+  const description = isLeading ? "fastest cluster" : "cluster with the best average";
+  const name = clusters.length > 1 ? `${description}, ${subject.name},` : cluster;
+  const loss = describeWriteLossCondition(rows[0]!);
+  const lossNote = loss === undefined ? "" : ` It loses acknowledged writes if ${loss}.`;
+  return (
+    `The ${name} was ` +
+    `${parts.join("; ")}.${lossNote}${formatRankingCaveats([verdict])}${notRanked}`
+  );
 }
 
-const NAMED_MAX = 4;
+const LISTED_NAMES_MAX = 4;
 
-function certaintyOf({ places }: SetVerdict): string[] {
+function describeConfidence({ places }: SetVerdict): string[] {
   const meaning =
     "Each factor is followed by its confidence interval; the " +
     "intervals hold jointly with 95 % confidence.";

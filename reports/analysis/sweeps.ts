@@ -11,18 +11,18 @@
 
 import type { Row } from "../model/result.ts";
 import { formatBytes, formatDuration } from "../text/format.ts";
-import { cacheOf, measuresHarness, type Subject, spread } from "./groups.ts";
-import { isAllFailed, isShort, rateOf, totalLatency } from "./latencies.ts";
+import { computeSpread, getKnownCacheBytes, measuresHarness, type Subject } from "./groups.ts";
+import { getRowRate, getTotalLatencies, isAllFailed, isShort } from "./latencies.ts";
 import { P99 } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 
 const VALUES_MIN = 3;
 
 /** These settings are not swept: reports show them as quorums, with the model's predictions. */
-const OF_QUORUMS: readonly string[] = ["r", "w"];
+const QUORUM_SETTINGS: readonly string[] = ["r", "w"];
 
 /** These settings are sample counts: they affect the precision of a result, not its value. */
-const OF_SAMPLES: readonly string[] = ["rings", "stops", "periods"];
+const SAMPLE_COUNT_SETTINGS: readonly string[] = ["rings", "stops", "periods"];
 
 /** Setting values, keyed by the names used in experiment files. */
 type Settings = Readonly<Record<string, string | number | undefined>>;
@@ -65,23 +65,24 @@ export interface Sweep {
 }
 
 /** Finds the sweeps among comparable rows, in the order of the rows. */
-export function sweepsOf(subjects: readonly Subject[]): Sweep[] {
+export function findSweeps(subjects: readonly Subject[]): Sweep[] {
   const stores = subjects.filter((subject) => !measuresHarness(subject));
   const rows = stores.flatMap((subject) => {
     const hasFactors = [...subject.rows].some(({ factors }) => factors !== undefined);
     return [...subject.rows].map((row): SweptRow => {
-      if (isAnswer(row)) return { row, subject, settings: { ...row.factors, ...fieldsOf(row) } };
-      return { row, subject, settings: hasFactors ? { ...row.factors } : fieldsOf(row) };
+      if (hasFactorsInName(row))
+        return { row, subject, settings: { ...row.factors, ...getStandardSettings(row) } };
+      return { row, subject, settings: hasFactors ? { ...row.factors } : getStandardSettings(row) };
     });
   });
   const comparable = Map.groupBy(rows, ({ row, subject }) => {
-    return JSON.stringify([subject.resultIndex, nameOf(row), row.target]);
+    return JSON.stringify([subject.resultIndex, getBenchmarkName(row), row.target]);
   });
   const isOneResult = new Set(stores.map(({ resultIndex }) => resultIndex)).size < 2;
   return [...comparable.values()].flatMap((all) => {
     const { row, subject } = all[0]!;
     const label = isOneResult ? "" : subject.name.slice(subject.store.length);
-    return sweepsIn(all, `${nameOf(row)}${label}`);
+    return buildSweeps(all, `${getBenchmarkName(row)}${label}`);
   });
 }
 
@@ -89,25 +90,25 @@ export function sweepsOf(subjects: readonly Subject[]): Sweep[] {
  * Returns whether the row's benchmark name includes its factors. Commands such as `choose` name
  * rows this way when they answer a question for several combinations of options.
  */
-function isAnswer(row: Row): boolean {
-  const words = factorWords(row);
-  return words.length > 0 && words.every((text) => row.benchmark.includes(text));
+function hasFactorsInName(row: Row): boolean {
+  const labels = listFactorLabels(row);
+  return labels.length > 0 && labels.every((text) => row.benchmark.includes(text));
 }
 
-function factorWords({ factors = {} }: Row): string[] {
+function listFactorLabels({ factors = {} }: Row): string[] {
   return Object.entries(factors).map(([name, value]) => `${name} ${value}`);
 }
 
-function nameOf(row: Row): string {
-  if (!isAnswer(row)) return row.benchmark;
+function getBenchmarkName(row: Row): string {
+  if (!hasFactorsInName(row)) return row.benchmark;
   // Remove the factors from the name. This leaves the workload for `start`, which runs several per
   // combination, and nothing for `choose`, which runs a single unnamed workload.
-  const words = factorWords(row);
-  const own = row.benchmark.split(", ").filter((word) => !words.includes(word));
-  return own.join(", ") || "all combinations";
+  const labels = listFactorLabels(row);
+  const remaining = row.benchmark.split(", ").filter((part) => !labels.includes(part));
+  return remaining.join(", ") || "all combinations";
 }
 
-function fieldsOf(row: Row): Settings {
+function getStandardSettings(row: Row): Settings {
   const { durability, concurrency: clients, cores, records, valueBytes, memoryBytes, loop } = row;
   return {
     durability,
@@ -116,37 +117,37 @@ function fieldsOf(row: Row): Settings {
     records,
     valueBytes,
     memoryBytes,
-    cacheBytes: cacheOf(row),
+    cacheBytes: getKnownCacheBytes(row),
     ...(loop.kind === "open" && { rate: loop.ratePerSec }),
   };
 }
 
 /** Builds the sweeps of one benchmark (steps 2 to 4 at the top of this file). */
-function sweepsIn(rows: readonly SweptRow[], title: string): Sweep[] {
+function buildSweeps(rows: readonly SweptRow[], title: string): Sweep[] {
   const all = new Set(rows.flatMap(({ settings }) => Object.keys(settings)));
-  const names = [...all].filter((name) => !OF_SAMPLES.includes(name));
+  const names = [...all].filter((name) => !SAMPLE_COUNT_SETTINGS.includes(name));
   const varied = names.filter((name) => {
-    return !OF_QUORUMS.includes(name) && numbersOf(rows, name).length >= VALUES_MIN;
+    return !QUORUM_SETTINGS.includes(name) && listNumericValues(rows, name).length >= VALUES_MIN;
   });
   const [x, ...others] = varied.toSorted((a, b) => {
-    return numbersOf(rows, b).length - numbersOf(rows, a).length;
+    return listNumericValues(rows, b).length - listNumericValues(rows, a).length;
   });
   if (x === undefined) return [];
-  const told = names.filter((name) => name !== x && !followsFrom(rows, x, name));
-  const panel = others.find((name) => told.includes(name));
-  const rest = told.filter((name) => name !== panel);
+  const independent = names.filter((name) => name !== x && !isDeterminedBy(rows, x, name));
+  const panel = others.find((name) => independent.includes(name));
+  const rest = independent.filter((name) => name !== panel);
   const panels = Map.groupBy(rows, ({ settings }) => (panel ? settings[panel] : undefined));
   return [...panels]
     .toSorted(([a], [b]) => Number(a) - Number(b))
-    .flatMap(([value, own]): Sweep[] => {
-      const lines = linesOf(own, x, rest);
+    .flatMap(([value, panelRows]): Sweep[] => {
+      const lines = buildLines(panelRows, x, rest);
       const isSwept = lines.some(({ points }) => points.length >= VALUES_MIN);
-      const apart = panel === undefined ? "" : `, ${settingText(panel, value)}`;
-      return isSwept ? [{ title: `${title}${apart}`, setting: x, lines }] : [];
+      const titleSuffix = panel === undefined ? "" : `, ${formatSetting(panel, value)}`;
+      return isSwept ? [{ title: `${title}${titleSuffix}`, setting: x, lines }] : [];
     });
 }
 
-function numbersOf(rows: readonly SweptRow[], name: string): number[] {
+function listNumericValues(rows: readonly SweptRow[], name: string): number[] {
   const values = new Set(rows.map(({ settings }) => settings[name]));
   return [...values].filter((value) => typeof value === "number");
 }
@@ -154,7 +155,7 @@ function numbersOf(rows: readonly SweptRow[], name: string): number[] {
 /**
  * Returns whether each value of the setting `x` occurs with only one value of the setting `name`.
  */
-function followsFrom(rows: readonly SweptRow[], x: string, name: string): boolean {
+function isDeterminedBy(rows: readonly SweptRow[], x: string, name: string): boolean {
   const values = new Map<unknown, unknown>();
   return rows.every(({ settings }) => {
     if (!values.has(settings[x])) values.set(settings[x], settings[name]);
@@ -162,40 +163,40 @@ function followsFrom(rows: readonly SweptRow[], x: string, name: string): boolea
   });
 }
 
-function linesOf(rows: readonly SweptRow[], x: string, rest: readonly string[]): SweepLine[] {
+function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[]): SweepLine[] {
   const swept = rows.filter(({ settings }) => typeof settings[x] === "number");
   const lines = Map.groupBy(swept, ({ row, settings }) => {
-    return JSON.stringify([engineOf(row), rest.map((name) => settings[name])]);
+    return JSON.stringify([getEngineName(row), rest.map((name) => settings[name])]);
   });
-  const telling = rest.filter((name) => {
+  const distinguishing = rest.filter((name) => {
     return name !== "engine" && new Set(swept.map(({ settings }) => settings[name])).size > 1;
   });
-  return [...lines.values()].map((own) => {
-    const { row, subject, settings } = own[0]!;
-    const words = telling.map((name) => settingText(name, settings[name]));
-    const points = [...Map.groupBy(own, (each) => each.settings[x] as number)]
+  return [...lines.values()].map((lineRows) => {
+    const { row, subject, settings } = lineRows[0]!;
+    const settingLabels = distinguishing.map((name) => formatSetting(name, settings[name]));
+    const points = [...Map.groupBy(lineRows, (sweptRow) => sweptRow.settings[x] as number)]
       .toSorted(([a], [b]) => a - b)
-      .map(([value, repeats]) => pointOf(value, repeats, x));
-    const knee = x === "rate" || x === "clients" ? kneeOf(points) : undefined;
-    const label = [...(row.figures ? [] : [engineOf(row)]), ...words].join(" ");
+      .map(([value, repeats]) => buildPoint(value, repeats, x));
+    const knee = x === "rate" || x === "clients" ? findKnee(points) : undefined;
+    const label = [...(row.figures ? [] : [getEngineName(row)]), ...settingLabels].join(" ");
     return { label, slot: subject.slot, points, ...(knee !== undefined && { knee }) };
   });
 }
 
 /** Returns the name of the experiment entry, or else the engine name without its settings. */
-function engineOf({ engine, factors }: Row): string {
+function getEngineName({ engine, factors }: Row): string {
   return String(factors?.engine ?? engine.split(" ")[0]);
 }
 
-function pointOf(x: number, repeats: readonly SweptRow[], setting: string): SweepPoint {
+function buildPoint(x: number, repeats: readonly SweptRow[], setting: string): SweepPoint {
   const rows = repeats.map(({ row }) => row);
   // A short run is dominated by the JIT compilation in each thread, which distorts scaling.
   if (setting === "cores" && rows.some(isShort)) {
     return { x, rows: [], failed: [], failure: "too short" };
   }
-  const answered = rows.filter((row) => row.failure === undefined && !isAllFailed(row));
-  const failed = rows.filter((row) => !answered.includes(row));
-  if (answered.length > 0) return { x, rows: answered, failed };
+  const succeeded = rows.filter((row) => row.failure === undefined && !isAllFailed(row));
+  const failed = rows.filter((row) => !succeeded.includes(row));
+  if (succeeded.length > 0) return { x, rows: succeeded, failed };
   const { failure, errorSamples: [sample] = [] } = rows[0]!;
   return { x, rows: [], failed, failure: failure ?? sample ?? "all operations failed" };
 }
@@ -204,27 +205,32 @@ function pointOf(x: number, repeats: readonly SweptRow[], setting: string): Swee
  * Returns the index of the point with the highest ratio of throughput to mean latency (Kleinrock's
  * "power", ICC 1979).
  */
-function kneeOf(points: readonly SweepPoint[]): number | undefined {
+function findKnee(points: readonly SweepPoint[]): number | undefined {
   const powers = points.map((point) => {
     if (findGroupProblem(point, P99) !== undefined) return 0;
     const { rows } = point;
-    const mean = spread(rows.map((row) => (totalLatency(row).response ?? row.latencyNs)?.mean));
-    return (spread(rows.map(rateOf))?.median ?? 0) / (mean?.median ?? Number.POSITIVE_INFINITY);
+    const mean = computeSpread(
+      rows.map((row) => (getTotalLatencies(row).response ?? row.latencyNs)?.mean),
+    );
+    return (
+      (computeSpread(rows.map(getRowRate))?.median ?? 0) /
+      (mean?.median ?? Number.POSITIVE_INFINITY)
+    );
   });
   const best = powers.indexOf(Math.max(...powers));
   return powers[best] === 0 || best === points.length - 1 ? undefined : best;
 }
 
 /** Removes the engine prefix from a setting name: `lsm.tiered` becomes `tiered`. */
-function bare(name: string): string {
+function stripEnginePrefix(name: string): string {
   return name.slice(name.lastIndexOf(".") + 1);
 }
 
-function settingText(name: string, value: string | number | undefined): string {
-  return `${bare(name)}=${value === undefined ? "default" : valueText(name, value)}`;
+function formatSetting(name: string, value: string | number | undefined): string {
+  return `${stripEnginePrefix(name)}=${value === undefined ? "default" : formatSweepValue(name, value)}`;
 }
 
-const NAMES: Readonly<Record<string, string>> = {
+const SETTING_LABELS: Readonly<Record<string, string>> = {
   cacheBytes: "cache",
   compressionRatio: "compression ratio",
   memoryBytes: "memory limit",
@@ -233,11 +239,11 @@ const NAMES: Readonly<Record<string, string>> = {
   valueBytes: "value size",
 };
 
-export function settingName(name: string): string {
-  return Object.hasOwn(NAMES, name) ? NAMES[name]! : bare(name);
+export function getSweepSettingLabel(name: string): string {
+  return Object.hasOwn(SETTING_LABELS, name) ? SETTING_LABELS[name]! : stripEnginePrefix(name);
 }
 
-export function valueText(name: string, value: string | number): string {
+export function formatSweepValue(name: string, value: string | number): string {
   if (typeof value === "string") return value;
   if (name.endsWith("Bytes")) return formatBytes(value);
   return name.endsWith("Ms") ? formatDuration(value) : String(value);

@@ -3,7 +3,7 @@
 
 import type { Row } from "../model/result.ts";
 import { formatBytes, formatCount } from "../text/format.ts";
-import { whyPartial } from "./groups.ts";
+import { explainPartialRow } from "./groups.ts";
 import { findMissingTime, isAllFailed, NOT_FOUND } from "./latencies.ts";
 import { DISK_BYTES, type Metric } from "./metrics.ts";
 
@@ -28,7 +28,7 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
     if (reason) problems.push({ kind, reason });
   };
   add("failed", row.failure !== undefined && `run ${row.run} failed: ${row.failure}`);
-  add("partial", row.partial && whyPartial(row));
+  add("partial", row.partial && explainPartialRow(row));
   add("invalid", findMissingTime(row));
   const unread = metric.name === "lostWrites" && metric.read(row) === 0 && row.staleness?.unread;
   if (unread) add("partial", `${formatCount(unread)} records could not be read at the end`);
@@ -41,19 +41,22 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
     const failed = `${formatCount(row.errors)} operations failed`;
     // Injected faults make operations fail on purpose. Throughput counts only successful operations
     // (except in older rows), so it stays valid, but a latency percentile would hide the failures.
-    const isHidden = metric.kind === "latency" || row.succeeded === undefined;
+    const hidesFailures = metric.kind === "latency" || row.succeeded === undefined;
     if (isAllFailed(row)) add("errors", "all operations failed");
     else if (!row.faults?.length) add("errors", failed);
-    else add("errors under faults", isHidden && `${failed} in a run with faults`);
+    else add("errors under faults", hidesFailures && `${failed} in a run with faults`);
   }
-  const otherWork = row.incomparable ?? findMissedReads(row);
-  add("not comparable", otherWork && `not comparable: ${otherWork}`);
+  const incomparableReason = row.incomparable ?? findMissedReads(row);
+  add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
   // A run that was cut short did less work than the other runs, and on a smaller store if the
   // workload inserts records.
   add("time limit", row.cutShortOf !== undefined && "ended by the time limit");
-  const isEarly = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
-  add("compactions behind", isEarly && isBehind(row) && "compactions were behind");
-  if (metric.name === "settledOpsPerSec") add("compactions behind", findUnpaidDebt(row));
+  const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
+  add(
+    "compactions behind",
+    isBeforeCompaction && hasCompactionBacklog(row) && "compactions were behind",
+  );
+  if (metric.name === "settledOpsPerSec") add("compactions behind", findRemainingDebt(row));
   return problems;
 }
 
@@ -90,16 +93,16 @@ export function findMissedReads({
   // A replica that misses a new record has returned a stale read, which is counted as such.
   if (staleness || faults?.length) return undefined;
   const reads = perOperation.find(({ operation }) => operation === "READ");
-  const share = reads === undefined ? 0 : (reads.returns[NOT_FOUND] ?? 0) / reads.count;
+  const missedFraction = reads === undefined ? 0 : (reads.returns[NOT_FOUND] ?? 0) / reads.count;
   const isWrong = READS_EXISTING_RECORDS.test(benchmark)
-    ? share > MISSED_READS_MAX
-    : share === 1 && READS_SOME_RECORDS.test(benchmark);
+    ? missedFraction > MISSED_READS_MAX
+    : missedFraction === 1 && READS_SOME_RECORDS.test(benchmark);
   if (!isWrong) return undefined;
-  return `${Math.ceil(100 * share)} % of the reads found no record`;
+  return `${Math.ceil(100 * missedFraction)} % of the reads found no record`;
 }
 
 /** If pending compactions exceed this fraction of the data size, amplification is understated. */
-const DEBT_MAX = 0.1;
+const DEBT_FRACTION_MAX = 0.1;
 
 /**
  * Only the `choose` command sets `reopenMs`. Its rows have the directory size after the store was
@@ -114,17 +117,23 @@ function isMeasuredAfterCompactions(row: Row, { name }: Metric): boolean {
  * Returns a reason if significant compaction debt remains after the run. The wait after a run ends
  * when the engine goes idle, even if compactions are still pending.
  */
-function findUnpaidDebt(row: Row): string | undefined {
+function findRemainingDebt(row: Row): string | undefined {
   const { settled, compactionLeftBytes = 0, records, valueBytes } = row;
-  const isUnpaid = settled && compactionLeftBytes > DEBT_MAX * records * valueBytes;
-  return isUnpaid
+  const hasDebt = settled && compactionLeftBytes > DEBT_FRACTION_MAX * records * valueBytes;
+  return hasDebt
     ? `${formatBytes(compactionLeftBytes)} of compactions were still pending`
     : undefined;
 }
 
-function isBehind({ samples = [], stats, records, valueBytes, waitForCompactions }: Row): boolean {
+function hasCompactionBacklog({
+  samples = [],
+  stats,
+  records,
+  valueBytes,
+  waitForCompactions,
+}: Row): boolean {
   if (waitForCompactions) return false;
   return [stats, ...samples.map((sample) => sample.stats)].some(({ compactionDebtBytes }) => {
-    return Number(compactionDebtBytes ?? 0) > DEBT_MAX * records * valueBytes;
+    return Number(compactionDebtBytes ?? 0) > DEBT_FRACTION_MAX * records * valueBytes;
   });
 }

@@ -7,12 +7,18 @@
 //  3. With fewer than two groups left, or fewer than RANKING_RUNS_MIN runs, nothing is ranked.
 //  4. `rank` orders the remaining groups, with the default error rate and margin.
 
-import { listOf } from "../text/choice-sentences.ts";
+import { joinWithConjunction } from "../text/choice-sentences.ts";
 import { formatNanoseconds, formatRate } from "../text/format.ts";
-import { survivalText } from "../text/survival.ts";
+import { describeFaultSurvival } from "../text/survival.ts";
 import { type Comparison, DEFAULT_ERROR_RATE, RUNS_NEEDED_MAX } from "./compare.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "./comparison-text.ts";
-import { type ComparisonSet, type Group, measuresHarness, type Spread, spread } from "./groups.ts";
+import {
+  type ComparisonSet,
+  computeSpread,
+  type Group,
+  measuresHarness,
+  type Spread,
+} from "./groups.ts";
 import { type Metric, OPS_PER_SEC, P99, readSamples, SETTLED_OPS_PER_SEC } from "./metrics.ts";
 import { findGroupProblem } from "./problems.ts";
 import { type Ranking, rank } from "./ranking.ts";
@@ -25,7 +31,7 @@ export type Place = readonly RankedGroup[];
 
 export interface RankedGroup {
   readonly group: Group;
-  readonly figure: Spread;
+  readonly summary: Spread;
 }
 
 export interface SetVerdict {
@@ -45,29 +51,29 @@ export interface SetVerdict {
   compare(a: Group, b: Group): Comparison | undefined;
 }
 
-type Compared = Pick<ComparisonSet, "open" | "groups">;
+type RankingInput = Pick<ComparisonSet, "open" | "groups">;
 
 /** Chooses the metric to rank by (step 1 above). Unrankable stores do not affect the choice. */
-export function chooseRankingMetric({ open, groups }: Compared): Metric {
+export function chooseRankingMetric({ open, groups }: RankingInput): Metric {
   if (open) return P99;
-  const usable = groups.filter((group) => unrankable(group, OPS_PER_SEC) === undefined);
+  const usable = groups.filter((group) => findExclusionReason(group, OPS_PER_SEC) === undefined);
   const rows = (usable.length > 0 ? usable : groups).flatMap((group) => group.rows);
-  const isKnown = rows.every((row) => SETTLED_OPS_PER_SEC.read(row) !== undefined);
-  return isKnown && rows.some(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
+  const hasSettledRates = rows.every((row) => SETTLED_OPS_PER_SEC.read(row) !== undefined);
+  return hasSettledRates && rows.some(({ settled }) => settled) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
 }
 
 /**
  * Returns the median and range of the metric that ranks a group within its set. A group that
  * measures only the harness has no compactions to wait for, so it uses plain throughput.
  */
-export function rankingFigure(set: ComparisonSet, group: Group): Spread | undefined {
+export function summarizeRankingMetric(set: ComparisonSet, group: Group): Spread | undefined {
   const metric = set.open ? P99 : chooseRankingMetric(set);
-  const isPlain = !set.open && measuresHarness(group.subject);
-  return spread(group.rows.map((isPlain ? OPS_PER_SEC : metric).read));
+  const usesPlainRate = !set.open && measuresHarness(group.subject);
+  return computeSpread(group.rows.map((usesPlainRate ? OPS_PER_SEC : metric).read));
 }
 
 /** Returns the reason to exclude a group (step 2 above), or undefined if it may be ranked. */
-export function unrankable(group: Group, metric: Metric): string | undefined {
+export function findExclusionReason(group: Group, metric: Metric): string | undefined {
   if (measuresHarness(group.subject)) return "it measures the harness, not a store";
   const problem = findGroupProblem(group, metric);
   if (problem !== undefined) return problem.reason;
@@ -81,37 +87,37 @@ export function rankGroups(
   metric: Metric,
   errorRate = DEFAULT_ERROR_RATE,
 ): Ranking<Group> {
-  const usable = groups.filter((group) => unrankable(group, metric) === undefined);
+  const usable = groups.filter((group) => findExclusionReason(group, metric) === undefined);
   const samples = new Map(usable.map((group) => [group, readSamples(group.rows, metric)]));
   return rank(samples, { better: metric.better ?? "higher", errorRate });
 }
 
 /** Ranks the groups of one comparison set, or explains why they cannot be ranked. */
-export function setVerdict(set: ComparisonSet): SetVerdict {
+export function computeSetVerdict(set: ComparisonSet): SetVerdict {
   const metric = chooseRankingMetric(set);
   const unranked = { set, metric, places: [], compare: () => undefined };
   // In a run with faults, the verdict is about what survived, not about speed.
-  const survival = survivalText(set);
+  const survival = describeFaultSurvival(set);
   if (survival !== undefined) return { ...unranked, text: survival, notRanked: "" };
   const kept: Group[] = [];
   const excluded: string[] = [];
   for (const group of set.groups) {
-    const reason = unrankable(group, metric);
+    const reason = findExclusionReason(group, metric);
     if (reason === undefined) kept.push(group);
     else excluded.push(`${group.subject.name} (${reason})`);
   }
   const notRanked = excluded.length === 0 ? "" : ` Not ranked: ${excluded.join(", ")}.`;
-  const obstacle = rankingObstacle(kept);
+  const obstacle = findRankingObstacle(kept);
   if (obstacle !== undefined) return { ...unranked, text: `${obstacle}${notRanked}`, notRanked };
   const ranking = rankGroups(kept, metric);
   const places = ranking.places.map((place) => {
-    return place.map((group) => ({ group, figure: spread(group.rows.map(metric.read))! }));
+    return place.map((group) => ({ group, summary: computeSpread(group.rows.map(metric.read))! }));
   });
   const compare = (a: Group, b: Group) => {
     return kept.includes(a) && kept.includes(b) ? ranking.compare(a, b) : undefined;
   };
   const ranked = { metric, places, compare };
-  const text = `${describeRanking(ranked)}${listAssumptions([ranked])}${notRanked}`;
+  const text = `${describeRanking(ranked)}${formatRankingCaveats([ranked])}${notRanked}`;
   return { set, ...ranked, text, notRanked };
 }
 
@@ -126,18 +132,18 @@ export function listContenders({ places: [first = []], compare }: SetVerdict): G
 }
 
 /** Returns the summary at the top of the report, which covers all comparison sets. */
-export function overallVerdict(verdicts: readonly SetVerdict[]): string {
+export function formatOverallVerdict(verdicts: readonly SetVerdict[]): string {
   if (verdicts.length === 0) return "Nothing was measured: the result has no rows.";
   if (verdicts.length === 1) return verdicts[0]!.text;
-  const survived = verdicts.filter(({ set }) => survivalText(set) !== undefined);
-  if (survived.length === verdicts.length) {
-    return survived.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
+  const withFaults = verdicts.filter(({ set }) => describeFaultSurvival(set) !== undefined);
+  if (withFaults.length === verdicts.length) {
+    return withFaults.map(({ set, text }) => `${set.title}: ${text}`).join(" ");
   }
   const ranked = verdicts.filter((verdict) => verdict.places.length > 0);
-  if (ranked.length === 0) return noRanking(verdicts);
+  if (ranked.length === 0) return explainNoRanking(verdicts);
   const unranked = verdicts.length - ranked.length;
   const rest = unranked === 0 ? "" : ` ${unranked} more could not be ranked.`;
-  return `${describeLeaders(ranked)}${listAssumptions(ranked)}${rest}`;
+  return `${describeLeaders(ranked)}${formatRankingCaveats(ranked)}${rest}`;
 }
 
 /**
@@ -158,7 +164,8 @@ function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly
  * Lists the sets that each store led, most frequent leader first, then the sets without a leader.
  */
 function describeLeaders(ranked: readonly SetVerdict[]): string {
-  const listTitles = (some: readonly SetVerdict[]) => some.map(({ set }) => set.title).join(", ");
+  const listTitles = (verdicts: readonly SetVerdict[]) =>
+    verdicts.map(({ set }) => set.title).join(", ");
   const tied = ranked.filter(({ places }) => places[0]!.length > 1);
   const apparent = ranked.filter((verdict) => !tied.includes(verdict));
   const led = confirmLeads(apparent, ranked.length);
@@ -167,69 +174,79 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   leaders.sort((a, b) => b[1].length - a[1].length);
   const count = ranked.length;
   const all = count === 2 ? "both" : `all ${count}`;
-  const of = count === 1 ? "the only ranked comparison" : `${all} ranked comparisons`;
+  const scope = count === 1 ? "the only ranked comparison" : `${all} ranked comparisons`;
   if (leaders.length === 1 && tied.length === 0) {
-    return `${leaders[0]![0]} led in ${of}: ${listTitles(led)}.`;
+    return `${leaders[0]![0]} led in ${scope}: ${listTitles(led)}.`;
   }
-  const findOpen = (verdict: SetVerdict) => findInconclusive(compareWithFirst(verdict));
-  const open = tied.filter((verdict) => findOpen(verdict).length > 0);
-  const equivalent = tied.filter((verdict) => !open.includes(verdict));
-  const needed = open.length === 0 ? "" : `; ${describeRunsOfSets(open, findOpen)}`;
-  if (open.length === count) return `No store led: the result is inconclusive in ${of}${needed}.`;
-  if (equivalent.length === count) return `No store led: the best are ${EQUIVALENT} in ${of}.`;
+  const findUndecidedPairs = (verdict: SetVerdict) => findInconclusive(compareWithFirst(verdict));
+  const undecided = tied.filter((verdict) => findUndecidedPairs(verdict).length > 0);
+  const equivalent = tied.filter((verdict) => !undecided.includes(verdict));
+  const needed =
+    undecided.length === 0 ? "" : `; ${describeRunsNeededForSets(undecided, findUndecidedPairs)}`;
+  if (undecided.length === count)
+    return `No store led: the result is inconclusive in ${scope}${needed}.`;
+  if (equivalent.length === count) return `No store led: the best are ${EQUIVALENT} in ${scope}.`;
   const parts = leaders.map(([name, sets], i) => {
     return `${name} ${i === 0 ? "led " : ""}in ${sets.length} (${listTitles(sets)})`;
   });
   if (equivalent.length > 0) {
     parts.push(`the best are ${EQUIVALENT} in ${equivalent.length} (${listTitles(equivalent)})`);
   }
-  if (open.length > 0) {
-    parts.push(`the result is inconclusive in ${open.length} (${listTitles(open)})`);
+  if (undecided.length > 0) {
+    parts.push(`the result is inconclusive in ${undecided.length} (${listTitles(undecided)})`);
   }
   if (doubtful.length > 0) {
     const chance = `the lead may be due to chance in ${doubtful.length} (${listTitles(doubtful)})`;
     parts.splice(leaders.length, 0, chance);
   }
-  const none = leaders.length === 0 ? "No store led. " : "";
-  return `${none}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
+  const noLeaderPrefix = leaders.length === 0 ? "No store led. " : "";
+  return `${noLeaderPrefix}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
 }
 
 /**
  * Describes how many runs would decide the inconclusive sets. It names the set that needs the
  * fewest runs, which reporting only the maximum would hide.
  */
-function describeRunsOfSets(
-  open: readonly SetVerdict[],
-  findOpen: (verdict: SetVerdict) => readonly Comparison[],
+function describeRunsNeededForSets(
+  undecided: readonly SetVerdict[],
+  findUndecidedPairs: (verdict: SetVerdict) => readonly Comparison[],
 ): string {
-  const count = (verdict: SetVerdict) => {
-    return Math.max(...findOpen(verdict).map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded));
+  const countRunsNeeded = (verdict: SetVerdict) => {
+    return Math.max(
+      ...findUndecidedPairs(verdict).map(({ runsNeeded = RUNS_NEEDED_MAX }) => runsNeeded),
+    );
   };
-  const sorted = open.toSorted((a, b) => count(a) - count(b));
-  const [fewest, most] = [count(sorted[0]!), count(sorted.at(-1)!)];
-  const ofFirst = describeRunsNeeded(findOpen(sorted[0]!));
-  if (fewest === most) return ofFirst;
-  const ofAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
-  return `for ${sorted[0]!.set.title}, ${ofFirst}; deciding all of them needs ${ofAll} runs`;
+  const sorted = undecided.toSorted((a, b) => countRunsNeeded(a) - countRunsNeeded(b));
+  const [fewest, most] = [countRunsNeeded(sorted[0]!), countRunsNeeded(sorted.at(-1)!)];
+  const easiestText = describeRunsNeeded(findUndecidedPairs(sorted[0]!));
+  if (fewest === most) return easiestText;
+  const runsForAll = most < RUNS_NEEDED_MAX ? `about ${most}` : `${most} or more`;
+  return (
+    `for ${sorted[0]!.set.title}, ${easiestText}; deciding all ` +
+    `of them needs ${runsForAll} runs`
+  );
 }
 
-function noRanking(verdicts: readonly SetVerdict[]): string {
+function explainNoRanking(verdicts: readonly SetVerdict[]): string {
   const groups = verdicts.flatMap((verdict) => verdict.set.groups);
   const runs = Math.max(...groups.map((group) => group.rows.length));
   if (new Set(groups.map((group) => group.subject.name)).size === 1) {
     const name = groups[0]!.subject.name;
-    return `Results for ${name}, ${runsText(runs)} of each benchmark; nothing to rank it against.`;
+    return (
+      `Results for ${name}, ${formatRunCount(runs)} of each ` +
+      "benchmark; nothing to rank it against."
+    );
   }
-  if (runs < RANKING_RUNS_MIN) return tooFewRuns(runs, isVirtual(groups));
+  if (runs < RANKING_RUNS_MIN) return describeTooFewRuns(runs, isVirtual(groups));
   return "No ranking; each section below explains why.";
 }
 
-function rankingObstacle(kept: readonly Group[]): string | undefined {
+function findRankingObstacle(kept: readonly Group[]): string | undefined {
   if (kept.length === 0) return "No store here can be ranked.";
   const runs = kept.map(({ rows }) => rows.length);
   const fewest = Math.min(...runs);
   if (kept.length === 1) {
-    return `Only ${kept[0]!.subject.name} (${runsText(fewest)}): nothing to rank it against.`;
+    return `Only ${kept[0]!.subject.name} (${formatRunCount(fewest)}): nothing to rank it against.`;
   }
   const recorded = kept.filter(({ rows }) => rows[0]!.latencyNs !== undefined).length;
   if (recorded > 0 && recorded < kept.length) {
@@ -239,9 +256,11 @@ function rankingObstacle(kept: readonly Group[]): string | undefined {
     );
   }
   if (fewest >= RANKING_RUNS_MIN) return undefined;
-  if (fewest === Math.max(...runs)) return tooFewRuns(fewest, isVirtual(kept));
-  const short = kept.filter(({ rows }) => rows.length < RANKING_RUNS_MIN);
-  const names = short.map(({ subject, rows }) => `${subject.name} has ${runsText(rows.length)}`);
+  if (fewest === Math.max(...runs)) return describeTooFewRuns(fewest, isVirtual(kept));
+  const withTooFewRuns = kept.filter(({ rows }) => rows.length < RANKING_RUNS_MIN);
+  const names = withTooFewRuns.map(
+    ({ subject, rows }) => `${subject.name} has ${formatRunCount(rows.length)}`,
+  );
   const found = names.join(", ");
   return `No ranking: each store needs ${RANKING_RUNS_MIN} runs, but ${found}.`;
 }
@@ -251,16 +270,17 @@ export function isVirtual(groups: readonly Group[]): boolean {
   return groups.every(({ rows }) => rows.every(({ target }) => target === "sim"));
 }
 
-function tooFewRuns(runs: number, areVirtual: boolean): string {
-  const one = areVirtual
+function describeTooFewRuns(runs: number, areVirtual: boolean): string {
+  const singleRunReason = areVirtual
     ? "a simulated run gives different values with a different seed"
     : "a single run does not show the run-to-run variation";
-  const why = runs === 1 ? one : `${runs} runs are too few to estimate the run-to-run variation`;
-  const remedy = `A ranking needs ${RANKING_RUNS_MIN} runs of each store.`;
-  return `Results from ${runsText(runs)} of each store, not ranked: ${why}. ${remedy}`;
+  const why =
+    runs === 1 ? singleRunReason : `${runs} runs are too few to estimate the run-to-run variation`;
+  const advice = `A ranking needs ${RANKING_RUNS_MIN} runs of each store.`;
+  return `Results from ${formatRunCount(runs)} of each store, not ranked: ${why}. ${advice}`;
 }
 
-function runsText(runs: number): string {
+function formatRunCount(runs: number): string {
   return runs === 1 ? "1 run" : `${runs} runs`;
 }
 
@@ -297,39 +317,45 @@ function describeRanking(ranked: Ranked): string {
   const format = (value: number) => {
     return metric === P99 ? formatNanoseconds(value) : `${formatRate(value)} ops/s`;
   };
-  const list = (place: Place) => {
-    const each = place.map(({ group, figure }) => {
-      return `${group.subject.name} at ${format(figure.median)}`;
+  const formatPlace = (place: Place) => {
+    const parts = place.map(({ group, summary }) => {
+      return `${group.subject.name} at ${format(summary.median)}`;
     });
-    return each.join(", ");
+    return parts.join(", ");
   };
   const [best, ...others] = places as [Place, ...Place[]];
-  const rest = others.map((place) => `${list(place)}${describeSharedPlace(ranked, place)}`);
-  const then = rest.length === 0 ? "" : ` Then ${rest.join("; then ")}.`;
+  const rest = others.map((place) => `${formatPlace(place)}${describeSharedPlace(ranked, place)}`);
+  const runnersUp = rest.length === 0 ? "" : ` Then ${rest.join("; then ")}.`;
   const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
   if (best.length > 1) {
     const by = metric === P99 ? " by p99 response time" : settled;
-    return `No leader${by}: ${list(best)}. ${describeTie(ranked)}${then}`;
+    return `No leader${by}: ${formatPlace(best)}. ${describeTie(ranked)}${runnersUp}`;
   }
-  const [{ group: leader, figure }] = best as [RankedGroup];
+  const [{ group: leader, summary }] = best as [RankedGroup];
   const second = others[0]![0]!.group;
   const [first, next] = [leader.subject.name, second.subject.name];
-  const value = format(figure.median);
+  const value = format(summary.median);
   if (metric === P99) {
     const longer = describeRatio(compare(second, leader)!, "as long");
-    return `${first} had the lowest p99 response time: ${value}; ${next} took ${longer}.${then}`;
+    return (
+      `${first} had the lowest p99 response time: ${value}; ` +
+      `${next} took ${longer}.${runnersUp}`
+    );
   }
   const lead = describeRatio(compare(leader, second)!, next);
-  return `${first} was fastest${settled}: ${value}, ${lead}.${then}`;
+  return `${first} was fastest${settled}: ${value}, ${lead}.${runnersUp}`;
 }
 
 function describeSharedPlace(ranked: Ranked, place: Place): string {
   if (place.length === 1) return "";
   const pairs = comparePairs(ranked, place);
-  const open = findInconclusive(pairs);
-  if (open.length > 0) return ` (their order is inconclusive; ${describeRunsNeeded(open)})`;
-  const areAll = pairs.every(({ verdict }) => verdict === "equivalent");
-  return areAll ? `, which are ${EQUIVALENT}` : `, where adjacent stores are ${EQUIVALENT}`;
+  const undecided = findInconclusive(pairs);
+  if (undecided.length > 0)
+    return ` (their order is inconclusive; ${describeRunsNeeded(undecided)})`;
+  const areAllEquivalent = pairs.every(({ verdict }) => verdict === "equivalent");
+  return areAllEquivalent
+    ? `, which are ${EQUIVALENT}`
+    : `, where adjacent stores are ${EQUIVALENT}`;
 }
 
 /**
@@ -342,12 +368,12 @@ const DECIDED_PAIRS_MAX = 6;
  * the tie that do differ conclusively.
  */
 function describeTie(ranked: Ranked): string {
-  const ofFirst = compareWithFirst(ranked);
+  const pairsWithFirst = compareWithFirst(ranked);
   const sentences = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
-    const pairs = ofFirst.filter((pair) => pair.verdict === verdict);
+    const pairs = pairsWithFirst.filter((pair) => pair.verdict === verdict);
     if (pairs.length === 0) return [];
     const [{ a, b }] = pairs as [Pair];
-    const rivals = listOf(pairs.map((pair) => pair.b));
+    const rivals = joinWithConjunction(pairs.map((pair) => pair.b));
     const ratio = describeRatio(pairs[0]!, b);
     if (verdict === "equivalent") return [`${a} is ${EQUIVALENT} to ${rivals}: ${ratio}.`];
     return [`${a} against ${rivals} is inconclusive: ${ratio}; ${describeRunsNeeded(pairs)}.`];
@@ -358,7 +384,7 @@ function describeTie(ranked: Ranked): string {
   });
   if (decided.length > 0 && decided.length <= DECIDED_PAIRS_MAX) {
     const wins = [...Map.groupBy(decided, ({ winner }) => winner)].map(([winner, pairs]) => {
-      return `${winner} is ahead of ${listOf(pairs.map(({ loser }) => loser))}`;
+      return `${winner} is ahead of ${joinWithConjunction(pairs.map(({ loser }) => loser))}`;
     });
     sentences.push(`Conclusive: ${wins.join("; ")}.`);
   }
@@ -369,18 +395,18 @@ function describeTie(ranked: Ranked): string {
  * Returns caveats about what the confidence intervals do not cover. Each sentence has a leading
  * space.
  */
-export function listAssumptions(rankings: readonly Ranked[]): string {
+export function formatRankingCaveats(rankings: readonly Ranked[]): string {
   const all = rankings.map(({ metric, places }) => {
     return { metric, groups: places.flat().map(({ group }) => group) };
   });
-  const lacksCompactions = all.some(({ metric, groups }) => {
+  const omitsCompactions = all.some(({ metric, groups }) => {
     return metric === OPS_PER_SEC && groups.some(({ rows }) => rows.some((row) => row.settled));
   });
   const spansResults = all.some(({ groups }) => {
     return new Set(groups.map(({ subject }) => subject.resultIndex)).size > 1;
   });
   return [
-    lacksCompactions ? " Pending compactions are not counted: not all stores report them." : "",
+    omitsCompactions ? " Pending compactions are not counted: not all stores report them." : "",
     spansResults ? ` ${NOT_INTERLEAVED}` : "",
   ].join("");
 }

@@ -6,7 +6,10 @@ import { formatCsv } from "./csv-text.ts";
 type Cells = readonly (string | number | undefined)[];
 
 /** Returns the CSV, or undefined for heat maps and comparison tables, which have no data points. */
-export function chartPoints(spec: ChartSpec, chosen: readonly number[]): string | undefined {
+export function formatChartPointsCsv(
+  spec: ChartSpec,
+  chosen: readonly number[],
+): string | undefined {
   if (spec.kind === "heat" || spec.kind === "compare") return undefined;
   if (spec.kind === "bars") {
     const lines = spec.bars.map(({ label, value, low, high, predicted, problem }): Cells => {
@@ -18,20 +21,23 @@ export function chartPoints(spec: ChartSpec, chosen: readonly number[]): string 
   const lines = shown.flatMap((index) => {
     const { label, points, ranges = [], gapsAt = [], problems = {} } = spec.series[index]!;
     return Array.from({ length: points.length / 2 }, (_, i): Cells => {
-      const [x, y] = [placeOf(spec, points[2 * i]!), points[2 * i + 1]];
+      const [x, y] = [toXValue(spec, points[2 * i]!), points[2 * i + 1]];
       const values = gapsAt.includes(i) ? [] : [y, ranges[2 * i], ranges[2 * i + 1]];
       return [label, x, values[0], values[1], values[2], problems[i]?.reason];
     });
   });
-  return formatCsv([["line", nameOf(spec), "median", "lowest", "highest", "problem"], ...lines]);
+  return formatCsv([
+    ["line", getXColumnName(spec), "median", "lowest", "highest", "problem"],
+    ...lines,
+  ]);
 }
 
-function placeOf({ kind, places }: LineChart, x: number): string | number {
-  if (places !== undefined) return places[x - 1]!;
+function toXValue({ kind, xLabels }: LineChart, x: number): string | number {
+  if (xLabels !== undefined) return xLabels[x - 1]!;
   return kind === "percentiles" ? Number((100 - 100 / x).toPrecision(8)) : x;
 }
 
-function nameOf({ kind, x }: LineChart): string {
+function getXColumnName({ kind, x }: LineChart): string {
   if (kind === "percentiles") return "percentile";
   return kind === "time" ? "seconds" : x!;
 }

@@ -14,6 +14,6 @@ export function formatCsv(records: readonly (readonly unknown[])[]): string {
  * Numbers are not changed.
  */
 function guardFormula(text: string): string {
-  const started = /^[\t\r\n]/.test(text) ? `'${text}` : text;
-  return started.replace(/(^|[;\t\r\n])(?=[=+\-@\uff1d\uff0b\uff0d\uff20])/g, "$1'");
+  const prefixed = /^[\t\r\n]/.test(text) ? `'${text}` : text;
+  return prefixed.replace(/(^|[;\t\r\n])(?=[=+\-@\uff1d\uff0b\uff0d\uff20])/g, "$1'");
 }

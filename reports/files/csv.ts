@@ -2,29 +2,29 @@
 // per run and operation, and files with one line per interval, event or sample. Column names
 // include the unit, and a missing value is an empty cell.
 
-import { measuredOf } from "../analysis/computed.ts";
-import { costFigures } from "../analysis/costs.ts";
-import { busyMsOf } from "../analysis/events.ts";
+import { omitComputedRows } from "../analysis/computed.ts";
+import { computeCostMetrics } from "../analysis/costs.ts";
+import { getEventBusyMs } from "../analysis/events.ts";
 import {
-  cacheOf,
-  comparisonSets,
+  buildComparisonSets,
+  computeSpread,
+  createSettingDescriber,
+  getKnownCacheBytes,
+  listReportSubjects,
   type Setting,
-  settingsOf,
-  spread,
-  subjectsOf,
 } from "../analysis/groups.ts";
 import {
-  measuredOperations,
-  rateOf,
-  rateOfOperation,
-  rowClock,
-  settledRateOf,
-  succeededOf,
-  totalLatency,
+  computeOperationRate,
+  countMeasuredOperations,
+  countSucceeded,
+  getRowClock,
+  getRowRate,
+  getSettledRate,
+  getTotalLatencies,
 } from "../analysis/latencies.ts";
 import { METRICS } from "../analysis/metrics.ts";
 import { describeProblems } from "../analysis/problems.ts";
-import { predictionError, quorumLines } from "../analysis/quorums.ts";
+import { buildQuorumLines, computePredictionRmse } from "../analysis/quorums.ts";
 import type {
   ClusterSettings,
   Latency,
@@ -38,20 +38,20 @@ import { formatCsv } from "./csv-text.ts";
 /** The value of the `operation` column in the line that aggregates all operations. */
 const OVERALL = "OVERALL";
 
-const LATENCY_FIGURES: readonly (keyof Latency)[] = ["mean", "p50", "p95", "p99", "p999", "max"];
+const LATENCY_STATISTICS: readonly (keyof Latency)[] = ["mean", "p50", "p95", "p99", "p999", "max"];
 
 type Cell = string | number | boolean | undefined;
 type Line = Record<string, Cell>;
 
-type ByCentre = "centres" | "replicas" | "clients";
+type PerCentreField = "centres" | "replicas" | "clients";
 
-const CLUSTER: readonly Exclude<keyof ClusterSettings, ByCentre>[] = [
+const CLUSTER_FIELDS: readonly Exclude<keyof ClusterSettings, PerCentreField>[] = [
   ...(["nodes", "n", "r", "w", "level", "pr", "pw", "conflicts"] as const),
   ...(["fanOut", "repair", "sloppy", "wanMs", "latency"] as const),
 ];
 
 /** The numeric fields of `staleness`. Its nested fields are exported separately. */
-const COUNTS: readonly Exclude<
+const STALENESS_COUNTS: readonly Exclude<
   keyof Staleness,
   "interval" | "centres" | "behindMs" | "predicted"
 >[] = [
@@ -60,17 +60,17 @@ const COUNTS: readonly Exclude<
 ];
 
 /** Metrics that already have a column whose name predates METRICS and must not change. */
-const HAS_COLUMN: ReadonlySet<string> = new Set([
+const METRICS_WITH_FIXED_COLUMN: ReadonlySet<string> = new Set([
   ...["opsPerSec", "settledOpsPerSec", "cpuNs", "staleReads", "availability", "errors"],
-  ...LATENCY_FIGURES,
-  ...Object.keys(costFigures({})),
+  ...LATENCY_STATISTICS,
+  ...Object.keys(computeCostMetrics({})),
 ]);
 
 /** All other measured metrics, keyed by column name. */
 const METRIC_COLUMNS = new Map(
-  METRICS.filter(({ name, computedBy }) => !HAS_COLUMN.has(name) && computedBy === undefined).map(
-    (metric) => [metric.unit === "ns" ? `${metric.name}Ns` : metric.name, metric],
-  ),
+  METRICS.filter(
+    ({ name, computedBy }) => !METRICS_WITH_FIXED_COLUMN.has(name) && computedBy === undefined,
+  ).map((metric) => [metric.unit === "ns" ? `${metric.name}Ns` : metric.name, metric]),
 );
 
 const ROW_COLUMNS: readonly string[] = [
@@ -90,7 +90,7 @@ const ROW_COLUMNS: readonly string[] = [
   "cacheBytes",
   "memoryBytes",
   "engineSettings",
-  ...Object.keys(clusterCells({})),
+  ...Object.keys(toClusterCells({})),
   "loop",
   "arrivals",
   "ratePerSec",
@@ -108,15 +108,15 @@ const ROW_COLUMNS: readonly string[] = [
   "warmupOperations",
   "warmupMs",
   "notes",
-  ...Object.keys(outcomeCells({})),
-  ...Object.keys(costFigures({})),
+  ...Object.keys(toOutcomeCells({})),
+  ...Object.keys(computeCostMetrics({})),
   "operation",
   "count",
   "opsPerSec",
   "errors",
   "returns",
-  ...latencyColumns("service"),
-  ...latencyColumns("response"),
+  ...listLatencyColumns("service"),
+  ...listLatencyColumns("response"),
   ...METRIC_COLUMNS.keys(),
   "problems",
 ];
@@ -150,18 +150,18 @@ const INTERVAL_COLUMNS: readonly string[] = [
   "answeredFraction",
   "opsPerSec",
   "clock",
-  ...latencyColumns(""),
+  ...listLatencyColumns(""),
   ...SETTING_COLUMNS,
 ];
 
 /** The columns for which medians.csv also has the minimum and maximum over the runs. */
-const RANGED: readonly string[] = [
+const COLUMNS_WITH_RANGE: readonly string[] = [
   ...["opsPerSec", "settledOpsPerSec"],
-  ...[...latencyColumns("service"), ...latencyColumns("response")],
+  ...[...listLatencyColumns("service"), ...listLatencyColumns("response")],
 ];
-const RANGE_COLUMNS = RANGED.flatMap((name) => [
-  columnName("lowest", name),
-  columnName("highest", name),
+const RANGE_COLUMNS = COLUMNS_WITH_RANGE.flatMap((name) => [
+  formatColumnName("lowest", name),
+  formatColumnName("highest", name),
 ]);
 
 /**
@@ -169,25 +169,26 @@ const RANGE_COLUMNS = RANGED.flatMap((name) => [
  *
  * @param labels the value of the `result` column for each result.
  */
-export function rowsCsv(all: readonly Result[], labels: readonly string[]): string {
-  const results = all.map(measuredOf);
+export function formatRowsCsv(all: readonly Result[], labels: readonly string[]): string {
+  const results = all.map(omitComputedRows);
   const lines: Line[] = [];
-  const settingOf = settingsOf(results);
+  const getSetting = createSettingDescriber(results);
   results.forEach((result, index) => {
     for (const row of result.rows) {
-      const setting = settingOf(row);
-      for (const line of rowLines(row, labels[index]!, result)) lines.push({ ...line, ...setting });
+      const setting = getSetting(row);
+      for (const line of buildRowLines(row, labels[index]!, result))
+        lines.push({ ...line, ...setting });
     }
   });
   // The factor columns differ from one experiment to another.
   const rows = results.flatMap((result) => result.rows);
-  const factors = new Set(rows.flatMap((row) => Object.keys(factorCells(row))));
+  const factors = new Set(rows.flatMap((row) => Object.keys(toFactorCells(row))));
   const columns = [...ROW_COLUMNS, ...factors, ...SETTING_COLUMNS];
-  return withComputed(lines, columns, computedLines(all, labels));
+  return toCsvWithComputed(lines, columns, buildComputedLines(all, labels));
 }
 
 /** Returns a line for each computed (not measured) run, with only its identity and its values. */
-function computedLines(results: readonly Result[], labels: readonly string[]): Line[] {
+function buildComputedLines(results: readonly Result[], labels: readonly string[]): Line[] {
   return results.flatMap(({ kind, startedAt, seed, rows }, i) => {
     const computed = rows.filter(({ figures }) => figures !== undefined);
     return computed.map(({ engine, benchmark, run, figures, ...row }) => ({
@@ -198,24 +199,27 @@ function computedLines(results: readonly Result[], labels: readonly string[]): L
       engine,
       benchmark,
       run,
-      ...factorCells(row),
+      ...toFactorCells(row),
       ...figures,
     }));
   });
 }
 
 /** Formats measured and computed lines. Omits the measurement columns if all lines are computed. */
-function withComputed(
+function toCsvWithComputed(
   lines: readonly Line[],
   columns: readonly string[],
   computed: readonly Line[],
 ): string {
-  const own = computed.flatMap((line) => Object.keys(line));
+  const computedColumns = computed.flatMap((line) => Object.keys(line));
   const isMeasured = lines.length > 0 || computed.length === 0;
-  return toCsv([...lines, ...computed], [...new Set([...(isMeasured ? columns : []), ...own])]);
+  return toCsv(
+    [...lines, ...computed],
+    [...new Set([...(isMeasured ? columns : []), ...computedColumns])],
+  );
 }
 
-const ENDS: Readonly<Record<string, (...values: number[]) => number>> = {
+const INTERVAL_BOUND_REDUCERS: Readonly<Record<string, (...values: number[]) => number>> = {
   staleFractionLow: Math.min,
   staleFractionHigh: Math.max,
 };
@@ -230,29 +234,31 @@ const ENDS: Readonly<Record<string, (...values: number[]) => number>> = {
  *
  * @param labels the value of the `result` column for each result.
  */
-export function mediansCsv(all: readonly Result[], labels: readonly string[]): string {
-  const results = all.map(measuredOf);
-  const subjects = subjectsOf(results, labels);
-  const sets = comparisonSets(results, subjects);
-  const pointsOff = predictionError(quorumLines(results, sets, subjects));
-  const rmse = pointsOff === undefined ? undefined : pointsOff / 100;
+export function formatMediansCsv(all: readonly Result[], labels: readonly string[]): string {
+  const results = all.map(omitComputedRows);
+  const subjects = listReportSubjects(results, labels);
+  const sets = buildComparisonSets(results, subjects);
+  const rmsePoints = computePredictionRmse(buildQuorumLines(results, sets, subjects));
+  const rmse = rmsePoints === undefined ? undefined : rmsePoints / 100;
   const groups = sets.flatMap((set) => set.groups);
-  const settingOf = settingsOf(results);
+  const getSetting = createSettingDescriber(results);
   const lines = groups.flatMap(({ subject, rows, failed }) => {
     const problems = describeProblems({ rows, failed });
     const { resultIndex, store } = subject;
-    const all = rows.flatMap((row) => rowLines(row, labels[resultIndex]!, results[resultIndex]!));
-    const { conditions } = settingOf(rows[0]!);
+    const all = rows.flatMap((row) =>
+      buildRowLines(row, labels[resultIndex]!, results[resultIndex]!),
+    );
+    const { conditions } = getSetting(rows[0]!);
     const byOperation = Map.groupBy(all, ({ operation }) => operation);
-    return [...byOperation.values()].map((each) => {
-      const line = medianOf(each);
+    return [...byOperation.values()].map((repeats) => {
+      const line = computeMedianLine(repeats);
       const isPredicted = line.predictedStaleFraction !== undefined;
       const predictionRmse = isPredicted ? rmse : undefined;
-      const identity = { setting: store, conditions, run: undefined, runs: each.length };
-      return { ...line, ...identity, problems, predictionRmse, ...rangesOf(each) };
+      const identity = { setting: store, conditions, run: undefined, runs: repeats.length };
+      return { ...line, ...identity, problems, predictionRmse, ...computeRangeCells(repeats) };
     });
   });
-  const factors = new Set(groups.flatMap(({ rows }) => rows.flatMap(factorNames)));
+  const factors = new Set(groups.flatMap(({ rows }) => rows.flatMap(listFactorColumns)));
   const rowColumns = ROW_COLUMNS.map((name) => (name === "run" ? "runs" : name));
   const columns = [
     "setting",
@@ -262,107 +268,115 @@ export function mediansCsv(all: readonly Result[], labels: readonly string[]): s
     ...RANGE_COLUMNS,
     "conditions",
   ];
-  const bySetting = Map.groupBy(computedLines(all, labels), ({ result, benchmark, ...line }) => {
-    return JSON.stringify([result, benchmark, ...factorsIn(line)]);
+  const bySetting = Map.groupBy(
+    buildComputedLines(all, labels),
+    ({ result, benchmark, ...line }) => {
+      return JSON.stringify([result, benchmark, ...listFactorCells(line)]);
+    },
+  );
+  const computed = [...bySetting.values()].map((repeats) => {
+    const { run: _, ...line } = computeMedianLine(repeats);
+    return { ...line, runs: repeats.length };
   });
-  const computed = [...bySetting.values()].map((each) => {
-    const { run: _, ...line } = medianOf(each);
-    return { ...line, runs: each.length };
-  });
-  return withComputed(lines, columns, computed);
+  return toCsvWithComputed(lines, columns, computed);
 }
 
-function factorsIn(line: Line): [string, Cell][] {
+function listFactorCells(line: Line): [string, Cell][] {
   return Object.entries(line).filter(([name]) => name.startsWith("factor"));
 }
 
-const factorNames = (row: Result["rows"][number]) => Object.keys(factorCells(row));
+const listFactorColumns = (row: Result["rows"][number]) => Object.keys(toFactorCells(row));
 
 /** Returns the median of each column; `lines` must not be empty. */
-function medianOf(lines: readonly Line[]): Line {
+function computeMedianLine(lines: readonly Line[]): Line {
   const names = Object.keys(lines[0]!);
   return Object.fromEntries(
     names.map((name) => {
       const cells = lines.map((line) => line[name]);
       const numbers = cells.filter((cell) => typeof cell === "number");
-      const end = ENDS[name];
+      const reduceBound = INTERVAL_BOUND_REDUCERS[name];
       if (numbers.length > 0) {
-        return [name, end === undefined ? spread(numbers)?.median : end(...numbers)];
+        return [
+          name,
+          reduceBound === undefined ? computeSpread(numbers)?.median : reduceBound(...numbers),
+        ];
       }
       return [name, new Set(cells).size === 1 ? cells[0] : undefined];
     }),
   );
 }
 
-function rangesOf(lines: readonly Line[]): Line {
-  const cells = RANGED.flatMap((name) => {
-    const figure = spread(lines.map((line) => line[name] as number | undefined));
+function computeRangeCells(lines: readonly Line[]): Line {
+  const cells = COLUMNS_WITH_RANGE.flatMap((name) => {
+    const range = computeSpread(lines.map((line) => line[name] as number | undefined));
     return [
-      [columnName("lowest", name), figure?.min],
-      [columnName("highest", name), figure?.max],
+      [formatColumnName("lowest", name), range?.min],
+      [formatColumnName("highest", name), range?.max],
     ];
   });
   return Object.fromEntries(cells);
 }
 
 /** Formats intervals.csv: one line per interval of each run. Warm-up intervals are flagged. */
-export function intervalsCsv(results: readonly Result[], labels: readonly string[]): string {
-  const settingOf = settingsOf(results);
+export function formatIntervalsCsv(results: readonly Result[], labels: readonly string[]): string {
+  const getSetting = createSettingDescriber(results);
   const lines: Line[] = [];
   results.forEach((result, index) => {
     for (const row of result.rows) {
-      lines.push(...intervalLines(row, runCells(row, labels[index]!, settingOf)));
+      lines.push(...buildIntervalLines(row, toRunCells(row, labels[index]!, getSetting)));
     }
   });
   return toCsv(lines, INTERVAL_COLUMNS);
 }
 
 /** Formats events.csv: one line per event of each run. */
-export function eventsCsv(results: readonly Result[], labels: readonly string[]): string {
-  const settingOf = settingsOf(results);
+export function formatEventsCsv(results: readonly Result[], labels: readonly string[]): string {
+  const getSetting = createSettingDescriber(results);
   const lines: Line[] = [];
   results.forEach((result, index) => {
     for (const row of result.rows) {
-      lines.push(...eventLines(row, runCells(row, labels[index]!, settingOf)));
+      lines.push(...buildEventLines(row, toRunCells(row, labels[index]!, getSetting)));
     }
   });
   return toCsv(lines, EVENT_COLUMNS);
 }
 
 /** Formats samples.csv: one line per sample of the engine's own statistics, for each run. */
-export function samplesCsv(results: readonly Result[], labels: readonly string[]): string {
-  const settingOf = settingsOf(results);
+export function formatSamplesCsv(results: readonly Result[], labels: readonly string[]): string {
+  const getSetting = createSettingDescriber(results);
   const lines: Line[] = [];
   results.forEach((result, index) => {
     for (const row of result.rows) {
-      const head = runCells(row, labels[index]!, settingOf);
-      for (const { atMs, stats } of row.samples ?? []) lines.push({ ...stats, ...head, atMs });
+      const commonCells = toRunCells(row, labels[index]!, getSetting);
+      for (const { atMs, stats } of row.samples ?? [])
+        lines.push({ ...stats, ...commonCells, atMs });
     }
   });
-  const figures = new Set(lines.flatMap((line) => Object.keys(line)));
-  for (const name of SETTING_COLUMNS) figures.delete(name);
-  return toCsv(lines, [...new Set([...RUN_COLUMNS, "atMs", ...figures]), ...SETTING_COLUMNS]);
+  const statColumns = new Set(lines.flatMap((line) => Object.keys(line)));
+  for (const name of SETTING_COLUMNS) statColumns.delete(name);
+  return toCsv(lines, [...new Set([...RUN_COLUMNS, "atMs", ...statColumns]), ...SETTING_COLUMNS]);
 }
 
-function latencyColumns(clock: string): string[] {
-  return LATENCY_FIGURES.map((figure) => latencyColumn(clock, figure));
+function listLatencyColumns(clock: string): string[] {
+  return LATENCY_STATISTICS.map((statistic) => formatLatencyColumn(clock, statistic));
 }
 
 /** `p999` of `service` -> `serviceP999Ns`. */
-function latencyColumn(clock: string, figure: string): string {
-  return `${clock === "" ? figure : columnName(clock, figure)}Ns`;
+function formatLatencyColumn(clock: string, statistic: string): string {
+  return `${clock === "" ? statistic : formatColumnName(clock, statistic)}Ns`;
 }
 
-function latencyCells(clock: string, latency: Latency | undefined): Line {
+function toLatencyCells(clock: string, latency: Latency | undefined): Line {
   const cells: Line = {};
-  for (const figure of LATENCY_FIGURES) cells[latencyColumn(clock, figure)] = latency?.[figure];
+  for (const statistic of LATENCY_STATISTICS)
+    cells[formatLatencyColumn(clock, statistic)] = latency?.[statistic];
   return cells;
 }
 
 /** Returns the `OVERALL` line of a run, followed by a line for each operation. */
-function rowLines(row: Row, label: string, result: Result): Line[] {
+function buildRowLines(row: Row, label: string, result: Result): Line[] {
   const open = row.loop.kind === "open" ? row.loop : undefined;
-  const head: Line = {
+  const commonCells: Line = {
     result: label,
     kind: result.kind,
     startedAt: result.startedAt,
@@ -376,10 +390,10 @@ function rowLines(row: Row, label: string, result: Result): Line[] {
     operations: row.operations,
     concurrency: row.concurrency,
     valueBytes: row.valueBytes,
-    cacheBytes: cacheOf(row),
+    cacheBytes: getKnownCacheBytes(row),
     memoryBytes: row.memoryBytes,
-    engineSettings: pairs(row.engineSettings),
-    ...clusterCells(row),
+    engineSettings: formatPairs(row.engineSettings),
+    ...toClusterCells(row),
     loop: row.loop.kind,
     arrivals: open?.arrivals,
     ratePerSec: open?.ratePerSec,
@@ -394,73 +408,73 @@ function rowLines(row: Row, label: string, result: Result): Line[] {
     logMapped: row.logMapped,
     elapsedNs: row.elapsedNs,
     settledMs: row.settled?.ms,
-    settledOpsPerSec: settledRateOf(row),
+    settledOpsPerSec: getSettledRate(row),
     unsteady: row.unsteady?.join("; "),
     warmupOperations: row.warmup.operations,
     warmupMs: row.warmup.ms,
     notes: [...row.notes, row.durabilityNote ?? []].flat().join("; "),
-    ...outcomeCells(row),
-    ...costFigures(row),
-    ...factorCells(row),
+    ...toOutcomeCells(row),
+    ...computeCostMetrics(row),
+    ...toFactorCells(row),
     ...Object.fromEntries([...METRIC_COLUMNS].map(([name, { read }]) => [name, read(row)])),
     problems: describeProblems({ rows: [row], failed: [] }),
   };
-  const total = totalLatency(row);
+  const total = getTotalLatencies(row);
   const overall: Line = {
-    ...head,
+    ...commonCells,
     operation: OVERALL,
-    count: measuredOperations(row),
-    opsPerSec: rateOf(row),
+    count: countMeasuredOperations(row),
+    opsPerSec: getRowRate(row),
     errors: row.errors,
-    ...latencyCells("service", total.service),
-    ...latencyCells("response", total.response),
+    ...toLatencyCells("service", total.service),
+    ...toLatencyCells("response", total.response),
   };
-  const each = row.perOperation.map((operation) => ({
-    ...head,
+  const operationLines = row.perOperation.map((operation) => ({
+    ...commonCells,
     operation: operation.operation,
     count: operation.count,
-    opsPerSec: rateOfOperation(row, operation),
-    returns: pairs(operation.returns),
-    ...latencyCells("service", operation.service),
-    ...latencyCells("response", operation.response),
+    opsPerSec: computeOperationRate(row, operation),
+    returns: formatPairs(operation.returns),
+    ...toLatencyCells("service", operation.service),
+    ...toLatencyCells("response", operation.response),
   }));
-  return [overall, ...each];
+  return [overall, ...operationLines];
 }
 
-function intervalLines(row: Row, head: Line): Line[] {
+function buildIntervalLines(row: Row, commonCells: Line): Line[] {
   return row.intervals.map((interval) => {
     const { startMs, durationMs, warmup, operations, errors, latencyNs } = interval;
     return {
-      ...head,
+      ...commonCells,
       startMs,
       durationMs,
       warmup,
       operations,
       errors,
-      answeredFraction: operations > 0 ? succeededOf(interval) / operations : undefined,
-      opsPerSec: durationMs > 0 ? (succeededOf(interval) * 1000) / durationMs : undefined,
-      clock: latencyNs === undefined ? undefined : rowClock(row),
-      ...latencyCells("", latencyNs),
+      answeredFraction: operations > 0 ? countSucceeded(interval) / operations : undefined,
+      opsPerSec: durationMs > 0 ? (countSucceeded(interval) * 1000) / durationMs : undefined,
+      clock: latencyNs === undefined ? undefined : getRowClock(row),
+      ...toLatencyCells("", latencyNs),
     };
   });
 }
 
-function eventLines(row: Row, head: Line): Line[] {
+function buildEventLines(row: Row, commonCells: Line): Line[] {
   return (row.events ?? []).map((event) => ({
-    ...head,
+    ...commonCells,
     kind: event.kind,
     startMs: event.startMs,
     endMs: event.endMs,
-    busyMs: busyMsOf(event),
+    busyMs: getEventBusyMs(event),
     count: event.count ?? 1,
     bytes: event.bytes,
     detail: event.detail,
   }));
 }
 
-function runCells(row: Row, label: string, settingOf: (row: Row) => Setting): Line {
+function toRunCells(row: Row, label: string, getSetting: (row: Row) => Setting): Line {
   const { engine, benchmark, run, durability, concurrency } = row;
-  return { result: label, engine, benchmark, run, durability, concurrency, ...settingOf(row) };
+  return { result: label, engine, benchmark, run, durability, concurrency, ...getSetting(row) };
 }
 
 function toCsv(lines: readonly Line[], columns: readonly string[]): string {
@@ -470,35 +484,40 @@ function toCsv(lines: readonly Line[], columns: readonly string[]): string {
 }
 
 /** `cluster`, `fanOut` -> `clusterFanOut`. */
-function columnName(prefix: string, name: string): string {
+function formatColumnName(prefix: string, name: string): string {
   return `${prefix}${name.charAt(0).toUpperCase()}${name.slice(1)}`;
 }
 
-function clusterCells({ cluster }: Pick<Row, "cluster">): Line {
-  const cells = CLUSTER.map((name) => [columnName("cluster", name), cluster?.[name]]);
+function toClusterCells({ cluster }: Pick<Row, "cluster">): Line {
+  const cells = CLUSTER_FIELDS.map((name) => [formatColumnName("cluster", name), cluster?.[name]]);
   return {
     ...Object.fromEntries(cells),
-    clusterCentres: pairs(cluster?.centres),
-    clusterReplicas: pairs(cluster?.replicas),
-    clusterClients: pairs(cluster?.clients),
+    clusterCentres: formatPairs(cluster?.centres),
+    clusterReplicas: formatPairs(cluster?.replicas),
+    clusterClients: formatPairs(cluster?.clients),
   };
 }
 
 /** Returns the cells for the target, faults, availability, staleness and failure of a run. */
-function outcomeCells(row: Partial<Row>): Line {
+function toOutcomeCells(row: Partial<Row>): Line {
   const { target, faults, availability, staleness, failure } = row;
   const { interval, centres, behindMs, predicted, promise, linearizable } = staleness ?? {};
-  const byCentre = Object.entries(centres ?? {}).map(([dc, it]) => [dc, it.staleReads] as const);
-  const counts = COUNTS.map((name) => [columnName("judged", name), staleness?.[name]]);
+  const byCentre = Object.entries(centres ?? {}).map(
+    ([dc, centre]) => [dc, centre.staleReads] as const,
+  );
+  const counts = STALENESS_COUNTS.map((name) => [
+    formatColumnName("judged", name),
+    staleness?.[name],
+  ]);
   return {
     target,
-    faults: faults?.map(faultCell).join("; "),
+    faults: faults?.map(formatFault).join("; "),
     availability,
     ...Object.fromEntries(counts),
     staleFraction: staleness?.reads ? staleness.staleReads / staleness.reads : undefined,
     staleFractionLow: interval?.[0],
     staleFractionHigh: interval?.[1],
-    staleReadsByCentre: centres && pairs(Object.fromEntries(byCentre)),
+    staleReadsByCentre: centres && formatPairs(Object.fromEntries(byCentre)),
     predictedStaleFraction: predicted?.staleFraction,
     predictedFrom: predicted?.from,
     behindP50Ms: behindMs?.p50,
@@ -511,19 +530,21 @@ function outcomeCells(row: Partial<Row>): Line {
 }
 
 /** Returns a cell for each factor, in a column such as `factorClients`. */
-function factorCells({ factors }: Pick<Row, "factors">): Line {
+function toFactorCells({ factors }: Pick<Row, "factors">): Line {
   const cells = Object.entries(factors ?? {});
-  return Object.fromEntries(cells.map(([name, value]) => [columnName("factor", name), value]));
+  return Object.fromEntries(
+    cells.map(([name, value]) => [formatColumnName("factor", name), value]),
+  );
 }
 
 /** Formats a fault, for example `kill of=n1,n2 atMs=5000 forMs=10000`. */
-function faultCell({ kind, of, atMs, forMs }: RowFault): string {
-  const lasts = forMs === undefined ? "" : ` forMs=${forMs}`;
-  return `${kind} of=${of.join(",")} atMs=${atMs}${lasts}`;
+function formatFault({ kind, of, atMs, forMs }: RowFault): string {
+  const duration = forMs === undefined ? "" : ` forMs=${forMs}`;
+  return `${kind} of=${of.join(",")} atMs=${atMs}${duration}`;
 }
 
 /** Formats a record as `OK=5; ERROR=1`. Returns undefined if the record is absent. */
-function pairs(values: Readonly<Record<string, Cell>> | undefined): Cell {
+function formatPairs(values: Readonly<Record<string, Cell>> | undefined): Cell {
   if (values === undefined) return undefined;
   return Object.entries(values)
     .map(([name, value]) => `${name}=${value}`)

@@ -8,9 +8,9 @@
 import { Chart, Interaction, registerables } from "chart.js";
 import * as helpers from "chart.js/helpers";
 import { ReportError } from "../model/document.ts";
-import { lanesHeight } from "../page/chart-figure.ts";
+import { computeLanesHeight } from "../page/chart-markup.ts";
 import type { ChartSpec, ChartTheme } from "../page/chart-spec.ts";
-import { chartTheme } from "../page/page.ts";
+import { createChartTheme } from "../page/page.ts";
 
 export interface DrawnChart {
   readonly svg: Buffer;
@@ -19,13 +19,16 @@ export interface DrawnChart {
 
 /** The functions used from `page/client/drawing.ts`, which is compiled separately for browsers. */
 interface Drawing {
-  liveOf(spec: ChartSpec): { readonly chosen: number[] };
-  configOf(live: object, themeNow: () => ChartTheme): ConstructorParameters<typeof Chart>[1];
+  createLiveChart(spec: ChartSpec): { readonly chosen: number[] };
+  buildChartConfig(
+    live: object,
+    getTheme: () => ChartTheme,
+  ): ConstructorParameters<typeof Chart>[1];
 }
 
 const PX_PER_MM = 4;
 const POINTS_PER_MM = 72 / 25.4;
-const HEIGHT_SHARE = 0.7;
+const HEIGHT_TO_WIDTH_RATIO = 0.7;
 const BAR_PX = 30;
 const BARS_FRAME_PX = 60;
 
@@ -42,20 +45,20 @@ export async function drawCharts(
 ): Promise<DrawnChart[]> {
   const { createCanvas, PDFDocument, SvgExportFlag } = await loadCanvas();
   const drawing = await loadDrawing();
-  const theme = chartTheme("light");
+  const theme = createChartTheme("light");
   const width = widthMm * PX_PER_MM;
   const scale = POINTS_PER_MM / PX_PER_MM;
   return specs.map((spec, index) => {
-    const height = heightOf(spec, width);
+    const height = computeHeight(spec, width);
     const draw = (context: object) => {
-      const live = drawing.liveOf(inGrey(spec));
+      const live = drawing.createLiveChart(addDashPatterns(spec));
       live.chosen.splice(0, live.chosen.length, ...options[index]!);
-      const config = drawing.configOf(live, () => theme);
-      const fixed = { responsive: false, devicePixelRatio: 1, events: [] };
+      const config = drawing.buildChartConfig(live, () => theme);
+      const staticOptions = { responsive: false, devicePixelRatio: 1, events: [] };
       const surface = { width, height, style: {}, getContext: () => context };
       Object.defineProperty(context, "canvas", { value: surface });
-      const all = { ...config, options: { ...config.options, ...fixed } };
-      new Chart(surface as never, all as typeof config);
+      const staticConfig = { ...config, options: { ...config.options, ...staticOptions } };
+      new Chart(surface as never, staticConfig as typeof config);
     };
     const svg = createCanvas(width, height, SvgExportFlag.NoPrettyXML);
     draw(svg.getContext("2d"));
@@ -66,22 +69,22 @@ export async function drawCharts(
     draw(Object.assign(page, { setTransform: () => {}, resetTransform: () => {} }));
     document.endPage();
     return {
-      svg: inMillimetres(svg.getContent(), [width, height], spec.id),
+      svg: finishSvg(svg.getContent(), [width, height], spec.id),
       pdf: document.close(),
     };
   });
 }
 
-function heightOf(spec: ChartSpec, width: number): number {
+function computeHeight(spec: ChartSpec, width: number): number {
   if (spec.kind === "bars") return BARS_FRAME_PX + BAR_PX * spec.bars.length;
-  const isPlain = spec.kind === "heat" || spec.kind === "compare";
-  return Math.round(width * HEIGHT_SHARE) + (isPlain ? 0 : lanesHeight(spec));
+  const hasNoLanes = spec.kind === "heat" || spec.kind === "compare";
+  return Math.round(width * HEIGHT_TO_WIDTH_RATIO) + (hasNoLanes ? 0 : computeLanesHeight(spec));
 }
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
 /** Gives distinct dash patterns to lines that differ only in colour, for greyscale printing. */
-function inGrey(spec: ChartSpec): ChartSpec {
+function addDashPatterns(spec: ChartSpec): ChartSpec {
   if (!("series" in spec) || spec.series.some(({ dash }) => dash !== "solid")) return spec;
   const slots = [...new Set(spec.series.map(({ slot }) => slot))];
   const series = spec.series.map((line) => {
@@ -94,9 +97,9 @@ async function loadCanvas() {
   try {
     return await import("@napi-rs/canvas");
   } catch (cause) {
-    const cure = "npm install @napi-rs/canvas";
+    const advice = "npm install @napi-rs/canvas";
     const message =
-      "drawing charts requires the package @napi-rs/canvas, " + `which failed to load: ${cure}`;
+      "drawing charts requires the package @napi-rs/canvas, " + `which failed to load: ${advice}`;
     throw new ReportError("REPORT_PACKAGE", message, undefined, cause);
   }
 }
@@ -112,7 +115,7 @@ async function loadDrawing(): Promise<Drawing> {
  * Sets the size of the SVG in millimetres, and prefixes its element IDs with `id` so that they stay
  * unique on a page with several charts.
  */
-function inMillimetres(svg: Buffer, sizes: readonly number[], id: string): Buffer {
+function finishSvg(svg: Buffer, sizes: readonly number[], id: string): Buffer {
   const [width, height] = sizes.map((px) => `${Number((px / PX_PER_MM).toFixed(2))}mm`);
   const frame = `width="${width}" height="${height}" viewBox="0 0 ${sizes.join(" ")}"`;
   const text = svg.toString().replace(/width="[\d.]+" height="[\d.]+"/, frame);

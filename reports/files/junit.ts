@@ -1,6 +1,6 @@
 // Formats verdicts as a JUnit XML test report, which CI systems can display.
 
-import { markupText, oneLine } from "../text/plain-text.ts";
+import { escapeMarkup, toSingleLine } from "../text/plain-text.ts";
 
 interface TestCase {
   readonly name: string;
@@ -8,14 +8,17 @@ interface TestCase {
   readonly text: string;
 }
 
-export function junitReport(suite: string, tests: readonly TestCase[]): string {
-  const count = (wanted: string) => tests.filter(({ outcome }) => outcome === wanted).length;
+export function formatJunitReport(suite: string, tests: readonly TestCase[]): string {
+  const count = (countedOutcome: string) =>
+    tests.filter(({ outcome }) => outcome === countedOutcome).length;
   const cases = tests.map(({ name, outcome, text }) => {
-    const told = escaped(text);
-    const inside =
-      outcome === "ok" ? `<system-out>${told}</system-out>` : `<${outcome} message="${told}"/>`;
-    const open = `<testcase classname="${suite}" name="${escaped(name)}"`;
-    return `    ${open}>\n      ${inside}\n    </testcase>`;
+    const message = escapeXml(text);
+    const body =
+      outcome === "ok"
+        ? `<system-out>${message}</system-out>`
+        : `<${outcome} message="${message}"/>`;
+    const openTag = `<testcase classname="${suite}" name="${escapeXml(name)}"`;
+    return `    ${openTag}>\n      ${body}\n    </testcase>`;
   });
   const counts = `tests="${tests.length}" failures="${count("failure")}"`;
   return [
@@ -29,6 +32,6 @@ export function junitReport(suite: string, tests: readonly TestCase[]): string {
   ].join("\n");
 }
 
-function escaped(text: string): string {
-  return markupText(oneLine(text));
+function escapeXml(text: string): string {
+  return escapeMarkup(toSingleLine(text));
 }

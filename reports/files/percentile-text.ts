@@ -4,7 +4,7 @@
 import { HistogramError } from "../hdr/errors.ts";
 import type { Histogram } from "../hdr/histogram.ts";
 import { formatFixed } from "../hdr/java-numbers.ts";
-import { percentileSteps } from "../hdr/percentiles.ts";
+import { iteratePercentiles } from "../hdr/percentiles.ts";
 
 export interface PercentileTextOptions {
   /** Divisor of the values: 1e6 prints nanoseconds as milliseconds. The default is 1. */
@@ -16,7 +16,10 @@ export interface PercentileTextOptions {
 }
 
 /** @throws HistogramError HDR_OPTION if the ratio is not positive or the tick count is below 1. */
-export function percentileText(histogram: Histogram, options: PercentileTextOptions = {}): string {
+export function formatPercentileDistribution(
+  histogram: Histogram,
+  options: PercentileTextOptions = {},
+): string {
   const ratio = options.valueUnitRatio ?? 1;
   if (!(ratio > 0 && ratio < Infinity)) {
     throw new HistogramError(
@@ -29,10 +32,10 @@ export function percentileText(histogram: Histogram, options: PercentileTextOpti
   const lines = csv
     ? ['"Value","Percentile","TotalCount","1/(1-Percentile)"']
     : ["       Value     Percentile TotalCount 1/(1-Percentile)", ""];
-  for (const step of percentileSteps(histogram, options.ticksPerHalfDistance)) {
+  for (const step of iteratePercentiles(histogram, options.ticksPerHalfDistance)) {
     const isLast = step.percentile === 100;
     const value = formatFixed(step.value / ratio, digits);
-    const { level, inverse } = levelTexts(step.percentile);
+    const { level, inverse } = formatLevel(step.percentile);
     const count = String(step.totalCount);
     if (csv) lines.push(`${value},${level},${count},${inverse}`);
     else {
@@ -41,13 +44,14 @@ export function percentileText(histogram: Histogram, options: PercentileTextOpti
     }
   }
   if (!csv) {
-    const scaled = (value: number) => formatFixed(value / ratio, digits).padStart(12);
-    const whole = (value: number) => String(value).padStart(12);
+    const formatScaled = (value: number) => formatFixed(value / ratio, digits).padStart(12);
+    const formatInteger = (value: number) => String(value).padStart(12);
     const { mean, standardDeviation, max, totalCount, bucketCount, layout } = histogram;
     lines.push(
-      `#[Mean    = ${scaled(mean)}, StdDeviation   = ${scaled(standardDeviation)}]`,
-      `#[Max     = ${scaled(max)}, Total count    = ${whole(totalCount)}]`,
-      `#[Buckets = ${whole(bucketCount)}, SubBuckets     = ${whole(layout.subBucketCount)}]`,
+      `#[Mean    = ${formatScaled(mean)}, StdDeviation   = ${formatScaled(standardDeviation)}]`,
+      `#[Max     = ${formatScaled(max)}, Total count    = ${formatInteger(totalCount)}]`,
+      `#[Buckets = ${formatInteger(bucketCount)}, SubBuckets     = ` +
+        `${formatInteger(layout.subBucketCount)}]`,
     );
   }
   return `${lines.join("\n")}\n`;
@@ -62,14 +66,14 @@ interface LevelTexts {
 /**
  * A cache: all histograms use the same percentile levels, and formatting them dominates the cost.
  */
-const known = new Map<number, LevelTexts>();
+const levelTextCache = new Map<number, LevelTexts>();
 
-function levelTexts(percentile: number): LevelTexts {
-  let texts = known.get(percentile);
+function formatLevel(percentile: number): LevelTexts {
+  let texts = levelTextCache.get(percentile);
   if (texts === undefined) {
     const fraction = percentile / 100;
     texts = { level: formatFixed(fraction, 12), inverse: formatFixed(1 / (1 - fraction), 2) };
-    known.set(percentile, texts);
+    levelTextCache.set(percentile, texts);
   }
   return texts;
 }

@@ -3,42 +3,46 @@
 import { NOT_FOUND } from "../analysis/latencies.ts";
 import { SPACE_AMPLIFICATION } from "../analysis/metrics.ts";
 import type { Choice } from "../model/choice.ts";
-import { digestOf, rounded } from "../model/digest.ts";
-import { columnsOf, type Publisher } from "../model/published.ts";
+import { hashJsonValue, roundMeasurement } from "../model/digest.ts";
+import { type Publisher, rowsToColumns } from "../model/published.ts";
 import type { Result, Row } from "../model/result.ts";
 
-export const PUBLISHED_BYTES_WANTED = 50_000;
+export const PUBLISHED_TARGET_BYTES = 50_000;
 
 /** Returns the file's contents. If they would be too large, fewer metrics are kept for each row. */
-export function publishedText(result: Result, publisher: Publisher): string {
-  const whole = textOf(slimResult(result, true), publisher);
-  const isSmall = Buffer.byteLength(whole) < PUBLISHED_BYTES_WANTED;
-  return isSmall ? whole : textOf(slimResult(result, false), publisher);
+export function formatPublishedResult(result: Result, publisher: Publisher): string {
+  const detailed = serializeResult(trimResult(result, true), publisher);
+  const isSmall = Buffer.byteLength(detailed) < PUBLISHED_TARGET_BYTES;
+  return isSmall ? detailed : serializeResult(trimResult(result, false), publisher);
 }
 
-function textOf({ schemaVersion, rows, ...others }: Result, published: Publisher): string {
-  const columns = columnsOf(rows);
+function serializeResult({ schemaVersion, rows, ...others }: Result, published: Publisher): string {
+  const columns = rowsToColumns(rows);
   const head = { schemaVersion, published, ...others, rowCount: rows.length };
-  const sha256 = digestOf({ ...head, columns });
+  const sha256 = hashJsonValue({ ...head, columns });
   // Write each field and column on its own line, so that a reviewer can comment on it.
-  const linesOf = (fields: object) => {
-    const given = Object.entries(fields).filter(([, value]) => value !== undefined);
-    return given.map((field) => field.map((part) => JSON.stringify(part)).join(":")).join(",\n");
+  const formatFields = (fields: object) => {
+    const defined = Object.entries(fields).filter(([, value]) => value !== undefined);
+    return defined.map((field) => field.map((part) => JSON.stringify(part)).join(":")).join(",\n");
   };
-  return `{\n${linesOf({ ...head, sha256 })},\n"columns":{\n${linesOf(columns)}\n}}\n`;
+  return `{\n${formatFields({ ...head, sha256 })},\n"columns":{\n${formatFields(columns)}\n}}\n`;
 }
 
-function slimResult(result: Result, hasDetails: boolean): Result {
+function trimResult(result: Result, hasDetails: boolean): Result {
   const { gitChanges: _, ...environment } = result.environment;
   const { rows, choices, modules, claims = [] } = result;
-  const named = claims.flatMap(({ claim }) => [...claim.matchAll(/\bstats\.(\w+)/g)]);
-  const stats = [...STATS, ...(hasDetails ? MORE_STATS : []), ...named.map(([, name]) => name!)];
-  const slim = Object.entries(choices ?? {}).map(([name, choice]) => [name, slimChoice(choice)]);
+  const claimedStats = claims.flatMap(({ claim }) => [...claim.matchAll(/\bstats\.(\w+)/g)]);
+  const stats = [
+    ...STATS,
+    ...(hasDetails ? MORE_STATS : []),
+    ...claimedStats.map(([, name]) => name!),
+  ];
+  const trimmed = Object.entries(choices ?? {}).map(([name, choice]) => [name, trimChoice(choice)]);
   return {
     ...result,
     environment,
-    rows: rows.map((row) => slimRow(row, stats, hasDetails)),
-    ...(choices && { choices: Object.fromEntries(slim) }),
+    rows: rows.map((row) => trimRow(row, stats, hasDetails)),
+    ...(choices && { choices: Object.fromEntries(trimmed) }),
     ...(modules && { modules: modules.map(({ code: _, ...module }) => module) }),
   };
 }
@@ -47,7 +51,7 @@ function slimResult(result: Result, hasDetails: boolean): Result {
 const STATS = ["durability", "writeAmplification", "diskBytes"];
 const MORE_STATS = ["readAmplification", "bytesWritten", "filterNegatives", "filterFalsePositives"];
 
-function slimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
+function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const { samples = [], events, eventsDropped, samplingMs, generators, ...others } = row;
   const { latencyHistogram, latencyBuckets, dataBytes, costs, ...kept } = others;
   const debts = [row, ...samples].flatMap(({ stats }) => stats.compactionDebtBytes ?? []);
@@ -70,17 +74,22 @@ function slimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   const missed = perOperation
     .filter(({ returns }) => returns[NOT_FOUND])
     .map(({ operation, count, returns }) => ({ operation, count, returns }));
-  const slim = { ...kept, stats, intervals: [], perOperation: hasDetails ? perOperation : missed };
-  if (costs === undefined) return slim;
+  const trimmed = {
+    ...kept,
+    stats,
+    intervals: [],
+    perOperation: hasDetails ? perOperation : missed,
+  };
+  if (costs === undefined) return trimmed;
   const { cpuNs, peakAnonymousBytes } = costs;
-  const least = { cpuNs, ...(peakAnonymousBytes !== undefined && { peakAnonymousBytes }) };
-  return { ...slim, costs: hasDetails ? costs : least };
+  const minimalCosts = { cpuNs, ...(peakAnonymousBytes !== undefined && { peakAnonymousBytes }) };
+  return { ...trimmed, costs: hasDetails ? costs : minimalCosts };
 }
 
 /** Drops the measured values of a choice, which can be recomputed from the result's rows. */
-function slimChoice({ harness: _, ...choice }: Choice): Choice {
+function trimChoice({ harness: _, ...choice }: Choice): Choice {
   const rows = choice.rows.map(({ engine, opsPerSec, durability, misses, wishes, failure }) => {
     return { engine, opsPerSec, durability, misses, wishes, failure };
   });
-  return JSON.parse(JSON.stringify({ ...choice, rows }, (_name, value) => rounded(value)));
+  return JSON.parse(JSON.stringify({ ...choice, rows }, (_name, value) => roundMeasurement(value)));
 }

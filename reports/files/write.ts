@@ -17,21 +17,27 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { labelResults, settingsOf } from "../analysis/groups.ts";
+import { createSettingDescriber, labelResults } from "../analysis/groups.ts";
 import {
-  intervalName,
+  decodeRowHistogram,
+  formatIntervalName,
   type LatencyClock,
   readHistogram,
-  rowHistogram,
 } from "../analysis/latencies.ts";
 import { formatLogHeader, formatLogInterval } from "../hdr/interval-log.ts";
 import type { Result, Row } from "../model/result.ts";
 import type { ReportPaths } from "../model/written-files.ts";
 import { type ReportOptions, reportHtml } from "../page/report-page.ts";
-import { oneLine } from "../text/plain-text.ts";
-import { claimsJunit, claimsMarkdown } from "./claims.ts";
-import { eventsCsv, intervalsCsv, mediansCsv, rowsCsv, samplesCsv } from "./csv.ts";
-import { percentileText } from "./percentile-text.ts";
+import { toSingleLine } from "../text/plain-text.ts";
+import { formatClaimsJunit, formatClaimsMarkdown } from "./claims.ts";
+import {
+  formatEventsCsv,
+  formatIntervalsCsv,
+  formatMediansCsv,
+  formatRowsCsv,
+  formatSamplesCsv,
+} from "./csv.ts";
+import { formatPercentileDistribution } from "./percentile-text.ts";
 
 /** Paths of the files in histograms/. */
 export interface HistogramPaths {
@@ -71,7 +77,10 @@ export async function writeReport(
     saveResult(path, result);
     return path;
   });
-  const [paths, texts] = await Promise.all([histograms(), textsOf(results, labels, options)]);
+  const [paths, texts] = await Promise.all([
+    histograms(),
+    renderReportFiles(results, labels, options),
+  ]);
   const write = (name: string, text: string): string => {
     const path = join(dir, name);
     saveDerived(path, text);
@@ -79,8 +88,8 @@ export async function writeReport(
   };
   const claims = results.flatMap((result) => result.claims ?? []);
   if (claims.length > 0) {
-    write("claims.md", claimsMarkdown(claims));
-    write("claims.xml", claimsJunit(claims));
+    write("claims.md", formatClaimsMarkdown(claims));
+    write("claims.xml", formatClaimsJunit(claims));
   }
   return {
     html: write("report.html", texts.html),
@@ -98,18 +107,18 @@ export async function writeReport(
  * This is async so that an error becomes a rejection, which `Promise.all` handles together with any
  * rejection from writing the histograms.
  */
-async function textsOf(
+async function renderReportFiles(
   results: readonly Result[],
   labels: readonly string[],
   options: ReportOptions,
 ) {
   return {
     html: reportHtml(results, options),
-    rowsCsv: rowsCsv(results, labels),
-    mediansCsv: mediansCsv(results, labels),
-    intervalsCsv: intervalsCsv(results, labels),
-    eventsCsv: eventsCsv(results, labels),
-    samplesCsv: samplesCsv(results, labels),
+    rowsCsv: formatRowsCsv(results, labels),
+    mediansCsv: formatMediansCsv(results, labels),
+    intervalsCsv: formatIntervalsCsv(results, labels),
+    eventsCsv: formatEventsCsv(results, labels),
+    samplesCsv: formatSamplesCsv(results, labels),
   };
 }
 
@@ -120,7 +129,7 @@ export function writeHistograms(
   save: Save<string>,
 ): HistogramPaths {
   const paths = { hlog: [] as string[], hgrm: [] as string[] };
-  for (const { kind, name, text } of histogramFiles(results)) {
+  for (const { kind, name, text } of generateHistogramFiles(results)) {
     const path = join(dir, "histograms", name);
     save(path, text);
     paths[kind].push(path);
@@ -134,22 +143,24 @@ interface HistogramFile {
   readonly text: string;
 }
 
-function* histogramFiles(results: readonly Result[]): Generator<HistogramFile> {
+function* generateHistogramFiles(results: readonly Result[]): Generator<HistogramFile> {
   const taken = new Map<string, number>();
-  const settingOf = settingsOf(results);
+  const getSetting = createSettingDescriber(results);
   for (const [index, result] of results.entries()) {
     for (const row of result.rows) {
       const prefix = results.length > 1 ? `${index + 1}-` : "";
-      const { setting, conditions } = settingOf(row);
-      const words = [setting, row.benchmark, conditions].filter((text) => text !== "");
-      const name = uniqueName(`${prefix}${words.join("-")}`, `-run${row.run}`, taken);
+      const { setting, conditions } = getSetting(row);
+      const nameParts = [setting, row.benchmark, conditions].filter((text) => text !== "");
+      const name = createUniqueName(`${prefix}${nameParts.join("-")}`, `-run${row.run}`, taken);
       for (const clock of ["service", "response"] as const) {
         const stem = clock === "service" ? name : `${name}.response`;
-        const hlog = intervalLog(result, row, clock);
+        const hlog = formatIntervalLog(result, row, clock);
         if (hlog !== undefined) yield { kind: "hlog", name: `${stem}.hlog`, text: hlog };
-        const histogram = rowHistogram(row, clock);
+        const histogram = decodeRowHistogram(row, clock);
         if (histogram === undefined) continue;
-        const text = percentileText(histogram, { valueUnitRatio: NANOSECONDS_PER_MICROSECOND });
+        const text = formatPercentileDistribution(histogram, {
+          valueUnitRatio: NANOSECONDS_PER_MICROSECOND,
+        });
         yield { kind: "hgrm", name: `${stem}.hgrm`, text };
       }
     }
@@ -160,7 +171,7 @@ function* histogramFiles(results: readonly Result[]): Generator<HistogramFile> {
  * Formats a row's interval log of service or response times, without the warm-up. Returns undefined
  * if no histograms were recorded.
  */
-function intervalLog(result: Result, row: Row, clock: LatencyClock): string | undefined {
+function formatIntervalLog(result: Result, row: Row, clock: LatencyClock): string | undefined {
   const lines: string[] = [];
   for (const interval of row.intervals) {
     const [histograms, maxNs] =
@@ -169,7 +180,7 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
         : [interval.responseHistograms, interval.responseMaxNs];
     if (interval.warmup || histograms === undefined) continue;
     for (const [operation, base64] of Object.entries(histograms)) {
-      const line = readHistogram(intervalName(row, operation), () =>
+      const line = readHistogram(formatIntervalName(row, operation), () =>
         formatLogInterval({
           startSeconds: interval.startMs / 1000,
           endSeconds: (interval.startMs + interval.durationMs) / 1000,
@@ -185,7 +196,7 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
   // A row has no start time of its own, so its offsets count from the start of the result.
   const startTimeMs = Date.parse(result.startedAt) || 0;
   // A line break in a name could start a forged header line.
-  const subject = oneLine(`${row.engine}, ${row.benchmark}`);
+  const subject = toSingleLine(`${row.engine}, ${row.benchmark}`);
   const comments = [
     `ringbench: ${subject}, run ${row.run}, ${clock} time in nanoseconds`,
     "Timestamps are seconds since the start of the row; the warm-up is excluded.",
@@ -199,8 +210,8 @@ function intervalLog(result: Result, row: Row, clock: LatencyClock): string | un
  * @param end a suffix that is kept even if the name has to be truncated.
  * @param taken maps each name in use, in lower case, to the last numeric suffix tried for it.
  */
-function uniqueName(wanted: string, end: string, taken: Map<string, number>): string {
-  const start = wanted.replace(/[^A-Za-z0-9._-]+/g, "_").replace(/^[.-]+/, "_");
+function createUniqueName(baseName: string, end: string, taken: Map<string, number>): string {
+  const start = baseName.replace(/[^A-Za-z0-9._-]+/g, "_").replace(/^[.-]+/, "_");
   const safe = start.slice(0, NAME_LENGTH_MAX - end.length) + end;
   const key = safe.toLowerCase();
   let name = safe;

@@ -6,9 +6,13 @@
 //  2. A block lists operations, average, minimum, maximum, percentiles, then the return codes.
 //  3. Latencies are integer microseconds, truncated as in YCSB; only the average is a double.
 
-import { decodeHistogram, type LatencyClock, measuredOperations } from "../analysis/latencies.ts";
+import {
+  countMeasuredOperations,
+  decodeHistogram,
+  type LatencyClock,
+} from "../analysis/latencies.ts";
 import { Histogram } from "../hdr/histogram.ts";
-import { javaDouble } from "../hdr/java-numbers.ts";
+import { formatJavaDouble } from "../hdr/java-numbers.ts";
 import type { OperationResult, Row } from "../model/result.ts";
 
 export interface YcsbOptions {
@@ -33,19 +37,19 @@ const DEFAULT_PERCENTILES: readonly number[] = [50, 95, 99];
 const NANOSECONDS_PER_MICROSECOND = 1000;
 
 /** Formats one row like YCSB's default exporter, with a trailing newline. */
-export function ycsbText(row: Row, options: YcsbOptions = {}): string {
-  return ycsbMeasurements(row, options)
-    .map((line) => `[${line.metric}], ${line.measurement}, ${valueText(line)}\n`)
+export function formatYcsbText(row: Row, options: YcsbOptions = {}): string {
+  return listYcsbMeasurements(row, options)
+    .map((line) => `[${line.metric}], ${line.measurement}, ${formatValue(line)}\n`)
     .join("");
 }
 
 /** Formats one row like YCSB's JSON array exporter, with the same whitespace as Jackson. */
-export function ycsbJsonArray(row: Row, options: YcsbOptions = {}): string {
-  const objects = ycsbMeasurements(row, options).map((line) => {
+export function formatYcsbJsonArray(row: Row, options: YcsbOptions = {}): string {
+  const objects = listYcsbMeasurements(row, options).map((line) => {
     const fields = [
       `"metric" : ${JSON.stringify(line.metric)}`,
       `"measurement" : ${JSON.stringify(line.measurement)}`,
-      `"value" : ${jsonValueText(line)}`,
+      `"value" : ${formatJsonValue(line)}`,
     ];
     return `{\n  ${fields.join(",\n  ")}\n}`;
   });
@@ -53,33 +57,35 @@ export function ycsbJsonArray(row: Row, options: YcsbOptions = {}): string {
 }
 
 /** All measurements of a row in YCSB's order. */
-export function ycsbMeasurements(row: Row, options: YcsbOptions = {}): YcsbMeasurement[] {
+export function listYcsbMeasurements(row: Row, options: YcsbOptions = {}): YcsbMeasurement[] {
   const interval = options.interval ?? "op";
   const percentiles = options.percentiles ?? DEFAULT_PERCENTILES;
-  const lines = overall(row);
+  const lines = listOverallMeasurements(row);
   for (const operation of row.perOperation) {
     const name = operation.operation;
     if (interval !== "intended") {
-      lines.push(...block(row, operation, name, "service", percentiles));
+      lines.push(...listOperationMeasurements(row, operation, name, "service", percentiles));
     }
     if (interval === "intended") {
-      lines.push(...block(row, operation, name, "response", percentiles));
+      lines.push(...listOperationMeasurements(row, operation, name, "response", percentiles));
     }
     if (interval === "both") {
-      lines.push(...block(row, operation, `Intended-${name}`, "response", percentiles));
+      lines.push(
+        ...listOperationMeasurements(row, operation, `Intended-${name}`, "response", percentiles),
+      );
     }
   }
   return lines;
 }
 
-function overall(row: Row): YcsbMeasurement[] {
+function listOverallMeasurements(row: Row): YcsbMeasurement[] {
   // Omit the throughput of an invalid run: scripts that parse it would ignore a separate flag.
   if (row.invalid) return [{ metric: "OVERALL", measurement: "Invalid", value: 1, java: "long" }];
   const runtimeMs = Math.trunc(row.elapsedNs / 1e6);
   // Like YCSB's ClientThread, count operations whether or not they succeeded, and divide by the run
   // time in integer milliseconds. A run shorter than 1 ms uses its exact duration instead.
   const elapsedMs = runtimeMs > 0 ? runtimeMs : row.elapsedNs / 1e6;
-  const opsPerSec = elapsedMs > 0 ? (1000 * measuredOperations(row)) / elapsedMs : 0;
+  const opsPerSec = elapsedMs > 0 ? (1000 * countMeasuredOperations(row)) / elapsedMs : 0;
   return [
     { metric: "OVERALL", measurement: "RunTime(ms)", value: runtimeMs, java: "long" },
     { metric: "OVERALL", measurement: "Throughput(ops/sec)", value: opsPerSec, java: "double" },
@@ -90,7 +96,7 @@ function overall(row: Row): YcsbMeasurement[] {
   ];
 }
 
-function block(
+function listOperationMeasurements(
   row: Row,
   operation: OperationResult,
   metric: string,
@@ -101,15 +107,15 @@ function block(
   const add = (measurement: string, value: number, java: YcsbMeasurement["java"] = "long") => {
     lines.push({ metric, measurement, value, java });
   };
-  const histogram = histogramOf(row, operation, clock);
+  const histogram = getOperationHistogram(row, operation, clock);
   add("Operations", histogram?.totalCount ?? operation.count);
   if (histogram !== undefined) {
     add("AverageLatency(us)", histogram.mean / NANOSECONDS_PER_MICROSECOND, "double");
-    add("MinLatency(us)", microseconds(histogram.min));
-    add("MaxLatency(us)", microseconds(histogram.max));
+    add("MinLatency(us)", toMicroseconds(histogram.min));
+    add("MaxLatency(us)", toMicroseconds(histogram.max));
     for (const percentile of percentiles) {
-      const value = microseconds(histogram.valueAtPercentile(percentile));
-      add(`${ordinal(percentile)}PercentileLatency(us)`, value);
+      const value = toMicroseconds(histogram.valueAtPercentile(percentile));
+      add(`${formatOrdinal(percentile)}PercentileLatency(us)`, value);
     }
   }
   for (const [name, count] of Object.entries(operation.returns)) add(`Return=${name}`, count);
@@ -122,7 +128,7 @@ function block(
  * all operations failed (failures have their own block), and absent when latencies were not
  * recorded.
  */
-function histogramOf(
+function getOperationHistogram(
   row: Row,
   operation: OperationResult,
   clock: LatencyClock,
@@ -130,7 +136,7 @@ function histogramOf(
   const response = clock === "response" ? operation.responseHistogram : undefined;
   const base64 = response ?? operation.serviceHistogram;
   if (base64 === undefined) {
-    const isTimed = row.perOperation.some((each) => each.serviceHistogram !== undefined);
+    const isTimed = row.perOperation.some((other) => other.serviceHistogram !== undefined);
     return isTimed || row.latencyNs !== undefined ? new Histogram() : undefined;
   }
   return decodeHistogram(
@@ -139,24 +145,24 @@ function histogramOf(
   );
 }
 
-function microseconds(ns: number): number {
+function toMicroseconds(ns: number): number {
   return Math.trunc(ns / NANOSECONDS_PER_MICROSECOND);
 }
 
 /** 50 -> `50th`, 1 -> `1st`, 11 -> `11th`. A non-integer has no suffix: 99.9 -> `99.9`. */
-function ordinal(percentile: number): string {
-  if (!Number.isInteger(percentile)) return javaDouble(percentile);
+function formatOrdinal(percentile: number): string {
+  if (!Number.isInteger(percentile)) return formatJavaDouble(percentile);
   const teens = percentile % 100;
   if (teens >= 11 && teens <= 13) return `${percentile}th`;
   const suffix = ["th", "st", "nd", "rd"][percentile % 10] ?? "th";
   return `${percentile}${suffix}`;
 }
 
-function valueText(line: YcsbMeasurement): string {
-  return line.java === "double" ? javaDouble(line.value) : String(line.value);
+function formatValue(line: YcsbMeasurement): string {
+  return line.java === "double" ? formatJavaDouble(line.value) : String(line.value);
 }
 
 /** Jackson quotes NaN and the infinities, which JSON numbers cannot express. */
-function jsonValueText(line: YcsbMeasurement): string {
-  return Number.isFinite(line.value) ? valueText(line) : JSON.stringify(valueText(line));
+function formatJsonValue(line: YcsbMeasurement): string {
+  return Number.isFinite(line.value) ? formatValue(line) : JSON.stringify(formatValue(line));
 }

@@ -14,7 +14,7 @@
 // highest trackable value beyond 2^53 - 1 is reduced to 2^53 - 1; larger counts are rejected.
 
 import { deflateSync, inflateSync } from "node:zlib";
-import { formatError, HistogramError } from "./errors.ts";
+import { createHdrFormatError, HistogramError } from "./errors.ts";
 import { Histogram } from "./histogram.ts";
 import { MAX_VALUE } from "./layout.ts";
 
@@ -54,7 +54,7 @@ export function encodeBase64(histogram: Histogram): string {
  *         Throws HDR_UNSUPPORTED for a DoubleHistogram.
  */
 export function decodeBase64(text: string): Histogram {
-  const { histogram, cells } = openBase64(text);
+  const { histogram, cells } = parseBase64(text);
   // Start at the highest cell, so that the counts array is allocated only once.
   for (let i = cells.length - 1; i >= 0; i--) {
     histogram.addToCell(cells.indexes[i]!, cells.counts[i]!);
@@ -64,12 +64,15 @@ export function decodeBase64(text: string): Histogram {
 
 /** Decodes a histogram and adds it to `sum`. Throws the same errors as `decodeBase64`. */
 export function addBase64(sum: Histogram, text: string): void {
-  const { histogram, cells } = openBase64(text);
+  const { histogram, cells } = parseBase64(text);
   const { layout } = histogram;
-  const isSame = sum.layout.hasSameCells(layout);
+  const hasSameLayout = sum.layout.hasSameCells(layout);
   for (let i = cells.length - 1; i >= 0; i--) {
     const index = cells.indexes[i]!;
-    sum.addToCell(isSame ? index : sum.layout.indexOf(layout.valueAt(index)), cells.counts[i]!);
+    sum.addToCell(
+      hasSameLayout ? index : sum.layout.indexOf(layout.valueAt(index)),
+      cells.counts[i]!,
+    );
   }
 }
 
@@ -77,17 +80,17 @@ export function addBase64(sum: Histogram, text: string): void {
  * Returns the `max` of an encoded histogram. This is faster than `decodeBase64`, which spends most
  * of its time allocating the counts array. Throws the same errors as `decodeBase64`.
  */
-export function maxOfBase64(text: string): number {
-  const { histogram, cells } = openBase64(text);
+export function decodeMaxValue(text: string): number {
+  const { histogram, cells } = parseBase64(text);
   return cells.length === 0 ? 0 : histogram.layout.highestAt(cells.indexes[cells.length - 1]!);
 }
 
-function openBase64(text: string): Payload {
+function parseBase64(text: string): Payload {
   const bytes = Buffer.from(text, "base64");
   // A round trip is far faster than checking each character, which is only needed to locate an
   // error.
   if (bytes.toString("base64") !== text) checkBase64(text);
-  return open(bytes);
+  return parsePayload(bytes);
 }
 
 /** Throws HistogramError HDR_FORMAT unless the text is valid base64, with or without padding. */
@@ -96,16 +99,16 @@ function checkBase64(text: string): void {
   const digits = stray < 0 ? text : text.slice(0, stray);
   const padding = text.slice(digits.length);
   if (!/^={0,2}$/.test(padding) || (padding !== "" && text.length % 4 !== 0)) {
-    throw formatError(digits.length, "invalid base64");
+    throw createHdrFormatError(digits.length, "invalid base64");
   }
-  if (digits.length % 4 === 1) throw formatError(digits.length, "truncated base64");
+  if (digits.length % 4 === 1) throw createHdrFormatError(digits.length, "truncated base64");
 }
 
 /** Returns the V2 payload. */
 function encode(histogram: Histogram): Uint8Array {
   const counts = encodeCounts(histogram);
   const bytes = new Uint8Array(HEADER_BYTES + counts.length);
-  const view = viewOf(bytes);
+  const view = createDataView(bytes);
   view.setUint32(0, V2_COOKIE | V2_WORD_BITS);
   view.setUint32(4, counts.length);
   view.setUint32(8, 0);
@@ -121,7 +124,7 @@ function encode(histogram: Histogram): Uint8Array {
 function encodeCompressed(histogram: Histogram): Uint8Array {
   const contents = deflateSync(encode(histogram), { level: COMPRESSION_LEVEL });
   const bytes = new Uint8Array(ENVELOPE_BYTES + contents.length);
-  const view = viewOf(bytes);
+  const view = createDataView(bytes);
   view.setUint32(0, V2_ENVELOPE_COOKIE | V2_WORD_BITS);
   view.setUint32(4, contents.length);
   bytes.set(contents, ENVELOPE_BYTES);
@@ -155,14 +158,14 @@ class Cells {
   add(index: number, count: number, cellCount: number, position: number): void {
     if (count === 0) return;
     if (index >= cellCount) {
-      throw formatError(
+      throw createHdrFormatError(
         position,
         `a count lies outside the ${cellCount} cells of the histogram's range`,
       );
     }
     this.#total += count;
     if (count < 0 || this.#total > MAX_VALUE) {
-      throw formatError(
+      throw createHdrFormatError(
         position,
         `count ${count} is negative or raises the total above ${MAX_VALUE}`,
       );
@@ -184,27 +187,30 @@ class Cells {
 /** Reused for all payloads, because a report decodes tens of thousands and most are small. */
 const cells = new Cells();
 
-function open(bytes: Uint8Array): Payload {
+function parsePayload(bytes: Uint8Array): Payload {
   const cookie = readCookie(bytes);
-  const inside = ENVELOPES.get(cookie & ~0xf0);
-  if (inside === undefined) return openPlain(bytes);
+  const innerCookie = ENVELOPES.get(cookie & ~0xf0);
+  if (innerCookie === undefined) return parsePlainPayload(bytes);
   if (bytes.length < ENVELOPE_BYTES)
-    throw formatError(bytes.length, "truncated compression header");
-  const length = viewOf(bytes).getInt32(4);
+    throw createHdrFormatError(bytes.length, "truncated compression header");
+  const length = createDataView(bytes).getInt32(4);
   if (length !== bytes.length - ENVELOPE_BYTES) {
     const present = bytes.length - ENVELOPE_BYTES;
-    throw formatError(4, `expected ${length} compressed bytes, found ${present}`);
+    throw createHdrFormatError(4, `expected ${length} compressed bytes, found ${present}`);
   }
   const plain = inflate(bytes.subarray(ENVELOPE_BYTES));
-  if ((readCookie(plain) & ~0xf0) !== inside) {
-    throw formatError(0, "the version of the payload does not match its compression header");
+  if ((readCookie(plain) & ~0xf0) !== innerCookie) {
+    throw createHdrFormatError(
+      0,
+      "the version of the payload does not match its compression header",
+    );
   }
-  return openPlain(plain);
+  return parsePlainPayload(plain);
 }
 
 function readCookie(bytes: Uint8Array): number {
-  if (bytes.length < 4) throw formatError(bytes.length, "truncated cookie");
-  return viewOf(bytes).getInt32(0);
+  if (bytes.length < 4) throw createHdrFormatError(bytes.length, "truncated cookie");
+  return createDataView(bytes).getInt32(0);
 }
 
 function inflate(contents: Uint8Array): Uint8Array {
@@ -212,11 +218,11 @@ function inflate(contents: Uint8Array): Uint8Array {
     return inflateSync(contents, { maxOutputLength: MAX_PLAIN_BYTES });
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
-    throw formatError(ENVELOPE_BYTES, `cannot decompress the payload: ${reason}`, error);
+    throw createHdrFormatError(ENVELOPE_BYTES, `cannot decompress the payload: ${reason}`, error);
   }
 }
 
-function openPlain(bytes: Uint8Array): Payload {
+function parsePlainPayload(bytes: Uint8Array): Payload {
   const cookie = readCookie(bytes);
   const base = cookie & ~0xf0;
   if (DOUBLE_COOKIES.includes(cookie)) {
@@ -225,17 +231,17 @@ function openPlain(bytes: Uint8Array): Payload {
     });
   }
   if (base !== V0_COOKIE && base !== V1_COOKIE && base !== V2_COOKIE) {
-    throw formatError(0, `unknown cookie 0x${(cookie >>> 0).toString(16)}`);
+    throw createHdrFormatError(0, `unknown cookie 0x${(cookie >>> 0).toString(16)}`);
   }
   const isV0 = base === V0_COOKIE;
   const headerBytes = isV0 ? V0_HEADER_BYTES : HEADER_BYTES;
-  if (bytes.length < headerBytes) throw formatError(bytes.length, "truncated header");
-  const view = viewOf(bytes);
+  if (bytes.length < headerBytes) throw createHdrFormatError(bytes.length, "truncated header");
+  const view = createDataView(bytes);
   if (!isV0) {
     const length = view.getInt32(4);
     const present = bytes.length - headerBytes;
     if (length !== present) {
-      throw formatError(4, `expected ${length} bytes of counts, found ${present}`);
+      throw createHdrFormatError(4, `expected ${length} bytes of counts, found ${present}`);
     }
   }
   const histogram = readHeader(view, isV0 ? 4 : 12);
@@ -246,9 +252,9 @@ function openPlain(bytes: Uint8Array): Payload {
   }
   const wordBytes = (cookie >> 4) & 0xe;
   if (wordBytes !== 2 && wordBytes !== 4 && wordBytes !== 8) {
-    throw formatError(0, `the word size must be 2, 4 or 8 bytes, got ${wordBytes}`);
+    throw createHdrFormatError(0, `the word size must be 2, 4 or 8 bytes, got ${wordBytes}`);
   }
-  readWords(histogram.cellCount, bytes, headerBytes, wordBytes);
+  readFixedWidthCounts(histogram.cellCount, bytes, headerBytes, wordBytes);
   return { histogram, cells };
 }
 
@@ -261,12 +267,12 @@ function readHeader(view: DataView, offset: number): Histogram {
       highestTrackableValue: Math.min(readInt64(view, offset + 12), MAX_VALUE),
     });
   } catch (error) {
-    if (error instanceof HistogramError) throw formatError(offset, error.message, error);
+    if (error instanceof HistogramError) throw createHdrFormatError(offset, error.message, error);
     throw error;
   }
 }
 
-function viewOf(bytes: Uint8Array): DataView {
+function createDataView(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
@@ -355,7 +361,7 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
     let magnitude = (byte & 0x7f) >> 1;
     // Doubles of 2^53 and more are rounded, never to below 2^53, so the range check still works.
     for (let scale = 64; byte >= 128; scale *= 128) {
-      if (position === bytes.length) throw formatError(first, "truncated count");
+      if (position === bytes.length) throw createHdrFormatError(first, "truncated count");
       byte = bytes[position++]!;
       const isNinth = position - first === MAX_WORD_BYTES;
       magnitude += (isNinth ? byte : byte & 0x7f) * scale;
@@ -368,7 +374,10 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
       index++;
     }
     if (index > cellCount) {
-      throw formatError(first, `the payload has more than the ${cellCount} cells of its range`);
+      throw createHdrFormatError(
+        first,
+        `the payload has more than the ${cellCount} cells of its range`,
+      );
     }
   }
 }
@@ -379,10 +388,15 @@ function readCounts(cellCount: number, bytes: Uint8Array, start: number): void {
  * @param wordBytes 2, 4 or 8.
  * @throws HistogramError HDR_FORMAT, with the position, for a truncated word.
  */
-function readWords(cellCount: number, bytes: Uint8Array, start: number, wordBytes: number): void {
+function readFixedWidthCounts(
+  cellCount: number,
+  bytes: Uint8Array,
+  start: number,
+  wordBytes: number,
+): void {
   const rest = bytes.length - start;
   if (rest % wordBytes !== 0) {
-    throw formatError(
+    throw createHdrFormatError(
       bytes.length,
       `${rest} bytes of counts is not a multiple of the word size ${wordBytes}`,
     );

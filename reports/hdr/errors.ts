@@ -38,8 +38,12 @@ export class HistogramError extends Error {
 }
 
 /** Creates the error for damaged input at a position. */
-export function formatError(position: number, what: string, cause?: unknown): HistogramError {
-  return new HistogramError("HDR_FORMAT", `invalid histogram at position ${position}: ${what}`, {
+export function createHdrFormatError(
+  position: number,
+  reason: string,
+  cause?: unknown,
+): HistogramError {
+  return new HistogramError("HDR_FORMAT", `invalid histogram at position ${position}: ${reason}`, {
     position,
     ...(cause === undefined ? {} : { cause }),
   });

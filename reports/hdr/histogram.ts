@@ -95,7 +95,7 @@ class CellCounts {
     this.layout = layout;
     this.autoResize = options.autoResize ?? true;
     this.#highestTrackableValue = highest;
-    this.#cellCount = layout.cellsFor(highest);
+    this.#cellCount = layout.countCellsNeeded(highest);
     this.#counts = new Float64Array(this.autoResize ? 0 : this.#cellCount);
     this.#unitMagnitude = layout.unitMagnitude;
     this.#halfMagnitude = layout.subBucketHalfMagnitude;
@@ -125,7 +125,7 @@ class CellCounts {
   }
 
   get bucketCount(): number {
-    return this.layout.bucketsFor(this.#highestTrackableValue);
+    return this.layout.countBucketsNeeded(this.#highestTrackableValue);
   }
 
   get totalCount(): number {
@@ -165,7 +165,7 @@ class CellCounts {
     } else {
       index = this.layout.indexOf(value);
     }
-    if (index >= this.#counts.length) this.#cover(index);
+    if (index >= this.#counts.length) this.#growToCover(index);
     const counts = this.#counts;
     counts[index] = counts[index]! + 1;
     this.#totalCount++;
@@ -193,7 +193,7 @@ class CellCounts {
       );
     }
     if (count === 0) return;
-    if (index >= this.#counts.length) this.#cover(index);
+    if (index >= this.#counts.length) this.#growToCover(index);
     this.#counts[index] = this.#counts[index]! + count;
     this.#totalCount += count;
     if (index > this.#maxIndex) this.#maxIndex = index;
@@ -209,22 +209,22 @@ class CellCounts {
    */
   add(other: CellCounts): void {
     if (other.#maxIndex < 0) return;
-    const theirs = other.layout;
+    const otherLayout = other.layout;
     // Looking the index up by value covers equal and different layouts.
-    const lastIndex = this.layout.indexOf(theirs.valueAt(other.#maxIndex));
+    const lastIndex = this.layout.indexOf(otherLayout.valueAt(other.#maxIndex));
     if (this.#totalCount + other.#totalCount > MAX_VALUE) {
       throw new HistogramError("HDR_RANGE", `the sum of the counts exceeds ${MAX_VALUE}`);
     }
-    if (lastIndex >= this.#counts.length) this.#cover(lastIndex);
+    if (lastIndex >= this.#counts.length) this.#growToCover(lastIndex);
     const counts = this.#counts;
-    const same = this.layout.hasSameCells(theirs);
+    const hasSameLayout = this.layout.hasSameCells(otherLayout);
     for (let i = other.#minIndex; i <= other.#maxIndex; i++) {
       const count = other.#counts[i]!;
       if (count === 0) continue;
-      const index = same ? i : this.layout.indexOf(theirs.valueAt(i));
+      const index = hasSameLayout ? i : this.layout.indexOf(otherLayout.valueAt(i));
       counts[index] = counts[index]! + count;
     }
-    const firstIndex = this.layout.indexOf(theirs.valueAt(other.#minIndex));
+    const firstIndex = this.layout.indexOf(otherLayout.valueAt(other.#minIndex));
     this.#minIndex = Math.min(this.#minIndex, firstIndex);
     this.#maxIndex = Math.max(this.#maxIndex, lastIndex);
     this.#totalCount += other.#totalCount;
@@ -260,7 +260,7 @@ class CellCounts {
    *
    * @throws HistogramError HDR_RANGE if the cell is beyond a fixed range.
    */
-  #cover(index: number): void {
+  #growToCover(index: number): void {
     if (index >= this.#cellCount) {
       if (!this.autoResize) {
         const last = this.layout.highestAt(this.#cellCount - 1);
@@ -269,10 +269,10 @@ class CellCounts {
           `value ${this.layout.valueAt(index)} exceeds the histogram's maximum of ${last}`,
         );
       }
-      this.#cellCount = this.layout.cellsFor(this.layout.valueAt(index));
+      this.#cellCount = this.layout.countCellsNeeded(this.layout.valueAt(index));
       this.#highestTrackableValue = this.layout.highestAt(this.#cellCount - 1);
     }
-    const needed = this.layout.cellsFor(this.layout.valueAt(index));
+    const needed = this.layout.countCellsNeeded(this.layout.valueAt(index));
     const length = Math.min(this.#cellCount, Math.max(needed, 2 * this.#counts.length));
     assert(index < length, "invariant I3 violated: the counts array does not cover the cell");
     const counts = new Float64Array(length);
@@ -294,14 +294,14 @@ interface RecordedCell {
  */
 export class Histogram extends CellCounts {
   copy(): Histogram {
-    const twin = new Histogram({
+    const clone = new Histogram({
       lowestDiscernibleValue: this.lowestDiscernibleValue,
       highestTrackableValue: this.highestTrackableValue,
       significantDigits: this.significantDigits,
       autoResize: this.autoResize,
     });
-    twin.add(this);
-    return twin;
+    clone.add(this);
+    return clone;
   }
 
   /** The lowest value of the first non-empty cell; 0 when empty. */
@@ -355,10 +355,10 @@ export class Histogram extends CellCounts {
     if (this.totalCount === 0) return percentiles.map(() => 0);
     const { counts } = this;
     let index = this.minIndex;
-    let reached = counts[index]!;
+    let cumulativeCount = counts[index]!;
     return percentiles.map((percentile) => {
-      const wanted = countAtPercentile(percentile, this.totalCount);
-      while (reached < wanted) reached += counts[++index]!;
+      const targetCount = countAtPercentile(percentile, this.totalCount);
+      while (cumulativeCount < targetCount) cumulativeCount += counts[++index]!;
       assert(
         index <= this.maxIndex,
         "invariant I1 violated: the counts sum to less than the total",

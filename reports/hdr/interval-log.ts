@@ -14,7 +14,7 @@
 // HdrHistogram's own reader ends silently at the first line that it cannot read. This reader
 // reports the line, since a truncated log would give wrong statistics.
 
-import { decodeBase64, encodeBase64, maxOfBase64 } from "./codec.ts";
+import { decodeBase64, decodeMaxValue, encodeBase64 } from "./codec.ts";
 import { HistogramError } from "./errors.ts";
 import type { Histogram } from "./histogram.ts";
 import { formatFixed } from "./java-numbers.ts";
@@ -24,7 +24,7 @@ const LEGEND = '"StartTimestamp","Interval_Length","Interval_Max","Interval_Comp
 const SECONDS_PER_YEAR = 365 * 24 * 3600;
 const NUMBER = /^[+-]?\d+(\.\d*)?([eE][+-]?\d+)?$/;
 /** Matches a line of column names, quoted or not. Interval lines always contain digits. */
-const NAMES = /^[^#\d,]+(?:,[^\d,]+){3,4}$/;
+const COLUMN_NAMES_LINE = /^[^#\d,]+(?:,[^\d,]+){3,4}$/;
 const MS_PER_SECOND = 1000;
 
 /** Matches a unit in a comment, such as "pauses in micro seconds", "latency (us)" or "unit: ms". */
@@ -78,8 +78,8 @@ interface LogLine {
   readonly payload: string;
 }
 
-function logError(line: number, what: string, cause?: unknown): HistogramError {
-  return new HistogramError("HDR_LOG", `line ${line} of the interval log: ${what}`, {
+function createLogError(line: number, reason: string, cause?: unknown): HistogramError {
+  return new HistogramError("HDR_LOG", `line ${line} of the interval log: ${reason}`, {
     line,
     ...(cause === undefined ? {} : { cause }),
   });
@@ -89,7 +89,7 @@ function parseNumber(text: string, name: string, line: number): number {
   const number = NUMBER.test(text) ? Number(text) : Number.NaN;
   // A large exponent can overflow to Infinity.
   if (Number.isFinite(number)) return number;
-  throw logError(line, `${name} must be a number, got ${JSON.stringify(text.slice(0, 40))}`);
+  throw createLogError(line, `${name} must be a number, got ${JSON.stringify(text.slice(0, 40))}`);
 }
 
 /**
@@ -105,7 +105,7 @@ function parseLine(text: string, line: number): LogLine {
   const fields = text.split(",");
   const tag = fields[0]!.startsWith("Tag=") ? fields.shift()!.slice("Tag=".length) : null;
   if (fields.length !== 4) {
-    throw logError(line, `expected 4 fields in addition to the tag, found ${fields.length}`);
+    throw createLogError(line, `expected 4 fields in addition to the tag, found ${fields.length}`);
   }
   return {
     tag,
@@ -158,15 +158,15 @@ export class IntervalLogReader {
     const from = filter.fromSeconds ?? -Infinity;
     const to = filter.toSeconds ?? Infinity;
     let line = 0;
-    for (const text of this.#lines()) {
+    for (const text of this.#splitLines()) {
       line++;
-      if (text === "" || NAMES.test(text)) continue;
+      if (text === "" || COLUMN_NAMES_LINE.test(text)) continue;
       if (text.startsWith("#")) {
         this.#readComment(text, line);
         continue;
       }
       const parsed = parseLine(text, line);
-      const { startSeconds, offsetSeconds } = this.#locate(parsed.timestamp);
+      const { startSeconds, offsetSeconds } = this.#resolveTimestamp(parsed.timestamp);
       if (filter.tag !== undefined && parsed.tag !== filter.tag) continue;
       if (offsetSeconds < Math.min(from, 0)) this.#beforeStart++;
       if (offsetSeconds < from || offsetSeconds > to) continue;
@@ -176,7 +176,7 @@ export class IntervalLogReader {
     }
   }
 
-  *#lines(): Generator<string, void, undefined> {
+  *#splitLines(): Generator<string, void, undefined> {
     const text = this.#text;
     for (let start = 0; start < text.length; ) {
       const newline = text.indexOf("\n", start);
@@ -197,7 +197,7 @@ export class IntervalLogReader {
   }
 
   /** Converts a timestamp according to rules 1 to 3 at the top of this file. */
-  #locate(timestamp: number): { startSeconds: number; offsetSeconds: number } {
+  #resolveTimestamp(timestamp: number): { startSeconds: number; offsetSeconds: number } {
     let base = this.#baseTime;
     if (base === null) {
       const start = this.#startTime ?? timestamp;
@@ -215,7 +215,7 @@ function decodePayload(payload: string, line: number): Histogram {
   try {
     return decodeBase64(payload);
   } catch (error) {
-    if (error instanceof HistogramError) throw logError(line, error.message, error);
+    if (error instanceof HistogramError) throw createLogError(line, error.message, error);
     throw error;
   }
 }
@@ -232,14 +232,18 @@ export interface LogHeader {
 /** Formats a log's header: comments, format version, base time, start time and column names. */
 export function formatLogHeader(header: LogHeader): string {
   const comments = (header.comments ?? []).flatMap((comment) => comment.split(/\r?\n|\r/));
-  const seconds = (ms: number) => `${formatFixed(ms / MS_PER_SECOND, 3)} (seconds since epoch)`;
+  const formatSeconds = (ms: number) =>
+    `${formatFixed(ms / MS_PER_SECOND, 3)} (seconds since epoch)`;
   // Builds Java's Date.toString in UTC from "Wed, 09 Sep 2015 15:24:39 GMT".
   const [weekday, day, month, year, time] = new Date(header.startTimeMs).toUTCString().split(/,? /);
   const lines = [
     ...comments.map((comment) => `#${comment}`),
     `#[Histogram log format version ${LOG_FORMAT_VERSION}]`,
-    ...(header.baseTimeMs === undefined ? [] : [`#[BaseTime: ${seconds(header.baseTimeMs)}]`]),
-    `#[StartTime: ${seconds(header.startTimeMs)}, ${weekday} ${month} ${day} ${time} UTC ${year}]`,
+    ...(header.baseTimeMs === undefined
+      ? []
+      : [`#[BaseTime: ${formatSeconds(header.baseTimeMs)}]`]),
+    `#[StartTime: ${formatSeconds(header.startTimeMs)}, ${weekday} ` +
+      `${month} ${day} ${time} UTC ${year}]`,
     LEGEND,
   ];
   return `${lines.join("\n")}\n`;
@@ -268,7 +272,7 @@ export function formatLogInterval(entry: LogEntry): string {
   const { histogram } = entry;
   const isText = typeof histogram === "string";
   const max =
-    (isText ? (entry.max ?? maxOfBase64(histogram)) : histogram.max) /
+    (isText ? (entry.max ?? decodeMaxValue(histogram)) : histogram.max) /
     (entry.maxValueRatio ?? DEFAULT_MAX_VALUE_RATIO);
   const fields = [
     ...(entry.tag === undefined ? [] : [`Tag=${entry.tag}`]),

@@ -8,13 +8,13 @@
  * (exclusive), else `d.dddE±n`. Earlier releases print an extra digit for a few values
  * (JDK-4511638), which is not reproduced here.
  */
-export function javaDouble(value: number): string {
+export function formatJavaDouble(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   if (!Number.isFinite(value)) return value > 0 ? "Infinity" : "-Infinity";
   if (value === 0) return Object.is(value, -0) ? "-0.0" : "0.0";
   const sign = value < 0 ? "-" : "";
-  const { digits, exponent } = shortestDigits(Math.abs(value));
-  if (exponent >= -3 && exponent < 7) return sign + plain(digits, exponent);
+  const { digits, exponent } = findShortestDigits(Math.abs(value));
+  if (exponent >= -3 && exponent < 7) return sign + formatPlain(digits, exponent);
   return `${sign}${digits[0]}.${digits.slice(1)}E${exponent}`;
 }
 
@@ -25,28 +25,28 @@ interface Digits {
   readonly exponent: number;
 }
 
-function shortestDigits(value: number): Digits {
-  const shortest = split(value.toExponential());
+function findShortestDigits(value: number): Digits {
+  const shortest = parseExponential(value.toExponential());
   if (shortest.digits.length > 1) return shortest;
   // Java writes at least two digits and picks the closest such decimal: 4.9E-324, not 5.0E-324.
-  const two = split(value.toExponential(1));
-  const text = `${two.digits[0]}.${two.digits[1]}e${two.exponent}`;
-  return Number(text) === value ? two : { ...shortest, digits: `${shortest.digits}0` };
+  const twoDigits = parseExponential(value.toExponential(1));
+  const text = `${twoDigits.digits[0]}.${twoDigits.digits[1]}e${twoDigits.exponent}`;
+  return Number(text) === value ? twoDigits : { ...shortest, digits: `${shortest.digits}0` };
 }
 
-function split(text: string): Digits {
+function parseExponential(text: string): Digits {
   const [mantissa = "0", exponent = "0"] = text.split("e");
   return { digits: mantissa.replace(".", ""), exponent: Number(exponent) };
 }
 
-function plain(digits: string, exponent: number): string {
+function formatPlain(digits: string, exponent: number): string {
   if (exponent < 0) {
     const trimmed = digits.replace(/0+$/, "");
     return `0.${"0".repeat(-exponent - 1)}${trimmed}`;
   }
-  const whole = digits.slice(0, exponent + 1).padEnd(exponent + 1, "0");
+  const integerPart = digits.slice(0, exponent + 1).padEnd(exponent + 1, "0");
   const fraction = digits.slice(exponent + 1).replace(/0+$/, "");
-  return `${whole}.${fraction === "" ? "0" : fraction}`;
+  return `${integerPart}.${fraction === "" ? "0" : fraction}`;
 }
 
 /**
@@ -68,9 +68,9 @@ export function formatFixed(value: number, fractionDigits: number): string {
   let decimals = kept <= 0 ? "0" : digits.slice(0, kept).padEnd(kept, "0");
   if (kept >= 0 && (digits[kept] ?? "0") >= "5") decimals = increment(decimals);
   const padded = decimals.padStart(fractionDigits + 1, "0");
-  const whole = padded.slice(0, padded.length - fractionDigits);
+  const integerPart = padded.slice(0, padded.length - fractionDigits);
   const fraction = fractionDigits === 0 ? "" : `.${padded.slice(-fractionDigits)}`;
-  return `${value < 0 || Object.is(value, -0) ? "-" : ""}${whole}${fraction}`;
+  return `${value < 0 || Object.is(value, -0) ? "-" : ""}${integerPart}${fraction}`;
 }
 
 function increment(decimals: string): string {

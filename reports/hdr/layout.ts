@@ -115,13 +115,13 @@ export class Layout {
   }
 
   /** Number of buckets needed for a value of at most MAX_VALUE; at least 1. */
-  bucketsFor(value: number): number {
+  countBucketsNeeded(value: number): number {
     return Math.max(1, bitLength(value) - this.unitMagnitude - this.subBucketHalfMagnitude);
   }
 
   /** The number of cells needed for a value, rounded up to complete buckets. */
-  cellsFor(value: number): number {
-    return (this.bucketsFor(value) + 1) << this.subBucketHalfMagnitude;
+  countCellsNeeded(value: number): number {
+    return (this.countBucketsNeeded(value) + 1) << this.subBucketHalfMagnitude;
   }
 
   #bucketAt(index: number): number {

@@ -8,7 +8,7 @@
 // Without a filter, all intervals are included regardless of their tag, as in HdrHistogram, so an
 // interval logged under two tags counts twice. Each tag is also summarised separately.
 
-import type { LogFigures, LogSummary } from "../model/hlog.ts";
+import type { LogStatistics, LogSummary } from "../model/hlog.ts";
 import { Histogram } from "./histogram.ts";
 import { IntervalLogReader, type LogFilter } from "./interval-log.ts";
 
@@ -16,12 +16,12 @@ const MERGED_DIGITS = 3;
 
 class Merger {
   #intervals = 0;
-  #merged = newMerged(MERGED_DIGITS);
+  #merged = createMergeTarget(MERGED_DIGITS);
 
   add(histogram: Histogram, intervals = 1): void {
     if (histogram.significantDigits > this.#merged.significantDigits) {
       const coarser = this.#merged;
-      this.#merged = newMerged(histogram.significantDigits);
+      this.#merged = createMergeTarget(histogram.significantDigits);
       this.#merged.add(coarser);
     }
     this.#merged.add(histogram);
@@ -32,14 +32,14 @@ class Merger {
     this.add(other.#merged, other.#intervals);
   }
 
-  figures(): LogFigures {
+  summarize(): LogStatistics {
     const [p50, p99, p999] = this.#merged.valuesAtPercentiles([50, 99, 99.9]);
     const { totalCount, max, mean } = this.#merged;
     return { intervals: this.#intervals, totalCount, p50: p50!, p99: p99!, p999: p999!, max, mean };
   }
 }
 
-function newMerged(significantDigits: number): Histogram {
+function createMergeTarget(significantDigits: number): Histogram {
   return new Histogram({ highestTrackableValue: 2, significantDigits });
 }
 
@@ -57,13 +57,13 @@ export function summarizeLog(text: string, filter: LogFilter = {}): LogSummary {
     if (merger === undefined) byTag.set(tag, (merger = new Merger()));
     merger.add(histogram);
   }
-  const whole = new Merger();
-  for (const merger of byTag.values()) whole.addMerger(merger);
+  const total = new Merger();
+  for (const merger of byTag.values()) total.addMerger(merger);
   return {
     startTimeSeconds: reader.startTimeSeconds,
     unit: reader.unit,
-    ...whole.figures(),
+    ...total.summarize(),
     ...(reader.beforeStart === 0 ? {} : { beforeStart: reader.beforeStart }),
-    tags: [...byTag].map(([tag, merger]) => ({ tag, ...merger.figures() })),
+    tags: [...byTag].map(([tag, merger]) => ({ tag, ...merger.summarize() })),
   };
 }

@@ -22,7 +22,7 @@ function checkTicks(ticks: number): void {
 }
 
 /** The next level: each halving of the distance to 100 has the same number of ticks. */
-function nextLevel(level: number, ticksPerHalfDistance: number): number {
+function computeNextLevel(level: number, ticksPerHalfDistance: number): number {
   const halvings = Math.trunc(Math.log(100 / (100 - level)) / Math.log(2)) + 1;
   return level + 100 / (ticksPerHalfDistance * 2 ** halvings);
 }
@@ -34,7 +34,7 @@ function nextLevel(level: number, ticksPerHalfDistance: number): number {
  *
  * @param ticksPerHalfDistance a positive integer; HdrHistogram's default is 5.
  */
-export function* percentileSteps(
+export function* iteratePercentiles(
   histogram: Histogram,
   ticksPerHalfDistance = 5,
 ): Generator<PercentileStep, void, undefined> {
@@ -49,7 +49,7 @@ export function* percentileSteps(
     const reached = (100 * totalCount) / total;
     while (level < 100 && reached >= level) {
       yield { value: histogram.layout.highestAt(index), percentile: level, totalCount };
-      const next = nextLevel(level, ticksPerHalfDistance);
+      const next = computeNextLevel(level, ticksPerHalfDistance);
       // With more than 2^52 values, a tick is below the precision of a double, so skip to 100.
       level = next > level ? next : 100;
       if (totalCount === total) break;
@@ -73,7 +73,10 @@ export interface QuantilePoint {
  *
  * @param ticksPerHalfDistance a positive integer.
  */
-export function quantileCurve(histogram: Histogram, ticksPerHalfDistance = 4): QuantilePoint[] {
+export function computeQuantileCurve(
+  histogram: Histogram,
+  ticksPerHalfDistance = 4,
+): QuantilePoint[] {
   checkTicks(ticksPerHalfDistance);
   const total = histogram.totalCount;
   if (total === 0) return [];

@@ -16,15 +16,15 @@ export const SPEED_METRICS = ["opsPerSec", "p99", "p50", "mean", "p95", "p999", 
 export const FAILED_OPERATIONS = ["none", "left out", "unknown", "counted"] as const;
 export type FailedOperations = (typeof FAILED_OPERATIONS)[number];
 
-const texts = z.record(z.string(), z.string());
+const stringRecord = z.record(z.string(), z.string());
 export const baselineSchema = z.object({
   kind: z.literal(BASELINE_KIND),
   baselineVersion: z.literal(BASELINE_VERSION),
   title: z.string(),
   startedAt: z.string(),
   commit: z.string().optional(),
-  machine: texts,
-  configuration: texts,
+  machine: stringRecord,
+  configuration: stringRecord,
   gate: z.array(z.string()).optional(),
   latencyUnit: z.string(),
   leftOut: z.array(z.string()).default([]),

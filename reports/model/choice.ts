@@ -13,7 +13,7 @@ export const pairSchema = z.object({
 });
 
 /** How much more measurement would probably resolve an inconclusive comparison. */
-export const neededSchema = z.object({
+export const trialsNeededSchema = z.object({
   /** The number of trials of each engine; 100 means 100 or more. */
   startsNeeded: z.int().positive().optional(),
   /** The value of `--seconds` that gives this many trials, if known. */
@@ -25,13 +25,13 @@ const inconclusiveSchema = z.object({
   ahead: z.string(),
   behind: z.string(),
   ...pairSchema.pick({ ratio: true, ciPercent: true }).shape,
-  ...neededSchema.shape,
+  ...trialsNeededSchema.shape,
 });
 
-const names = z.tuple([z.string(), z.string()]);
+const enginePairSchema = z.tuple([z.string(), z.string()]);
 
 /** Whether an engine meets one of the user's requirements (`--need`), which is stored in `wish`. */
-const judgedWishSchema = z.object({
+const evaluatedRequirementSchema = z.object({
   wish: z.string(),
   /** `kept` if the entire confidence interval is within the limit, `broken` if none of it is. */
   verdict: z.enum(["kept", "broken", "undecided"]),
@@ -41,7 +41,7 @@ const judgedWishSchema = z.object({
   range: z.string().optional(),
   /** Why the rows may not be used for this metric. */
   problem: z.string().optional(),
-  ...neededSchema.shape,
+  ...trialsNeededSchema.shape,
 });
 
 export const choiceRowSchema = z.object({
@@ -83,7 +83,7 @@ export const choiceRowSchema = z.object({
   compactionLeftBytes: z.number().positive().optional(),
   /** The user's requirements that the engine conclusively fails. `wishes` evaluates all of them. */
   misses: z.array(z.string()).optional(),
-  wishes: z.array(judgedWishSchema).optional(),
+  wishes: z.array(evaluatedRequirementSchema).optional(),
   /** Why the engine did not complete the measurement. */
   failure: z.string().optional(),
 });
@@ -99,7 +99,7 @@ const pointSchema = z.object({
   deviceBytesRead: z.number().optional(),
 });
 
-const range = z.tuple([z.number(), z.number()]).optional();
+const optionalRangeSchema = z.tuple([z.number(), z.number()]).optional();
 
 const growthSchema = z.object({
   /** The two data sizes that were measured. */
@@ -115,7 +115,11 @@ const growthSchema = z.object({
        * not measurable unless the lower bound is above 0. Absent in results from earlier releases.
        */
       rangePerGiB: z
-        .object({ peakMemoryBytes: range, diskBytes: range, reopenMs: range })
+        .object({
+          peakMemoryBytes: optionalRangeSchema,
+          diskBytes: optionalRangeSchema,
+          reopenMs: optionalRangeSchema,
+        })
         .optional(),
     }),
   ),
@@ -142,9 +146,9 @@ export const choiceSchema = z.object({
   /** Pairs whose order is known. */
   pairs: z.array(pairSchema),
   /** Pairs whose difference is too small to matter. */
-  equal: z.array(names),
+  equal: z.array(enginePairSchema),
   /** Pairs whose order is inconclusive; more trials may resolve it. */
-  undecided: z.array(names),
+  undecided: z.array(enginePairSchema),
   /** The `undecided` pairs with their ratios; absent if `method` is 1. */
   inconclusive: z.array(inconclusiveSchema).optional(),
   /** The version of the method that ordered the pairs; absent for version 1. */
@@ -165,9 +169,9 @@ export const choiceSchema = z.object({
 
 export type OrderedPair = z.infer<typeof pairSchema>;
 export type InconclusivePair = z.infer<typeof inconclusiveSchema>;
-export type StartsNeeded = z.infer<typeof neededSchema>;
+export type TrialsNeeded = z.infer<typeof trialsNeededSchema>;
 export type ChoiceRow = z.infer<typeof choiceRowSchema>;
-export type JudgedWish = z.infer<typeof judgedWishSchema>;
+export type EvaluatedRequirement = z.infer<typeof evaluatedRequirementSchema>;
 export type CurvePoint = z.infer<typeof pointSchema>;
 export type Growth = z.infer<typeof growthSchema>;
 export type Scale = z.infer<typeof scaleSchema>;

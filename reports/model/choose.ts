@@ -1,7 +1,13 @@
 // The output of `choose --json`: which engine to use or, with `--try`, which settings.
 
 import { z } from "zod";
-import { choiceRowSchema, choiceSchema, neededSchema, pairSchema, scaleSchema } from "./choice.ts";
+import {
+  choiceRowSchema,
+  choiceSchema,
+  pairSchema,
+  scaleSchema,
+  trialsNeededSchema,
+} from "./choice.ts";
 import { settingValuesSchema } from "./engine-settings.ts";
 import { factorsSchema } from "./result.ts";
 
@@ -9,7 +15,7 @@ import { factorsSchema } from "./result.ts";
 const gainSchema = z.object({
   verdict: z.enum(["better", "worse", "equivalent", "inconclusive"]),
   ...pairSchema.pick({ ratio: true, ciPercent: true }).shape,
-  ...neededSchema.shape,
+  ...trialsNeededSchema.shape,
 });
 
 /** Settings that were measured side by side with the defaults. */

@@ -40,7 +40,7 @@ export const claimSchema = caseSchema.extend({
 
 export type ClaimVerdict = (typeof CLAIM_VERDICTS)[number];
 export type ClaimCase = z.infer<typeof caseSchema>;
-export type JudgedClaim = z.infer<typeof claimSchema>;
+export type EvaluatedClaim = z.infer<typeof claimSchema>;
 
 /** Represents an infinite ratio, because JSON cannot encode Infinity. */
 export const UNBOUNDED = 1e300;

@@ -56,7 +56,12 @@ export const linearizableSchema = z.object({
 });
 
 /** The read consistency guarantee that a store claims in its documentation. */
-export const PROMISES = ["linearizable", "fresh", "fresh until failover", "eventual"] as const;
+export const CONSISTENCY_GUARANTEES = [
+  "linearizable",
+  "fresh",
+  "fresh until failover",
+  "eventual",
+] as const;
 
 /** The staleness of reads. It is measured when each value identifies the write that produced it. */
 export const stalenessSchema = z.object({
@@ -124,7 +129,7 @@ export const stalenessSchema = z.object({
    * real-time order. `fresh`: reads see all acknowledged writes. `fresh until failover`: the same,
    * until another server takes over. `eventual`: reads may be stale.
    */
-  promise: z.enum(PROMISES).optional(),
+  promise: z.enum(CONSISTENCY_GUARANTEES).optional(),
   /**
    * Set if the store guarantees that no fault loses an acknowledged write, even if reads are stale.
    */

@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 
-const textsSchema = z.array(z.string()).readonly();
+const stringListSchema = z.array(z.string()).readonly();
 
 /** A running node process. */
 export const startedNodeSchema = z.object({
@@ -45,15 +45,15 @@ export const clusterStatusSchema = z.object({
     )
     .readonly(),
   /** What the ring change is waiting for. */
-  waitsFor: textsSchema,
+  waitsFor: stringListSchema,
   openRequests: z.int(),
   pendingHints: z.int(),
   storedBytes: z.number(),
   /** Keyspaces that the node is still rebuilding. */
-  lacking: textsSchema,
+  lacking: stringListSchema,
   /** Peers to which the node has no connection. */
-  unreached: textsSchema,
-  compactionFailures: textsSchema,
+  unreached: stringListSchema,
+  compactionFailures: stringListSchema,
 });
 
 /** The output of `cluster join`, `cluster leave` and `cluster replace`. */
@@ -62,18 +62,22 @@ export const ringChangeSchema = z.object({
   moved: z.number(),
   /** The smallest fraction that must move for ownership to be proportional to node capacity. */
   ideal: z.number(),
-  warnings: textsSchema,
+  warnings: stringListSchema,
 });
 
 /** One line of `scan` output. Multiple values are siblings (concurrent versions). */
-export const scanEntrySchema = z.object({ key: z.string(), values: textsSchema });
+export const scanEntrySchema = z.object({ key: z.string(), values: stringListSchema });
 
 /** The output of `get`, and of `put` and `delete`, which read the key back after the write. */
 export const keyValueSchema = scanEntrySchema.extend({
   /** The causal context. Pass it as `--context` to overwrite these values. */
   context: z.string().nullable(),
   /** The replicas and fallback nodes that answered, and their data centres. */
-  answeredBy: z.object({ primaries: textsSchema, fallbacks: textsSchema, dcs: textsSchema }),
+  answeredBy: z.object({
+    primaries: stringListSchema,
+    fallbacks: stringListSchema,
+    dcs: stringListSchema,
+  }),
 });
 
 export const startedAgentSchema = z.object({ address: z.string(), pid: z.int() });
@@ -81,7 +85,7 @@ export const startedAgentSchema = z.object({ address: z.string(), pid: z.int() }
 export const startedStoreSchema = z.object({
   /** The value for `--store`. */
   address: z.string(),
-  servers: textsSchema,
+  servers: stringListSchema,
 });
 
 export type StartedNode = z.infer<typeof startedNodeSchema>;

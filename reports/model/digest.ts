@@ -4,10 +4,10 @@
 import { createHash } from "node:crypto";
 
 /** Returns the SHA-256 hash of a value's JSON, independent of the order of its properties. */
-export function digestOf(value: unknown): string {
-  const text = JSON.stringify(value, (_name, each) => {
-    if (!isRecord(each)) return each;
-    return Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1)));
+export function hashJsonValue(value: unknown): string {
+  const text = JSON.stringify(value, (_name, member) => {
+    if (!isRecord(member)) return member;
+    return Object.fromEntries(Object.entries(member).sort(([a], [b]) => (a < b ? -1 : 1)));
   });
   return createHash("sha256").update(text).digest("hex");
 }
@@ -16,7 +16,7 @@ export function digestOf(value: unknown): string {
  * Rounds non-integers to five significant digits, which is more than any measurement has. Counts
  * and sizes are integers and stay exact.
  */
-export function rounded(value: unknown): unknown {
+export function roundMeasurement(value: unknown): unknown {
   return typeof value === "number" && !Number.isInteger(value) ? +value.toPrecision(5) : value;
 }
 

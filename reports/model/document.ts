@@ -42,7 +42,7 @@ export function parseJson(text: string, source: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {
-    const reason = oneLine(error instanceof Error ? error.message : String(error));
+    const reason = toShortLine(error instanceof Error ? error.message : String(error));
     throw new ReportError("REPORT_JSON", `${source} is not JSON: ${reason}`, undefined, error);
   }
 }
@@ -54,13 +54,13 @@ export function checkVersion(value: unknown, source: string): void {
   const found =
     version === undefined
       ? "has no schemaVersion, so it is not a ringbench result"
-      : `has schemaVersion ${oneLine(JSON.stringify(version))}`;
+      : `has schemaVersion ${toShortLine(JSON.stringify(version))}`;
   const message =
     `${source} ${found}; this release of ringbench reads ` + `version ${RESULT_SCHEMA_VERSION}`;
   throw new ReportError("REPORT_VERSION", message, "schemaVersion");
 }
 
-export function oneLine(text: string): string {
+export function toShortLine(text: string): string {
   const flat = text.replace(/\s+/g, " ").trim();
   return flat.length > 200 ? `${flat.slice(0, 199)}…` : flat;
 }

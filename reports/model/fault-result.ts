@@ -6,9 +6,15 @@ import { FAULT_NAMES } from "./fault-kinds.ts";
 import { checkDocument, environmentSchema, type Result, resultSchema } from "./result.ts";
 
 /** The outcomes that count as incorrect behaviour in any engine. */
-export const LIES = ["wrongValue", "missingKey", "resurrected", "crash", "hang"] as const;
+export const INCORRECT_OUTCOMES = [
+  "wrongValue",
+  "missingKey",
+  "resurrected",
+  "crash",
+  "hang",
+] as const;
 
-const count = z.int().nonnegative();
+const countSchema = z.int().nonnegative();
 const faultRowSchema = z.object({
   engine: z.string(),
   engineVersion: z.string(),
@@ -18,26 +24,26 @@ const faultRowSchema = z.object({
    * `cases` is the number of cases tried. `possible` is the number that exist, and is absent if it
    * is unbounded. Neither includes cases that turned out to change nothing.
    */
-  cases: count,
-  possible: count.optional(),
+  cases: countSchema,
+  possible: countSchema.optional(),
   /** The engine reported an error, or the store failed to open. */
-  detected: count,
+  detected: countSchema,
   /** All data was intact. */
-  recovered: count,
+  recovered: countSchema,
   /**
    * Only the last writes were lost, from the file that was being written when the process ended.
    */
-  prefix: count,
+  prefix: countSchema,
   /** A read returned a stale value, or a value that was never written. */
-  wrongValue: count,
+  wrongValue: countSchema,
   /** A key that should exist was not found. */
-  missingKey: count,
+  missingKey: countSchema,
   /** A deleted key reappeared. */
-  resurrected: count,
+  resurrected: countSchema,
   /** The process crashed. */
-  crash: count,
+  crash: countSchema,
   /** The engine stopped responding. */
-  hang: count,
+  hang: countSchema,
   /** How the cases were generated, why there are none, or why not all were tried. */
   note: z.string().optional(),
   /** The first case with an incorrect outcome, and the command that reproduces it. */
@@ -73,6 +79,6 @@ export function parseDocument(text: string, source: string): Result | FaultResul
     : checkDocument(value, resultSchema, source);
 }
 
-export function liesOf(row: FaultRow): number {
-  return LIES.reduce((sum, name) => sum + row[name], 0);
+export function countIncorrectOutcomes(row: FaultRow): number {
+  return INCORRECT_OUTCOMES.reduce((sum, name) => sum + row[name], 0);
 }

@@ -2,7 +2,7 @@
 
 import { z } from "zod";
 
-const textsSchema = z.record(z.string(), z.string());
+const stringRecordSchema = z.record(z.string(), z.string());
 const verdictSchema = z.enum(["regressed", "improved", "unchanged", "new", "insufficient"]);
 const trendVerdictSchema = verdictSchema.exclude(["new"]);
 
@@ -60,8 +60,8 @@ const trendSchema = z.object({
     z.object({
       name: z.string(),
       unit: z.string(),
-      machine: textsSchema,
-      configuration: textsSchema,
+      machine: stringRecordSchema,
+      configuration: stringRecordSchema,
       conditions: z.array(z.string()).readonly(),
       /**
        * Whether the newest commit has this metric. If not, it does not affect the overall verdict.

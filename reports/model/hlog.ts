@@ -26,5 +26,5 @@ export const logSummarySchema = statisticsSchema.extend({
   tags: z.array(statisticsSchema.extend({ tag: z.string().nullable() })),
 });
 
-export type LogFigures = z.infer<typeof statisticsSchema>;
+export type LogStatistics = z.infer<typeof statisticsSchema>;
 export type LogSummary = z.infer<typeof logSummarySchema>;

@@ -47,5 +47,5 @@ export const publishSchema = z.union([
   z.object({ results: z.array(checkedSchema) }),
 ]);
 
-export type Checked = z.infer<typeof checkedSchema>;
+export type CheckedResultFile = z.infer<typeof checkedSchema>;
 export type PublishDocument = z.infer<typeof publishSchema>;

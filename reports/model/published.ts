@@ -8,7 +8,7 @@
 //  3. The checksum covers everything else. It detects a change, but does not identify its author.
 
 import { z } from "zod";
-import { digestOf, isRecord, rounded } from "./digest.ts";
+import { hashJsonValue, isRecord, roundMeasurement } from "./digest.ts";
 import { checkVersion, parseJson, ReportError } from "./document.ts";
 import { checkDocument, type Result, type Row, resultSchema } from "./result.ts";
 
@@ -42,7 +42,7 @@ export interface Published {
 }
 
 /** Returns the times at which an experiment was resumed, oldest first. */
-export function resumeTimes({ startedAt, sessions = [] }: Result): string[] {
+export function listResumeTimes({ startedAt, sessions = [] }: Result): string[] {
   return sessions.map((session) => session.startedAt).filter((time) => time !== startedAt);
 }
 
@@ -56,9 +56,9 @@ export function parsePublished(text: string, source: string): Published {
   checkVersion(document, source);
   const { sha256, ...sealed } = checkDocument(document, fileSchema, source);
   const { published: publisher, columns, rowCount, ...others } = sealed;
-  const rows = rowsOf(columns, rowCount, source);
+  const rows = columnsToRows(columns, rowCount, source);
   const result = checkDocument({ ...others, rows }, resultSchema, source);
-  return { result, publisher, isSealed: digestOf(sealed) === sha256 };
+  return { result, publisher, isSealed: hashJsonValue(sealed) === sha256 };
 }
 
 /** Parses a result in either its full or its published form. Throws like `parsePublished`. */
@@ -73,22 +73,22 @@ export function parseAnyResult(text: string, source: string): Result {
 type Columns = z.infer<typeof fileSchema>["columns"];
 type Fields = Record<string, unknown>;
 
-export function columnsOf(rows: readonly Row[]): Columns {
+export function rowsToColumns(rows: readonly Row[]): Columns {
   const columns = new Map<string, unknown[]>();
-  const add = (fields: Fields, prefix: string, at: number): void => {
+  const add = (fields: Fields, prefix: string, rowIndex: number): void => {
     for (const [name, value] of Object.entries(fields)) {
       const path = prefix + name.replaceAll("~", "~0").replaceAll("/", "~1");
-      if (isRecord(value)) add(value, `${path}/`, at);
+      if (isRecord(value)) add(value, `${path}/`, rowIndex);
       else if (value !== undefined) {
         if (!columns.has(path)) columns.set(path, new Array(rows.length).fill(null));
         // Settings are not rounded, because they are compared exactly.
-        columns.get(path)![at] = SETTINGS.test(path) ? value : rounded(value);
+        columns.get(path)![rowIndex] = SETTING_PATH.test(path) ? value : roundMeasurement(value);
       }
     }
   };
-  for (const [at, { intervals: _, perOperation, ...row }] of rows.entries()) {
-    const byName = perOperation.map(({ operation, ...figures }) => [operation, figures]);
-    add({ ...row, perOperation: Object.fromEntries(byName) }, "", at);
+  for (const [rowIndex, { intervals: _, perOperation, ...row }] of rows.entries()) {
+    const byName = perOperation.map(({ operation, ...metrics }) => [operation, metrics]);
+    add({ ...row, perOperation: Object.fromEntries(byName) }, "", rowIndex);
   }
   return Object.fromEntries(
     [...columns].map(([path, values]) => {
@@ -99,9 +99,9 @@ export function columnsOf(rows: readonly Row[]): Columns {
   );
 }
 
-const SETTINGS = /^(?:factors|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
+const SETTING_PATH = /^(?:factors|conditions|engineSettings|cluster|loop\/(?!latenessNs))/;
 
-function rowsOf(columns: Columns, count: number, source: string): Fields[] {
+function columnsToRows(columns: Columns, count: number, source: string): Fields[] {
   const rows: Fields[] = Array.from({ length: count }, () => ({}));
   for (const [path, column] of Object.entries(columns)) {
     const names = path.split("/").map((name) => name.replaceAll("~1", "/").replaceAll("~0", "~"));
@@ -111,21 +111,21 @@ function rowsOf(columns: Columns, count: number, source: string): Fields[] {
         `${source}: column ${path} has an invalid name or ` + `does not have ${count} rows`;
       throw new ReportError("REPORT_SCHEMA", message, path);
     }
-    for (const [at, row] of rows.entries()) {
-      const value = Array.isArray(column) ? column[at] : column.all;
-      if (value !== null) names.reduce(fieldsIn, row)[last] = value;
+    for (const [rowIndex, row] of rows.entries()) {
+      const value = Array.isArray(column) ? column[rowIndex] : column.all;
+      if (value !== null) names.reduce(getOrCreateObject, row)[last] = value;
     }
   }
   return rows.map(({ perOperation, ...row }) => {
     const operations = Object.entries(isRecord(perOperation) ? perOperation : {});
-    const listed = operations.map(([operation, figures]) => {
-      return { operation, returns: {}, ...(figures as object) };
+    const listed = operations.map(([operation, metrics]) => {
+      return { operation, returns: {}, ...(metrics as object) };
     });
     return { stats: {}, ...row, intervals: [], perOperation: listed };
   });
 }
 
-function fieldsIn(fields: Fields, name: string): Fields {
+function getOrCreateObject(fields: Fields, name: string): Fields {
   if (!Object.hasOwn(fields, name) || !isRecord(fields[name])) fields[name] = {};
   return fields[name] as Fields;
 }

@@ -3,19 +3,19 @@
 import { z } from "zod";
 import { answerSchema, costsSchema, factorsSchema } from "./result.ts";
 
-const interval = z.tuple([z.number(), z.number()]);
-const latencies = z.object({
+const intervalSchema = z.tuple([z.number(), z.number()]);
+const latenciesSchema = z.object({
   p50: z.number(),
   p99: z.number(),
   p999: z.number(),
   /** The 95 % confidence interval of the 99th percentile. */
-  p99Interval: interval.optional(),
+  p99Interval: intervalSchema.optional(),
 });
 /**
  * How stale the stale reads were: the time from the first missed write to the start of the read.
  */
-const ages = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
-const losses = z.object({ nodes: z.int(), centres: z.int() });
+const staleDurationsSchema = z.object({ p50: z.number(), p99: z.number(), max: z.number() });
+const failureToleranceSchema = z.object({ nodes: z.int(), centres: z.int() });
 
 const quorumRowSchema = z.object({
   /** Number of replicas per key, over all data centres. */
@@ -35,14 +35,14 @@ const quorumRowSchema = z.object({
   /** The replicas that a read is sent to: `all`, or only `r`. */
   fanout: z.string(),
   opsPerSec: z.number(),
-  readLatencyNs: latencies,
-  writeLatencyNs: latencies,
+  readLatencyNs: latenciesSchema,
+  writeLatencyNs: latenciesSchema,
   /** The fraction of reads that missed a write acknowledged before they began, from 0 to 1. */
   staleReadFraction: z.number(),
   /** The 95 % confidence interval of that fraction. */
-  staleReadInterval: interval,
+  staleReadInterval: intervalSchema,
   /** Absent without stale reads. */
-  staleForMs: ages.optional(),
+  staleForMs: staleDurationsSchema.optional(),
   /**
    * Whether the setting guarantees that every read sees all writes acknowledged before it,
    * whichever replicas reply. If not, the stale read fraction is only an observation.
@@ -53,8 +53,8 @@ const quorumRowSchema = z.object({
     .object({
       of: z.array(z.string()),
       staleReadFraction: z.number(),
-      staleReadInterval: interval,
-      staleForMs: ages.optional(),
+      staleReadInterval: intervalSchema,
+      staleForMs: staleDurationsSchema.optional(),
     })
     .optional(),
   /** Stale reads by data centre of the reader; absent with a single centre. */
@@ -74,11 +74,11 @@ const quorumRowSchema = z.object({
    * How many replicas, or entire data centres, can fail without blocking requests. Present if the
    * quorum was given as consistency levels.
    */
-  survives: losses.optional(),
-  readsSurvive: losses.optional(),
-  writesSurvive: losses.optional(),
+  survives: failureToleranceSchema.optional(),
+  readsSurvive: failureToleranceSchema.optional(),
+  writesSurvive: failureToleranceSchema.optional(),
   /** Replicas, or data centres, that can be destroyed without losing an acknowledged write. */
-  durableAgainst: losses.optional(),
+  durableAgainst: failureToleranceSchema.optional(),
   /**
    * A second run, slowed down to span many round trips. Its staleness is reported if it is worse.
    */

@@ -8,17 +8,17 @@ import { agreementSchema } from "./agreement.ts";
 import { choiceSchema } from "./choice.ts";
 import { claimSchema } from "./claims.ts";
 import {
+  type CONSISTENCY_GUARANTEES,
   clusterSchema,
   type linearizableSchema,
-  type PROMISES,
   stalenessSchema,
 } from "./cluster-row.ts";
 import {
   checkVersion,
-  oneLine,
   parseJson,
   RESULT_SCHEMA_VERSION,
   ReportError,
+  toShortLine,
 } from "./document.ts";
 
 /** The settings that were varied, by name, with their values. */
@@ -465,7 +465,7 @@ export type RowSample = z.infer<typeof sampleSchema>;
 export type Loop = z.infer<typeof loopSchema>;
 export type ClusterSettings = z.infer<typeof clusterSchema>;
 export type Linearizable = z.infer<typeof linearizableSchema>;
-export type StorePromise = (typeof PROMISES)[number];
+export type StorePromise = (typeof CONSISTENCY_GUARANTEES)[number];
 export type Staleness = z.infer<typeof stalenessSchema>;
 export type RowFault = z.infer<typeof faultSchema>;
 export type Row = z.infer<typeof rowSchema>;
@@ -489,10 +489,10 @@ export function checkDocument<T>(value: unknown, schema: z.ZodType<T>, source: s
   const checked = schema.safeParse(value);
   if (!checked.success) {
     const issue = checked.error.issues[0];
-    const field = fieldPath(issue?.path ?? []);
-    const others = checked.error.issues.length - 1;
-    const more = others > 0 ? ` (and ${others} more)` : "";
-    const message = oneLine(issue?.message ?? "not a valid result");
+    const field = formatFieldPath(issue?.path ?? []);
+    const otherIssueCount = checked.error.issues.length - 1;
+    const more = otherIssueCount > 0 ? ` (and ${otherIssueCount} more)` : "";
+    const message = toShortLine(issue?.message ?? "not a valid result");
     throw new ReportError("REPORT_SCHEMA", `${source}: ${field}: ${message}${more}`, field);
   }
   // The schemas do not transform values, so return the original, which keeps any unknown fields.
@@ -506,7 +506,7 @@ export function resultJsonSchema(): Record<string, unknown> {
   return { title: "A ringbench result", ...schema };
 }
 
-function fieldPath(path: readonly PropertyKey[]): string {
+function formatFieldPath(path: readonly PropertyKey[]): string {
   let text = "";
   for (const part of path) {
     if (typeof part === "number") text += `[${part}]`;

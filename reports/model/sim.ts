@@ -33,9 +33,9 @@ const violationSchema = z.object({
 const guaranteeSchema = z.object({ checked: z.int(), violated: z.int(), rate: z.number() });
 
 /** Counts and rates that a scenario defines, possibly nested; undefined values are omitted. */
-type Figure = number | { readonly [name: string]: Figure } | undefined;
-const figureSchema: z.ZodType<Figure> = z.lazy(() =>
-  z.union([z.number(), z.record(z.string(), figureSchema)]),
+type ScenarioMetric = number | { readonly [name: string]: ScenarioMetric } | undefined;
+const scenarioMetricSchema: z.ZodType<ScenarioMetric> = z.lazy(() =>
+  z.union([z.number(), z.record(z.string(), scenarioMetricSchema)]),
 );
 
 export const simSchema = z.object({
@@ -87,7 +87,7 @@ export const simSchema = z.object({
       /** The part of `realSeconds` spent running and checking seeds, excluding shrinking. */
       runSeconds: z.number(),
     })
-    .catchall(figureSchema),
+    .catchall(scenarioMetricSchema),
   /** Whether the command was interrupted before it had run all seeds. */
   partial: z.boolean(),
 });

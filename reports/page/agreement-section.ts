@@ -1,7 +1,7 @@
 // Renders the section that compares a reproduction with the original result: each pair of entries
 // with its ratio in both.
 
-import { describeAgreement, formatPairCells, PAIR_HEAD } from "../analysis/agreement.ts";
+import { describeAgreement, formatPairCells, PAIR_COLUMNS } from "../analysis/agreement.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
@@ -13,7 +13,7 @@ export function renderAgreement({ agreement }: Result): Markup | undefined {
     return html`<tr>${formatPairCells(pair).map((text) => html`<td class="t">${text}</td>`)}</tr>`;
   });
   const table = html`<div class="scroll" tabindex="0"><table>
-<thead><tr>${PAIR_HEAD.map((text) => html`<th>${text}</th>`)}</tr></thead>
+<thead><tr>${PAIR_COLUMNS.map((text) => html`<th>${text}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div>`;
   return html`<section><h2>Compared with the original</h2><p>${conclusion}</p>
 ${rows.length > 0 ? table : ""}

@@ -8,16 +8,20 @@
 //  3. The marks (best, led, as fast, undecided) are text, so nothing depends on colour. They come
 //     from the result's stored choice if it has one, and otherwise from the verdict over the runs.
 
-import { type ChoiceFigure, figuresIn, isInQuestion } from "../analysis/choice-metrics.ts";
-import { costFigures } from "../analysis/costs.ts";
+import {
+  type ChoiceColumn,
+  hasRequirementOnColumn,
+  listChoiceColumns,
+} from "../analysis/choice-metrics.ts";
+import { computeCostMetrics } from "../analysis/costs.ts";
 import {
   type ComparisonSet,
+  computeSpread,
   type Group,
   measuresHarness,
   type Subject,
-  spread,
 } from "../analysis/groups.ts";
-import { measuredOperations, rateOf } from "../analysis/latencies.ts";
+import { countMeasuredOperations, getRowRate } from "../analysis/latencies.ts";
 import {
   METRICS,
   type Metric,
@@ -28,26 +32,26 @@ import {
 import { findGroupProblem, SPEED_METRICS } from "../analysis/problems.ts";
 import {
   chooseRankingMetric,
+  formatOverallVerdict,
   listContenders,
-  overallVerdict,
-  rankingFigure,
   type SetVerdict,
+  summarizeRankingMetric,
 } from "../analysis/verdict.ts";
 import type { Choice, ChoiceRow } from "../model/choice.ts";
 import type { Result, Row } from "../model/result.ts";
 import {
-  answerNotes,
-  choiceReasons,
-  choicesAnswer,
-  isOpen,
-  labelOf,
-  rivalsOf,
+  findRivalEngines,
+  formatEngineLabel,
+  listChoiceReasons,
+  listRecommendationNotes,
+  mayMeetRequirements,
+  summariseChoices,
 } from "../text/choice-sentences.ts";
 import { ABSENT, formatNanoseconds, formatRate } from "../text/format.ts";
-import { chartFigure } from "./chart-figure.ts";
+import { renderChart } from "./chart-markup.ts";
 import type { Bar, BarChart, ChartProblem } from "./chart-spec.ts";
-import { html, type Markup, subjectName } from "./markup.ts";
-import { problemNote } from "./problem-note.ts";
+import { html, type Markup, renderSubjectName } from "./markup.ts";
+import { renderProblemNote } from "./problem-note.ts";
 
 const MARKS = {
   best: "the fastest",
@@ -60,7 +64,7 @@ const MARKS = {
 type Mark = keyof typeof MARKS;
 
 /** The result of one engine in one workload. */
-interface Place {
+interface EngineEntry {
   readonly engine: string;
   readonly mark?: Mark | undefined;
   readonly isHarness?: boolean;
@@ -80,7 +84,7 @@ interface Workload {
   readonly title: string;
   /** The measurements of the workload; absent if every engine failed. */
   readonly set: ComparisonSet | undefined;
-  readonly places: readonly Place[];
+  readonly entries: readonly EngineEntry[];
 }
 
 /** The content of the top section, whether or not the result has stored choices. */
@@ -93,7 +97,7 @@ interface Answer {
 }
 
 /** Returns the stored engine recommendation for a set's workload, if there is one. */
-export function choiceOf(result: Result, { benchmark }: ComparisonSet): Choice | undefined {
+export function findChoiceForSet(result: Result, { benchmark }: ComparisonSet): Choice | undefined {
   const choices = result.choices ?? {};
   return Object.hasOwn(choices, benchmark) ? choices[benchmark] : undefined;
 }
@@ -106,85 +110,97 @@ interface ClusterAnswer {
   readonly table: Markup;
 }
 
-export function answerSection(
+export function renderAnswerSection(
   results: readonly Result[],
   verdicts: readonly SetVerdict[],
   subjects: readonly Subject[],
   clusters?: ClusterAnswer,
 ): { readonly markup: Markup; readonly charts: readonly BarChart[] } {
-  const { text, notes, reasons, workloads } = answerOf(results, verdicts, clusters?.text);
-  const alone = workloads.length === 1 && clusters === undefined ? workloads[0] : undefined;
-  const bars = alone && barsOf(alone, subjects);
-  const table = alone ? askedTable(alone, subjects, bars) : workloadTable(workloads, subjects);
+  const { text, notes, reasons, workloads } = buildAnswer(results, verdicts, clusters?.text);
+  const onlyWorkload = workloads.length === 1 && clusters === undefined ? workloads[0] : undefined;
+  const bars = onlyWorkload && createRankingChart(onlyWorkload, subjects);
+  const table = onlyWorkload
+    ? renderKeyMetrics(onlyWorkload, subjects, bars)
+    : renderWorkloadTable(workloads, subjects);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
-  const markup = html`<div class="verdict" id="verdict"><p class="answer">${unbroken(text)}</p>
+  const markup = html`<div class="verdict" id="verdict"><p class="answer">${preventFlagBreaks(text)}</p>
 ${notes.map((note) => html`<p>${note}</p>`)}
-${clusters?.table ?? html`${table}${legend(workloads)}`}
+${clusters?.table ?? html`${table}${renderLegend(workloads)}`}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
-${alone && otherFigures(alone, subjects)}</div>`;
+${onlyWorkload && renderOtherMetrics(onlyWorkload, subjects)}</div>`;
   return { markup, charts: bars === undefined ? [] : [bars] };
 }
 
 /** Keeps each flag on one line, because a browser may break a line after a hyphen. */
-function unbroken(text: string): (Markup | string)[] {
+function preventFlagBreaks(text: string): (Markup | string)[] {
   const parts = text.split(/(--[\w-]+)/);
   return parts.map((part, i) => (i % 2 === 1 ? html`<span class="flag">${part}</span>` : part));
 }
 
-function answerOf(
+function buildAnswer(
   results: readonly Result[],
   verdicts: readonly SetVerdict[],
-  ofClusters: string | undefined,
+  clusterText: string | undefined,
 ): Answer {
-  const told = results.length === 1 ? results[0]!.answer : undefined;
+  const storedAnswer = results.length === 1 ? results[0]!.answer : undefined;
   // Choices of different results were not measured side by side.
   const choices = new Map(results.length === 1 ? Object.entries(results[0]!.choices ?? {}) : []);
   const chosen = [...choices].map(([title, choice]) => {
     const found = verdicts.find(({ set }) => set.benchmark === title);
-    return { title, set: found?.set, places: placesOfChoice(choice) };
+    return { title, set: found?.set, entries: listChoiceEntries(choice) };
   });
-  if (told !== undefined) {
+  if (storedAnswer !== undefined) {
     // Drop the marks: for settings profiles, only the confirmation stage determines the best one.
-    const workloads = chosen.map(({ places, ...others }) => {
-      return { ...others, places: places.map(({ mark: _, ...place }) => place) };
+    const workloads = chosen.map(({ entries, ...others }) => {
+      return { ...others, entries: entries.map(({ mark: _, ...place }) => place) };
     });
-    return { text: told.text, notes: told.about, reasons: told.others, workloads };
+    return {
+      text: storedAnswer.text,
+      notes: storedAnswer.about,
+      reasons: storedAnswer.others,
+      workloads,
+    };
   }
   if (choices.size === 0) {
-    const workloads = comparable(verdicts).map(workloadOfVerdict);
-    return { text: ofClusters ?? overallVerdict(verdicts), notes: [], reasons: [], workloads };
+    const workloads = selectComparableSets(verdicts).map(verdictToWorkload);
+    return {
+      text: clusterText ?? formatOverallVerdict(verdicts),
+      notes: [],
+      reasons: [],
+      workloads,
+    };
   }
   return {
-    text: choicesAnswer(choices),
-    notes: answerNotes([...choices.values()]),
-    reasons: choices.size === 1 ? [...choices.values()].flatMap(choiceReasons) : [],
+    text: summariseChoices(choices),
+    notes: listRecommendationNotes([...choices.values()]),
+    reasons: choices.size === 1 ? [...choices.values()].flatMap(listChoiceReasons) : [],
     workloads: chosen,
   };
 }
 
-function placesOfChoice(choice: Choice): Place[] {
+function listChoiceEntries(choice: Choice): EngineEntry[] {
   const { answer, rows, undecided, harness } = choice;
   const [best = ""] = answer.engines;
-  const first = rivalsOf(choice, best).length === 0 ? "best" : "led";
-  const markOf = (row: ChoiceRow): Mark | undefined => {
+  const first = findRivalEngines(choice, best).length === 0 ? "best" : "led";
+  const chooseMark = (row: ChoiceRow): Mark | undefined => {
     const { engine, misses, failure } = row;
     if (failure !== undefined) return undefined;
     if (misses !== undefined) return "ruled out";
-    if (isOpen(row)) return "undecided";
+    if (mayMeetRequirements(row)) return "undecided";
     if (answer.engines.includes(engine)) return engine === best ? first : "as fast";
     const isRival = undecided.some((pair) => pair.includes(engine) && pair.includes(best));
     return isRival ? "undecided" : undefined;
   };
-  const places = rows.map((row) => {
-    return { engine: row.engine, mark: markOf(row), value: row.opsPerSec, figures: row };
+  const entries = rows.map((row) => {
+    return { engine: row.engine, mark: chooseMark(row), value: row.opsPerSec, figures: row };
   });
-  if (harness === undefined) return places;
+  if (harness === undefined) return entries;
   const { engine, opsPerSec: value } = harness;
-  return [...places, { engine, isHarness: true, value, figures: harness }];
+  return [...entries, { engine, isHarness: true, value, figures: harness }];
 }
 
 /** Returns the sets that share a store with another set, or the first set if none do. */
-function comparable(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
+function selectComparableSets(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
   const stores = ({ set }: SetVerdict) => set.groups.map(({ subject }) => subject);
   const shared = verdicts.filter((verdict) =>
     verdicts.some(
@@ -196,7 +212,7 @@ function comparable(verdicts: readonly SetVerdict[]): readonly SetVerdict[] {
 }
 
 /** Returns the mark of a group that is in first place and unbeaten, otherwise undefined. */
-function markGroup(verdict: SetVerdict, group: Group): Mark | undefined {
+function getGroupMark(verdict: SetVerdict, group: Group): Mark | undefined {
   const contenders = listContenders(verdict);
   if (!contenders.includes(group)) return undefined;
   const rivals = contenders.filter((other) => other !== group);
@@ -205,37 +221,37 @@ function markGroup(verdict: SetVerdict, group: Group): Mark | undefined {
   return verdicts.includes("equivalent") ? "as fast" : "best";
 }
 
-function workloadOfVerdict(verdict: SetVerdict): Workload {
+function verdictToWorkload(verdict: SetVerdict): Workload {
   const { set } = verdict;
-  const places = set.groups.map((group) => {
-    const mark = markGroup(verdict, group);
-    const value = rankingFigure(set, group)?.median;
+  const entries = set.groups.map((group) => {
+    const mark = getGroupMark(verdict, group);
+    const value = summarizeRankingMetric(set, group)?.median;
     const isHarness = measuresHarness(group.subject);
     // As in choices, the rate includes compactions where it ranks the stores.
     const rates = set.open ? {} : { opsPerSec: value };
-    const figures = { ...figuresOf(group), ...rates };
+    const metrics = { ...buildChoiceRow(group), ...rates };
     const problem = findGroupProblem(group, verdict.metric);
-    return { engine: group.subject.name, mark, isHarness, value, figures, group, problem };
+    return { engine: group.subject.name, mark, isHarness, value, figures: metrics, group, problem };
   });
-  return { title: set.title, set, places };
+  return { title: set.title, set, entries };
 }
 
 /** Builds a choice row from the medians of a group's rows, omitting unavailable metrics. */
-function figuresOf({ subject, rows }: Group): ChoiceRow {
-  const median = (read: (row: Row) => number | undefined) => spread(rows.map(read))?.median;
-  const figures = {
-    opsPerSec: median(rateOf),
-    opsPerSecBusy: median(rateOf),
+function buildChoiceRow({ subject, rows }: Group): ChoiceRow {
+  const median = (read: (row: Row) => number | undefined) => computeSpread(rows.map(read))?.median;
+  const metrics = {
+    opsPerSec: median(getRowRate),
+    opsPerSecBusy: median(getRowRate),
     readP99Ns: median((row) => mergeP99([row], "reads")),
     writeP99Ns: median((row) => mergeP99([row], "writes")),
-    peakMemoryBytes: median((row) => costFigures(row).peakAnonymousBytes),
-    cpuNsPerOperation: median((row) => costFigures(row).cpuNsPerOperation),
-    writeAmplification: median((row) => costFigures(row).deviceWriteAmplification),
+    peakMemoryBytes: median((row) => computeCostMetrics(row).peakAnonymousBytes),
+    cpuNsPerOperation: median((row) => computeCostMetrics(row).cpuNsPerOperation),
+    writeAmplification: median((row) => computeCostMetrics(row).deviceWriteAmplification),
     diskBytes: median(({ stats: { diskBytes } }) => {
       return typeof diskBytes === "number" ? diskBytes : undefined;
     }),
   };
-  const known = Object.entries(figures).filter(([, value]) => value !== undefined);
+  const known = Object.entries(metrics).filter(([, value]) => value !== undefined);
   return { engine: subject.name, ...Object.fromEntries(known) };
 }
 
@@ -244,15 +260,15 @@ function figuresOf({ subject, rows }: Group): ChoiceRow {
 /** With more workloads than this, the table is transposed so that it fits. */
 const COLUMNS_MAX = 8;
 
-function workloadTable(workloads: readonly Workload[], subjects: readonly Subject[]): Markup {
-  const engines = enginesOf(workloads, subjects);
-  const figures = workloads.flatMap(({ places }) => places.map((place) => place.figures));
-  const names = engines.map((engine) => nameOf(engine, subjects, figures));
+function renderWorkloadTable(workloads: readonly Workload[], subjects: readonly Subject[]): Markup {
+  const engines = listEngines(workloads, subjects);
+  const metrics = workloads.flatMap(({ entries }) => entries.map((place) => place.figures));
+  const names = engines.map((engine) => renderEngineName(engine, subjects, metrics));
   const titles = workloads.map(({ title, set }) => {
     if (set === undefined) return html`${title}`;
-    return html`<a href="#${set.id}">${title}</a><small>${mixText(set)}</small>`;
+    return html`<a href="#${set.id}">${title}</a><small>${describeOperationMix(set)}</small>`;
   });
-  const cell = (workload: Workload, engine: string) => rateCell(workload, engine, subjects);
+  const cell = (workload: Workload, engine: string) => renderRateCell(workload, engine, subjects);
   const isWide = workloads.length > COLUMNS_MAX;
   const head = (isWide ? names : titles).map((title) => html`<th class="n">${title}</th>`);
   const rows = isWide
@@ -270,37 +286,41 @@ function workloadTable(workloads: readonly Workload[], subjects: readonly Subjec
 }
 
 /** Lists the engines in the order of the page, with the harness last. */
-function enginesOf(workloads: readonly Workload[], subjects: readonly Subject[]): string[] {
-  const all = workloads.flatMap(({ places }) => places.map(({ engine }) => engine));
-  const place = (engine: string) => {
-    const subject = subjectOf(engine, subjects);
+function listEngines(workloads: readonly Workload[], subjects: readonly Subject[]): string[] {
+  const all = workloads.flatMap(({ entries }) => entries.map(({ engine }) => engine));
+  const getSortIndex = (engine: string) => {
+    const subject = findSubject(engine, subjects);
     const isLast = subject === undefined || measuresHarness(subject);
     return isLast ? subjects.length : subjects.indexOf(subject);
   };
-  return [...new Set(all)].sort((a, b) => place(a) - place(b));
+  return [...new Set(all)].sort((a, b) => getSortIndex(a) - getSortIndex(b));
 }
 
-function rateCell({ set, places }: Workload, engine: string, subjects: readonly Subject[]): Markup {
-  const found = places.find((place) => place.engine === engine);
+function renderRateCell(
+  { set, entries }: Workload,
+  engine: string,
+  subjects: readonly Subject[],
+): Markup {
+  const found = entries.find((place) => place.engine === engine);
   if (found?.figures.failure !== undefined) return html`<td>failed</td>`;
   if (found?.value === undefined) return html`<td>${ABSENT}</td>`;
   const text = set?.open ? formatNanoseconds(found.value) : formatRate(found.value);
-  const subject = subjectOf(engine, subjects);
+  const subject = findSubject(engine, subjects);
   // The bars compare stores, so the harness has no bar and does not affect their scale.
-  const stores = places.filter(({ isHarness, problem }) => !isHarness && problem === undefined);
-  const share = found.value / Math.max(...stores.map(({ value = 0 }) => value));
-  const percent = Number.isFinite(share) ? Math.max(1, Math.round(100 * share)) : 1;
+  const stores = entries.filter(({ isHarness, problem }) => !isHarness && problem === undefined);
+  const fraction = found.value / Math.max(...stores.map(({ value = 0 }) => value));
+  const percent = Number.isFinite(fraction) ? Math.max(1, Math.round(100 * fraction)) : 1;
   const bar =
     subject === undefined || found.isHarness === true
       ? undefined
       : html`<span class="share c${subject.slot}" style="width:${percent}%"></span>`;
   const { problem } = found;
   const note = problem && html`<small class="failed">Unusable: ${problem.reason}</small>`;
-  return html`<td>${markOf(found)}${text}${note ?? bar}</td>`;
+  return html`<td>${renderMark(found)}${text}${note ?? bar}</td>`;
 }
 
 /** The display name of each kind of operation. */
-const KINDS: readonly (readonly [operation: string, text: string])[] = [
+const OPERATION_LABELS: readonly (readonly [operation: string, text: string])[] = [
   ["READ", "reads"],
   ["UPDATE", "updates"],
   ["INSERT", "inserts"],
@@ -310,23 +330,25 @@ const KINDS: readonly (readonly [operation: string, text: string])[] = [
 ];
 
 /** Describes the measured mix, such as `95 % reads, 5 % updates`. Other operations are ignored. */
-export function mixText({ groups }: ComparisonSet): string {
+export function describeOperationMix({ groups }: ComparisonSet): string {
   const rows = groups.flatMap((group) => group.rows);
   const counts = new Map<string, number>();
   for (const row of rows) {
-    const of = (name: string) => {
+    const countOperations = (name: string) => {
       return row.perOperation.find(({ operation }) => operation === name)?.count ?? 0;
     };
-    const sum = KINDS.reduce((total, [name]) => total + of(name), 0);
+    const sum = OPERATION_LABELS.reduce((total, [name]) => total + countOperations(name), 0);
     // YCSB counts a read-modify-write also as its read and its update.
-    const twice = sum > measuredOperations(row) * 1.001 + 1 ? of("READ-MODIFY-WRITE") : 0;
-    for (const [name] of KINDS) {
-      const own = of(name) - (name === "READ" || name === "UPDATE" ? twice : 0);
-      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, own));
+    const doubleCounted =
+      sum > countMeasuredOperations(row) * 1.001 + 1 ? countOperations("READ-MODIFY-WRITE") : 0;
+    for (const [name] of OPERATION_LABELS) {
+      const netCount =
+        countOperations(name) - (name === "READ" || name === "UPDATE" ? doubleCounted : 0);
+      counts.set(name, (counts.get(name) ?? 0) + Math.max(0, netCount));
     }
   }
   const all = [...counts.values()].reduce((total, count) => total + count, 0);
-  const shares = KINDS.map(([name, text]) => {
+  const shares = OPERATION_LABELS.map(([name, text]) => {
     return [Math.round((100 * counts.get(name)!) / all), text] as const;
   });
   const used = shares.filter(([share]) => share > 0).sort((a, b) => b[0] - a[0]);
@@ -336,17 +358,24 @@ export function mixText({ groups }: ComparisonSet): string {
 // One workload
 
 /** Charts the ranking metric with its range over the runs; undefined if no store has a value. */
-function barsOf({ set, places }: Workload, subjects: readonly Subject[]): BarChart | undefined {
-  const stores = places.filter(({ isHarness }) => isHarness !== true);
-  const figures = stores.map(({ figures }) => figures);
+function createRankingChart(
+  { set, entries }: Workload,
+  subjects: readonly Subject[],
+): BarChart | undefined {
+  const stores = entries.filter(({ isHarness }) => isHarness !== true);
+  const metrics = stores.map(({ figures: metrics }) => metrics);
   const bars = stores.flatMap(({ engine, value, problem }): Bar[] => {
     if (value === undefined) return [];
-    const subject = subjectOf(engine, subjects);
-    const group = set?.groups.find((each) => each.subject === subject);
-    const { min = value, max = value, count = 1 } = (group && rankingFigure(set!, group)) ?? {};
+    const subject = findSubject(engine, subjects);
+    const group = set?.groups.find((candidate) => candidate.subject === subject);
+    const {
+      min = value,
+      max = value,
+      count = 1,
+    } = (group && summarizeRankingMetric(set!, group)) ?? {};
     const slot = subject?.slot ?? -1;
     const range = { low: Math.min(min, value), high: Math.max(max, value) };
-    const label = shortLabel(engine, subject, figures);
+    const label = formatShortLabel(engine, subject, metrics);
     return [{ label, slot, value, ...range, runs: count, ...(problem && { problem }) }];
   });
   if (bars.length === 0) return undefined;
@@ -367,47 +396,47 @@ function isSettled(set: ComparisonSet | undefined): boolean {
   return set !== undefined && chooseRankingMetric(set) === SETTLED_OPS_PER_SEC;
 }
 
-function askedTable(
+function renderKeyMetrics(
   workload: Workload,
   subjects: readonly Subject[],
   bars: BarChart | undefined,
 ): Markup {
-  const rows = workload.places.map(({ figures }) => figures);
-  const [first, ...others] = figuresIn(rows);
-  const asked = others.filter((figure) => isInQuestion(figure, rows));
+  const rows = workload.entries.map(({ figures: metrics }) => metrics);
+  const [first, ...others] = listChoiceColumns(rows);
+  const required = others.filter((metric) => hasRequirementOnColumn(metric, rows));
   const table = html`<div id="overview">
-${figureTable(workload, subjects, [...(first ? [first] : []), ...asked], SPEED_METRICS)}</div>`;
+${renderMetricTable(workload, subjects, [...(first ? [first] : []), ...required], SPEED_METRICS)}</div>`;
   if (bars === undefined) return table;
   const isRepeated = bars.bars.some(({ runs }) => runs > 1);
   const caption = isRepeated ? "Whiskers show the lowest and the highest run." : "One run each.";
-  return html`<div class="decides">${table}${chartFigure(bars, caption)}</div>`;
+  return html`<div class="decides">${table}${renderChart(bars, caption)}</div>`;
 }
 
-function otherFigures(workload: Workload, subjects: readonly Subject[]): Markup | undefined {
-  const rows = workload.places.map(({ figures }) => figures);
-  const others = figuresIn(rows)
+function renderOtherMetrics(workload: Workload, subjects: readonly Subject[]): Markup | undefined {
+  const rows = workload.entries.map(({ figures: metrics }) => metrics);
+  const others = listChoiceColumns(rows)
     .slice(1)
-    .filter((figure) => !isInQuestion(figure, rows));
-  return others.length === 0 ? undefined : figureTable(workload, subjects, others, METRICS);
+    .filter((metric) => !hasRequirementOnColumn(metric, rows));
+  return others.length === 0 ? undefined : renderMetricTable(workload, subjects, others, METRICS);
 }
 
-function figureTable(
-  { places }: Workload,
+function renderMetricTable(
+  { entries }: Workload,
   subjects: readonly Subject[],
-  shown: readonly ChoiceFigure[],
+  shown: readonly ChoiceColumn[],
   checked: readonly Metric[],
 ): Markup {
-  const all = places.map(({ figures }) => figures);
+  const all = entries.map(({ figures: metrics }) => metrics);
   const head = shown.map(({ title: [first, ...more] }) => {
     return html`<th class="n">${first}${more.map((line) => html`<br>${line}`)}</th>`;
   });
-  const rows = places.map((place) => {
+  const rows = entries.map((place) => {
     const cells = shown.map(({ read, format }) => {
       const value = read(place.figures);
       return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
     });
-    const name = html`<th scope="row">${nameOf(place.engine, subjects, all)} ${markOf(place)}
-${place.group && problemNote(place.group, checked)}</th>`;
+    const name = html`<th scope="row">${renderEngineName(place.engine, subjects, all)} ${renderMark(place)}
+${place.group && renderProblemNote(place.group, checked)}</th>`;
     return html`<tr>${name}${cells}</tr>`;
   });
   return html`<div class="scroll" tabindex="0"><table class="overview figures">
@@ -417,52 +446,52 @@ ${place.group && problemNote(place.group, checked)}</th>`;
 // Shared helpers
 
 /** Finds a subject by its display name, or else by its engine with settings, as choices name it. */
-function subjectOf(engine: string, subjects: readonly Subject[]): Subject | undefined {
+function findSubject(engine: string, subjects: readonly Subject[]): Subject | undefined {
   const named = subjects.find(({ name }) => name === engine);
   return named ?? subjects.find((subject) => subject.engine === engine);
 }
 
-function shortLabel(
+function formatShortLabel(
   engine: string,
   subject: Subject | undefined,
-  figures: readonly ChoiceRow[],
+  metrics: readonly ChoiceRow[],
 ): string {
-  return (subject?.name ?? engine) + labelOf(engine, figures).slice(engine.length);
+  return (subject?.name ?? engine) + formatEngineLabel(engine, metrics).slice(engine.length);
 }
 
-function nameOf(
+function renderEngineName(
   engine: string,
   subjects: readonly Subject[],
-  figures: readonly ChoiceRow[],
+  metrics: readonly ChoiceRow[],
 ): Markup {
-  const subject = subjectOf(engine, subjects);
-  const label = shortLabel(engine, subject, figures);
+  const subject = findSubject(engine, subjects);
+  const label = formatShortLabel(engine, subject, metrics);
   return subject === undefined
     ? html`<span class="subject">${label}</span>`
-    : subjectName({ ...subject, name: label });
+    : renderSubjectName({ ...subject, name: label });
 }
 
-function markOf({ mark }: Place): Markup | undefined {
+function renderMark({ mark }: EngineEntry): Markup | undefined {
   if (mark === undefined) return undefined;
   return html`<span class="mark${mark === "best" ? " best" : ""}">${mark}</span>`;
 }
 
 /** Renders a legend that explains the marks in use and the conditions common to all workloads. */
-function legend(workloads: readonly Workload[]): Markup | undefined {
+function renderLegend(workloads: readonly Workload[]): Markup | undefined {
   const [first] = workloads;
   if (first === undefined) return undefined;
-  const places = workloads.flatMap((workload) => workload.places);
+  const entries = workloads.flatMap((workload) => workload.entries);
   const used = (Object.keys(MARKS) as Mark[]).filter((name) => {
-    return places.some(({ mark }) => mark === name);
+    return entries.some(({ mark }) => mark === name);
   });
   const marks = used.map((name) => html`<b>${name}</b>: ${MARKS[name]}. `);
   const settled = workloads.filter(({ set }) => isSettled(set)).map(({ title }) => title);
   const where = settled.length === workloads.length ? "" : ` in ${settled.join(", ")}`;
   const rate = `Operations/s${settled.length === 0 ? "" : `, compactions included${where}`}`;
-  const figure = workloads.some(({ set }) => set?.open)
+  const metricNote = workloads.some(({ set }) => set?.open)
     ? `${rate}; p99 response time for open-loop workloads. `
     : `${rate}. `;
-  const harness = places.some(({ isHarness }) => isHarness === true)
+  const harness = entries.some(({ isHarness }) => isHarness === true)
     ? "The null engine stores nothing, so it shows the overhead of the harness. "
     : "";
   const conditions = first.set?.conditions;
@@ -471,6 +500,6 @@ function legend(workloads: readonly Workload[]): Markup | undefined {
     conditions === undefined || !isSame
       ? undefined
       : `Measured with ${conditions.replaceAll(" · ", ", ")}.`;
-  return html`<p class="legend-text">${workloads.length > 1 ? figure : undefined}${marks}${harness}
+  return html`<p class="legend-text">${workloads.length > 1 ? metricNote : undefined}${marks}${harness}
 ${measured}</p>`;
 }

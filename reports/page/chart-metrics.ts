@@ -1,11 +1,11 @@
 // Adapts metrics to charts, which have fewer units and show fractions as percentages.
 
-import { type Spread, spread } from "../analysis/groups.ts";
+import { computeSpread, type Spread } from "../analysis/groups.ts";
 import type { Metric, MetricUnit } from "../analysis/metrics.ts";
 import type { Row } from "../model/result.ts";
-import type { FigureUnit } from "./chart-spec.ts";
+import type { ChartUnit } from "./chart-spec.ts";
 
-const CHART_UNITS: Readonly<Record<MetricUnit, FigureUnit>> = {
+const CHART_UNITS: Readonly<Record<MetricUnit, ChartUnit>> = {
   "ops/s": "rate",
   ns: "nanoseconds",
   bytes: "bytes",
@@ -15,7 +15,7 @@ const CHART_UNITS: Readonly<Record<MetricUnit, FigureUnit>> = {
   periods: "count",
 };
 
-export function labelMetric({ title, unit }: Metric): { name: string; unit: FigureUnit } {
+export function getChartLabel({ title, unit }: Metric): { name: string; unit: ChartUnit } {
   return { name: title, unit: CHART_UNITS[unit] };
 }
 
@@ -24,6 +24,8 @@ export function toChartValue({ unit }: Metric, value: number): number {
 }
 
 /** Returns the median and the range of a metric in the unit of its chart. */
-export function spreadForChart(rows: readonly Row[], metric: Metric): Spread | undefined {
-  return spread(rows.flatMap((row) => metric.read(row) ?? []).map((x) => toChartValue(metric, x)));
+export function summarizeForChart(rows: readonly Row[], metric: Metric): Spread | undefined {
+  return computeSpread(
+    rows.flatMap((row) => metric.read(row) ?? []).map((x) => toChartValue(metric, x)),
+  );
 }

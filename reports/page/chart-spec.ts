@@ -71,7 +71,7 @@ export interface Lanes {
 }
 
 /** The unit of a chart axis. `rate` is operations per second. */
-export type FigureUnit = "nanoseconds" | "rate" | "bytes" | "percent" | "times" | "count";
+export type ChartUnit = "nanoseconds" | "rate" | "bytes" | "percent" | "times" | "count";
 
 /** A select box of a chart. */
 export interface ChartChoice {
@@ -89,16 +89,16 @@ export interface LineChart {
   /** Title of the x axis of a `curve`; the default is operations per second. */
   readonly x?: string;
   /** Names of the x values 1, 2, 3, ... of a `curve` whose x axis is not a rate. */
-  readonly places?: readonly string[];
+  readonly xLabels?: readonly string[];
   /** The x axis of a `sweep`, which has a tick at each measured value. */
   readonly xScale?: {
     readonly isLog: boolean;
     readonly ticks: readonly number[];
     readonly texts: readonly string[];
   };
-  readonly y: FigureUnit;
+  readonly y: ChartUnit;
   /** The y unit for each option of the first choice, if the options have different units. */
-  readonly units?: readonly FigureUnit[];
+  readonly units?: readonly ChartUnit[];
   /** For each option of the first choice, the maximum over adjacent charts that share a y range. */
   readonly highest?: readonly number[];
   readonly yLog: boolean;
@@ -127,7 +127,7 @@ export interface BarChart {
   readonly kind: "bars";
   readonly id: string;
   readonly title: string;
-  readonly y: FigureUnit;
+  readonly y: ChartUnit;
   /** Title of the value axis. */
   readonly axis: string;
   readonly bars: readonly Bar[];
@@ -152,7 +152,7 @@ export interface HeatChart {
   readonly choices: readonly ChartChoice[];
   /** One map per option of the choice; a single one without a choice. */
   readonly maps: readonly HeatMap[];
-  readonly bandsADecade: number;
+  readonly bandsPerDecade: number;
   /** Latency bands are logarithmic, and band 0 starts at 1 ns. */
   readonly firstBand: number;
   readonly lastBand: number;
@@ -186,7 +186,7 @@ export interface CompareChart {
   readonly entries: readonly ComparedEntry[];
   readonly metrics: readonly {
     readonly name: string;
-    readonly unit: FigureUnit;
+    readonly unit: ChartUnit;
     readonly better: "higher" | "lower";
   }[];
   /** The number of runs that a verdict needs. */

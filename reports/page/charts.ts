@@ -5,13 +5,17 @@
 //  - charts over time: time-charts.ts.
 
 import { type ComparisonSet, type Group, measuresHarness } from "../analysis/groups.ts";
-import { type LatencyClock, operationNames, operationsHistogram } from "../analysis/latencies.ts";
+import {
+  type LatencyClock,
+  listHistogramOperations,
+  mergeOperationHistograms,
+} from "../analysis/latencies.ts";
 import { type Metric, SETTLED_OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { chooseRankingMetric } from "../analysis/verdict.ts";
 import type { Histogram } from "../hdr/histogram.ts";
-import { quantileCurve } from "../hdr/percentiles.ts";
-import { labelMetric, spreadForChart } from "./chart-metrics.ts";
+import { computeQuantileCurve } from "../hdr/percentiles.ts";
+import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
 import type { Bar, BarChart, ChartSeries, LineChart } from "./chart-spec.ts";
 
 /**
@@ -23,7 +27,7 @@ const PERCENTILE_TICKS: readonly number[] = [50, 90, 99, 99.9, 99.99, 99.999];
 const ALL_OPERATIONS = "All operations";
 
 /** Returns 1/(1-p) for a percentile below 100, without rounding errors: 99.9 -> 1000. */
-function tailPosition(percentile: number): number {
+function toInverseTail(percentile: number): number {
   return Number((100 / (100 - percentile)).toPrecision(8));
 }
 
@@ -31,25 +35,30 @@ function tailPosition(percentile: number): number {
  * Returns the percentile curve as x, y pairs, with y in nanoseconds and at least `floorNs`. In
  * addition to evenly spaced points, it has a point at each tick, so the values at ticks are exact.
  */
-function percentilePoints(histogram: Histogram, floorNs: number, density?: number): number[] {
-  const places = new Map<number, number>();
-  for (const point of quantileCurve(histogram, density)) places.set(point.inverseTail, point.value);
-  const ticks = PERCENTILE_TICKS.filter((tick) => tailPosition(tick) < histogram.totalCount);
+function computePercentilePoints(
+  histogram: Histogram,
+  floorNs: number,
+  density?: number,
+): number[] {
+  const valueByX = new Map<number, number>();
+  for (const point of computeQuantileCurve(histogram, density))
+    valueByX.set(point.inverseTail, point.value);
+  const ticks = PERCENTILE_TICKS.filter((tick) => toInverseTail(tick) < histogram.totalCount);
   const values = histogram.valuesAtPercentiles(ticks);
   ticks.forEach((tick, i) => {
-    places.set(tailPosition(tick), values[i]!);
+    valueByX.set(toInverseTail(tick), values[i]!);
   });
-  const sorted = [...places].sort((a, b) => a[0] - b[0]);
-  return sorted.flatMap(([x, value]) => [significant(x), Math.max(floorNs, value)]);
+  const sorted = [...valueByX].sort((a, b) => a[0] - b[0]);
+  return sorted.flatMap(([x, value]) => [roundForChart(x), Math.max(floorNs, value)]);
 }
 
 /**
  * Creates a bar chart of the metric that ranks the set, or returns undefined if no group has it.
  * The harness is omitted if there are stores, since its bar would dwarf theirs.
  */
-export function barChart(set: ComparisonSet): BarChart | undefined {
+export function createRankingBarChart(set: ComparisonSet): BarChart | undefined {
   const metric = chooseRankingMetric(set);
-  const chart = metricBars(set, metric);
+  const chart = createMetricBarChart(set, metric);
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
   const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
@@ -59,9 +68,9 @@ export function barChart(set: ComparisonSet): BarChart | undefined {
 /**
  * Creates a bar chart of any metric, marking unusable values; undefined if no group has the metric.
  */
-export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undefined {
-  const bars = storesOf(set).flatMap((group): Bar[] => {
-    const values = spreadForChart(group.rows, metric);
+export function createMetricBarChart(set: ComparisonSet, metric: Metric): BarChart | undefined {
+  const bars = listStoreGroups(set).flatMap((group): Bar[] => {
+    const values = summarizeForChart(group.rows, metric);
     if (values === undefined) return [];
     const { name: label, slot } = group.subject;
     const { median: value, min: low, max: high, count: runs } = values;
@@ -69,26 +78,27 @@ export function metricBars(set: ComparisonSet, metric: Metric): BarChart | undef
     return [{ label, slot, value, low, high, runs, ...(problem && { problem }) }];
   });
   if (bars.length === 0) return undefined;
-  const { name, unit } = labelMetric(metric);
+  const { name, unit } = getChartLabel(metric);
   return { kind: "bars", id: `${set.id}-bars`, title: name, y: unit, axis: name, bars };
 }
 
 /** Returns the groups of a set without the harness, unless the harness is the only group. */
-export function storesOf(set: ComparisonSet): readonly Group[] {
+export function listStoreGroups(set: ComparisonSet): readonly Group[] {
   const stores = set.groups.filter((group) => !measuresHarness(group.subject));
   return stores.length > 0 ? stores : set.groups;
 }
 
 /** Creates the latency percentile chart, or returns undefined if no group recorded histograms. */
-export function percentileChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
-  const names = operationNames(set.groups.flatMap((group) => group.rows));
+export function createPercentileChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
+  const names = listHistogramOperations(set.groups.flatMap((group) => group.rows));
   const series: ChartSeries[] = [];
   const views: Record<string, number[]> = {};
   const options: string[] = [];
   for (const name of names.length > 1 ? [undefined, ...names] : names) {
     const shown: number[] = [];
     for (const group of set.groups) {
-      for (const line of percentileSeries(group, name, floorNs)) shown.push(series.push(line) - 1);
+      for (const line of createPercentileSeries(group, name, floorNs))
+        shown.push(series.push(line) - 1);
     }
     if (shown.length === 0) continue;
     views[String(options.length)] = shown;
@@ -109,30 +119,30 @@ export function percentileChart(set: ComparisonSet, floorNs: number): LineChart 
 }
 
 /** Returns a group's coarse percentile curve over all operations; empty if nothing was recorded. */
-export function percentileLine(group: Group, floorNs: number): ChartSeries {
+export function createPercentileLine(group: Group, floorNs: number): ChartSeries {
   const { name: label, slot } = group.subject;
-  const [line] = percentileSeries(group, undefined, floorNs, 2);
+  const [line] = createPercentileSeries(group, undefined, floorNs, 2);
   return line ?? { label, slot, dash: "solid", points: [] };
 }
 
 /** @param density number of points for each halving of the distance to 100 %. */
-function percentileSeries(
+function createPercentileSeries(
   group: Group,
   operation: string | undefined,
   floorNs: number,
   density?: number,
 ): ChartSeries[] {
-  const response = operationsHistogram(group.rows, "response", operation);
-  const service = operationsHistogram(group.rows, "service", operation);
-  const both = response !== undefined && service !== undefined;
+  const response = mergeOperationHistograms(group.rows, "response", operation);
+  const service = mergeOperationHistograms(group.rows, "service", operation);
+  const hasBothClocks = response !== undefined && service !== undefined;
   const lines: ChartSeries[] = [];
   const add = (histogram: Histogram | undefined, clock: LatencyClock) => {
     if (histogram === undefined || histogram.totalCount === 0) return;
     lines.push({
-      label: both ? `${group.subject.name}, ${clock}` : group.subject.name,
+      label: hasBothClocks ? `${group.subject.name}, ${clock}` : group.subject.name,
       slot: group.subject.slot,
-      dash: both && clock === "service" ? "dashed" : "solid",
-      points: percentilePoints(histogram, floorNs, density),
+      dash: hasBothClocks && clock === "service" ? "dashed" : "solid",
+      points: computePercentilePoints(histogram, floorNs, density),
     });
   };
   add(response, "response");
@@ -143,6 +153,6 @@ function percentileSeries(
 /**
  * Rounds to six significant digits, which is all that a chart can show and keeps the page small.
  */
-export function significant(value: number): number {
+export function roundForChart(value: number): number {
   return Number(value.toPrecision(6));
 }

@@ -1,16 +1,16 @@
 // Renders the experiment's claims with their verdicts.
 
 import type { Result } from "../model/result.ts";
-import { CLAIM_HEAD, claimRows } from "../text/claim-text.ts";
+import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";
 import { html, type Markup } from "./markup.ts";
 
-export function claimsSection(results: readonly Result[]): Markup | undefined {
+export function renderClaimsSection(results: readonly Result[]): Markup | undefined {
   const claims = results.flatMap((result) => result.claims ?? []);
   if (claims.length === 0) return undefined;
-  const rows = claims.flatMap(claimRows).map(([claim, verdict, ...cells]) => {
+  const rows = claims.flatMap(buildClaimRows).map(([claim, verdict, ...cells]) => {
     const mark = verdict && html`<span class="mark ${verdict}">${verdict}</span>`;
-    const more = cells.map((text) => html`<td class="t">${text}</td>`);
-    return html`<tr><td class="t">${claim}</td><td>${mark}</td>${more}</tr>`;
+    const otherCells = cells.map((text) => html`<td class="t">${text}</td>`);
+    return html`<tr><td class="t">${claim}</td><td>${mark}</td>${otherCells}</tr>`;
   });
   const sources = new Set(claims.flatMap(({ source }) => source ?? []));
   return html`<section id="claims"><h2>Claims</h2>

@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { stripTypeScriptTypes } from "node:module";
 
 /** Concatenates the modules into one script, without types, imports and exports. */
-export function clientScript(modules: readonly URL[]): string {
+export function bundleClientScript(modules: readonly URL[]): string {
   const source = modules.map((url) => readFileSync(url, "utf8")).join("\n");
-  const script = withoutTypes(source)
+  const script = stripTypes(source)
     .replace(/^import [^;]*;$/gm, "")
     .replace(/^export (?:\{\};$)?/gm, "")
     .replace(/^\s*\n|[ \t]+$/gm, "");
@@ -16,7 +16,7 @@ export function clientScript(modules: readonly URL[]): string {
 /**
  * Strips TypeScript types. The published package already contains JavaScript, which is unchanged.
  */
-function withoutTypes(source: string): string {
+function stripTypes(source: string): string {
   // Suppress Node's warning that `stripTypeScriptTypes` is experimental.
   const { emitWarning } = process;
   process.emitWarning = () => {};

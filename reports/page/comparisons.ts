@@ -2,21 +2,26 @@
 // reader selects. Both use the same ranking as the set's verdict, so they cannot contradict it.
 
 import { describeVerdict, formatInterval } from "../analysis/comparison-text.ts";
-import { type ComparisonSet, type Group, measuresHarness, spread } from "../analysis/groups.ts";
+import {
+  type ComparisonSet,
+  computeSpread,
+  type Group,
+  measuresHarness,
+} from "../analysis/groups.ts";
 import { formatMetric, METRICS, type Metric, P99, readSamples } from "../analysis/metrics.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import type { Ranking } from "../analysis/ranking.ts";
 import {
   chooseRankingMetric,
+  findExclusionReason,
   NOT_INTERLEAVED,
   RANKING_RUNS_MIN,
   rankGroups,
   type SetVerdict,
-  unrankable,
 } from "../analysis/verdict.ts";
 import { ABSENT, formatDigits } from "../text/format.ts";
-import { chartFigure } from "./chart-figure.ts";
-import { labelMetric, toChartValue } from "./chart-metrics.ts";
+import { renderChart } from "./chart-markup.ts";
+import { getChartLabel, toChartValue } from "./chart-metrics.ts";
 import type {
   ChartSeries,
   ChartSpec,
@@ -24,8 +29,8 @@ import type {
   ComparedEntry,
   ComparedValues,
 } from "./chart-spec.ts";
-import { percentileLine } from "./charts.ts";
-import { html, type Markup, panel } from "./markup.ts";
+import { createPercentileLine } from "./charts.ts";
+import { html, type Markup, renderPanel } from "./markup.ts";
 
 const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each entry`;
 
@@ -37,21 +42,21 @@ const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each entry`;
  * @param labels a label for each result, in the same order.
  * @param part the prefix of the section's element ID.
  */
-export function changesSection(
+export function renderChangesSection(
   sets: readonly ComparisonSet[],
   labels: readonly string[],
-  part: string,
+  idPrefix: string,
 ): Markup | undefined {
   if (labels.length < 2) return undefined;
   const bodies = sets
-    .map((set) => setBody(set, labels.length))
+    .map((set) => renderSetRows(set, labels.length))
     .filter((body) => body !== undefined);
   if (bodies.length === 0) return undefined;
   const heads = labels.map((label, index) => {
     const ratio = index === 0 ? undefined : html`<th class="n">Ratio to the first</th>`;
     return html`<th class="n">${label}</th>${ratio}`;
   });
-  return html`<section id="${part}-changes"><h2>The same engine in different results</h2>
+  return html`<section id="${idPrefix}-changes"><h2>The same engine in different results</h2>
 <p class="legend-text">${NOT_INTERLEAVED} Each value is the median over the runs, with their range
 below it. Below each ratio are its 95 % confidence interval and the verdict. Only runs under the
 same conditions are compared.</p>
@@ -59,50 +64,54 @@ same conditions are compared.</p>
 <th>Metric</th>${heads}</tr></thead>${bodies}</table></div></section>`;
 }
 
-function setBody(set: ComparisonSet, count: number): Markup | undefined {
+function renderSetRows(set: ComparisonSet, count: number): Markup | undefined {
   const stores = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const metrics = [...new Set([chooseRankingMetric(set), P99])];
   const rankings = metrics.map((metric) => rankGroups(set.groups, metric));
-  const rows = [...Map.groupBy(stores, ({ subject }) => subject.store)].flatMap(([store, own]) => {
-    // A result may contain two versions of an engine; the first represents it.
-    const byResult = Array.from({ length: count }, (_, index) => {
-      return own.find(({ subject }) => subject.resultIndex === index);
-    });
-    if (byResult.filter((group) => group !== undefined).length < 2) return [];
-    return metrics.flatMap((metric, i) => {
-      const measured = byResult.map((group) => {
-        return group?.rows.some((row) => metric.read(row) !== undefined) ? group : undefined;
+  const rows = [...Map.groupBy(stores, ({ subject }) => subject.store)].flatMap(
+    ([store, storeGroups]) => {
+      // A result may contain two versions of an engine; the first represents it.
+      const byResult = Array.from({ length: count }, (_, index) => {
+        return storeGroups.find(({ subject }) => subject.resultIndex === index);
       });
-      const first = measured.find((group) => group !== undefined);
-      if (first === undefined) return [];
-      const cells = measured.map((group, index) => {
-        const ratio = index === 0 ? undefined : ratioCell(group, first, metric, rankings[i]!);
-        return html`${valueCell(group, metric)}${ratio}`;
-      });
-      return html`<tr><th scope="row"><a href="#${set.id}">${set.title}</a></th>
+      if (byResult.filter((group) => group !== undefined).length < 2) return [];
+      return metrics.flatMap((metric, i) => {
+        const measured = byResult.map((group) => {
+          return group?.rows.some((row) => metric.read(row) !== undefined) ? group : undefined;
+        });
+        const first = measured.find((group) => group !== undefined);
+        if (first === undefined) return [];
+        const cells = measured.map((group, index) => {
+          const ratio =
+            index === 0 ? undefined : renderRatioCell(group, first, metric, rankings[i]!);
+          return html`${renderValueCell(group, metric)}${ratio}`;
+        });
+        return html`<tr><th scope="row"><a href="#${set.id}">${set.title}</a></th>
 <td class="t">${store}</td><td class="t">${metric.title}</td>${cells}</tr>`;
-    });
-  });
+      });
+    },
+  );
   return rows.length === 0 ? undefined : html`<tbody>${rows}</tbody>`;
 }
 
-function valueCell(group: Group | undefined, metric: Metric): Markup {
+function renderValueCell(group: Group | undefined, metric: Metric): Markup {
   if (group === undefined) return html`<td>${ABSENT}</td>`;
-  const { median, min, max, count } = spread(group.rows.map(metric.read))!;
+  const { median, min, max, count } = computeSpread(group.rows.map(metric.read))!;
   const format = (value: number) => formatMetric(metric.unit, value);
   const range = count > 1 ? `${format(min)}–${format(max)}` : "1 run";
   const note = findGroupProblem(group, metric)?.reason ?? range;
   return html`<td>${format(median)}<small class="range">${note}</small></td>`;
 }
 
-function ratioCell(
+function renderRatioCell(
   group: Group | undefined,
   first: Group,
   metric: Metric,
   { compare }: Ranking<Group>,
 ): Markup {
   if (group === undefined || group === first) return html`<td>${ABSENT}</td>`;
-  if (unrankable(group, metric) ?? unrankable(first, metric)) return html`<td>${ABSENT}</td>`;
+  if (findExclusionReason(group, metric) ?? findExclusionReason(first, metric))
+    return html`<td>${ABSENT}</td>`;
   const comparison = compare(group, first);
   const notes =
     comparison.runs < RANKING_RUNS_MIN
@@ -113,31 +122,32 @@ function ratioCell(
 }
 
 /** Renders the panel that compares any two entries; undefined if there is nothing to compare. */
-export function compareSection(chart: ChartSpec | undefined): Markup | undefined {
+export function renderCompareSection(chart: ChartSpec | undefined): Markup | undefined {
   if (chart === undefined) return undefined;
   const caption =
     "The first entry is solid and the second is dashed; each curve merges all runs of a " +
     "store. The table shows the median and the range over the runs, and the ratio with its " +
     "95 % confidence interval. The verdict compares the second entry with the first. Each " +
     "row has an error rate of 5 %.";
-  const inside = "latencies and all metrics of two entries, side by side";
-  return panel(`${chart.id}-panel`, "Compare any two", inside, chartFigure(chart, caption));
+  const summary = "latencies and all metrics of two entries, side by side";
+  return renderPanel(`${chart.id}-panel`, "Compare any two", summary, renderChart(chart, caption));
 }
 
 /**
  * Builds the data for comparing any two entries, where an entry is a store with all its repeats, or
  * a single run. Returns undefined if there are fewer than two entries.
  *
- * @param everyRun whether single runs can be selected in addition to stores.
+ * @param includeSingleRuns whether single runs can be selected in addition to stores.
  * @param part the prefix of the chart's element ID.
- * @param isChosen whether a stored choice already ranks a set, which is then not ranked again here.
+ * @param hasStoredChoice whether a stored choice already ranks a set, which is then not ranked
+ *        again here.
  */
-export function compareChart(
+export function createCompareChart(
   verdicts: readonly SetVerdict[],
   floorNs: number,
-  everyRun: boolean,
-  part: string,
-  isChosen: (set: ComparisonSet) => boolean = () => false,
+  includeSingleRuns: boolean,
+  idPrefix: string,
+  hasStoredChoice: (set: ComparisonSet) => boolean = () => false,
 ): CompareChart | undefined {
   const sets = verdicts.map(({ set }) => set);
   const rows = sets.flatMap(({ groups }) => groups.flatMap((group) => group.rows));
@@ -147,19 +157,19 @@ export function compareChart(
   const names: string[] = [];
   sets.forEach((set, setIndex) => {
     for (const group of set.groups) {
-      const runs = group.rows.length > 1 && everyRun ? group.rows : [];
+      const runs = group.rows.length > 1 && includeSingleRuns ? group.rows : [];
       const parts = [group, ...runs.map((row): Group => ({ ...group, rows: [row], failed: [] }))];
-      parts.forEach((each, index) => {
-        const run = index === 0 ? "" : `, run ${each.rows[0]!.run}`;
-        const name = `${each.subject.name}${run}`;
+      parts.forEach((entryGroup, index) => {
+        const run = index === 0 ? "" : `, run ${entryGroup.rows[0]!.run}`;
+        const name = `${entryGroup.subject.name}${run}`;
         const label = sets.length > 1 ? `${name} · ${set.title}` : name;
         names.push(label);
-        series.push({ ...percentileLine(each, floorNs), label });
+        series.push({ ...createPercentileLine(entryGroup, floorNs), label });
         entries.push({
           set: setIndex,
           result: group.subject.resultIndex,
           ...(index > 0 && { isRun: true }),
-          metrics: metrics.map((metric) => readValues(each, metric)),
+          metrics: metrics.map((metric) => readValues(entryGroup, metric)),
         });
       });
     }
@@ -168,7 +178,7 @@ export function compareChart(
   const second = names.findIndex((_, index) => index > 0 && !names[index]!.includes(", run "));
   return {
     kind: "compare",
-    id: `${part}-compare`,
+    id: `${idPrefix}-compare`,
     title: "Latency by percentile of both entries",
     y: "nanoseconds",
     yLog: true,
@@ -176,10 +186,10 @@ export function compareChart(
     entries,
     conditions: sets.map((set) => `${set.benchmark} · ${set.conditions}`),
     unranked: verdicts.map(({ set, places }) => {
-      if (isChosen(set)) return "see the answer for this workload";
+      if (hasStoredChoice(set)) return "see the answer for this workload";
       return places.length === 0 ? "not ranked" : "";
     }),
-    metrics: metrics.map((metric) => ({ ...labelMetric(metric), better: metric.better! })),
+    metrics: metrics.map((metric) => ({ ...getChartLabel(metric), better: metric.better! })),
     runsMin: RANKING_RUNS_MIN,
     choices: [
       { name: "First", options: names, initial: 0 },
@@ -192,6 +202,6 @@ function readValues(group: Group, metric: Metric): ComparedValues {
   const runs = [...readSamples(group.rows, metric)].flatMap(([run, value]) => {
     return [run, Number(toChartValue(metric, value).toPrecision(7))];
   });
-  const problem = runs.length === 0 ? undefined : unrankable(group, metric);
+  const problem = runs.length === 0 ? undefined : findExclusionReason(group, metric);
   return problem === undefined ? [runs] : [runs, problem];
 }

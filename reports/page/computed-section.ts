@@ -1,22 +1,22 @@
 // Renders results that were computed rather than measured, with one table per computation.
 
-import { computedTables } from "../analysis/computed.ts";
+import { createComputedTables } from "../analysis/computed.ts";
 import type { Result } from "../model/result.ts";
 import { html, type Markup } from "./markup.ts";
 
-export function computedSection(results: readonly Result[]): Markup | undefined {
-  const tables = results.flatMap(computedTables);
+export function renderComputedSection(results: readonly Result[]): Markup | undefined {
+  const tables = results.flatMap(createComputedTables);
   if (tables.length === 0) return undefined;
-  const each = tables.map(({ title, head, rows, legend }) => {
+  const sections = tables.map(({ title, head, rows, legend }) => {
     const lines = rows.map(
       (cells) => html`<tr>${cells.map((text) => html`<td class="t">${text}</td>`)}</tr>`,
     );
-    const words = legend.map((text) => html`<p class="legend-text">${text}</p>`);
+    const paragraphs = legend.map((text) => html`<p class="legend-text">${text}</p>`);
     return html`<h2>${title}</h2>
 <div class="scroll" tabindex="0"><table>
 <thead><tr>${head.map((text) => html`<th>${text}</th>`)}</tr></thead>
 <tbody>${lines}</tbody></table></div>
-${words}`;
+${paragraphs}`;
   });
-  return html`<section id="computed">${each}</section>`;
+  return html`<section id="computed">${sections}</section>`;
 }

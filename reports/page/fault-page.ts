@@ -2,46 +2,57 @@
 // consequence for a user if an engine mishandles the fault.
 
 import { FAULT_NAMES, FAULTS } from "../model/fault-kinds.ts";
-import { type FaultResult, type FaultRow, LIES, liesOf } from "../model/fault-result.ts";
-import { COLUMN_TITLES, cellOf, FAULT_COLUMNS, notesOf, verdictOf } from "../text/fault-text.ts";
+import {
+  countIncorrectOutcomes,
+  type FaultResult,
+  type FaultRow,
+  INCORRECT_OUTCOMES,
+} from "../model/fault-result.ts";
+import {
+  COLUMN_TITLES,
+  describeFaultVerdict,
+  FAULT_COLUMNS,
+  formatFaultCell,
+  listFaultNotes,
+} from "../text/fault-text.ts";
 import { formatCount, formatInstant } from "../text/format.ts";
 import { html, type Markup } from "./markup.ts";
-import { htmlPage, pageHeader } from "./page.ts";
+import { renderHtmlPage, renderPageHeader } from "./page.ts";
 
-const OUTCOMES_TOLD = html`<p class="legend-text">Detected: the engine reported an error, or the
+const OUTCOMES_LEGEND = html`<p class="legend-text">Detected: the engine reported an error, or the
 store did not open. Recovered: all data was intact. Prefix: the last writes were lost from the file
 that was being written when the process ended, where no engine can distinguish damage from an
 unfinished write. All other columns should be 0: they count wrong results, crashes and hangs.</p>`;
 
-export function faultPage(result: FaultResult): string {
+export function renderFaultPage(result: FaultResult): string {
   const { title, startedAt, rows, skipped, environment, seed } = result;
   const meta = `${formatInstant(startedAt)} · ${environment.platform} · seed ${seed}`;
-  const left = [
-    ...notesOf(rows),
+  const noteItems = [
+    ...listFaultNotes(rows),
     ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ].map((text) => html`<li>${text}</li>`);
-  const body = html`<main>${pageHeader(title, meta)}
+  const body = html`<main>${renderPageHeader(title, meta)}
 <section id="answer"><h2>Which engines detect corruption</h2>
-<p class="answer">${verdictOf(rows)}</p>
-${summary(rows)}${OUTCOMES_TOLD}${left.length === 0 ? undefined : html`<ul>${left}</ul>`}</section>
-${FAULT_NAMES.map((fault) => faultSection(fault, rows))}</main>`;
-  return htmlPage(title, body, []);
+<p class="answer">${describeFaultVerdict(rows)}</p>
+${renderSummaryTable(rows)}${OUTCOMES_LEGEND}${noteItems.length === 0 ? undefined : html`<ul>${noteItems}</ul>`}</section>
+${FAULT_NAMES.map((fault) => renderFaultSection(fault, rows))}</main>`;
+  return renderHtmlPage(title, body, []);
 }
 
 /** Renders the number of cases with an incorrect outcome for each engine and fault. */
-function summary(rows: readonly FaultRow[]): Markup {
+function renderSummaryTable(rows: readonly FaultRow[]): Markup {
   const engines = [...new Set(rows.map(({ engine }) => engine))];
   const faults = FAULT_NAMES.filter((fault) => rows.some((row) => row.fault === fault));
   const cell = (engine: string, fault: string) => {
-    const row = rows.find((each) => each.engine === engine && each.fault === fault);
+    const row = rows.find((candidate) => candidate.engine === engine && candidate.fault === fault);
     if (row === undefined || row.cases === 0) return html`<td class="t">not tried</td>`;
-    const lies = liesOf(row);
-    return html`<td>${lies === 0 ? "0" : html`<b>${formatCount(lies)}</b>`}<small class="range">of
+    const incorrect = countIncorrectOutcomes(row);
+    return html`<td>${incorrect === 0 ? "0" : html`<b>${formatCount(incorrect)}</b>`}<small class="range">of
 ${formatCount(row.cases)}</small></td>`;
   };
   const lines = engines.map(
     (engine) =>
-      html`<tr><th scope="row">${engine}</th>${faults.map((it) => cell(engine, it))}</tr>`,
+      html`<tr><th scope="row">${engine}</th>${faults.map((fault) => cell(engine, fault))}</tr>`,
   );
   const head = faults.map((fault) => html`<th class="n">${fault}</th>`);
   return html`<div class="scroll" tabindex="0"><table class="quorums"><thead><tr>
@@ -49,27 +60,28 @@ ${formatCount(row.cases)}</small></td>`;
 <tbody>${lines}</tbody></table></div>`;
 }
 
-function faultSection(fault: (typeof FAULT_NAMES)[number], all: readonly FaultRow[]): Markup {
+function renderFaultSection(fault: (typeof FAULT_NAMES)[number], all: readonly FaultRow[]): Markup {
   const rows = all.filter((row) => row.fault === fault);
   if (rows.length === 0) return html``;
   const { what, meaning } = FAULTS[fault];
   const head = FAULT_COLUMNS.map((name) => html`<th class="n">${COLUMN_TITLES[name]}</th>`);
-  const isLie = (name: string) => (LIES as readonly string[]).includes(name);
+  const isIncorrectOutcome = (name: string) =>
+    (INCORRECT_OUTCOMES as readonly string[]).includes(name);
   const lines = rows.map((row) => {
     const cells = FAULT_COLUMNS.map((name) => {
-      const text = cellOf(row, name);
-      return html`<td>${isLie(name) && row[name] > 0 ? html`<b>${text}</b>` : text}</td>`;
+      const text = formatFaultCell(row, name);
+      return html`<td>${isIncorrectOutcome(name) && row[name] > 0 ? html`<b>${text}</b>` : text}</td>`;
     });
     const { engine, engineVersion, durability } = row;
     return html`<tr><th scope="row">${engine} <small>${engineVersion}, ${durability}</small></th>
 ${cells}</tr>`;
   });
-  const told = rows.flatMap(({ engine, example }) => {
+  const examples = rows.flatMap(({ engine, example }) => {
     if (example === undefined) return [];
     return [html`<li>${engine}: ${example.what}<br><code>${example.command}</code></li>`];
   });
   return html`<section><h2>${fault}</h2><p>${what} Risk if mishandled: ${meaning}</p>
 <div class="scroll" tabindex="0"><table class="quorums"><thead><tr><th>Engine</th>${head}</tr>
 </thead><tbody>${lines}</tbody></table></div>
-${told.length === 0 ? undefined : html`<ul>${told}</ul>`}</section>`;
+${examples.length === 0 ? undefined : html`<ul>${examples}</ul>`}</section>`;
 }

@@ -1,7 +1,7 @@
 // HTML templates that escape every value unless it is markup already.
 
 import type { Subject } from "../analysis/groups.ts";
-import { markupText, visibleText } from "../text/plain-text.ts";
+import { escapeControlCharacters, escapeMarkup } from "../text/plain-text.ts";
 
 /** A piece of HTML, created only by `html` and `raw`. */
 export class Markup {
@@ -30,8 +30,8 @@ export function raw(text: string): Markup {
  * Serialises JSON for a script element. It escapes `<`, so that neither `</script` nor `<!--` can
  * affect HTML parsing, and U+2028 and U+2029, which older JavaScript treats as line terminators.
  */
-export function scriptJson(value: unknown): Markup {
-  const escaped = visibleText(JSON.stringify(value)).replace(
+export function toScriptJson(value: unknown): Markup {
+  const escaped = escapeControlCharacters(JSON.stringify(value)).replace(
     /[<>&]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
@@ -42,17 +42,17 @@ function render(value: MarkupValue): string {
   if (value === undefined) return "";
   if (value instanceof Markup) return value.text;
   if (Array.isArray(value)) return value.map(render).join("");
-  return markupText(String(value));
+  return escapeMarkup(String(value));
 }
 
-/** Renders a panel that is initially collapsed; `inside` summarises its contents. */
-export function panel(id: string, title: string, inside: string, body: MarkupValue): Markup {
-  return html`<details class="panel" id="${id}"><summary><h3>${title}</h3> <span>${inside}</span>
+/** Renders a panel that is initially collapsed; `summary` summarises its contents. */
+export function renderPanel(id: string, title: string, summary: string, body: MarkupValue): Markup {
+  return html`<details class="panel" id="${id}"><summary><h3>${title}</h3> <span>${summary}</span>
 </summary>${body}</details>`;
 }
 
 /** Renders the name of a store with a swatch of its chart colour. */
-export function subjectName(subject: Subject): Markup {
+export function renderSubjectName(subject: Subject): Markup {
   const swatch = html`<span class="swatch c${subject.slot}"></span>`;
   return html`<span class="subject">${swatch}${subject.name}</span>`;
 }

@@ -4,11 +4,11 @@
 
 import type { Subject } from "../analysis/groups.ts";
 import type { Choice, CurvePoint } from "../model/choice.ts";
-import { growthTable } from "../text/choice-growth.ts";
-import { chartFigure } from "./chart-figure.ts";
+import { buildGrowthTable } from "../text/choice-growth.ts";
+import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
 import { html, type Markup } from "./markup.ts";
-import { sweepChart } from "./sweep-section.ts";
+import { createSweepChart } from "./sweep-section.ts";
 
 interface MemorySection {
   readonly markup: Markup;
@@ -16,49 +16,51 @@ interface MemorySection {
 }
 
 /** Renders nothing for a choice that was measured with a single memory limit and data size. */
-export function memorySections(
+export function renderMemorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},
 ): MemorySection {
   const charts = Object.entries(choices).flatMap(([name, { curve = [] }], i) => {
     const title = Object.keys(choices).length === 1 ? "" : `, ${name}`;
-    return curve.length === 0 ? [] : [chartOf(curve, subjects, `memory${i || ""}`, title)];
+    return curve.length === 0
+      ? []
+      : [createMemoryChart(curve, subjects, `memory${i || ""}`, title)];
   });
   const caption =
     "The memory limit covers the engine and the page cache for its files. " +
     "Where nothing was read from the device, disk performance was not " +
     "measured. Write throughput includes compactions.";
-  const sections = charts.map((chart) => html`<section>${chartFigure(chart, caption)}</section>`);
-  const grown = Object.entries(choices).map(([name, choice]) => {
-    return growthSection(choice, Object.keys(choices).length === 1 ? "" : `, ${name}`);
+  const sections = charts.map((chart) => html`<section>${renderChart(chart, caption)}</section>`);
+  const growthSections = Object.entries(choices).map(([name, choice]) => {
+    return renderGrowthSection(choice, Object.keys(choices).length === 1 ? "" : `, ${name}`);
   });
-  return { markup: html`${sections}${grown}`, charts };
+  return { markup: html`${sections}${growthSections}`, charts };
 }
 
-function growthSection(choice: Choice, title: string): Markup | undefined {
-  const table = growthTable(choice);
+function renderGrowthSection(choice: Choice, title: string): Markup | undefined {
+  const table = buildGrowthTable(choice);
   if (table === undefined) return undefined;
   const [[first, ...titles] = [], ...lines] = table.cells;
   const rows = lines.map(([engine, ...cells]) => {
-    const figures = cells.map((cell) => html`<td class="n">${cell}</td>`);
-    return html`<tr><th scope="row">${engine}</th>${figures}</tr>`;
+    const valueCells = cells.map((cell) => html`<td class="n">${cell}</td>`);
+    return html`<tr><th scope="row">${engine}</th>${valueCells}</tr>`;
   });
   return html`<section><h2>Growth with data size${title}</h2>
 <div class="scroll" tabindex="0"><table>
-<thead><tr><th>${first}</th>${titles.map((each) => html`<th class="n">${each}</th>`)}</tr></thead>
+<thead><tr><th>${first}</th>${titles.map((heading) => html`<th class="n">${heading}</th>`)}</tr></thead>
 <tbody>${rows}</tbody></table></div><p>${table.note}</p></section>`;
 }
 
-function chartOf(
+function createMemoryChart(
   curve: readonly CurvePoint[],
   subjects: readonly Subject[],
   id: string,
   title: string,
 ): LineChart {
-  const once = (value: number | undefined) => {
+  const toSingleRunSpread = (value: number | undefined) => {
     return value === undefined ? undefined : { median: value, min: value, max: value, count: 1 };
   };
-  return sweepChart({
+  return createSweepChart({
     id,
     title: `By memory limit${title}`,
     setting: "memoryBytes",
@@ -67,13 +69,16 @@ function chartOf(
       { name: "Operations per second", unit: "rate" },
       { name: "Device reads per operation", unit: "bytes" },
     ],
-    lines: [...Map.groupBy(curve, ({ engine }) => engine)].map(([engine, own]) => ({
+    lines: [...Map.groupBy(curve, ({ engine }) => engine)].map(([engine, enginePoints]) => ({
       label: engine,
       slot: subjects.find(({ name }) => name === engine)?.slot ?? -1,
-      points: own
+      points: enginePoints
         .toSorted((a, b) => a.memoryBytes - b.memoryBytes)
         .map(({ memoryBytes, opsPerSec, deviceBytesRead }) => {
-          return { x: memoryBytes, figures: [once(opsPerSec), once(deviceBytesRead)] };
+          return {
+            x: memoryBytes,
+            figures: [toSingleRunSpread(opsPerSec), toSingleRunSpread(deviceBytesRead)],
+          };
         }),
     })),
   });

@@ -1,9 +1,9 @@
 // Renders the methodology section: the settings that the user gave, the command, all settings, the
 // machine, and a glossary.
 
-import { cacheOf, spread } from "../analysis/groups.ts";
+import { computeSpread, getKnownCacheBytes } from "../analysis/groups.ts";
 import { RANKING_RUNS_MIN } from "../analysis/verdict.ts";
-import { resumeTimes } from "../model/published.ts";
+import { listResumeTimes } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import {
   ABSENT,
@@ -15,51 +15,53 @@ import {
   formatInstant,
   formatNanoseconds,
 } from "../text/format.ts";
-import { html, type Markup, panel } from "./markup.ts";
+import { html, type Markup, renderPanel } from "./markup.ts";
 
-export function methodSection(results: readonly Result[], labels: readonly string[]): Markup {
+export function renderMethodSection(results: readonly Result[], labels: readonly string[]): Markup {
   const given = results.map((result) => {
-    const settings = givenSettings(result.command);
-    return namesFile(settings) ? new Map([...settings, ...runSettings(result.rows)]) : settings;
+    const settings = parseGivenSettings(result.command);
+    return usesSettingsFile(settings)
+      ? new Map([...settings, ...collectRunSettings(result.rows)])
+      : settings;
   });
-  const isSet = given.some((settings) => settings.size > 0);
-  const others = given.some(namesFile)
+  const hasGivenSettings = given.some((settings) => settings.size > 0);
+  const defaultsNote = given.some(usesSettingsFile)
     ? 'All other settings come from the file or have their defaults; see "All settings" below.'
-    : `${isSet ? "All other settings" : "All settings"} had their default values.`;
-  const grid = (tables: Markup | readonly Markup[]) =>
+    : `${hasGivenSettings ? "All other settings" : "All settings"} had their default values.`;
+  const renderGrid = (tables: Markup | readonly Markup[]) =>
     html`<div class="settings-grid">${tables}</div>`;
-  const all = grid(configurationTables(results, labels));
-  const machine = grid(environmentTable(results, labels));
+  const all = renderGrid(renderConfigurationTables(results, labels));
+  const machine = renderGrid(renderEnvironmentTable(results, labels));
   return html`<section id="method"><h2>How it was measured</h2>
-${isSet ? settingsTable("Settings", given, labels) : undefined}
-<p class="legend-text">${others}</p>
-${commands(results, labels)}
-${panel("settings", "All settings", "including defaults, named as in result.json", all)}
-${panel("environment", "Environment", "machine, OS and software versions", machine)}
-${panel("words", "Glossary", "the terms used on this page", glossary())}</section>`;
+${hasGivenSettings ? renderSettingsTable("Settings", given, labels) : undefined}
+<p class="legend-text">${defaultsNote}</p>
+${renderCommands(results, labels)}
+${renderPanel("settings", "All settings", "including defaults, named as in result.json", all)}
+${renderPanel("environment", "Environment", "machine, OS and software versions", machine)}
+${renderPanel("words", "Glossary", "the terms used on this page", renderGlossary())}</section>`;
 }
 
 /** Flags that only control where the result is written and how progress is shown. */
-const NOT_SETTINGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "s"]);
+const OUTPUT_FLAGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "s"]);
 /** Flags that take no value, so a following argument is positional, such as a file. */
 const SWITCHES: ReadonlySet<string> = new Set([
   ...["json", "live", "watch", "histories", "histogram", "db-bench", "load", "predict", "s", "t"],
 ]);
 
 /** Extracts the settings from a command line: `--value-size 1KB` becomes "value size: 1KB". */
-function givenSettings([, verb = "", ...words]: readonly string[]): Settings {
+function parseGivenSettings([, commandName = "", ...args]: readonly string[]): Settings {
   const settings = new Map<string, string>();
   const add = (flag: string, value: string) => {
-    if (NOT_SETTINGS.has(flag)) return;
+    if (OUTPUT_FLAGS.has(flag)) return;
     const name = flag.replaceAll("-", " ");
     settings.set(name, settings.has(name) ? `${settings.get(name)}, ${value}` : value);
   };
-  const parse = (word: string) => /^--?([a-zA-Z][\w-]*)(?:=(.*))?$/s.exec(word);
-  for (let i = 0; i < words.length; i++) {
-    const [, flag, given] = parse(words[i]!) ?? [];
-    const next = words[i + 1];
-    if (flag === undefined) add(verb, words[i]!);
-    else if (given !== undefined) add(flag, given);
+  const parse = (arg: string) => /^--?([a-zA-Z][\w-]*)(?:=(.*))?$/s.exec(arg);
+  for (let i = 0; i < args.length; i++) {
+    const [, flag, inlineValue] = parse(args[i]!) ?? [];
+    const next = args[i + 1];
+    if (flag === undefined) add(commandName, args[i]!);
+    else if (inlineValue !== undefined) add(flag, inlineValue);
     else if (SWITCHES.has(flag) || next === undefined || parse(next)) add(flag, "yes");
     else {
       add(flag, next);
@@ -70,7 +72,7 @@ function givenSettings([, verb = "", ...words]: readonly string[]): Settings {
 }
 
 /** Returns whether the command read settings from a file, which the report does not include. */
-function namesFile(given: Settings): boolean {
+function usesSettingsFile(given: Settings): boolean {
   return ["run", "choose", "P"].some((name) => given.has(name));
 }
 
@@ -79,7 +81,8 @@ const RUN_SETTINGS: Readonly<Record<string, (row: Row) => string | undefined>> =
   records: ({ records }) => formatCount(records),
   value: ({ valueBytes }) => formatBytes(valueBytes),
   durability: ({ durability }) => durability,
-  cache: (row) => (cacheOf(row) === undefined ? undefined : formatBytes(cacheOf(row))),
+  cache: (row) =>
+    getKnownCacheBytes(row) === undefined ? undefined : formatBytes(getKnownCacheBytes(row)),
   memory: ({ memoryBytes }) => (memoryBytes === undefined ? undefined : formatBytes(memoryBytes)),
   clients: ({ concurrency }) => formatCount(concurrency),
   load: ({ loop }) => `${loop.kind} loop`,
@@ -89,7 +92,7 @@ const RUN_SETTINGS: Readonly<Record<string, (row: Row) => string | undefined>> =
  * Returns the main settings of the runs, named as in an experiment file. A setting that varies
  * between runs lists all of its values.
  */
-function runSettings(rows: readonly Row[]): Settings {
+function collectRunSettings(rows: readonly Row[]): Settings {
   if (rows.length === 0) return new Map();
   const settings = new Map(
     Object.entries(RUN_SETTINGS).flatMap(([name, read]) => {
@@ -98,36 +101,39 @@ function runSettings(rows: readonly Row[]): Settings {
     }),
   );
   const measured = rows.filter(({ failure }) => failure === undefined);
-  const times = spread(measured.map(({ elapsedNs }) => elapsedNs / 1e6));
+  const times = computeSpread(measured.map(({ elapsedNs }) => elapsedNs / 1e6));
   if (times === undefined) return settings;
-  const ends = new Set([times.min, times.max].map(formatDuration));
-  return settings.set("run duration", [...ends].join(" to "));
+  const bounds = new Set([times.min, times.max].map(formatDuration));
+  return settings.set("run duration", [...bounds].join(" to "));
 }
 
-function commands(results: readonly Result[], labels: readonly string[]): Markup {
-  const each = results.map((result, i) => {
+function renderCommands(results: readonly Result[], labels: readonly string[]): Markup {
+  const blocks = results.map((result, i) => {
     const label = results.length > 1 ? html`<p>${labels[i]}</p>` : undefined;
     const command = formatCommand(result.command);
     return html`${label}<pre><code>${command}</code></pre><p>Seed ${result.seed}</p>`;
   });
-  return html`<div class="command" id="command"><h3>Command</h3>${each}</div>`;
+  return html`<div class="command" id="command"><h3>Command</h3>${blocks}</div>`;
 }
 
 /** Values of settings by name, in order. */
 type Settings = ReadonlyMap<string, string>;
 
 /** Renders the machine, operating system and software versions, with one column per result. */
-function environmentTable(results: readonly Result[], labels: readonly string[]): Markup {
-  const columns = results.map((result) => environmentSettings(result));
-  return settingsTable("Environment", columns, labels);
+function renderEnvironmentTable(results: readonly Result[], labels: readonly string[]): Markup {
+  const columns = results.map((result) => listEnvironmentSettings(result));
+  return renderSettingsTable("Environment", columns, labels);
 }
 
 /**
  * Renders all settings of the results. A setting that is itself a group, such as the properties of
  * a workload, gets its own table.
  */
-function configurationTables(results: readonly Result[], labels: readonly string[]): Markup[] {
-  const plain = results.map((result) => plainSettings(result.config));
+function renderConfigurationTables(
+  results: readonly Result[],
+  labels: readonly string[],
+): Markup[] {
+  const plain = results.map((result) => listUngroupedSettings(result.config));
   const groupNames = new Set(
     results.flatMap((result) =>
       Object.keys(result.config).filter((name) => isGroup(result.config[name])),
@@ -135,19 +141,19 @@ function configurationTables(results: readonly Result[], labels: readonly string
   );
   const tables: Markup[] = [];
   if (plain.some((settings) => settings.size > 0)) {
-    tables.push(settingsTable("Settings", plain, labels));
+    tables.push(renderSettingsTable("Settings", plain, labels));
   }
   for (const name of groupNames) {
     const columns = results.map((result) => {
       const group = result.config[name];
       return isGroup(group) ? flatten(group) : new Map<string, string>();
     });
-    tables.push(settingsTable(titleCase(name), columns, labels));
+    tables.push(renderSettingsTable(toSentenceCase(name), columns, labels));
   }
   return tables;
 }
 
-function settingsTable(
+function renderSettingsTable(
   caption: string,
   columns: readonly Settings[],
   labels: readonly string[],
@@ -167,7 +173,7 @@ function settingsTable(
 <tbody>${rows}</tbody></table></div>`;
 }
 
-function environmentSettings(result: Result): Settings {
+function listEnvironmentSettings(result: Result): Settings {
   const environment: Environment = result.environment;
   const git =
     environment.gitCommit === undefined
@@ -175,7 +181,7 @@ function environmentSettings(result: Result): Settings {
       : `${environment.gitCommit}${environment.gitDirty ? ", with uncommitted changes" : ""}`;
   const entries: [string, string | undefined][] = [
     ["Started", formatInstant(result.startedAt)],
-    ["Resumed", resumeTimes(result).map(formatInstant).join(", ") || undefined],
+    ["Resumed", listResumeTimes(result).map(formatInstant).join(", ") || undefined],
     ["Finished", formatInstant(result.finishedAt)],
     ["CPU", environment.cpuModel],
     ["Cores", formatCount(environment.cores)],
@@ -196,9 +202,9 @@ function environmentSettings(result: Result): Settings {
   return new Map(entries.filter((entry): entry is [string, string] => entry[1] !== undefined));
 }
 
-function plainSettings(config: Result["config"]): Settings {
+function listUngroupedSettings(config: Result["config"]): Settings {
   const entries = Object.entries(config).filter(([, value]) => !isGroup(value));
-  return new Map(entries.map(([name, value]) => [name, settingText(value)]));
+  return new Map(entries.map(([name, value]) => [name, formatSettingValue(value)]));
 }
 
 function isGroup(value: unknown): value is Record<string, unknown> {
@@ -212,31 +218,31 @@ function flatten(group: Record<string, unknown>, prefix = ""): Map<string, strin
     if (isGroup(value)) {
       for (const [path, text] of flatten(value, `${prefix}${name}.`)) flat.set(path, text);
     } else {
-      flat.set(`${prefix}${name}`, settingText(value));
+      flat.set(`${prefix}${name}`, formatSettingValue(value));
     }
   }
   return flat;
 }
 
-function settingText(value: unknown): string {
+function formatSettingValue(value: unknown): string {
   if (value === undefined || value === null) return ABSENT;
   if (typeof value === "string") return value === "" ? "(empty)" : value;
-  if (Array.isArray(value) && value.every((each) => !isGroup(each) && !Array.isArray(each))) {
-    return value.map(settingText).join(", ");
+  if (Array.isArray(value) && value.every((item) => !isGroup(item) && !Array.isArray(item))) {
+    return value.map(formatSettingValue).join(", ");
   }
   return typeof value === "object" ? JSON.stringify(value) : String(value);
 }
 
 /** `workloadProperties` -> `Workload properties`. */
-function titleCase(name: string): string {
-  const words = name.replace(
+function toSentenceCase(name: string): string {
+  const spaced = name.replace(
     /([a-z])([A-Z])/g,
     (_, a: string, b: string) => `${a} ${b.toLowerCase()}`,
   );
-  return words.charAt(0).toUpperCase() + words.slice(1);
+  return spaced.charAt(0).toUpperCase() + spaced.slice(1);
 }
 
-const WORDS: readonly (readonly [string, string])[] = [
+const GLOSSARY: readonly (readonly [string, string])[] = [
   [
     "The fastest",
     `A ranking needs ${RANKING_RUNS_MIN} runs of each store, and pairs the runs of the same ` +
@@ -294,7 +300,7 @@ const WORDS: readonly (readonly [string, string])[] = [
   ],
 ];
 
-function glossary(): Markup {
-  const items = WORDS.map(([word, meaning]) => html`<dt>${word}</dt><dd>${meaning}</dd>`);
+function renderGlossary(): Markup {
+  const items = GLOSSARY.map(([term, meaning]) => html`<dt>${term}</dt><dd>${meaning}</dd>`);
   return html`<dl>${items}</dl>`;
 }

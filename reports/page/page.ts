@@ -8,15 +8,18 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ChartSpec, ChartTheme, PageData } from "./chart-spec.ts";
-import { clientScript } from "./client-script.ts";
-import { html, type Markup, raw, scriptJson } from "./markup.ts";
+import { bundleClientScript } from "./client-script.ts";
+import { html, type Markup, raw, toScriptJson } from "./markup.ts";
 import { CHART_BACKGROUND, EVENT_COLOURS, PALETTE } from "./palette.ts";
-import { styleSheet } from "./style.ts";
+import { buildStyleSheet } from "./style.ts";
 
-export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
-  const themes = { light: chartTheme("light"), dark: chartTheme("dark") };
+export function renderHtmlPage(title: string, body: Markup, charts: readonly ChartSpec[]): string {
+  const themes = { light: createChartTheme("light"), dark: createChartTheme("dark") };
   const data: PageData = { themes, charts };
-  scripts ??= { libraries: [readChartLibrary(), readSvgLibrary()], client: clientScript(CLIENT) };
+  scripts ??= {
+    libraries: [readChartLibrary(), readSvgLibrary()],
+    client: bundleClientScript(CLIENT_MODULES),
+  };
   const { libraries, client } = scripts;
   const sources = [...libraries, client].map((script) => `'sha256-${sha256(script)}'`).join(" ");
   const policy = [
@@ -34,11 +37,11 @@ export function htmlPage(title: string, body: Markup, charts: readonly ChartSpec
 <meta name="color-scheme" content="light dark">
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<style>${raw(styleSheet())}</style>
+<style>${raw(buildStyleSheet())}</style>
 </head>
 <body>
 ${body}
-<script type="application/json" id="ringbench-data">${scriptJson(data)}</script>
+<script type="application/json" id="ringbench-data">${toScriptJson(data)}</script>
 ${libraries.map((library) => html`<script>${raw(library)}</script>`)}
 <script>${raw(client)}</script>
 </body>
@@ -50,7 +53,7 @@ function sha256(text: string): string {
   return createHash("sha256").update(text).digest("base64");
 }
 
-export function chartTheme(theme: "light" | "dark"): ChartTheme {
+export function createChartTheme(theme: "light" | "dark"): ChartTheme {
   const light = theme === "light";
   return {
     text: light ? "#1c2126" : "#e4e8ec",
@@ -66,7 +69,7 @@ export function chartTheme(theme: "light" | "dark"): ChartTheme {
 }
 
 /** Renders the title, the subtitle and the theme selector. */
-export function pageHeader(title: string, meta: string | undefined): Markup {
+export function renderPageHeader(title: string, meta: string | undefined): Markup {
   const themes = ["system", "light", "dark"].map((name, i) => {
     const checked = i === 0 ? html` checked` : undefined;
     return html`<label><input type="radio" name="theme" value="${name}"${checked}>${name}</label>`;
@@ -79,7 +82,7 @@ export function pageHeader(title: string, meta: string | undefined): Markup {
  * The modules of the page's script. They are concatenated, because the content security policy
  * forbids loading modules, so their top-level names must be distinct.
  */
-const CLIENT = [
+const CLIENT_MODULES = [
   new URL("../text/format.ts", import.meta.url),
   new URL("../analysis/distributions.ts", import.meta.url),
   new URL("../analysis/noise.ts", import.meta.url),
@@ -108,7 +111,7 @@ function readChartLibrary(): string {
   // The package does not export its UMD build, so it is located next to the exported module.
   const module = createRequire(import.meta.url).resolve("chart.js");
   const source = readFileSync(join(dirname(module), "chart.umd.min.js"), "utf8");
-  return embeddable("Chart.js", source.replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"));
+  return checkEmbeddable("Chart.js", source.replace(/\n?\/\/# sourceMappingURL=.*\s*$/, "\n"));
 }
 
 /** Returns the source of svgcanvas (MIT), a CommonJS module, wrapped as the global `svgcanvas`. */
@@ -117,10 +120,10 @@ function readSvgLibrary(): string {
   const script = `/* svgcanvas, MIT License, Zeno Zeng */
 (() => { const exports = (globalThis.svgcanvas = {}); ${source} })();
 `;
-  return embeddable("svgcanvas", script);
+  return checkEmbeddable("svgcanvas", script);
 }
 
-function embeddable(name: string, script: string): string {
+function checkEmbeddable(name: string, script: string): string {
   if (!/<\/script|<!--/i.test(script)) return script;
   throw new Error(
     `cannot embed this build of ${name} in a page: it contains ` +

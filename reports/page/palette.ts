@@ -44,7 +44,7 @@ export const EVENT_COLOURS: Readonly<Record<string, Colour>> = {
 /** The colour of event kinds that only third-party engines report. */
 export const UNKNOWN_EVENT: Colour = { light: "#59626c", dark: "#9aa4af" };
 
-const HOME_SLOTS: Readonly<Record<string, number>> = {
+const RESERVED_SLOTS: Readonly<Record<string, number>> = {
   hashlog: 0,
   memory: 1,
   lsm: 2,
@@ -63,14 +63,17 @@ const HOME_SLOTS: Readonly<Record<string, number>> = {
 export function assignSlots(engines: readonly string[]): number[] {
   const taken = new Set<number>();
   const slots: (number | undefined)[] = engines.map((engine) => {
-    const home = Object.hasOwn(HOME_SLOTS, engine) ? HOME_SLOTS[engine] : undefined;
-    if (home === undefined || taken.has(home)) return undefined;
-    taken.add(home);
-    return home;
+    const reserved = Object.hasOwn(RESERVED_SLOTS, engine) ? RESERVED_SLOTS[engine] : undefined;
+    if (reserved === undefined || taken.has(reserved)) return undefined;
+    taken.add(reserved);
+    return reserved;
   });
-  const homes = new Set(Object.values(HOME_SLOTS));
+  const reservedSlots = new Set(Object.values(RESERVED_SLOTS));
   const indexes = PALETTE.map((_, index) => index);
-  const spare = [...indexes.filter((i) => !homes.has(i)), ...indexes.filter((i) => homes.has(i))];
+  const spare = [
+    ...indexes.filter((i) => !reservedSlots.has(i)),
+    ...indexes.filter((i) => reservedSlots.has(i)),
+  ];
   let overflow = 0;
   return slots.map((slot) => {
     if (slot !== undefined) return slot;

@@ -4,7 +4,9 @@ import { describeProblems } from "../analysis/problems.ts";
 import { html, type Markup } from "./markup.ts";
 
 /** Takes the arguments of `describeProblems`. Returns undefined if there is no problem. */
-export function problemNote(...args: Parameters<typeof describeProblems>): Markup | undefined {
+export function renderProblemNote(
+  ...args: Parameters<typeof describeProblems>
+): Markup | undefined {
   const text = describeProblems(...args);
   return text === "" ? undefined : html`<small class="failed">Unusable: ${text}</small>`;
 }

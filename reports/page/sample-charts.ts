@@ -5,10 +5,10 @@
 import type { ComparisonSet } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 import type { ChartSeries, LineChart } from "./chart-spec.ts";
-import { significant, storesOf } from "./charts.ts";
-import { type Points, type TimeChartPlan, timeChart } from "./time-charts.ts";
+import { listStoreGroups, roundForChart } from "./charts.ts";
+import { createTimeChart, type Points, type TimeChartPlan } from "./time-charts.ts";
 
-const SAMPLED: readonly (readonly [field: string, name: string, dash: ChartSeries["dash"]])[] = [
+const SIZE_STATS: readonly (readonly [field: string, name: string, dash: ChartSeries["dash"]])[] = [
   ["diskBytes", "on disk", "solid"],
   ["memoryBytes", "in memory", "dashed"],
   ["compactionDebtBytes", "compaction debt", "dotted"],
@@ -16,50 +16,53 @@ const SAMPLED: readonly (readonly [field: string, name: string, dash: ChartSerie
 ];
 
 /** Charts the bytes written to files per user byte written in each interval, by purpose. */
-export function writtenChart(set: ComparisonSet): LineChart | undefined {
+export function createWriteAmplificationChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const names = rows.flatMap(({ samples = [] }) => Object.keys(samples.at(-1)?.stats ?? {}));
-  const purposes = [...new Set(names)].filter((name) => name.startsWith(WRITTEN));
+  const purposes = [...new Set(names)].filter((name) => name.startsWith(BYTES_WRITTEN_PREFIX));
   const dashes = ["dashed", "dotted", "dash-dotted"] as const;
-  return intervalChart(set, {
+  return createCounterChart(set, {
     id: "written",
     title: "Write amplification over time",
     y: "times",
     figures: [
       ["bytesWritten", "total", "solid"],
       ...purposes.map((name, i) => {
-        return [name, name.slice(WRITTEN.length), dashes[i % dashes.length]!] as const;
+        return [name, name.slice(BYTES_WRITTEN_PREFIX.length), dashes[i % dashes.length]!] as const;
       }),
     ],
     per: "userBytesWritten",
   });
 }
 
-const WRITTEN = "bytesWritten.";
+const BYTES_WRITTEN_PREFIX = "bytesWritten.";
 
 /** Charts the bytes read from files per user byte read, and the size on disk per byte of data. */
-export function readChart(set: ComparisonSet): LineChart | undefined {
-  const spaceOf = (row: Row): Points => {
+export function createReadAmplificationChart(set: ComparisonSet): LineChart | undefined {
+  const computeSpacePoints = (row: Row): Points => {
     const { dataBytes } = row;
     if (dataBytes === undefined) return { points: [], errorsAt: [] };
-    const { points } = samplePoints(row, "diskBytes");
-    const scaled = points.map((value, i) => (i % 2 === 0 ? value : significant(value / dataBytes)));
+    const { points } = getSamplePoints(row, "diskBytes");
+    const scaled = points.map((value, i) =>
+      i % 2 === 0 ? value : roundForChart(value / dataBytes),
+    );
     return { points: scaled, errorsAt: [] };
   };
-  const readOf = (row: Row) => growthPoints(row, "bytesRead", "userBytesRead", 1);
-  return timeChartOf(set, {
+  const computeReadPoints = (row: Row) =>
+    computeIncreasePoints(row, "bytesRead", "userBytesRead", 1);
+  return createStoreTimeChart(set, {
     id: "read",
     title: "Read and space amplification over time",
     y: "times",
     figures: [
-      { name: "read", dash: "solid", points: readOf },
-      { name: "space", dash: "dashed", points: spaceOf },
+      { name: "read", dash: "solid", points: computeReadPoints },
+      { name: "space", dash: "dashed", points: computeSpacePoints },
     ],
   });
 }
 
 /** Statistics that are common to all engines or come from the operating system. */
-const SHARED: ReadonlySet<string> = new Set([
+const COMMON_STATS: ReadonlySet<string> = new Set([
   ...["keys", "userBytesWritten", "userBytesRead", "bytesWritten", "bytesRead", "memoryBytes"],
   ...["cacheHits", "cacheMisses", "stalls", "stallNs"],
   ...["filterChecks", "filterNegatives", "filterFalsePositives"],
@@ -68,21 +71,27 @@ const SHARED: ReadonlySet<string> = new Set([
 ]);
 
 /** Charts the statistics that are specific to an engine, such as a user-supplied one. */
-export function ownChart(set: ComparisonSet): LineChart | undefined {
+export function createEngineStatsChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const names = rows.flatMap(({ samples = [] }) => Object.keys(samples.at(-1)?.stats ?? {}));
-  const own = [...new Set(names)].filter((name) => !SHARED.has(name) && !name.startsWith(WRITTEN));
-  return timeChartOf(set, {
+  const specific = [...new Set(names)].filter(
+    (name) => !COMMON_STATS.has(name) && !name.startsWith(BYTES_WRITTEN_PREFIX),
+  );
+  return createStoreTimeChart(set, {
     id: "own",
     title: "Engine-specific statistics over time",
     y: "count",
-    figures: own.map((name) => ({ name, dash: "solid", points: (row) => samplePoints(row, name) })),
+    figures: specific.map((name) => ({
+      name,
+      dash: "solid",
+      points: (row) => getSamplePoints(row, name),
+    })),
   });
 }
 
 /** Charts CPU usage as the number of busy cores. */
-export function processorChart(set: ComparisonSet): LineChart | undefined {
-  return intervalChart(set, {
+export function createCpuChart(set: ComparisonSet): LineChart | undefined {
+  return createCounterChart(set, {
     id: "processor",
     title: "Busy CPU cores over time",
     y: "times",
@@ -91,8 +100,8 @@ export function processorChart(set: ComparisonSet): LineChart | undefined {
   });
 }
 
-export function deviceChart(set: ComparisonSet): LineChart | undefined {
-  return intervalChart(set, {
+export function createDeviceIoChart(set: ComparisonSet): LineChart | undefined {
+  return createCounterChart(set, {
     id: "device",
     title: "Device I/O over time, bytes per second",
     y: "bytes",
@@ -103,7 +112,7 @@ export function deviceChart(set: ComparisonSet): LineChart | undefined {
   });
 }
 
-interface IntervalPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
+interface CounterChartPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
   /** The counters to plot, each as statistic name, label and dash style. */
   readonly figures: readonly (readonly [string, string, ChartSeries["dash"]])[];
   /** The counter whose increase is the denominator. Defaults to the elapsed seconds. */
@@ -113,38 +122,51 @@ interface IntervalPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
 }
 
 /** Charts the increase of counters between samples. Returns undefined if no engine has them. */
-function intervalChart(set: ComparisonSet, plan: IntervalPlan): LineChart | undefined {
+function createCounterChart(set: ComparisonSet, plan: CounterChartPlan): LineChart | undefined {
   const { figures: counters, per, size = 1, ...chart } = plan;
-  const figures = counters.map(([field, name, dash]) => {
-    return { name, dash, points: (row: Row) => growthPoints(row, field, per, size) };
+  const metrics = counters.map(([field, name, dash]) => {
+    return { name, dash, points: (row: Row) => computeIncreasePoints(row, field, per, size) };
   });
-  return timeChartOf(set, { ...chart, figures });
+  return createStoreTimeChart(set, { ...chart, figures: metrics });
 }
 
 /**
  * Charts the stores (not the harness) with their events, omitting metrics that no store reports.
  */
-function timeChartOf(
+function createStoreTimeChart(
   set: ComparisonSet,
-  { figures, ...chart }: Pick<TimeChartPlan, "id" | "title" | "y" | "figures">,
+  { figures: metrics, ...chart }: Pick<TimeChartPlan, "id" | "title" | "y" | "figures">,
 ): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
-  const known = figures.filter(({ points }) => rows.some((row) => points(row).points.length > 0));
-  const stores = { ...set, groups: storesOf(set) };
-  return timeChart(stores, { ...chart, yLog: false, figures: known, offered: false, events: true });
+  const reported = metrics.filter(({ points }) =>
+    rows.some((row) => points(row).points.length > 0),
+  );
+  const stores = { ...set, groups: listStoreGroups(set) };
+  return createTimeChart(stores, {
+    ...chart,
+    yLog: false,
+    figures: reported,
+    offered: false,
+    events: true,
+  });
 }
 
-function growthPoints(row: Row, field: string, per: string | undefined, size: number): Points {
+function computeIncreasePoints(
+  row: Row,
+  field: string,
+  per: string | undefined,
+  size: number,
+): Points {
   const points: number[] = [];
   const samples = row.samples ?? [];
   samples.slice(1).forEach(({ atMs, stats }, i) => {
     const before = samples[i]!;
-    const grownBy = (name: string) => (stats[name] ?? Number.NaN) - (before.stats[name] ?? 0);
-    const divisor = per === undefined ? (atMs - before.atMs) / 1000 : grownBy(per);
-    const value = grownBy(field) / size / divisor;
+    const getIncrease = (name: string) => (stats[name] ?? Number.NaN) - (before.stats[name] ?? 0);
+    const divisor = per === undefined ? (atMs - before.atMs) / 1000 : getIncrease(per);
+    const value = getIncrease(field) / size / divisor;
     // A counter may first appear after the warm-up, or reset when a new process starts.
     if (!(before.stats[field] !== undefined && divisor > 0 && value >= 0)) return;
-    points.push(significant(atMs / 1000), significant(value));
+    points.push(roundForChart(atMs / 1000), roundForChart(value));
   });
   return { points, errorsAt: [] };
 }
@@ -152,30 +174,30 @@ function growthPoints(row: Row, field: string, per: string | undefined, size: nu
 /**
  * Charts the sizes in bytes that the engines report. Returns undefined if no engine reports any.
  */
-export function sampledChart(set: ComparisonSet): LineChart | undefined {
+export function createSizeChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
-  const figures = SAMPLED.map(([field, name, dash]) => {
-    return { name, dash, points: (row: Row) => samplePoints(row, field) };
+  const metrics = SIZE_STATS.map(([field, name, dash]) => {
+    return { name, dash, points: (row: Row) => getSamplePoints(row, field) };
   });
-  return timeChart(
-    { ...set, groups: storesOf(set) },
+  return createTimeChart(
+    { ...set, groups: listStoreGroups(set) },
     {
       id: "sampled",
       title: "Disk usage, memory and compaction debt over time",
       y: "bytes",
       yLog: false,
-      figures: figures.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),
+      figures: metrics.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),
       offered: false,
       events: true,
     },
   );
 }
 
-function samplePoints(row: Row, field: string): Points {
+function getSamplePoints(row: Row, field: string): Points {
   const points: number[] = [];
   for (const { atMs, stats } of row.samples ?? []) {
     const value = stats[field];
-    if (value !== undefined) points.push(significant(atMs / 1000), significant(value));
+    if (value !== undefined) points.push(roundForChart(atMs / 1000), roundForChart(value));
   }
   return { points, errorsAt: [] };
 }

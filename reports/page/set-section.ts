@@ -1,34 +1,34 @@
 // The section of one comparison set: verdict, charts, table and notes.
 
 import { isTooShort } from "../analysis/cores.ts";
-import { busyMsOf, mergeEvents } from "../analysis/events.ts";
+import { getEventBusyMs, mergeEvents } from "../analysis/events.ts";
 import {
   type ComparisonSet,
-  cacheOf,
+  computeSpread,
+  findMedianRun,
   type Group,
+  getKnownCacheBytes,
   measuresHarness,
-  medianRun,
   type Spread,
-  spread,
 } from "../analysis/groups.ts";
 import {
-  ANSWERS,
+  computeOperationRate,
+  countMeasuredOperations,
+  getRowRate,
+  getSettledRate,
+  getTotalLatencies,
   isAllFailed,
   type Latencies,
   type LatencyClock,
-  measuredOperations,
   NOT_FOUND,
-  rateOf,
-  rateOfOperation,
-  settledRateOf,
-  totalLatency,
+  SUCCESS_OUTCOMES,
 } from "../analysis/latencies.ts";
 import { type Metric, OPS_PER_SEC, P99, WRITE_AMPLIFICATION } from "../analysis/metrics.ts";
-import { markName, SPEED_METRICS } from "../analysis/problems.ts";
-import { rankingFigure, type SetVerdict } from "../analysis/verdict.ts";
+import { formatNameWithProblem, SPEED_METRICS } from "../analysis/problems.ts";
+import { type SetVerdict, summarizeRankingMetric } from "../analysis/verdict.ts";
 import type { Choice } from "../model/choice.ts";
 import type { Latency, OperationResult, Row, RowEvent } from "../model/result.ts";
-import { choiceReasons } from "../text/choice-sentences.ts";
+import { listChoiceReasons } from "../text/choice-sentences.ts";
 import {
   ABSENT,
   formatBytes,
@@ -38,29 +38,29 @@ import {
   formatNanoseconds,
   formatRate,
 } from "../text/format.ts";
-import { mixText } from "./answer-section.ts";
-import { chartFigure } from "./chart-figure.ts";
+import { describeOperationMix } from "./answer-section.ts";
+import { renderChart } from "./chart-markup.ts";
 import type { ChartSpec } from "./chart-spec.ts";
-import { barChart, percentileChart } from "./charts.ts";
-import { html, type Markup, panel, raw, subjectName } from "./markup.ts";
+import { createPercentileChart, createRankingBarChart } from "./charts.ts";
+import { html, type Markup, raw, renderPanel, renderSubjectName } from "./markup.ts";
 import { EVENT_COLOURS } from "./palette.ts";
-import { problemNote } from "./problem-note.ts";
+import { renderProblemNote } from "./problem-note.ts";
 import {
-  deviceChart,
-  ownChart,
-  processorChart,
-  readChart,
-  sampledChart,
-  writtenChart,
+  createCpuChart,
+  createDeviceIoChart,
+  createEngineStatsChart,
+  createReadAmplificationChart,
+  createSizeChart,
+  createWriteAmplificationChart,
 } from "./sample-charts.ts";
 import { type Detail, thinSet } from "./thinning.ts";
 import {
-  answeredChart,
-  failedRuns,
-  heatChart,
-  latencyChart,
-  throughputChart,
-  timeClock,
+  createHeatChart,
+  createLatencyChart,
+  createSuccessRateChart,
+  createThroughputChart,
+  getLatencyClock,
+  listFailedRuns,
 } from "./time-charts.ts";
 
 interface SetSection {
@@ -73,7 +73,7 @@ interface SetSection {
  * @param floorNs the clock resolution; shorter latencies are drawn at this value.
  * @param detail the level of detail of the charts.
  */
-export function setSection(
+export function renderSetSection(
   { set, text }: SetVerdict,
   choice: Choice | undefined,
   floorNs: number,
@@ -81,102 +81,122 @@ export function setSection(
 ): SetSection {
   const thin = thinSet(set, detail);
   // A store is marked for problems in any of its runs, even if the chart shows only the median run.
-  const mark = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
+  const markProblems = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
     const groups = shown.groups.map((group, i) => {
-      return { ...group, subject: { ...group.subject, name: markName(set.groups[i]!, metric) } };
+      return {
+        ...group,
+        subject: { ...group.subject, name: formatNameWithProblem(set.groups[i]!, metric) },
+      };
     });
     return { ...shown, groups };
   };
-  const marked = mark(thin, OPS_PER_SEC);
-  const amplified = mark(thin, WRITE_AMPLIFICATION);
+  const marked = markProblems(thin, OPS_PER_SEC);
+  const amplified = markProblems(thin, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
-  const figure = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
+  const addChart = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
     if (spec === undefined) return undefined;
     charts.push(spec);
-    return chartFigure(spec, caption);
+    return renderChart(spec, caption);
   };
-  const more = (make: () => ChartSpec | undefined, caption: string) =>
-    detail.charts === "all" ? figure(make(), caption) : undefined;
-  const figures = detail.charts !== "none" && [
-    figure(barChart(set), barsCaption(set)),
-    figure(percentileChart(mark(set, P99), floorNs), percentilesCaption(set)),
-    more(() => throughputChart(marked), throughputCaption(set)),
-    figure(latencyChart(mark(thin, P99), floorNs), latencyCaption(set)),
-    more(() => heatChart(mark(set, P99), floorNs), heatCaption(set)),
-    more(() => answeredChart(thin), answeredCaption(set)),
-    more(() => sampledChart(marked), SAMPLED_CAPTION),
-    more(() => writtenChart(amplified), `${WRITTEN_CAPTION}${lanes(set)}`),
-    more(() => readChart(amplified), READ_CAPTION),
-    more(() => ownChart(marked), SAMPLED_CAPTION),
-    more(() => processorChart(marked), PROCESS_CAPTION),
-    more(() => deviceChart(marked), PROCESS_CAPTION),
+  const addOptionalChart = (make: () => ChartSpec | undefined, caption: string) =>
+    detail.charts === "all" ? addChart(make(), caption) : undefined;
+  const chartMarkup = detail.charts !== "none" && [
+    addChart(createRankingBarChart(set), formatBarsCaption(set)),
+    addChart(createPercentileChart(markProblems(set, P99), floorNs), formatPercentilesCaption(set)),
+    addOptionalChart(() => createThroughputChart(marked), formatThroughputCaption(set)),
+    addChart(createLatencyChart(markProblems(thin, P99), floorNs), formatLatencyCaption(set)),
+    addOptionalChart(
+      () => createHeatChart(markProblems(set, P99), floorNs),
+      formatHeatMapCaption(set),
+    ),
+    addOptionalChart(() => createSuccessRateChart(thin), formatSuccessRateCaption(set)),
+    addOptionalChart(() => createSizeChart(marked), SAMPLED_CAPTION),
+    addOptionalChart(
+      () => createWriteAmplificationChart(amplified),
+      `${WRITTEN_CAPTION}${describeEventLanes(set)}`,
+    ),
+    addOptionalChart(() => createReadAmplificationChart(amplified), READ_CAPTION),
+    addOptionalChart(() => createEngineStatsChart(marked), SAMPLED_CAPTION),
+    addOptionalChart(() => createCpuChart(marked), PROCESS_CAPTION),
+    addOptionalChart(() => createDeviceIoChart(marked), PROCESS_CAPTION),
   ];
-  const reasons = choice && choiceReasons(choice).map((line) => html`<li>${line}</li>`);
+  const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>
 <p class="set-verdict">${choice?.answer.text ?? text}</p>
 ${reasons && html`<ul class="reasons">${reasons}</ul>`}
-${operationsTable(set)}
-${notes(set)}
-<div class="charts">${figures || undefined}${eventTables(set, detail.listedMax)}</div>`;
-  const inside = [mixText(set), "per-operation results, latencies, charts over time"];
-  const markup = panel(set.id, set.title, inside.filter((each) => each !== "").join(": "), body);
+${renderOperationsTable(set)}
+${renderNotes(set)}
+<div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
+  const summaryParts = [
+    describeOperationMix(set),
+    "per-operation results, latencies, charts over time",
+  ];
+  const markup = renderPanel(
+    set.id,
+    set.title,
+    summaryParts.filter((each) => each !== "").join(": "),
+    body,
+  );
   return { markup, charts };
 }
 
-function repeats(set: ComparisonSet): number {
+function countRuns(set: ComparisonSet): number {
   return Math.max(...set.groups.map((group) => group.rows.length));
 }
 
-function barsCaption(set: ComparisonSet): string {
+function formatBarsCaption(set: ComparisonSet): string {
   const better = set.open ? "Shorter is better." : "Longer is better.";
   const range = "the line through the end of a bar spans the lowest to the highest run";
-  return repeats(set) > 1
-    ? `Median over the runs; ${range}. ${better}${harness(set)}`
-    : `One run each, so run-to-run variation is unknown. ${better}${harness(set)}`;
+  return countRuns(set) > 1
+    ? `Median over the runs; ${range}. ${better}${describeHarnessBaseline(set)}`
+    : `One run each, so run-to-run variation is unknown. ${better}${describeHarnessBaseline(set)}`;
 }
 
 /** Gives the result of the harness-only baseline as text, because it has no bar. */
-function harness(set: ComparisonSet): string {
+function describeHarnessBaseline(set: ComparisonSet): string {
   const group = set.groups.find((each) => measuresHarness(each.subject));
   if (group === undefined || set.groups.length === 1) return "";
-  const median = rankingFigure(set, group)?.median;
+  const median = summarizeRankingMetric(set, group)?.median;
   const text = set.open ? formatNanoseconds(median) : `${formatRate(median)} ops/s`;
   return ` Not shown as a bar: ${group.subject.name} (the harness alone), ${text}.`;
 }
 
-function percentilesCaption(set: ComparisonSet): string {
-  const runs = repeats(set) > 1 ? " All runs merged." : "";
+function formatPercentilesCaption(set: ComparisonSet): string {
+  const runs = countRuns(set) > 1 ? " All runs merged." : "";
   const clocks = set.open
     ? "Solid: response time (from the intended start). Dashed: service time (from sending)."
     : "Service time, from sending the request to receiving the response.";
   return `${clocks}${runs} Each curve ends at its slowest operation.`;
 }
 
-function throughputCaption(set: ComparisonSet): string {
+function formatThroughputCaption(set: ComparisonSet): string {
   const offered = set.open ? " The dashed grey line is the offered load." : "";
   const shown =
     "Operations finished in each interval. Shaded: the warm-up, " +
     "which is excluded from all metrics.";
-  return `${shown}${offered}${crosses(set)}${lanes(set)}${failures(set)}`;
+  return `${shown}${offered}${describeErrorMarkers(set)}${describeEventLanes(set)}${describeFailedRuns(set)}`;
 }
 
-function latencyCaption(set: ComparisonSet): string {
-  const clock = timeClock(set) === "response" ? "Response" : "Service";
+function formatLatencyCaption(set: ComparisonSet): string {
+  const clock = getLatencyClock(set) === "response" ? "Response" : "Service";
   const shown = "time of the operations that finished in each interval. Shaded: the warm-up.";
-  return `${clock} ${shown}${crosses(set)}${lanes(set)}${failures(set)}`;
+  return (
+    `${clock} ` +
+    `${shown}${describeErrorMarkers(set)}${describeEventLanes(set)}${describeFailedRuns(set)}`
+  );
 }
 
-function heatCaption(set: ComparisonSet): string {
-  const runs = repeats(set) > 1 ? " Shows the median run of each store." : "";
+function formatHeatMapCaption(set: ComparisonSet): string {
+  const runs = countRuns(set) > 1 ? " Shows the median run of each store." : "";
   return (
     "A stronger colour means more operations with that latency " +
     `at that time (log scale).${runs}`
   );
 }
 
-function answeredCaption(set: ComparisonSet): string {
+function formatSuccessRateCaption(set: ComparisonSet): string {
   const shown = "Percentage of the operations that finished in each interval without an error.";
-  return `${shown}${lanes(set)}`;
+  return `${shown}${describeEventLanes(set)}`;
 }
 
 const WRITTEN_CAPTION =
@@ -192,7 +212,7 @@ const PROCESS_CAPTION =
 const SAMPLED_CAPTION =
   "Statistics reported by each engine at the start, at the end and about once a second in between.";
 
-function lanes(set: ComparisonSet): string {
+function describeEventLanes(set: ComparisonSet): string {
   const rows = set.groups.flatMap((group) => group.rows);
   const faults = rows.some((row) => (row.faults?.length ?? 0) > 0)
     ? " Grey shading: faults injected into the cluster."
@@ -200,27 +220,27 @@ function lanes(set: ComparisonSet): string {
   if (rows.every((row) => row.events === undefined)) return faults;
   const stalls = rows.some((row) => row.events?.some((event) => event.kind === "stall"));
   const shaded = stalls ? " Red shading: operations are waiting in a stall." : "";
-  const told = "Below the lines: the engines' background events, each from its start to its end.";
-  return ` ${told}${shaded}${faults}`;
+  const legend = "Below the lines: the engines' background events, each from its start to its end.";
+  return ` ${legend}${shaded}${faults}`;
 }
 
-function crosses(set: ComparisonSet): string {
+function describeErrorMarkers(set: ComparisonSet): string {
   const drawn = set.groups.flatMap((group) => group.rows).filter((row) => !isAllFailed(row));
   const failed = drawn.some((row) => row.intervals.some((interval) => interval.errors > 0));
   return failed ? " Crosses: intervals with errors." : "";
 }
 
 /** Names the failed runs, which have no line in the charts. */
-function failures(set: ComparisonSet): string {
-  const failed = failedRuns(set);
+function describeFailedRuns(set: ComparisonSet): string {
+  const failed = listFailedRuns(set);
   return failed.length === 0
     ? ""
     : ` Not plotted because all operations failed: ${failed.join(", ")}.`;
 }
 
 /** Renders the notes and errors of the rows. A note that all stores share appears once. */
-function notes(set: ComparisonSet): Markup | undefined {
-  const failed = failedRuns(set).map(
+function renderNotes(set: ComparisonSet): Markup | undefined {
+  const failed = listFailedRuns(set).map(
     (name) =>
       html`<li><b>${name}</b>: all operations failed, so there are no results to show or plot</li>`,
   );
@@ -274,7 +294,7 @@ const TIME_UNITS: readonly Unit[] = [
   { name: "µs", size: 1e3 },
 ];
 
-const FIGURES: readonly (readonly [keyof Latency, string])[] = [
+const LATENCY_COLUMNS: readonly (readonly [keyof Latency, string])[] = [
   ["mean", "mean"],
   ["p50", "p50"],
   ["p95", "p95"],
@@ -287,19 +307,19 @@ const FIGURES: readonly (readonly [keyof Latency, string])[] = [
  * Renders the results table of a comparison set. Each store has one line for all operations
  * combined and one line per operation.
  */
-function operationsTable(set: ComparisonSet): Markup {
-  const perGroup = set.groups.map((group) => groupLines(group, set.open));
+function renderOperationsTable(set: ComparisonSet): Markup {
+  const perGroup = set.groups.map((group) => buildGroupLines(group, set.open));
   const lines = perGroup.flat();
-  const rate = sharedUnit(
+  const rate = chooseSharedUnit(
     lines.map((line) => line.opsPerSec?.median),
     RATE_UNITS,
   );
   const p50s = lines.flatMap((line) => line.latencies.map((latency) => latency?.p50));
-  const time = sharedUnit(p50s, TIME_UNITS);
+  const time = chooseSharedUnit(p50s, TIME_UNITS);
   const clock = set.open ? html`<th rowspan="2">Latency type</th>` : undefined;
-  const figures = FIGURES.map(([, name]) => html`<th class="n">${name}</th>`);
+  const latencyHeaders = LATENCY_COLUMNS.map(([, name]) => html`<th class="n">${name}</th>`);
   const bodies = perGroup.map((group) => {
-    const rows = group.map((line, i) => lineRow(line, i, group.length, set, rate, time));
+    const rows = group.map((line, i) => renderLine(line, i, group.length, set, rate, time));
     return html`<tbody>${rows}</tbody>`;
   });
   const range = hasRange(set)
@@ -309,19 +329,19 @@ function operationsTable(set: ComparisonSet): Markup {
 <caption>${set.title}: ${range}</caption>
 <thead><tr><th rowspan="2">Store</th><th rowspan="2">Operation</th>${clock}
 <th class="n" rowspan="2">Throughput<br>${rate.name}</th>
-<th class="span" colspan="${FIGURES.length}">Latency, ${time.name}</th>
+<th class="span" colspan="${LATENCY_COLUMNS.length}">Latency, ${time.name}</th>
 <th class="n" rowspan="2">Operations<br>per run</th>
 <th class="n" rowspan="2">Errors<br>in all runs</th>
 <th rowspan="2">Durability</th><th class="n" rowspan="2">Cache</th>
 <th class="n" rowspan="2">Runs</th></tr>
-<tr>${figures}</tr></thead>${bodies}</table></div>`;
+<tr>${latencyHeaders}</tr></thead>${bodies}</table></div>`;
 }
 
 function hasRange(set: ComparisonSet): boolean {
   return set.groups.some((group) => group.rows.length > 1);
 }
 
-function lineRow(
+function renderLine(
   line: Line,
   index: number,
   length: number,
@@ -332,60 +352,60 @@ function lineRow(
   const row = line.group.rows[0]!;
   const store =
     index === 0
-      ? html`<th scope="rowgroup" rowspan="${length}">${subjectName(line.group.subject)}
-<small>${line.group.engineVersion}</small>${problemNote(line.group, SPEED_METRICS)}</th>`
+      ? html`<th scope="rowgroup" rowspan="${length}">${renderSubjectName(line.group.subject)}
+<small>${line.group.engineVersion}</small>${renderProblemNote(line.group, SPEED_METRICS)}</th>`
       : undefined;
   const clock = set.open ? html`<td class="t">${line.clock}</td>` : undefined;
-  const figures = FIGURES.map(([name]) =>
-    spreadCell(spread(line.latencies.map((latency) => latency?.[name])), time),
+  const latencyCells = LATENCY_COLUMNS.map(([name]) =>
+    renderSpreadCell(computeSpread(line.latencies.map((latency) => latency?.[name])), time),
   );
   const total = index === 0 ? html` class="total"` : undefined;
-  const settled = index === 0 ? spread(line.group.rows.map(settledRateOf)) : undefined;
+  const settled = index === 0 ? computeSpread(line.group.rows.map(getSettledRate)) : undefined;
   const short = isTooShort(line.group) ? html`<small class="range">too short</small>` : undefined;
   const shared =
     index === 0
       ? html`<td class="t" rowspan="${length}">${row.durability}</td>
-<td rowspan="${length}">${formatBytes(cacheOf(row))}</td>
+<td rowspan="${length}">${formatBytes(getKnownCacheBytes(row))}</td>
 <td rowspan="${length}">${line.group.rows.length}${short}</td>`
       : undefined;
   return html`<tr${total}>${store}<td class="operation">${line.operation}</td>${clock}
-${spreadCell(line.opsPerSec, rate, settled)}${figures}
-<td>${formatCount(line.count?.median)}${notFoundText(line)}</td>
+${renderSpreadCell(line.opsPerSec, rate, settled)}${latencyCells}
+<td>${formatCount(line.count?.median)}${renderNotFoundCount(line)}</td>
 <td>${line.errors}</td>${shared}</tr>`;
 }
 
-function notFoundText({ notFound, group }: Line): Markup | undefined {
+function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
   if (notFound === 0) return undefined;
   const all = group.rows.length > 1 ? " in all runs" : "";
   return html`<small class="range">${formatCount(notFound)} not found${all}</small>`;
 }
 
-function spreadCell(figure: Spread | undefined, unit: Unit, settled?: Spread): Markup {
-  if (figure === undefined) return html`<td>${ABSENT}</td>`;
-  const format = (value: number) => formatFigure(value / unit.size);
+function renderSpreadCell(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
+  if (values === undefined) return html`<td>${ABSENT}</td>`;
+  const format = (value: number) => formatValue(value / unit.size);
   const range =
-    figure.count > 1
-      ? html`<small class="range">${format(figure.min)}–${format(figure.max)}</small>`
+    values.count > 1
+      ? html`<small class="range">${format(values.min)}–${format(values.max)}</small>`
       : undefined;
-  const later =
+  const settledNote =
     settled === undefined
       ? undefined
       : html`<small class="range">${format(settled.median)} with compaction</small>`;
-  return html`<td>${format(figure.median)}${range}${later}</td>`;
+  return html`<td>${format(values.median)}${range}${settledNote}</td>`;
 }
 
-function formatFigure(value: number): string {
+function formatValue(value: number): string {
   return value >= 1000 ? formatCount(value) : formatDigits(value);
 }
 
 /** Returns the largest unit in which every positive value is at least 1, or else the last unit. */
-function sharedUnit(values: readonly (number | undefined)[], units: readonly Unit[]): Unit {
+function chooseSharedUnit(values: readonly (number | undefined)[], units: readonly Unit[]): Unit {
   const smallest = Math.min(...values.filter((v) => v !== undefined && v > 0).map(Number));
   const last = units[units.length - 1]!;
   return Number.isFinite(smallest) ? (units.find((u) => smallest >= u.size) ?? last) : last;
 }
 
-function groupLines(group: Group, open: boolean): Line[] {
+function buildGroupLines(group: Group, open: boolean): Line[] {
   const clocks: readonly LatencyClock[] = open ? ["response", "service"] : ["service"];
   const lines: Line[] = [];
   const add = (
@@ -402,9 +422,9 @@ function groupLines(group: Group, open: boolean): Line[] {
         group,
         operation,
         clock,
-        opsPerSec: spread(rows.map((row) => row.opsPerSec)),
+        opsPerSec: computeSpread(rows.map((row) => row.opsPerSec)),
         latencies,
-        count: spread(rows.map((row) => row.count)),
+        count: computeSpread(rows.map((row) => row.count)),
         notFound,
         errors,
       });
@@ -412,15 +432,15 @@ function groupLines(group: Group, open: boolean): Line[] {
   };
   const errors = group.rows.reduce((sum, row) => sum + row.errors, 0);
   // The overall line omits not-found reads: those within a read-modify-write would count twice.
-  add("all", group.rows.map(overallLine), 0, formatCount(errors));
+  add("all", group.rows.map(buildOverallLine), 0, formatCount(errors));
   const names = new Set(group.rows.flatMap((row) => row.perOperation.map((o) => o.operation)));
   for (const name of names) {
     const found = group.rows.flatMap((row) =>
       row.perOperation.filter((o) => o.operation === name).map((o) => ({ row, operation: o })),
     );
-    const rows = found.map(({ row, operation }) => operationLine(row, operation));
+    const rows = found.map(({ row, operation }) => buildOperationLine(row, operation));
     const operations = found.map(({ operation }) => operation);
-    add(name, rows, sumReturns(operations, NOT_FOUND), failuresText(operations));
+    add(name, rows, sumReturns(operations, NOT_FOUND), formatErrorCounts(operations));
   }
   return lines;
 }
@@ -431,14 +451,18 @@ interface OperationLine {
   readonly latencies: Latencies;
 }
 
-function overallLine(row: Row): OperationLine {
-  return { opsPerSec: rateOf(row), count: measuredOperations(row), latencies: totalLatency(row) };
+function buildOverallLine(row: Row): OperationLine {
+  return {
+    opsPerSec: getRowRate(row),
+    count: countMeasuredOperations(row),
+    latencies: getTotalLatencies(row),
+  };
 }
 
-function operationLine(row: Row, operation: OperationResult): OperationLine {
+function buildOperationLine(row: Row, operation: OperationResult): OperationLine {
   const { service, response, count } = operation;
   return {
-    opsPerSec: rateOfOperation(row, operation),
+    opsPerSec: computeOperationRate(row, operation),
     count,
     latencies: { ...(service && { service }), ...(response && { response }) },
   };
@@ -449,12 +473,12 @@ function sumReturns(operations: readonly OperationResult[], outcome: string): nu
 }
 
 /** Formats the errors by outcome, summed over the runs: `0`, or `3 UNEXPECTED_STATE, 1 ERROR`. */
-function failuresText(operations: readonly OperationResult[]): string {
+function formatErrorCounts(operations: readonly OperationResult[]): string {
   const names = new Set(operations.flatMap(({ returns }) => Object.keys(returns)));
-  const failures = [...names]
-    .filter((name) => !ANSWERS.has(name) && sumReturns(operations, name) > 0)
+  const describeFailedRuns = [...names]
+    .filter((name) => !SUCCESS_OUTCOMES.has(name) && sumReturns(operations, name) > 0)
     .map((name) => `${formatCount(sumReturns(operations, name))} ${name}`);
-  return failures.length === 0 ? "0" : failures.join(", ");
+  return describeFailedRuns.length === 0 ? "0" : describeFailedRuns.join(", ");
 }
 
 /** SVG paths of the event markers in a 12 by 12 box, the same shapes as in the charts. */
@@ -476,17 +500,17 @@ const UNKNOWN_SHAPE = "M6 1V11M1 6H11";
  *
  * @param listedMax maximum number of listed events per store; 0 omits the list.
  */
-function eventTables(set: ComparisonSet, listedMax: number): Markup | undefined {
-  const groups = set.groups.filter((group) => kindsOf(group.rows).length > 0);
+function renderEventTables(set: ComparisonSet, listedMax: number): Markup | undefined {
+  const groups = set.groups.filter((group) => listEventKinds(group.rows).length > 0);
   if (groups.length === 0) return undefined;
-  const kinds = kindsOf(groups.flatMap((group) => group.rows));
-  const items = kinds.map((kind) => html`<li>${shape(kind)}${kind}</li>`);
+  const kinds = listEventKinds(groups.flatMap((group) => group.rows));
+  const items = kinds.map((kind) => html`<li>${renderMarker(kind)}${kind}</li>`);
   return html`<div class="events"><h3>Background events of the engines</h3>
 <ul class="event-kinds" aria-label="Markers below the charts over time">${items}</ul>
-${summary(groups)}${dropped(groups)}${listedMax > 0 ? list(groups, listedMax) : undefined}</div>`;
+${renderEventSummary(groups)}${renderDroppedNote(groups)}${listedMax > 0 ? renderEventList(groups, listedMax) : undefined}</div>`;
 }
 
-function shape(kind: string): Markup {
+function renderMarker(kind: string): Markup {
   const known = Object.hasOwn(SHAPES, kind);
   const path = raw(known ? SHAPES[kind]! : UNKNOWN_SHAPE);
   const name = known && Object.hasOwn(EVENT_COLOURS, kind) ? kind : "unknown";
@@ -494,21 +518,21 @@ function shape(kind: string): Markup {
 <path d="${path}"/></svg>`;
 }
 
-function kindsOf(rows: readonly Row[]): string[] {
+function listEventKinds(rows: readonly Row[]): string[] {
   const kinds = rows.flatMap((row) => (row.events ?? []).map(({ kind }) => kind));
   return [...new Set(kinds)].sort();
 }
 
-function summary(groups: readonly Group[]): Markup {
+function renderEventSummary(groups: readonly Group[]): Markup {
   const bodies = groups.map((group) => {
-    const kinds = kindsOf(group.rows);
+    const kinds = listEventKinds(group.rows);
     const rows = kinds.map((kind, index) => {
       const store =
         index === 0
-          ? html`<th scope="rowgroup" rowspan="${kinds.length}">${subjectName(group.subject)}</th>`
+          ? html`<th scope="rowgroup" rowspan="${kinds.length}">${renderSubjectName(group.subject)}</th>`
           : undefined;
-      return html`<tr>${store}<td class="t">${shape(kind)}${kind}</td>
-${figureCells(group.rows.map((row) => figuresOf(row, kind)))}</tr>`;
+      return html`<tr>${store}<td class="t">${renderMarker(kind)}${kind}</td>
+${renderTotalsCells(group.rows.map((row) => computeEventTotals(row, kind)))}</tr>`;
     });
     return html`<tbody>${rows}</tbody>`;
   });
@@ -519,42 +543,42 @@ ${figureCells(group.rows.map((row) => figuresOf(row, kind)))}</tr>`;
 }
 
 /** Totals of the events of one kind in one run. */
-interface KindFigures {
-  readonly times: number;
+interface EventTotals {
+  readonly count: number;
   readonly busyMs: number;
-  readonly share: number | undefined;
+  readonly percentOfRun: number | undefined;
   /** Longest unmerged event; undefined when all were merged. */
   readonly longestMs: number | undefined;
   readonly bytes: number | undefined;
 }
 
-function figuresOf(row: Row, kind: string): KindFigures {
+function computeEventTotals(row: Row, kind: string): EventTotals {
   const events = (row.events ?? []).filter((event) => event.kind === kind);
-  const busyMs = sum(events.map((event) => busyMsOf(event) ?? 0));
+  const busyMs = sum(events.map((event) => getEventBusyMs(event) ?? 0));
   const rowMs = row.warmup.ms + row.elapsedNs / 1e6;
   const single = events.filter((event) => event.count === undefined);
-  const durations = single.map(busyMsOf).filter((ms) => ms !== undefined);
+  const durations = single.map(getEventBusyMs).filter((ms) => ms !== undefined);
   const bytes = events.map((event) => event.bytes).filter((each) => each !== undefined);
   return {
-    times: sum(events.map((event) => event.count ?? 1)),
+    count: sum(events.map((event) => event.count ?? 1)),
     busyMs,
-    share: rowMs > 0 ? (100 * busyMs) / rowMs : undefined,
+    percentOfRun: rowMs > 0 ? (100 * busyMs) / rowMs : undefined,
     longestMs: durations.length === 0 ? undefined : Math.max(...durations),
     bytes: bytes.length === 0 ? undefined : sum(bytes),
   };
 }
 
-function figureCells(runs: readonly KindFigures[]): Markup[] {
-  const median = (read: (figures: KindFigures) => number | undefined) =>
-    spread(runs.map(read))?.median;
-  const share = median((figures) => figures.share);
-  const longest = spread(runs.map((figures) => figures.longestMs))?.max;
+function renderTotalsCells(runs: readonly EventTotals[]): Markup[] {
+  const median = (read: (totals: EventTotals) => number | undefined) =>
+    computeSpread(runs.map(read))?.median;
+  const percentOfRun = median((totals) => totals.percentOfRun);
+  const longest = computeSpread(runs.map((totals) => totals.longestMs))?.max;
   const texts = [
-    formatCount(median((figures) => figures.times)),
-    formatDuration(median((figures) => figures.busyMs)),
-    share === undefined ? ABSENT : `${formatDigits(share)} %`,
+    formatCount(median((totals) => totals.count)),
+    formatDuration(median((totals) => totals.busyMs)),
+    percentOfRun === undefined ? ABSENT : `${formatDigits(percentOfRun)} %`,
     formatDuration(longest),
-    formatBytes(median((figures) => figures.bytes)),
+    formatBytes(median((totals) => totals.bytes)),
   ];
   return texts.map((text) => html`<td>${text}</td>`);
 }
@@ -563,7 +587,7 @@ function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0);
 }
 
-function dropped(groups: readonly Group[]): Markup | undefined {
+function renderDroppedNote(groups: readonly Group[]): Markup | undefined {
   const count = sum(groups.flatMap((group) => group.rows.map((row) => row.eventsDropped ?? 0)));
   if (count === 0) return undefined;
   return html`<p>${formatCount(count)} more events were dropped, because too many occurred at once
@@ -571,19 +595,19 @@ or their start was not reported.</p>`;
 }
 
 /** The text columns, which are left-aligned. */
-const TEXTS: ReadonlySet<string> = new Set(["Event", "Detail"]);
+const TEXT_COLUMNS: ReadonlySet<string> = new Set(["Event", "Detail"]);
 
 /** Lists the events of the median run of each store. */
-function list(groups: readonly Group[], listedMax: number): Markup {
+function renderEventList(groups: readonly Group[], listedMax: number): Markup {
   const rows = groups.flatMap((group) => {
-    const row = medianRun(group);
+    const row = findMedianRun(group);
     return mergeEvents(row.events ?? [], listedMax).map(
       (event) => html`<tr><th scope="row">${group.subject.name}</th><td>${row.run}</td>
-<td class="t">${event.kind}</td>${eventCells(event)}</tr>`,
+<td class="t">${event.kind}</td>${renderEventCells(event)}</tr>`,
     );
   });
   const head = ["Run", "Event", "Start, s", "Duration", "Count", "Bytes", "Detail"].map(
-    (name) => html`<th${TEXTS.has(name) ? undefined : html` class="n"`}>${name}</th>`,
+    (name) => html`<th${TEXT_COLUMNS.has(name) ? undefined : html` class="n"`}>${name}</th>`,
   );
   return html`<details class="figures"><summary>Events as a table</summary>
 <div class="scroll" tabindex="0"><table><thead><tr><th>Store</th>${head}</tr></thead>
@@ -592,8 +616,8 @@ function list(groups: readonly Group[], listedMax: number): Markup {
 their durations and bytes are summed. events.csv covers every run.</p></details>`;
 }
 
-function eventCells(event: RowEvent): Markup {
-  const busyMs = busyMsOf(event);
+function renderEventCells(event: RowEvent): Markup {
+  const busyMs = getEventBusyMs(event);
   const duration = busyMs === undefined ? "unfinished" : formatDuration(busyMs);
   return html`<td>${(event.startMs / 1000).toFixed(3)}</td><td>${duration}</td>
 <td>${formatCount(event.count ?? 1)}</td><td>${formatBytes(event.bytes)}</td>

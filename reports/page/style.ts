@@ -3,7 +3,7 @@
 import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 
 /** Returns the CSS. The classes `c0`, `c1`, ... give each compared store its palette colour. */
-export function styleSheet(): string {
+export function buildStyleSheet(): string {
   const slots = PALETTE.map(
     (colour, i) => `.c${i}{background:light-dark(${colour.light},${colour.dark})}`,
   );

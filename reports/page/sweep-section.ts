@@ -11,16 +11,16 @@ import {
 } from "../analysis/metrics.ts";
 import { describeProblems, findGroupProblem } from "../analysis/problems.ts";
 import {
+  findSweeps,
+  formatSweepValue,
+  getSweepSettingLabel,
   type Sweep,
   type SweepLine,
-  settingName,
-  sweepsOf,
-  valueText,
 } from "../analysis/sweeps.ts";
-import { chartControls, chartFigure } from "./chart-figure.ts";
-import { labelMetric, spreadForChart } from "./chart-metrics.ts";
-import type { ChartProblem, ChartSeries, FigureUnit, LineChart } from "./chart-spec.ts";
-import { significant } from "./charts.ts";
+import { renderChart, renderChartControls } from "./chart-markup.ts";
+import { getChartLabel, summarizeForChart } from "./chart-metrics.ts";
+import type { ChartProblem, ChartSeries, ChartUnit, LineChart } from "./chart-spec.ts";
+import { roundForChart } from "./charts.ts";
 import { html, type Markup } from "./markup.ts";
 
 interface SweepSection {
@@ -29,48 +29,48 @@ interface SweepSection {
 }
 
 /** @param offered the metrics that the reader can select, provided that the rows have them. */
-export function sweepSection(
+export function renderSweepSection(
   subjects: readonly Subject[],
-  offered: readonly Metric[] = METRICS,
+  selectable: readonly Metric[] = METRICS,
 ): SweepSection {
-  const sweeps = sweepsOf(subjects);
+  const sweeps = findSweeps(subjects);
   const rows = sweeps.flatMap(({ lines }) => {
     return lines.flatMap(({ points }) => points.flatMap((point) => point.rows));
   });
   // Rows that were computed rather than measured have only their computed metrics, although their
   // error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
-  const metrics = offered.filter(({ read, computedBy }) => {
+  const metrics = selectable.filter(({ read, computedBy }) => {
     return isComputed === (computedBy !== undefined) && rows.some((row) => read(row) !== undefined);
   });
   if (metrics.length === 0) return { markup: undefined, charts: [] };
   const isOpen = rows.every(({ loop }) => loop.kind === "open");
   const isSettled = rows.every(({ settled }) => settled !== undefined);
   const first = isOpen ? P99 : isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
-  const highest = metrics.map((metric) => spreadForChart(rows, metric)?.max ?? 0);
+  const highest = metrics.map((metric) => summarizeForChart(rows, metric)?.max ?? 0);
   const drawn = sweeps.map(({ title, setting, lines }, index) => {
-    const chart = sweepChart({
+    const chart = createSweepChart({
       id: `sweep-${index + 1}`,
       title,
       setting,
-      figures: metrics.map(labelMetric),
+      figures: metrics.map(getChartLabel),
       // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
       initial: Math.max(0, metrics.indexOf(first)),
       lines: lines.map(({ points, ...line }) => ({
         ...line,
         points: points.map((point) => ({
           x: point.x,
-          figures: metrics.map((metric) => spreadForChart(point.rows, metric)),
+          figures: metrics.map((metric) => summarizeForChart(point.rows, metric)),
           problems: metrics.map((metric) => findGroupProblem(point, metric)),
         })),
       })),
     });
     return { ...chart, highest };
   });
-  const settings = [...new Set(sweeps.map(({ setting }) => settingName(setting)))];
+  const settings = [...new Set(sweeps.map(({ setting }) => getSweepSettingLabel(setting)))];
   const markup = html`<section id="sweeps"><div class="chart-head">
-<h2>By ${settings.join(" and by ")}</h2>${chartControls(drawn)}</div>
-<div class="charts">${drawn.map((chart, i) => chartFigure(chart, captionOf(sweeps[i]!), false))}
+<h2>By ${settings.join(" and by ")}</h2>${renderChartControls(drawn)}</div>
+<div class="charts">${drawn.map((chart, i) => renderChart(chart, formatCaption(sweeps[i]!), false))}
 </div></section>`;
   return { markup, charts: drawn };
 }
@@ -80,7 +80,7 @@ interface SweepData {
   readonly title: string;
   readonly setting: string;
   /** The metrics that the reader can select. */
-  readonly figures: readonly { readonly name: string; readonly unit: FigureUnit }[];
+  readonly figures: readonly { readonly name: string; readonly unit: ChartUnit }[];
   /** Index of the metric that is shown initially. */
   readonly initial: number;
   readonly lines: readonly {
@@ -98,49 +98,63 @@ interface SweepData {
 }
 
 /** Creates a chart with one line per store and one tick per value of the setting. */
-export function sweepChart({ id, title, setting, figures, initial, lines }: SweepData): LineChart {
+export function createSweepChart({
+  id,
+  title,
+  setting,
+  figures: metrics,
+  initial,
+  lines,
+}: SweepData): LineChart {
   const ticks = [...new Set(lines.flatMap(({ points }) => points.map(({ x }) => x)))];
   ticks.sort((a, b) => a - b);
-  const series = figures.flatMap((_, figure) => {
+  const series = metrics.flatMap((_, metricIndex) => {
     return lines.map(({ points, ...line }, i): ChartSeries => {
-      const spreads = points.map((point) => point.figures[figure]);
-      const gapsAt = spreads.flatMap((of, index) => (of === undefined ? [index] : []));
+      const spreads = points.map((point) => point.figures[metricIndex]);
+      const gapsAt = spreads.flatMap((values, index) => (values === undefined ? [index] : []));
       const problems = points.flatMap((point, index) => {
-        const problem = point.problems?.[figure];
+        const problem = point.problems?.[metricIndex];
         return problem && spreads[index] ? [[index, problem] as const] : [];
       });
       return {
         ...line,
-        dash: dashOf(lines, i),
-        points: points.flatMap(({ x }, at) => [x, significant(spreads[at]?.median ?? 0)]),
-        ranges: spreads.flatMap((of) => [significant(of?.min ?? 0), significant(of?.max ?? 0)]),
+        dash: chooseDash(lines, i),
+        points: points.flatMap(({ x }, at) => [x, roundForChart(spreads[at]?.median ?? 0)]),
+        ranges: spreads.flatMap((values) => [
+          roundForChart(values?.min ?? 0),
+          roundForChart(values?.max ?? 0),
+        ]),
         ...(gapsAt.length > 0 && { gapsAt }),
         ...(problems.length > 0 && { problems: Object.fromEntries(problems) }),
       };
     });
   });
-  const views = figures.map((_, figure) => {
-    return [figure, lines.map((_, i) => figure * lines.length + i)] as const;
+  const views = metrics.map((_, metricIndex) => {
+    return [metricIndex, lines.map((_, i) => metricIndex * lines.length + i)] as const;
   });
   return {
     kind: "sweep",
     id,
     title,
-    x: settingName(setting),
+    x: getSweepSettingLabel(setting),
     series,
     yLog: false,
-    y: figures[initial]!.unit,
-    units: figures.map(({ unit }) => unit),
-    choices: [{ name: "Metric", options: figures.map(({ name }) => name), initial }],
+    y: metrics[initial]!.unit,
+    units: metrics.map(({ unit }) => unit),
+    choices: [{ name: "Metric", options: metrics.map(({ name }) => name), initial }],
     views: Object.fromEntries(views),
-    xScale: { isLog: isGeometric(ticks), ticks, texts: ticks.map((x) => valueText(setting, x)) },
+    xScale: {
+      isLog: isGeometric(ticks),
+      ticks,
+      texts: ticks.map((x) => formatSweepValue(setting, x)),
+    },
   };
 }
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
 /** Chooses a dash style so that lines of the same colour can be distinguished. */
-function dashOf(lines: readonly Pick<SweepLine, "slot">[], index: number): ChartSeries["dash"] {
+function chooseDash(lines: readonly Pick<SweepLine, "slot">[], index: number): ChartSeries["dash"] {
   const before = lines.slice(0, index).filter(({ slot }) => slot === lines[index]!.slot);
   return DASHES[before.length % DASHES.length]!;
 }
@@ -154,18 +168,20 @@ function isGeometric(values: readonly number[]): boolean {
   return unevenness(ratios) < unevenness(others.map((value, i) => value - values[i]!));
 }
 
-function captionOf({ setting, lines }: Sweep): string {
+function formatCaption({ setting, lines }: Sweep): string {
   const points = lines.flatMap((line) => line.points.map((point) => ({ ...point, line })));
   const isRepeated = points.some(({ rows }) => rows.length > 1);
-  const how = isRepeated ? "Median over the runs, with the min–max range." : "One run each.";
+  const method = isRepeated ? "Median over the runs, with the min–max range." : "One run each.";
   const knees = lines.some(({ knee }) => knee !== undefined)
     ? " Diamond: the knee, beyond which latency grows faster than throughput."
     : "";
   const gaps = points.flatMap(({ x, failure, line }) => {
-    return failure === undefined ? [] : [`${line.label} at ${valueText(setting, x)} (${failure})`];
+    return failure === undefined
+      ? []
+      : [`${line.label} at ${formatSweepValue(setting, x)} (${failure})`];
   });
   const missing = gaps.length === 0 ? "" : ` No data point for: ${gaps.join("; ")}.`;
   const isMarked = points.some((point) => point.rows.length > 0 && describeProblems(point) !== "");
   const crosses = isMarked ? " A cross marks an unusable value; the table gives the reason." : "";
-  return `${how}${knees}${crosses}${missing}`;
+  return `${method}${knees}${crosses}${missing}`;
 }

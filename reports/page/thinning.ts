@@ -8,7 +8,7 @@
 //     errors are summed and the highest latencies are kept, so that no peak is lost.
 
 import { mergeEvents } from "../analysis/events.ts";
-import { type ComparisonSet, medianRun } from "../analysis/groups.ts";
+import { type ComparisonSet, findMedianRun } from "../analysis/groups.ts";
 import type { Interval, Latency, Row } from "../model/result.ts";
 
 export interface Detail {
@@ -39,17 +39,17 @@ const DETAILS: readonly Detail[] = [
 const BUDGET_BYTES = 550_000;
 
 /** Returns the most detailed level within the budget, or the least detailed if no level fits. */
-export function detailFor(sets: readonly ComparisonSet[]): Detail {
-  return DETAILS.find((detail) => estimate(sets, detail) <= BUDGET_BYTES) ?? DETAILS.at(-1)!;
+export function chooseDetailLevel(sets: readonly ComparisonSet[]): Detail {
+  return DETAILS.find((detail) => estimateBytes(sets, detail) <= BUDGET_BYTES) ?? DETAILS.at(-1)!;
 }
 
 /** Estimates the size in bytes of the charts over time and the event lists. */
-function estimate(sets: readonly ComparisonSet[], detail: Detail): number {
+function estimateBytes(sets: readonly ComparisonSet[], detail: Detail): number {
   let bytes = 0;
   for (const { groups } of sets) {
     for (const group of groups) {
-      const rows = detail.everyRun ? group.rows : [medianRun(group)];
-      for (const row of rows) bytes += rowBytes(row, detail);
+      const rows = detail.everyRun ? group.rows : [findMedianRun(group)];
+      for (const row of rows) bytes += estimateRowBytes(row, detail);
       const events = group.rows[0]!.events?.length ?? 0;
       bytes += 150 * Math.min(events, detail.listedMax) + 5000;
     }
@@ -58,7 +58,7 @@ function estimate(sets: readonly ComparisonSet[], detail: Detail): number {
   return bytes;
 }
 
-function rowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): number {
+function estimateRowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): number {
   if (charts === "none") return 0;
   const points = Math.min(row.intervals.length, pointsMax);
   const samples = Math.min(row.samples?.length ?? 0, pointsMax);
@@ -70,7 +70,7 @@ function rowBytes(row: Row, { pointsMax, marksMax, charts }: Detail): number {
 }
 
 /** Describes what the page omits. Returns undefined if the page is complete. */
-export function detailNote(detail: Detail): string | undefined {
+export function describeOmittedDetail(detail: Detail): string | undefined {
   if (detail === DETAILS[0]) return undefined;
   if (detail.charts === "none") {
     return (
@@ -91,7 +91,7 @@ export function detailNote(detail: Detail): string | undefined {
 /** Returns a copy of the set, downsampled for the charts over time. */
 export function thinSet(set: ComparisonSet, detail: Detail): ComparisonSet {
   const groups = set.groups.map((group) => {
-    const rows = detail.everyRun ? group.rows : [medianRun(group)];
+    const rows = detail.everyRun ? group.rows : [findMedianRun(group)];
     return { ...group, rows: rows.map((row) => thinRow(row, detail)) };
   });
   return { ...set, groups };
@@ -108,14 +108,14 @@ function thinRow(row: Row, { pointsMax, marksMax }: Detail): Row {
   );
   return {
     ...row,
-    intervals: inChunks(intervals, pointsMax).map(mergeIntervals),
-    ...(samples && { samples: inChunks(samples, pointsMax).map((chunk) => chunk.at(-1)!) }),
+    intervals: splitIntoChunks(intervals, pointsMax).map(mergeIntervals),
+    ...(samples && { samples: splitIntoChunks(samples, pointsMax).map((chunk) => chunk.at(-1)!) }),
     ...(events && { events: marks }),
   };
 }
 
 /** Splits into at most `countMax` chunks of equal length; the last may be shorter. */
-function inChunks<T>(list: readonly T[], countMax: number): T[][] {
+function splitIntoChunks<T>(list: readonly T[], countMax: number): T[][] {
   const length = Math.max(1, Math.ceil(list.length / countMax));
   return Array.from({ length: Math.ceil(list.length / length) }, (_, index) =>
     list.slice(index * length, (index + 1) * length),
@@ -129,7 +129,7 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
     intervals.reduce((total, interval) => total + read(interval), 0);
   const latencies = intervals.flatMap(({ latencyNs }) => (latencyNs ? [latencyNs] : []));
   const highest = latencies.reduce<Latency | undefined>(
-    (a, b) => (a ? highestOf(a, b) : b),
+    (a, b) => (a ? maxLatencies(a, b) : b),
     undefined,
   );
   return {
@@ -143,7 +143,7 @@ function mergeIntervals(intervals: readonly Interval[]): Interval {
   };
 }
 
-function highestOf(a: Latency, b: Latency): Latency {
+function maxLatencies(a: Latency, b: Latency): Latency {
   const names = Object.keys(a) as (keyof Latency)[];
   return Object.fromEntries(names.map((name) => [name, Math.max(a[name], b[name])])) as Latency;
 }

@@ -2,15 +2,20 @@
 // events below them, and the engines' own statistics. The reader can select any run; the median run
 // of each store is shown initially.
 
-import { busyMsOf, mergeEvents } from "../analysis/events.ts";
-import { type ComparisonSet, type Group, measuresHarness, medianRun } from "../analysis/groups.ts";
+import { getEventBusyMs, mergeEvents } from "../analysis/events.ts";
 import {
-  intervalName,
+  type ComparisonSet,
+  findMedianRun,
+  type Group,
+  measuresHarness,
+} from "../analysis/groups.ts";
+import {
+  countSucceeded,
+  formatIntervalName,
+  getRowClock,
   isAllFailed,
   type LatencyClock,
   mergeEncoded,
-  rowClock,
-  succeededOf,
 } from "../analysis/latencies.ts";
 import type { Interval, Latency, Loop, Row, RowEvent } from "../model/result.ts";
 import type {
@@ -22,23 +27,25 @@ import type {
   Lanes,
   LineChart,
 } from "./chart-spec.ts";
-import { significant, storesOf } from "./charts.ts";
+import { listStoreGroups, roundForChart } from "./charts.ts";
 
 /**
  * Charts throughput over time, excluding the harness-only baseline. Returns undefined if no row has
  * intervals.
  */
-export function throughputChart(set: ComparisonSet): LineChart | undefined {
+export function createThroughputChart(set: ComparisonSet): LineChart | undefined {
   const read = (interval: Interval) =>
-    interval.durationMs > 0 ? (succeededOf(interval) * 1000) / interval.durationMs : undefined;
-  return timeChart(
-    { ...set, groups: storesOf(set) },
+    interval.durationMs > 0 ? (countSucceeded(interval) * 1000) / interval.durationMs : undefined;
+  return createTimeChart(
+    { ...set, groups: listStoreGroups(set) },
     {
       id: "throughput",
       title: "Throughput over time",
       y: "rate",
       yLog: false,
-      figures: [{ name: "ops/s", dash: "solid", points: (row) => intervalPoints(row, read) }],
+      figures: [
+        { name: "ops/s", dash: "solid", points: (row) => computeIntervalPoints(row, read) },
+      ],
       offered: true,
       events: true,
     },
@@ -49,39 +56,39 @@ export function throughputChart(set: ComparisonSet): LineChart | undefined {
  * Charts the percentage of successful operations over time. Returns undefined if all operations
  * succeeded and no faults were injected.
  */
-export function answeredChart(set: ComparisonSet): LineChart | undefined {
+export function createSuccessRateChart(set: ComparisonSet): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
-  const isDisturbed = rows.some((row) => row.errors > 0 || (row.faults?.length ?? 0) > 0);
-  if (!isDisturbed) return undefined;
+  const hasErrorsOrFaults = rows.some((row) => row.errors > 0 || (row.faults?.length ?? 0) > 0);
+  if (!hasErrorsOrFaults) return undefined;
   const read = (interval: Interval) =>
-    interval.operations > 0 ? (100 * succeededOf(interval)) / interval.operations : undefined;
-  return timeChart(set, {
+    interval.operations > 0 ? (100 * countSucceeded(interval)) / interval.operations : undefined;
+  return createTimeChart(set, {
     id: "answered",
     title: "Success rate over time",
     y: "percent",
     yLog: false,
-    figures: [{ name: "succeeded", dash: "solid", points: (row) => pointsOf(row, read) }],
+    figures: [{ name: "succeeded", dash: "solid", points: (row) => computePoints(row, read) }],
     offered: false,
     events: true,
   });
 }
 
 /** Charts latency over time. Returns undefined if no interval has latencies. */
-export function latencyChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
-  const figure = (name: string, dash: ChartSeries["dash"], pick: (latency: Latency) => number) => {
+export function createLatencyChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
+  const metric = (name: string, dash: ChartSeries["dash"], pick: (latency: Latency) => number) => {
     const read = ({ latencyNs }: Interval) =>
       latencyNs === undefined ? undefined : Math.max(floorNs, pick(latencyNs));
-    return { name, dash, points: (row: Row) => intervalPoints(row, read) };
+    return { name, dash, points: (row: Row) => computeIntervalPoints(row, read) };
   };
-  return timeChart(set, {
+  return createTimeChart(set, {
     id: "latency",
     title: "Latency over time",
     y: "nanoseconds",
     yLog: true,
     figures: [
-      figure("p99", "solid", (latency) => latency.p99),
-      figure("p50", "dotted", (latency) => latency.p50),
-      figure("max", "dashed", (latency) => latency.max),
+      metric("p99", "solid", (latency) => latency.p99),
+      metric("p50", "dotted", (latency) => latency.p50),
+      metric("max", "dashed", (latency) => latency.max),
     ],
     offered: false,
     events: true,
@@ -97,7 +104,7 @@ export interface Points {
   readonly errorsAt: number[];
 }
 
-interface TimeFigure {
+interface TimeMetric {
   readonly name: string;
   readonly dash: ChartSeries["dash"];
   /** Returns the points of a row; empty if the row does not have this metric. */
@@ -110,21 +117,21 @@ export interface TimeChartPlan {
   readonly y: LineChart["y"];
   readonly yLog: boolean;
   /** The metrics to plot, each as one line per store. */
-  readonly figures: readonly TimeFigure[];
+  readonly figures: readonly TimeMetric[];
   /** Whether to draw the offered rate of an open loop as well. */
   readonly offered: boolean;
   /** Whether to draw events under the lines. */
   readonly events: boolean;
 }
 
-export function timeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | undefined {
+export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | undefined {
   const series: ChartSeries[] = [];
   // Indices of the series of each row, one per metric; -1 when there is nothing to draw.
   const drawn = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
-      const indices = plan.figures.map((figure) => {
-        const line = timeSeries(group, row, figure, plan.figures.length > 1);
+      const indices = plan.figures.map((metric) => {
+        const line = createTimeSeries(group, row, metric, plan.figures.length > 1);
         return line === undefined ? -1 : series.push(line) - 1;
       });
       drawn.set(row, indices);
@@ -133,88 +140,88 @@ export function timeChart(set: ComparisonSet, plan: TimeChartPlan): LineChart | 
   if (series.length === 0) return undefined;
   const runs = [...new Set(set.groups.flatMap((g) => g.rows.map((row) => row.run)))];
   runs.sort((a, b) => a - b);
-  const runChoice = runs.length > 1 ? runChoiceOf(runs) : undefined;
-  const figureChoice = plan.figures.length > 1 ? figureChoiceOf(plan, set) : undefined;
-  const choices = [runChoice, figureChoice].filter((choice) => choice !== undefined);
-  const offered = plan.offered ? offeredSeries(set, series) : undefined;
+  const runChoice = runs.length > 1 ? createRunChoice(runs) : undefined;
+  const metricChoice = plan.figures.length > 1 ? createMetricChoice(plan, set) : undefined;
+  const choices = [runChoice, metricChoice].filter((choice) => choice !== undefined);
+  const offered = plan.offered ? createOfferedLoadSeries(set, series) : undefined;
   const extra = offered === undefined ? [] : [series.push(offered) - 1];
   const views: Record<string, number[]> = {};
   const rowsOfView = new Map<string, Row[]>();
   for (let r = 0; r < (runChoice?.options.length ?? 1); r++) {
-    const rows = set.groups.flatMap((group) => rowOfView(group, runs, r));
-    for (let f = 0; f < (figureChoice?.options.length ?? 1); f++) {
-      const pick = (row: Row) => figuresOfView(drawn.get(row)!, f);
-      const key = [runChoice && r, figureChoice && f].filter((part) => part !== undefined);
+    const rows = set.groups.flatMap((group) => selectViewRows(group, runs, r));
+    for (let f = 0; f < (metricChoice?.options.length ?? 1); f++) {
+      const pick = (row: Row) => selectViewSeries(drawn.get(row)!, f);
+      const key = [runChoice && r, metricChoice && f].filter((part) => part !== undefined);
       views[key.join(",")] = [...rows.flatMap(pick).filter((index) => index >= 0), ...extra];
       rowsOfView.set(key.join(","), rows);
     }
   }
   const { id, title, y, yLog } = plan;
-  const lanes = plan.events ? eventLanes(set, rowsOfView) : undefined;
+  const createLanes = plan.events ? createEventLanes(set, rowsOfView) : undefined;
   const chart = { id: `${set.id}-${id}`, title, y, yLog, choices, series, views };
-  return { kind: "time", ...chart, ...(lanes === undefined ? {} : { lanes }) };
+  return { kind: "time", ...chart, ...(createLanes === undefined ? {} : { lanes: createLanes }) };
 }
 
-function runChoiceOf(runs: readonly number[]): ChartChoice {
+function createRunChoice(runs: readonly number[]): ChartChoice {
   const options = ["median run of each store", ...runs.map((run) => `run ${run}`)];
   return { name: "Run", options, initial: 0 };
 }
 
 /** The first option shows all metrics together, which is readable for at most two stores. */
-function figureChoiceOf(plan: TimeChartPlan, set: ComparisonSet): ChartChoice {
-  const names = plan.figures.map((figure) => figure.name);
+function createMetricChoice(plan: TimeChartPlan, set: ComparisonSet): ChartChoice {
+  const names = plan.figures.map((metric) => metric.name);
   const initial = set.groups.length <= 2 ? 0 : 1;
   return { name: "Metric", options: [`all: ${names.join(", ")}`, ...names], initial };
 }
 
-function rowOfView(group: Group, runs: readonly number[], option: number): Row[] {
-  if (runs.length === 1 || option === 0) return [medianRun(group)];
+function selectViewRows(group: Group, runs: readonly number[], option: number): Row[] {
+  if (runs.length === 1 || option === 0) return [findMedianRun(group)];
   return group.rows.filter((row) => row.run === runs[option - 1]);
 }
 
-function figuresOfView(indices: readonly number[], option: number): readonly number[] {
+function selectViewSeries(indices: readonly number[], option: number): readonly number[] {
   return option === 0 ? indices : [indices[option - 1]!];
 }
 
-function timeSeries(
+function createTimeSeries(
   group: Group,
   row: Row,
-  figure: TimeFigure,
+  metric: TimeMetric,
   named: boolean,
 ): ChartSeries | undefined {
-  const { points, errorsAt } = figure.points(row);
+  const { points, errorsAt } = metric.points(row);
   if (points.length === 0) return undefined;
   const warmup = row.intervals.filter((interval) => interval.warmup);
-  const warmupEnd = Math.max(0, ...warmup.map(endOf));
+  const warmupEnd = Math.max(0, ...warmup.map(getEndSeconds));
   return {
-    label: named ? `${group.subject.name}, ${figure.name}` : group.subject.name,
+    label: named ? `${group.subject.name}, ${metric.name}` : group.subject.name,
     slot: group.subject.slot,
-    dash: figure.dash,
+    dash: metric.dash,
     points,
-    ...(warmupEnd > 0 ? { warmupEnd: significant(warmupEnd) } : {}),
+    ...(warmupEnd > 0 ? { warmupEnd: roundForChart(warmupEnd) } : {}),
     ...(errorsAt.length > 0 ? { errorsAt } : {}),
   };
 }
 
-/** A row in which all operations failed has no points; `failedRuns` names it in the caption. */
-function intervalPoints(row: Row, read: (interval: Interval) => number | undefined): Points {
-  return isAllFailed(row) ? { points: [], errorsAt: [] } : pointsOf(row, read);
+/** A row in which all operations failed has no points; `listFailedRuns` names it in the caption. */
+function computeIntervalPoints(row: Row, read: (interval: Interval) => number | undefined): Points {
+  return isAllFailed(row) ? { points: [], errorsAt: [] } : computePoints(row, read);
 }
 
 /** Each point is placed at the end of its interval. */
-function pointsOf(row: Row, read: (interval: Interval) => number | undefined): Points {
+function computePoints(row: Row, read: (interval: Interval) => number | undefined): Points {
   const points: number[] = [];
   const errorsAt: number[] = [];
   for (const interval of row.intervals) {
     const value = read(interval);
     if (value === undefined) continue;
     if (interval.errors > 0) errorsAt.push(points.length / 2);
-    points.push(significant(endOf(interval)), significant(value));
+    points.push(roundForChart(getEndSeconds(interval)), roundForChart(value));
   }
   return { points, errorsAt };
 }
 
-function endOf(interval: Interval): number {
+function getEndSeconds(interval: Interval): number {
   return (interval.startMs + interval.durationMs) / 1000;
 }
 
@@ -224,22 +231,27 @@ type OpenLoop = Extract<Loop, { readonly kind: "open" }>;
  * Returns the offered rate of an open loop over the time range of all series, or undefined for a
  * closed loop.
  */
-function offeredSeries(
+function createOfferedLoadSeries(
   set: ComparisonSet,
   series: readonly ChartSeries[],
 ): ChartSeries | undefined {
   const loop = set.groups[0]!.rows[0]!.loop;
   if (loop.kind === "closed") return undefined;
   const end = Math.max(...series.map((line) => line.points[line.points.length - 2] ?? 0));
-  return { label: "offered", slot: -1, dash: "dashed", points: offeredPoints(loop, end) };
+  return {
+    label: "offered",
+    slot: -1,
+    dash: "dashed",
+    points: computeOfferedLoadPoints(loop, end),
+  };
 }
 
 /** Returns alternating times in seconds and rates. A step is two points with the same time. */
-function offeredPoints({ ratePerSec: from, change }: OpenLoop, end: number): number[] {
+function computeOfferedLoadPoints({ ratePerSec: from, change }: OpenLoop, end: number): number[] {
   if (change === undefined) return [0, from, end, from];
   const { toPerSec: to, overMs, steps = 0 } = change;
   const over = overMs / 1000;
-  const rateAt = (share: number) => from + (to - from) * Math.min(1, share);
+  const rateAt = (fraction: number) => from + (to - from) * Math.min(1, fraction);
   if (steps === 0) {
     const last = [end, rateAt(end / over)];
     return end > over ? [0, from, over, to, ...last] : [0, from, ...last];
@@ -257,7 +269,7 @@ function offeredPoints({ ratePerSec: from, change }: OpenLoop, end: number): num
  * Returns the names of the runs that are not plotted because all operations failed: `lsm`, `lsm run
  * 2`.
  */
-export function failedRuns(set: ComparisonSet): string[] {
+export function listFailedRuns(set: ComparisonSet): string[] {
   return set.groups.flatMap(({ subject, rows }) => {
     const failed = rows.filter(isAllFailed);
     if (failed.length === rows.length) return [subject.name];
@@ -266,8 +278,8 @@ export function failedRuns(set: ComparisonSet): string[] {
 }
 
 /** Returns whether the latencies over time are response times or service times, for the caption. */
-export function timeClock(set: ComparisonSet): LatencyClock {
-  return rowClock(set.groups[0]!.rows[0]!);
+export function getLatencyClock(set: ComparisonSet): LatencyClock {
+  return getRowClock(set.groups[0]!.rows[0]!);
 }
 
 /** The lane kind of all faults, so that they have the same colour and shape. */
@@ -283,40 +295,42 @@ const MARKS_MAX = 120;
  *
  * @param views the rows that each view shows.
  */
-function eventLanes(
+function createEventLanes(
   set: ComparisonSet,
   views: ReadonlyMap<string, readonly Row[]>,
 ): Lanes | undefined {
-  const list = faultLanes(set.groups[0]!.rows[0]!);
+  const list = createFaultLanes(set.groups[0]!.rows[0]!);
   const faults = list.map((_, index) => index);
-  const ofRow = new Map<Row, number[]>();
+  const lanesByRow = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
-      const lanes = lanesOf(row, group.subject.name).map((lane) => list.push(lane) - 1);
-      ofRow.set(row, lanes);
+      const createLanes = createStoreLanes(row, group.subject.name).map(
+        (lane) => list.push(lane) - 1,
+      );
+      lanesByRow.set(row, createLanes);
     }
   }
   if (list.length === 0) return undefined;
   const shown: Record<string, number[]> = {};
   for (const [key, rows] of views) {
-    shown[key] = [...faults, ...rows.flatMap((row) => ofRow.get(row) ?? [])];
+    shown[key] = [...faults, ...rows.flatMap((row) => lanesByRow.get(row) ?? [])];
   }
   return { list, views: shown };
 }
 
-function faultLanes(row: Row): Lane[] {
+function createFaultLanes(row: Row): Lane[] {
   const events = (row.faults ?? []).map(({ kind, atMs, forMs, of }) => {
     const end = forMs === undefined ? {} : { endMs: atMs + forMs };
     return { kind, startMs: atMs, ...end, detail: of.join(", ") };
   });
-  return lanes(row, events, "fault:").map((lane) => ({ ...lane, kind: FAULT }));
+  return createLanes(row, events, "fault:").map((lane) => ({ ...lane, kind: FAULT }));
 }
 
-function lanesOf(row: Row, store: string): Lane[] {
-  return lanes(row, row.events ?? [], store);
+function createStoreLanes(row: Row, store: string): Lane[] {
+  return createLanes(row, row.events ?? [], store);
 }
 
-function lanes(row: Row, events: readonly RowEvent[], whose: string): Lane[] {
+function createLanes(row: Row, events: readonly RowEvent[], labelPrefix: string): Lane[] {
   const kinds = [...new Set(events.map(({ kind }) => kind))].sort();
   const rowEndMs = Math.max(
     0,
@@ -326,29 +340,29 @@ function lanes(row: Row, events: readonly RowEvent[], whose: string): Lane[] {
     const ofKind = events.filter((event) => event.kind === kind);
     const marks = mergeEvents(ofKind, MARKS_MAX);
     return {
-      label: `${whose} ${kind}`,
+      label: `${labelPrefix} ${kind}`,
       kind,
-      marks: marks.flatMap((event) => numbersOf(event, rowEndMs)),
+      marks: marks.flatMap((event) => encodeMarker(event, rowEndMs)),
       details: marks.map(({ detail }) => detail ?? ""),
     };
   });
 }
 
 /** Encodes a marker as five numbers (see `Lane`), clipped to the duration of the row. */
-function numbersOf(event: RowEvent, rowEndMs: number): number[] {
+function encodeMarker(event: RowEvent, rowEndMs: number): number[] {
   const start = Math.max(0, event.startMs);
   const end = Math.max(start, Math.min(event.endMs ?? rowEndMs, rowEndMs));
   return [
-    significant(start / 1000),
-    significant(end / 1000),
+    roundForChart(start / 1000),
+    roundForChart(end / 1000),
     event.count ?? 1,
-    significant(busyMsOf(event) ?? -1),
+    roundForChart(getEventBusyMs(event) ?? -1),
     event.bytes ?? -1,
   ];
 }
 
 const COLUMNS_MAX = 60;
-const BANDS_A_DECADE = 8;
+const BANDS_PER_DECADE = 8;
 const LEVELS = 9;
 
 /** Number of operations by latency band, for one column. */
@@ -372,10 +386,10 @@ interface Columns {
  *
  * Returns undefined if no store has histograms for at least two intervals.
  */
-export function heatChart(set: ComparisonSet, floorNs: number): HeatChart | undefined {
+export function createHeatChart(set: ComparisonSet, floorNs: number): HeatChart | undefined {
   const found = set.groups
     .filter(({ subject }) => !measuresHarness(subject) || set.groups.length === 1)
-    .flatMap((group) => columnsOf(group, floorNs));
+    .flatMap((group) => buildColumns(group, floorNs));
   if (found.length === 0) return undefined;
   const bands = found.flatMap(({ columns }) => columns.flatMap((column) => [...column.keys()]));
   const firstBand = bands.reduce((a, b) => Math.min(a, b));
@@ -386,54 +400,58 @@ export function heatChart(set: ComparisonSet, floorNs: number): HeatChart | unde
     id: `${set.id}-heat`,
     title: "Latency heat map",
     choices: options.length > 1 ? [{ name: "Store", options, initial: 0 }] : [],
-    maps: found.map((each) => mapOf(each, firstBand, lastBand)),
-    bandsADecade: BANDS_A_DECADE,
+    maps: found.map((each) => encodeHeatMap(each, firstBand, lastBand)),
+    bandsPerDecade: BANDS_PER_DECADE,
     firstBand,
     lastBand,
   };
 }
 
-function columnsOf(group: Group, floorNs: number): Columns[] {
-  const row = medianRun(group);
-  const intervals = row.intervals.filter((each) => histogramsOf(row, each) !== undefined);
+function buildColumns(group: Group, floorNs: number): Columns[] {
+  const row = findMedianRun(group);
+  const intervals = row.intervals.filter((each) => getHistograms(row, each) !== undefined);
   if (intervals.length < 2 || isAllFailed(row)) return [];
   const step = Math.ceil(intervals.length / COLUMNS_MAX);
   const edges = [intervals[0]!.startMs / 1000];
   const columns: Bands[] = [];
   for (let i = 0; i < intervals.length; i += step) {
     const merged = intervals.slice(i, i + step);
-    edges.push(lastEdgeOf(merged.at(-1)!));
-    columns.push(bandsOf(row, merged, floorNs));
+    edges.push(getRightEdgeSeconds(merged.at(-1)!));
+    columns.push(countByBand(row, merged, floorNs));
   }
-  const warmup = intervals.filter((each) => each.warmup).map(lastEdgeOf);
+  const warmup = intervals.filter((each) => each.warmup).map(getRightEdgeSeconds);
   return [{ name: group.subject.name, edges, columns, warmupEnd: Math.max(0, ...warmup) }];
 }
 
-function lastEdgeOf({ startMs, durationMs }: Interval): number {
+function getRightEdgeSeconds({ startMs, durationMs }: Interval): number {
   return (startMs + durationMs) / 1000;
 }
 
-function histogramsOf(row: Row, interval: Interval): Interval["serviceHistograms"] {
-  return rowClock(row) === "response" ? interval.responseHistograms : interval.serviceHistograms;
+function getHistograms(row: Row, interval: Interval): Interval["serviceHistograms"] {
+  return getRowClock(row) === "response" ? interval.responseHistograms : interval.serviceHistograms;
 }
 
-function bandsOf(row: Row, intervals: readonly Interval[], floorNs: number): Bands {
+function countByBand(row: Row, intervals: readonly Interval[], floorNs: number): Bands {
   const encoded = intervals.flatMap((interval) => {
-    const histograms = Object.entries(histogramsOf(row, interval)!);
-    return histograms.map(([name, base64]) => [intervalName(row, name), base64] as const);
+    const histograms = Object.entries(getHistograms(row, interval)!);
+    return histograms.map(([name, base64]) => [formatIntervalName(row, name), base64] as const);
   });
   const bands = new Map<number, number>();
   for (const { lowestValue, count } of mergeEncoded(encoded)?.recordedCells() ?? []) {
     const value = Math.max(floorNs, lowestValue);
-    const band = Math.floor(BANDS_A_DECADE * Math.log10(value) + 1e-9);
+    const band = Math.floor(BANDS_PER_DECADE * Math.log10(value) + 1e-9);
     bands.set(band, (bands.get(band) ?? 0) + count);
   }
   return bands;
 }
 
-function mapOf({ edges, columns, warmupEnd }: Columns, first: number, last: number): HeatMap {
-  const most = Math.max(...columns.flatMap((column) => [...column.values()]));
-  const digit = (count: number) => Math.ceil((LEVELS * Math.log1p(count)) / Math.log1p(most));
+function encodeHeatMap(
+  { edges, columns, warmupEnd }: Columns,
+  first: number,
+  last: number,
+): HeatMap {
+  const maxCount = Math.max(...columns.flatMap((column) => [...column.values()]));
+  const digit = (count: number) => Math.ceil((LEVELS * Math.log1p(count)) / Math.log1p(maxCount));
   const texts = columns.map((column) => {
     const digits = Array.from({ length: last - first + 1 }, (_, i) => {
       return digit(column.get(first + i) ?? 0);

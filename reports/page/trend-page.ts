@@ -1,13 +1,13 @@
 // The trend page: one chart per metric over commits, with its change points and the levels
 // (segments with a constant mean) between them.
 
-import { chartFigure } from "./chart-figure.ts";
+import { renderChart } from "./chart-markup.ts";
 import type { LineChart } from "./chart-spec.ts";
-import { significant } from "./charts.ts";
+import { roundForChart } from "./charts.ts";
 import { html } from "./markup.ts";
-import { htmlPage, pageHeader } from "./page.ts";
+import { renderHtmlPage, renderPageHeader } from "./page.ts";
 
-export interface FigureTrend {
+export interface MetricTrend {
   readonly name: string;
   readonly y: LineChart["y"];
   /** Points from the oldest commit to the newest. */
@@ -19,25 +19,25 @@ export interface FigureTrend {
 }
 
 /** Renders the trend page as an HTML document. */
-export function trendHtml(verdict: string, trends: readonly FigureTrend[]): string {
-  const charts = trends.map(trendChart);
-  const figures = charts.map((chart, i) => chartFigure(chart, trends[i]!.caption));
+export function renderTrendPage(verdict: string, trends: readonly MetricTrend[]): string {
+  const charts = trends.map(createTrendChart);
+  const chartMarkup = charts.map((chart, i) => renderChart(chart, trends[i]!.caption));
   const title = "Metrics by commit";
   const body = html`<main>
-${pageHeader(title, undefined)}
+${renderPageHeader(title, undefined)}
 <div class="verdict" id="verdict"><p>${verdict}</p></div>
 <section id="trends"><h2>Median of each result's runs</h2>
 <p class="legend-text">Dashed: the mean of each level. Diamond: the first result on a new level.</p>
-<div class="charts">${figures}</div></section>
+<div class="charts">${chartMarkup}</div></section>
 </main>`;
-  return htmlPage(title, body, charts);
+  return renderHtmlPage(title, body, charts);
 }
 
-function trendChart({ name, y, points, levels }: FigureTrend, index: number): LineChart {
-  const values = points.flatMap(({ value }, i) => [i + 1, significant(value)]);
+function createTrendChart({ name, y, points, levels }: MetricTrend, index: number): LineChart {
+  const values = points.flatMap(({ value }, i) => [i + 1, roundForChart(value)]);
   const means = levels.flatMap(({ from, mean }, i) => {
     const to = levels[i + 1]?.from ?? points.length;
-    return [from + 1, significant(mean), to, significant(mean)];
+    return [from + 1, roundForChart(mean), to, roundForChart(mean)];
   });
   const changesAt = levels.slice(1).map(({ from }) => from);
   // A logarithmic axis cannot show 0, which is a common error count.
@@ -50,7 +50,7 @@ function trendChart({ name, y, points, levels }: FigureTrend, index: number): Li
     yLog,
     choices: [],
     x: "results, oldest first",
-    places: points.map(({ commit }) => commit),
+    xLabels: points.map(({ commit }) => commit),
     series: [
       { label: "median of the runs", slot: 0, dash: "solid", points: values, changesAt },
       { label: "level", slot: -1, dash: "dashed", points: means },

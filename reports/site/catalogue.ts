@@ -2,9 +2,9 @@
 // results, and which store versions are outdated.
 
 import type { Notice } from "../model/publish.ts";
-import type { Standing, StoreStanding, Summary } from "./summary.ts";
+import type { QuestionRanking, RankedStore, Summary } from "./summary.ts";
 
-export interface Listed extends Summary {
+export interface ListedResult extends Summary {
   /**
    * The address of the result that this one claims to repeat but whose rows it has copied. If set,
    * `repeats` is absent.
@@ -16,21 +16,21 @@ export interface Listed extends Summary {
 }
 
 /** One result's ranking for one question (a workload on a kind of machine). */
-export interface Entry {
-  readonly listed: Listed;
-  readonly standing: Standing;
+export interface QuestionEntry {
+  readonly listed: ListedResult;
+  readonly ranking: QuestionRanking;
 }
 
 /** Returns all results with their notices and repeats, newest first. */
-export function listAll(
+export function listSiteResults(
   summaries: readonly Summary[],
   notices: ReadonlyMap<string, Notice>,
-): Listed[] {
+): ListedResult[] {
   const sorted = markCopies(summaries).toSorted((a, b) => {
     return a.startedAt + a.address < b.startedAt + b.address ? 1 : -1;
   });
-  const standing = sorted.filter(({ address }) => !notices.has(address));
-  const repeats = Map.groupBy(standing, (summary) => summary.repeats?.address);
+  const ranking = sorted.filter(({ address }) => !notices.has(address));
+  const repeats = Map.groupBy(ranking, (summary) => summary.repeats?.address);
   return sorted.map((summary) => ({
     ...summary,
     notice: notices.get(summary.address),
@@ -40,7 +40,7 @@ export function listAll(
   }));
 }
 
-function markCopies(summaries: readonly Summary[]): (Summary & Pick<Listed, "copies">)[] {
+function markCopies(summaries: readonly Summary[]): (Summary & Pick<ListedResult, "copies">)[] {
   const byAddress = new Map(summaries.map((summary) => [summary.address, summary]));
   return summaries.map((summary) => {
     const { repeats, ...others } = summary;
@@ -51,14 +51,12 @@ function markCopies(summaries: readonly Summary[]): (Summary & Pick<Listed, "cop
 }
 
 /** Groups the entries by question, newest first, including withdrawn and corrected results. */
-export function questionsOf(all: readonly Listed[]): Map<string, Entry[]> {
-  const entries = all.flatMap((listed) =>
-    listed.standings.map((standing) => ({ listed, standing })),
-  );
-  return Map.groupBy(entries, ({ standing }) => standing.question);
+export function groupByQuestion(all: readonly ListedResult[]): Map<string, QuestionEntry[]> {
+  const entries = all.flatMap((listed) => listed.standings.map((ranking) => ({ listed, ranking })));
+  return Map.groupBy(entries, ({ ranking }) => ranking.question);
 }
 
-export function stands({ listed }: Entry): boolean {
+export function isCurrentEntry({ listed }: QuestionEntry): boolean {
   return listed.notice === undefined;
 }
 
@@ -66,22 +64,24 @@ export function stands({ listed }: Entry): boolean {
  * Counts the other publishers whose repeats agree with this result. Each name counts once, and
  * anonymous repeats do not count.
  */
-export function agreeing({ by, repeatedBy }: Listed): number {
+export function countAgreeingPublishers({ by, repeatedBy }: ListedResult): number {
   const agreed = repeatedBy.filter(({ repeats }) => repeats?.outcome === "agrees");
   const names = new Set(agreed.flatMap((each) => each.by?.trim().toLowerCase() ?? []));
   names.delete(by?.trim().toLowerCase() ?? "");
   return names.size;
 }
 
-export function statusOf({ notice }: Listed): "current" | "corrected" | "withdrawn" {
+export function getResultStatus({ notice }: ListedResult): "current" | "corrected" | "withdrawn" {
   if (notice === undefined) return "current";
   return notice.correctedBy === undefined ? "withdrawn" : "corrected";
 }
 
 /** Returns a predicate that tests whether the entries include a newer version of a store. */
-export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) => boolean {
-  const newest = new Map<string, StoreStanding>();
-  for (const each of entries.filter(stands).flatMap(({ standing }) => standing.stores)) {
+export function createOutdatedPredicate(
+  entries: readonly QuestionEntry[],
+): (store: RankedStore) => boolean {
+  const newest = new Map<string, RankedStore>();
+  for (const each of entries.filter(isCurrentEntry).flatMap(({ ranking }) => ranking.stores)) {
     const known = newest.get(each.store);
     if (known === undefined || compareVersions(each, known) > 0) newest.set(each.store, each);
   }
@@ -94,12 +94,12 @@ export function oldVersions(entries: readonly Entry[]): (store: StoreStanding) =
 
 const NUMERIC = new Intl.Collator("en", { numeric: true });
 
-function compareReleases(left: StoreStanding, right: StoreStanding): number {
+function compareReleases(left: RankedStore, right: RankedStore): number {
   if (left.version === right.version) return 0;
   return NUMERIC.compare(left.version.split("+")[0]!, right.version.split("+")[0]!);
 }
 
-export function compareVersions(left: StoreStanding, right: StoreStanding): number {
+export function compareVersions(left: RankedStore, right: RankedStore): number {
   const [ours = "", theirs = ""] = [left.committedAt, right.committedAt];
   return compareReleases(left, right) || Number(ours > theirs) - Number(ours < theirs);
 }
@@ -109,16 +109,16 @@ export function compareVersions(left: StoreStanding, right: StoreStanding): numb
  * whose stores no newer entry has all ranked together. This keeps a later result for two slow
  * stores from hiding the leader.
  */
-export function answersOf(entries: readonly Entry[]): Entry[] {
-  const standing = entries.filter(stands);
-  const ranked = standing.filter((entry) => entry.standing.leaders.length > 0);
-  const shown: Entry[] = [];
+export function selectFrontPageEntries(entries: readonly QuestionEntry[]): QuestionEntry[] {
+  const ranking = entries.filter(isCurrentEntry);
+  const ranked = ranking.filter((entry) => entry.ranking.leaders.length > 0);
+  const shown: QuestionEntry[] = [];
   for (const entry of ranked) {
     const isCovered = shown.some((newer) => {
-      const names = newer.standing.stores.map(({ name }) => name);
-      return entry.standing.stores.every(({ name }) => names.includes(name));
+      const names = newer.ranking.stores.map(({ name }) => name);
+      return entry.ranking.stores.every(({ name }) => names.includes(name));
     });
     if (!isCovered) shown.push(entry);
   }
-  return shown.length > 0 ? shown : standing.slice(0, 1);
+  return shown.length > 0 ? shown : ranking.slice(0, 1);
 }

@@ -5,20 +5,20 @@
 
 import type { Outcome } from "../model/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
-import { clientScript } from "../page/client-script.ts";
+import { bundleClientScript } from "../page/client-script.ts";
 import { html, type Markup } from "../page/markup.ts";
-import { styleSheet } from "../page/style.ts";
-import { agreeing, type Listed } from "./catalogue.ts";
+import { buildStyleSheet } from "../page/style.ts";
+import { countAgreeingPublishers, type ListedResult } from "./catalogue.ts";
 
-export const dataPath = (address: string) => `data/${address}.json`;
-export const resultPath = (address: string) => `r/${address}.html`;
-export const questionPath = (question: string) => `q/${question}.html`;
+export const getSiteDataPath = (address: string) => `data/${address}.json`;
+export const getResultPagePath = (address: string) => `r/${address}.html`;
+export const getQuestionPagePath = (question: string) => `q/${question}.html`;
 
 /**
  * The Content Security Policy, which blocks inline scripts. `file:` is listed because browsers
  * disagree on whether 'self' covers the directory of a local file.
  */
-const POLICY = [
+const CONTENT_SECURITY_POLICY = [
   ...["default-src 'none'", "script-src 'self' file:"],
   ...["style-src 'self' file: 'unsafe-inline'", "img-src data:"],
 ].join("; ");
@@ -26,25 +26,25 @@ const POLICY = [
 interface Page {
   readonly title: string;
   /** The relative path to the site root: "" or "../". */
-  readonly up: string;
+  readonly rootPath: string;
   readonly body: Markup;
 }
 
-export function sitePage(site: SiteSettings, { title, up, body }: Page): string {
+export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Page): string {
   return html`<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="${POLICY}">
+<meta http-equiv="Content-Security-Policy" content="${CONTENT_SECURITY_POLICY}">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<link rel="stylesheet" href="${up}site.css">
-<script src="${up}site.js" defer></script>
+<link rel="stylesheet" href="${rootPath}site.css">
+<script src="${rootPath}site.js" defer></script>
 </head>
 <body><main>
-<nav><a href="${up}index.html">${site.title}</a> <a href="${up}results.html">All results</a>
-<a href="${up}rules.html">Rules</a> <a href="${up}all.csv">CSV</a></nav>
+<nav><a href="${rootPath}index.html">${site.title}</a> <a href="${rootPath}results.html">All results</a>
+<a href="${rootPath}rules.html">Rules</a> <a href="${rootPath}all.csv">CSV</a></nav>
 <h1>${title}</h1>
 ${body}
 <p class="meta foot">Measured with ringbench. The data is licensed under ${site.licence}.</p>
@@ -53,47 +53,49 @@ ${body}
 `.text;
 }
 
-export function mark(text: string): Markup {
+export function renderBadge(text: string): Markup {
   return html` <span class="mark">${text}</span>`;
 }
 
 /** Renders a result's date and publisher, with the badges that indicate how trustworthy it is. */
-export function byline(listed: Listed, up: string): Markup {
+export function renderByline(listed: ListedResult, rootPath: string): Markup {
   const { address, startedAt, by = "anonymous" } = listed;
-  return html`<a href="${up}${resultPath(address)}">${startedAt.slice(0, 10)}</a>
-by ${by}${trustMarks(listed)}`;
+  return html`<a href="${rootPath}${getResultPagePath(address)}">${startedAt.slice(0, 10)}</a>
+by ${by}${renderTrustBadges(listed)}`;
 }
 
 /** The wording for each outcome of a repeat, in the singular and the plural. */
-export const OUTCOME_VERBS: Readonly<Record<Outcome, readonly [string, string]>> = {
+export const OUTCOME_PHRASES: Readonly<Record<Outcome, readonly [string, string]>> = {
   disagrees: ["disagrees", "disagree"],
   changed: ["finds different ratios", "find different ratios"],
   inconclusive: ["is inconclusive", "are inconclusive"],
   agrees: ["agrees", "agree"],
 };
 
-export function trustMarks(listed: Listed): Markup[] {
+export function renderTrustBadges(listed: ListedResult): Markup[] {
   const { makerOf, repeatedBy, repeats } = listed;
-  const others = agreeing(listed);
-  const doubts = (["disagrees", "changed", "inconclusive"] as const).flatMap((outcome) => {
+  const others = countAgreeingPublishers(listed);
+  const unconfirmed = (["disagrees", "changed", "inconclusive"] as const).flatMap((outcome) => {
     const { length } = repeatedBy.filter((each) => each.repeats?.outcome === outcome);
-    const [one, many] = OUTCOME_VERBS[outcome];
-    return length === 0 ? [] : [length === 1 ? `1 repeat ${one}` : `${length} repeats ${many}`];
+    const [singular, plural] = OUTCOME_PHRASES[outcome];
+    return length === 0
+      ? []
+      : [length === 1 ? `1 repeat ${singular}` : `${length} repeats ${plural}`];
   });
   return [
     ...(makerOf.length === 0 ? [] : [`developer of ${makerOf.join(", ")}`]),
-    ...(repeats === undefined ? [] : [`a repeat that ${OUTCOME_VERBS[repeats.outcome][0]}`]),
+    ...(repeats === undefined ? [] : [`a repeat that ${OUTCOME_PHRASES[repeats.outcome][0]}`]),
     ...(others === 0 ? [] : [`repeated by ${others} ${others === 1 ? "other" : "others"}`]),
-    ...doubts,
-  ].map(mark);
+    ...unconfirmed,
+  ].map(renderBadge);
 }
 
-export function siteScript(): string {
-  return clientScript([new URL("../page/client/site.ts", import.meta.url)]);
+export function buildSiteScript(): string {
+  return bundleClientScript([new URL("../page/client/site.ts", import.meta.url)]);
 }
 
-export function siteStyle(): string {
-  return `${styleSheet()}
+export function buildSiteStyle(): string {
+  return `${buildStyleSheet()}
 main { max-width: 1200px; overflow-wrap: anywhere; }
 nav { display: flex; flex-wrap: wrap; gap: 4px 18px; margin-bottom: 20px; font-size: 14px; }
 nav a:first-child { font-weight: 600; margin-right: auto; }

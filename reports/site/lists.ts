@@ -4,53 +4,66 @@
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";
 import { html, type Markup, raw } from "../page/markup.ts";
-import { answersOf, type Entry, type Listed, oldVersions, statusOf } from "./catalogue.ts";
-import { byline, mark, questionPath, resultPath, sitePage, trustMarks } from "./frame.ts";
-import { CSV_HEAD, type StoreStanding } from "./summary.ts";
+import {
+  createOutdatedPredicate,
+  getResultStatus,
+  type ListedResult,
+  type QuestionEntry,
+  selectFrontPageEntries,
+} from "./catalogue.ts";
+import {
+  getQuestionPagePath,
+  getResultPagePath,
+  renderBadge,
+  renderByline,
+  renderSitePage,
+  renderTrustBadges,
+} from "./frame.ts";
+import { CSV_HEAD, type RankedStore } from "./summary.ts";
 
 /** Keeps the front page below 300 kB, including its layout, style sheet and script. */
-const FIRST_ROWS_BYTES_MAX = 270_000;
+const FRONT_PAGE_ROWS_MAX_BYTES = 270_000;
 
 /** Returns the contents of the pages, keyed by path. */
-export function listPages(
+export function renderListPages(
   site: SiteSettings,
-  all: readonly Listed[],
-  questions: ReadonlyMap<string, readonly Entry[]>,
+  all: readonly ListedResult[],
+  questions: ReadonlyMap<string, readonly QuestionEntry[]>,
 ): Record<string, string> {
-  const entries = all.flatMap((listed) =>
-    listed.standings.map((standing) => ({ listed, standing })),
+  const entries = all.flatMap((listed) => listed.standings.map((ranking) => ({ listed, ranking })));
+  const isOld = createOutdatedPredicate(entries);
+  const shown = new Set(
+    [...questions.values()].flatMap(selectFrontPageEntries).map(({ ranking }) => ranking),
   );
-  const isOld = oldVersions(entries);
-  const shown = new Set([...questions.values()].flatMap(answersOf).map(({ standing }) => standing));
   const rows = entries
-    .filter(({ standing }) => shown.has(standing))
+    .filter(({ ranking }) => shown.has(ranking))
     // Rows without a leader come last.
-    .sort((a, b) => Math.sign(b.standing.leaders.length) - Math.sign(a.standing.leaders.length))
-    .map((entry) => answerRow(entry, isOld));
+    .sort((a, b) => Math.sign(b.ranking.leaders.length) - Math.sign(a.ranking.leaders.length))
+    .map((entry) => renderLeaderboardRow(entry, isOld));
   let bytes = 0;
   const first = rows.filter(({ text }) => {
     bytes += Buffer.byteLength(text);
-    return bytes <= FIRST_ROWS_BYTES_MAX;
+    return bytes <= FRONT_PAGE_ROWS_MAX_BYTES;
   });
   const more = html`<p>Showing the newest ${first.length} rankings.
 <a class="more" href="answers.html">See all ${rows.length}</a>.</p>`;
   return {
-    "index.html": answersPage(site, first, first.length < rows.length ? more : undefined),
-    "answers.html": answersPage(site, rows, undefined),
-    "results.html": resultsPage(site, all),
-    "rules.html": sitePage(site, { title: "Rules", up: "", body: rules(site) }),
-    "all.csv": `${CSV_HEAD}\n${all.flatMap(csvLines).join("")}`,
+    "index.html": renderLeaderboardPage(site, first, first.length < rows.length ? more : undefined),
+    "answers.html": renderLeaderboardPage(site, rows, undefined),
+    "results.html": renderResultsPage(site, all),
+    "rules.html": renderSitePage(site, { title: "Rules", rootPath: "", body: renderRules(site) }),
+    "all.csv": `${CSV_HEAD}\n${all.flatMap(formatCsvLines).join("")}`,
   };
 }
 
-function csvLines(listed: Listed): string[] {
-  return listed.csv.map((line) => `${listed.address},${statusOf(listed)},${line}`);
+function formatCsvLines(listed: ListedResult): string[] {
+  return listed.csv.map((line) => `${listed.address},${getResultStatus(listed)},${line}`);
 }
 
 /**
  * @param titles the column titles; a trailing `?` is not shown and marks a column without a filter
  */
-function listOf(titles: readonly string[], rows: readonly Markup[]): Markup {
+function renderFilterableTable(titles: readonly string[], rows: readonly Markup[]): Markup {
   const names = titles.map((title) => title.replace("?", ""));
   const head = titles.map((title, i) => {
     return title.endsWith("?")
@@ -63,23 +76,30 @@ function listOf(titles: readonly string[], rows: readonly Markup[]): Markup {
 <table class="list"><thead><tr>${head}</tr></thead><tbody>\n${rows}</tbody></table>`;
 }
 
-function answersPage(site: SiteSettings, rows: readonly Markup[], more: Markup | undefined) {
+function renderLeaderboardPage(
+  site: SiteSettings,
+  rows: readonly Markup[],
+  more: Markup | undefined,
+) {
   const titles = ["Traffic", "Size", "Durability", "Machine", "Leads", "Confidence?", "Measured?"];
   const body = html`<p>Each row is one measurement that compares stores with equal settings on one
 machine. A lead applies only to that machine. A leader is grey if a newer version has been
 measured.</p>${more}
-<section>${rows.length === 0 ? html`<p>There are no results yet.</p>` : listOf(titles, rows)}
+<section>${rows.length === 0 ? html`<p>There are no results yet.</p>` : renderFilterableTable(titles, rows)}
 </section>`;
-  return sitePage(site, { title: "Which store leads?", up: "", body });
+  return renderSitePage(site, { title: "Which store leads?", rootPath: "", body });
 }
 
-function answerRow({ listed, standing }: Entry, isOld: (store: StoreStanding) => boolean): Markup {
-  const { question, traffic, conditions, size, durability, stores, leaders, sure } = standing;
+function renderLeaderboardRow(
+  { listed, ranking }: QuestionEntry,
+  isOld: (store: RankedStore) => boolean,
+): Markup {
+  const { question, traffic, conditions, size, durability, stores, leaders, sure } = ranking;
   const leading = stores.filter(({ name }) => leaders.includes(name));
   const names = leading.map((store, i) => {
     const name = html`${i === 0 ? "" : " or "}<b>${store.name}</b>`;
     return isOld(store)
-      ? html`<span class="old">${name}${mark(`old: ${store.version}`)}</span>`
+      ? html`<span class="old">${name}${renderBadge(`old: ${store.version}`)}</span>`
       : name;
   });
   const others = stores.filter((store) => !leading.includes(store));
@@ -90,28 +110,37 @@ function answerRow({ listed, standing }: Entry, isOld: (store: StoreStanding) =>
     ["not ranked:", unusable.join(", ")],
   ].flatMap(([label, list]) => (list === "" ? [] : [html`<small>${label} ${list}</small>`]));
   const cells = [
-    html`<a href="${questionPath(question)}">${traffic}</a><small>${conditions}</small>`,
+    html`<a href="${getQuestionPagePath(question)}">${traffic}</a><small>${conditions}</small>`,
     ...[size, durability, listed.machine],
     [names.length === 0 ? "–" : names, rest],
-    ...[sure, byline(listed, "")],
+    ...[sure, renderByline(listed, "")],
   ];
   return html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`;
 }
 
-function resultsPage(site: SiteSettings, all: readonly Listed[]): string {
+function renderResultsPage(site: SiteSettings, all: readonly ListedResult[]): string {
   const rows = all.map((listed) => {
     const { address, title, machine, startedAt, by = "anonymous" } = listed;
     const cells = [
-      html`<a class="title" href="${resultPath(address)}">${title}</a><small>${address}</small>`,
-      ...[startedAt.slice(0, 10), html`${by}${trustMarks(listed)}`, machine, statusOf(listed)],
+      html`<a class="title" href="${getResultPagePath(address)}">${title}</a><small>${address}</small>`,
+      ...[
+        startedAt.slice(0, 10),
+        html`${by}${renderTrustBadges(listed)}`,
+        machine,
+        getResultStatus(listed),
+      ],
     ];
     return html`<tr>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>\n`;
   });
-  const list = listOf(["Result?", "Measured?", "By", "Machine", "Status"], rows);
-  return sitePage(site, { title: "All results", up: "", body: html`<section>${list}</section>` });
+  const list = renderFilterableTable(["Result?", "Measured?", "By", "Machine", "Status"], rows);
+  return renderSitePage(site, {
+    title: "All results",
+    rootPath: "",
+    body: html`<section>${list}</section>`,
+  });
 }
 
-function rules({ licence }: SiteSettings): Markup {
+function renderRules({ licence }: SiteSettings): Markup {
   return html`<section><h2>What is compared</h2><ul>
 <li>Stores are compared only within one result, with the same traffic, data, durability and cache
 size. If a store ran at a different durability level, that level follows its name.</li>

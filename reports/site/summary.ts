@@ -4,46 +4,46 @@
 // Stores are ranked against each other only within one result, with equal settings. Different
 // results for the same question are listed one after another.
 
-import { addressOf } from "../analysis/address.ts";
+import { getResultAddress } from "../analysis/address.ts";
 import { AGREEMENT_CLAIM } from "../analysis/agreement.ts";
-import { countedRepeat } from "../analysis/claim-verdicts.ts";
+import { computeRerunVerdict } from "../analysis/claim-verdicts.ts";
 import { describeRatio, describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
 import {
+  buildComparisonSets,
   type ComparisonSet,
-  comparisonSets,
-  conditionsKey,
+  computeSpread,
   type Group,
-  machineKey,
+  getConditionsKey,
+  getMachineKey,
+  listReportSubjects,
   measuresHarness,
   type Spread,
-  spread,
-  subjectsOf,
 } from "../analysis/groups.ts";
 import { findGroupProblem } from "../analysis/problems.ts";
 import { fingerprintRows } from "../analysis/provenance.ts";
 import {
   chooseRankingMetric,
+  computeSetVerdict,
   listContenders,
-  rankingFigure,
   type SetVerdict,
-  setVerdict,
+  summarizeRankingMetric,
 } from "../analysis/verdict.ts";
 import { formatCsv } from "../files/csv-text.ts";
 import type { Outcome } from "../model/agreement.ts";
 import type { Choice } from "../model/choice.ts";
-import { digestOf } from "../model/digest.ts";
+import { hashJsonValue } from "../model/digest.ts";
 import type { Published } from "../model/published.ts";
 import type { Environment, Result, Row } from "../model/result.ts";
 import {
-  describeStartsNeeded,
-  findOpenPairs,
-  labelOf,
-  rangeOf,
-  rivalsOf,
+  describeTrialsNeeded,
+  findInconclusivePairs,
+  findRivalEngines,
+  formatEngineLabel,
+  formatSpeedupRange,
 } from "../text/choice-sentences.ts";
 import { formatBytes, formatDigits } from "../text/format.ts";
 
-export interface StoreStanding extends Spread {
+export interface RankedStore extends Spread {
   /**
    * The store's name with its settings, and with its durability level if that differs from the
    * requested one.
@@ -59,7 +59,7 @@ export interface StoreStanding extends Spread {
   readonly problem: string | undefined;
 }
 
-export interface Standing {
+export interface QuestionRanking {
   /** An id shared by all results that ran the same workload on the same kind of machine. */
   readonly question: string;
   readonly traffic: string;
@@ -71,7 +71,7 @@ export interface Standing {
   /** The title of the metric that ranks the stores. */
   readonly metric: string;
   /** The stores, best first. Stores with a problem come last. */
-  readonly stores: readonly StoreStanding[];
+  readonly stores: readonly RankedStore[];
   /** The names of the stores that may be the best; empty if the stores are not ranked. */
   readonly leaders: readonly string[];
   /** The confidence in the leaders, as a short label. The field name is stored in `.built.json`. */
@@ -89,7 +89,7 @@ export interface Summary {
   readonly makerOf: readonly string[];
   readonly machine: string;
   /** One ranking per question. The field name is stored in `.built.json`. */
-  readonly standings: readonly Standing[];
+  readonly standings: readonly QuestionRanking[];
   /** The earlier result that this result repeats, and the outcome of the comparison. */
   readonly repeats?: { readonly address: string; readonly outcome: Outcome };
   /** Hashes of the result's rows, used to detect a repeat that copied them. */
@@ -98,23 +98,23 @@ export interface Summary {
   readonly csv: readonly string[];
 }
 
-export function summaryOf({ result, publisher }: Published): Summary {
+export function summariseResult({ result, publisher }: Published): Summary {
   const { title, startedAt, environment, repeats } = result;
-  const sets = comparisonSets([result], subjectsOf([result], [""]));
-  const standings = sets.map((set) => standingOf(result, set));
-  const machine = machineText(environment);
-  const about = [startedAt, publisher.by, machine];
+  const sets = buildComparisonSets([result], listReportSubjects([result], [""]));
+  const rankings = sets.map((set) => buildRanking(result, set));
+  const machine = describeMachine(environment);
+  const resultCells = [startedAt, publisher.by, machine];
   return {
-    address: addressOf(result),
+    address: getResultAddress(result),
     title,
     startedAt,
     machine,
     by: publisher.by,
     makerOf: publisher.makerOf,
-    standings: standings.filter(({ stores }) => stores.length > 0),
+    standings: rankings.filter(({ stores }) => stores.length > 0),
     ...(repeats !== undefined && { repeats: { address: repeats, outcome: findOutcome(result) } }),
     fingerprints: fingerprintRows(result),
-    csv: sets.flatMap((set, i) => csvLines(set, standings[i]!, about, environment)),
+    csv: sets.flatMap((set, i) => formatCsvLines(set, rankings[i]!, resultCells, environment)),
   };
 }
 
@@ -127,13 +127,20 @@ function findOutcome({ claims = [], agreement }: Result): Outcome {
     // A claim that is undecided in both results is no evidence for or against their agreement.
     return claim !== AGREEMENT_CLAIM && !(verdict === "undecided" && before === verdict);
   });
-  const [ofClaims, ofPairs] = [countedRepeat(others), agreement?.outcome];
-  if (ofClaims === "fails") return "disagrees";
-  if (ofPairs !== undefined && (ofPairs !== "agrees" || others.length === 0)) return ofPairs;
-  return ofClaims === "holds" ? "agrees" : "inconclusive";
+  const [claimsOutcome, pairsOutcome] = [computeRerunVerdict(others), agreement?.outcome];
+  if (claimsOutcome === "fails") return "disagrees";
+  if (pairsOutcome !== undefined && (pairsOutcome !== "agrees" || others.length === 0))
+    return pairsOutcome;
+  return claimsOutcome === "holds" ? "agrees" : "inconclusive";
 }
 
-function machineText({ cpuModel, cores, memoryBytes, platform, fileSystem }: Environment): string {
+function describeMachine({
+  cpuModel,
+  cores,
+  memoryBytes,
+  platform,
+  fileSystem,
+}: Environment): string {
   const memory = `${Math.round(memoryBytes / 2 ** 30)} GiB`;
   const parts = [`${cores} x ${cpuModel.replaceAll(/\((?:R|TM)\)/g, "")}`, memory, platform];
   return [...parts, ...(fileSystem === undefined ? [] : [fileSystem])].join(", ");
@@ -142,45 +149,47 @@ function machineText({ cpuModel, cores, memoryBytes, platform, fileSystem }: Env
 /**
  * Command settings that select the stores and the number of runs, and do not define the workload.
  */
-const NOT_THE_WORK = new Set([
+const NON_WORKLOAD_SETTINGS = new Set([
   ...["engine", "engines", "engineSettings", "benchmarks", "repeat", "seed", "seconds"],
   "compression",
 ]);
 
-function standingOf(result: Result, set: ComparisonSet): Standing {
+function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
   const { config, environment, choices = {} } = result;
   const row = set.groups[0]!.rows[0]!;
-  const work = Object.entries(config).filter(([name]) => !NOT_THE_WORK.has(name));
-  const key = [machineKey(environment), conditionsKey(row), Object.fromEntries(work)];
+  const work = Object.entries(config).filter(([name]) => !NON_WORKLOAD_SETTINGS.has(name));
+  const key = [getMachineKey(environment), getConditionsKey(row), Object.fromEntries(work)];
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const choice = Object.hasOwn(choices, set.benchmark) ? choices[set.benchmark] : undefined;
   // A choice can rank external databases together with engines, whereas a comparison set cannot.
   const coversChoice = choice?.rows.every(({ engine, failure }) => {
     return failure !== undefined || groups.some(({ subject }) => subject.engine === engine);
   });
-  const verdict = setVerdict(set);
+  const verdict = computeSetVerdict(set);
   const { metric } = verdict;
   // An earlier release may have based its choice on runs that the current checks reject.
   const isUsable = groups.every((group) => findGroupProblem(group, metric) === undefined);
   const isChosen = isUsable && coversChoice;
-  const places = isChosen ? [] : verdict.places.flat().map(({ group }) => nameOf(group));
+  const rankedNames = isChosen
+    ? []
+    : verdict.places.flat().map(({ group }) => formatStoreName(group));
   const stores = groups.flatMap((group) => {
     // A choice ranks by the geometric mean.
     const chosen = isChosen
       ? choice!.rows.find(({ engine }) => engine === group.subject.engine)
       : undefined;
-    return storeOf(verdict, group, environment).map((store) => {
+    return buildRankedStore(verdict, group, environment).map((store) => {
       return { ...store, median: chosen?.opsPerSec ?? store.median };
     });
   });
   const traffic = typeof config.traffic === "string" ? config.traffic : undefined;
   return {
-    question: digestOf(key).slice(0, 12),
+    question: hashJsonValue(key).slice(0, 12),
     traffic:
       set.benchmark === "mix"
         ? (traffic ?? "mix")
         : [traffic ?? [], set.benchmark].flat().join(": "),
-    size: formatBytes(sizeOf(row, Number(config.dataBytes))),
+    size: formatBytes(computeDataBytes(row, Number(config.dataBytes))),
     durability: row.durability,
     conditions: set.conditions.replace(/^durability \w+ · /, ""),
     isLatency: set.open,
@@ -188,11 +197,11 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
     stores: stores.sort((a, b) => {
       return (
         Number(a.problem !== undefined) - Number(b.problem !== undefined) ||
-        places.indexOf(a.name) - places.indexOf(b.name) ||
+        rankedNames.indexOf(a.name) - rankedNames.indexOf(b.name) ||
         (set.open ? a.median - b.median : b.median - a.median)
       );
     }),
-    ...(isChosen ? leadOfChoice(result, set, choice!) : leadOfSet(verdict)),
+    ...(isChosen ? describeChoiceLead(result, set, choice!) : describeSetLead(verdict)),
   };
 }
 
@@ -200,27 +209,27 @@ function standingOf(result: Result, set: ComparisonSet): Standing {
  * Returns the requested data size (keys and values) if it is plausible for the row, otherwise the
  * total size of the values.
  */
-function sizeOf({ records, valueBytes }: Row, askedBytes: number): number {
+function computeDataBytes({ records, valueBytes }: Row, requestedBytes: number): number {
   const bytes = records * valueBytes;
-  return askedBytes >= bytes && askedBytes <= 2 * bytes ? askedBytes : bytes;
+  return requestedBytes >= bytes && requestedBytes <= 2 * bytes ? requestedBytes : bytes;
 }
 
-function storeOf(
+function buildRankedStore(
   { set, metric }: SetVerdict,
   group: Group,
   environment: Environment,
-): StoreStanding[] {
-  const figure = rankingFigure(set, group);
-  if (figure === undefined) return [];
+): RankedStore[] {
+  const values = summarizeRankingMetric(set, group);
+  if (values === undefined) return [];
   const store = markExternal(group.subject.engine.split(/[ #]/)[0]!, group);
-  const p99Ns = spread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
-  const version = versionOf(group, environment);
+  const p99Ns = computeSpread(group.rows.map(({ latencyNs }) => latencyNs?.p99))?.median;
+  const version = formatVersion(group, environment);
   const committedAt = version === group.engineVersion ? undefined : environment.gitCommittedAt;
   const problem = findGroupProblem(group, metric)?.reason;
-  return [{ name: nameOf(group), store, version, committedAt, ...figure, p99Ns, problem }];
+  return [{ name: formatStoreName(group), store, version, committedAt, ...values, p99Ns, problem }];
 }
 
-function nameOf(group: Group): string {
+function formatStoreName(group: Group): string {
   const { name } = group.subject;
   const { durability } = group.rows.at(-1)!.stats;
   return markExternal(typeof durability === "string" ? `${name} (${durability})` : name, group);
@@ -238,17 +247,21 @@ function markExternal(name: string, group: Group | undefined): string {
  * Appends the commit to the version of a built-in engine, because that is the package version,
  * which stays the same over many commits.
  */
-function versionOf({ engineVersion }: Group, { ringbench, gitCommit }: Environment): string {
-  const isOurs = engineVersion === ringbench && gitCommit !== undefined;
-  return isOurs ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
+function formatVersion({ engineVersion }: Group, { ringbench, gitCommit }: Environment): string {
+  const isBuiltIn = engineVersion === ringbench && gitCommit !== undefined;
+  return isBuiltIn ? `${engineVersion}+${gitCommit.slice(0, 7)}` : engineVersion;
 }
 
-type Lead = Pick<Standing, "leaders" | "sure" | "text">;
+type Lead = Pick<QuestionRanking, "leaders" | "sure" | "text">;
 
-function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choice): Lead {
+function describeChoiceLead(
+  { answer: resultAnswer }: Result,
+  set: ComparisonSet,
+  choice: Choice,
+): Lead {
   const { answer, rows, pairs } = choice;
   const [best] = answer.engines;
-  if (told?.proved?.includes(set.benchmark) === false) {
+  if (resultAnswer?.proved?.includes(set.benchmark) === false) {
     const text =
       "Tuned settings are ranked only after a confirmation run shows that they beat the defaults.";
     return { leaders: [], sure: "not ranked", text };
@@ -256,37 +269,40 @@ function leadOfChoice({ answer: told }: Result, set: ComparisonSet, choice: Choi
   if (best === undefined || rows.length === 1) {
     return { leaders: [], sure: "not ranked", text: answer.text };
   }
-  const rivals = rivalsOf(choice, best);
+  const rivals = findRivalEngines(choice, best);
   const leaders = [...answer.engines, ...rivals].map((name) => {
     const group = set.groups.find(({ subject }) => subject.engine === name);
-    return markExternal(labelOf(name, rows), group);
+    return markExternal(formatEngineLabel(name, rows), group);
   });
   const { text } = answer;
   if (rivals.length > 0) {
-    const sure = `inconclusive: ${describeStartsNeeded(findOpenPairs(choice, best))}`;
-    return { leaders, sure, text };
+    const confidence = `inconclusive: ${describeTrialsNeeded(findInconclusivePairs(choice, best))}`;
+    return { leaders, sure: confidence, text };
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
-  const isFair = next !== undefined && labelOf(next.slower, rows) === next.slower;
-  if (!isFair || labelOf(best, rows) !== best) return { leaders, sure: "high confidence", text };
-  const sure = `high confidence: ${formatDigits(next.ratio)} x ${next.slower} (${rangeOf(next)})`;
-  return { leaders, sure, text };
+  const isFair = next !== undefined && formatEngineLabel(next.slower, rows) === next.slower;
+  if (!isFair || formatEngineLabel(best, rows) !== best)
+    return { leaders, sure: "high confidence", text };
+  const confidence =
+    `high confidence: ${formatDigits(next.ratio)} x ${next.slower} ` +
+    `(${formatSpeedupRange(next)})`;
+  return { leaders, sure: confidence, text };
 }
 
-function leadOfSet(verdict: SetVerdict): Lead {
-  const { set, places, text, compare } = verdict;
+function describeSetLead(verdict: SetVerdict): Lead {
+  const { set, places: rankedNames, text, compare } = verdict;
   const contenders = listContenders(verdict);
-  const leaders = contenders.map(nameOf);
+  const leaders = contenders.map(formatStoreName);
   if (leaders.length === 0) return { leaders, sure: "not ranked", text };
-  const [best, ...others] = places.flat().map(({ group }) => group) as [Group, ...Group[]];
+  const [best, ...others] = rankedNames.flat().map(({ group }) => group) as [Group, ...Group[]];
   if (leaders.length > 1) {
     const pairs = contenders.flatMap((other) => (other === best ? [] : [compare(best, other)!]));
     const open = pairs.filter(({ verdict }) => verdict === "inconclusive");
-    const sure = open.length === 0 ? EQUIVALENT : `inconclusive: ${describeRunsNeeded(open)}`;
-    return { leaders, sure, text };
+    const confidence = open.length === 0 ? EQUIVALENT : `inconclusive: ${describeRunsNeeded(open)}`;
+    return { leaders, sure: confidence, text };
   }
-  const next = nameOf(others[0]!);
+  const next = formatStoreName(others[0]!);
   const lead = describeRatio(compare(best, others[0]!)!, set.open ? `the p99 of ${next}` : next);
   return { leaders, sure: lead, text };
 }
@@ -298,21 +314,21 @@ export const CSV_HEAD = [
   ...["peakMemoryBytes", "diskBytes", "problem"],
 ].join(",");
 
-function csvLines(
+function formatCsvLines(
   set: ComparisonSet,
-  { question, traffic, durability, conditions }: Standing,
-  about: readonly (string | undefined)[],
+  { question, traffic, durability, conditions }: QuestionRanking,
+  resultCells: readonly (string | undefined)[],
   environment: Environment,
 ): string[] {
   const metric = chooseRankingMetric(set);
   return set.groups.flatMap((group) => {
-    const store = [nameOf(group), versionOf(group, environment)];
+    const store = [formatStoreName(group), formatVersion(group, environment)];
     const problem = findGroupProblem(group, metric)?.reason;
     return group.rows.map((row) => {
       const { p50, p99, p999, max } = row.latencyNs ?? {};
       const cells = [
         ...[
-          ...about,
+          ...resultCells,
           question,
           traffic,
           durability,

@@ -4,13 +4,13 @@ import type { Choice, Scale } from "../model/choice.ts";
 import { ABSENT, formatBytes, formatDuration } from "./format.ts";
 
 /** Returns the note for a result that was measured with less data than requested. */
-export function scaleText({ asked, measured }: Scale): string {
-  const sizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
+export function describeScaleDown({ asked, measured }: Scale): string {
+  const sizesText = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
     return `${formatBytes(dataBytes)} of data and ${formatBytes(memoryBytes)} of memory`;
   };
   return (
-    `Scaled down: measured with ${sizes(measured)}, the same ` +
-    `ratio as the requested ${sizes(asked)}.`
+    `Scaled down: measured with ${sizesText(measured)}, the same ` +
+    `ratio as the requested ${sizesText(asked)}.`
   );
 }
 
@@ -28,7 +28,7 @@ interface GrowthTable {
   readonly note: string;
 }
 
-function usedCache({ cacheBytes, dataBytes }: Scale["asked"]): number {
+function getUsedCacheBytes({ cacheBytes, dataBytes }: Scale["asked"]): number {
   return Math.min(cacheBytes, dataBytes);
 }
 
@@ -56,10 +56,10 @@ function formatSlope(
  * Tabulates the growth per additional GiB of data or, for a scaled-down result, the values
  * projected to the requested size.
  */
-export function growthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
+export function buildGrowthTable({ growth, scale, rows }: Choice): GrowthTable | undefined {
   if (growth === undefined) return undefined;
   const { fromDataBytes, toDataBytes } = growth;
-  const moreBytes = scale === undefined ? GIB : scale.asked.dataBytes - toDataBytes;
+  const extraBytes = scale === undefined ? GIB : scale.asked.dataBytes - toDataBytes;
   const lines = growth.rows.map(({ engine, perGiB, rangePerGiB }) => {
     const row = scale && rows.find((each) => each.engine === engine);
     const cells = GROWTH_METRICS.map(({ name, format }) => {
@@ -67,16 +67,16 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
       if (slope === undefined) return ABSENT;
       const range = rangePerGiB?.[name];
       if (scale === undefined) return formatSlope(slope, range, format);
-      const moreCache = usedCache(scale.asked) - usedCache(scale.measured);
-      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? moreCache : 0);
-      const project = (each: number) => format(measured + (Math.max(0, each) * moreBytes) / GIB);
+      const extraCacheBytes = getUsedCacheBytes(scale.asked) - getUsedCacheBytes(scale.measured);
+      const measured = (row?.[name] ?? 0) + (name === "peakMemoryBytes" ? extraCacheBytes : 0);
+      const project = (each: number) => format(measured + (Math.max(0, each) * extraBytes) / GIB);
       if ((range?.[1] ?? slope) <= 0) return NOT_MEASURABLE;
       return range === undefined ? `about ${project(slope)}` : formatRange(range, project);
     });
     return [engine, ...cells];
   });
   const title = scale ? `Projected to ${formatBytes(scale.asked.dataBytes)}` : "Per additional GiB";
-  const sizes = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
+  const sizesText = `${formatBytes(fromDataBytes)} and ${formatBytes(toDataBytes)}`;
   const cache =
     scale === undefined ? "" : " Memory includes the larger cache of the requested size.";
   const hasRanges = growth.rows.some(({ rangePerGiB }) => rangePerGiB !== undefined);
@@ -86,7 +86,7 @@ export function growthTable({ growth, scale, rows }: Choice): GrowthTable | unde
   return {
     cells: [[title, ...GROWTH_METRICS.map((each) => each.title)], ...lines],
     note:
-      `Rough estimate: linear extrapolation from ${sizes} of data, with the same cache ` +
+      `Rough estimate: linear extrapolation from ${sizesText} of data, with the same cache ` +
       `size.${cache}${ranges}`,
   };
 }

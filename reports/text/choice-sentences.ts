@@ -9,52 +9,59 @@ import { describeRunsNeeded } from "../analysis/comparison-text.ts";
 import type {
   Choice,
   ChoiceRow,
+  EvaluatedRequirement,
   InconclusivePair,
-  JudgedWish,
   OrderedPair,
-  StartsNeeded,
+  TrialsNeeded,
 } from "../model/choice.ts";
-import { compactionLeftText, formatDigits } from "./format.ts";
+import { describePendingCompaction, formatDigits } from "./format.ts";
 
 /** Summarises the choices, keyed by workload name, in one or two sentences. */
-export function choicesAnswer(choices: ReadonlyMap<string, Choice>): string {
+export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
   const all = [...choices];
   if (all.length === 1) return all[0]![1].answer.text;
   const [first] = all[0]![1].answer.engines.filter((engine) =>
     all.every(([, { answer }]) => answer.engines.includes(engine)),
   );
-  const open = all.filter(([, choice]) => rivalsOf(choice, choice.answer.engines[0]).length > 0);
-  const where = open.length === all.length ? "" : ` in ${listOf(open.map(([name]) => name))}`;
-  const needed = open.flatMap(([, choice]) => findOpenPairs(choice, choice.answer.engines[0]));
-  const doubt = `ther engines may be as fast${where}: ${describeStartsNeeded(needed)}.`;
+  const inconclusiveChoices = all.filter(
+    ([, choice]) => findRivalEngines(choice, choice.answer.engines[0]).length > 0,
+  );
+  const where =
+    inconclusiveChoices.length === all.length
+      ? ""
+      : ` in ${joinWithConjunction(inconclusiveChoices.map(([name]) => name))}`;
+  const needed = inconclusiveChoices.flatMap(([, choice]) =>
+    findInconclusivePairs(choice, choice.answer.engines[0]),
+  );
+  const caveatTail = `ther engines may be as fast${where}: ${describeTrialsNeeded(needed)}.`;
   const rows = all.flatMap(([, choice]) => choice.rows);
   if (first !== undefined) {
-    const name = labelOf(first, rows);
+    const name = formatEngineLabel(first, rows);
     if (all.every(([, choice]) => choice.rows.length === 1)) return `Only ${name} was measured.`;
-    if (open.length === 0) {
+    if (inconclusiveChoices.length === 0) {
       return `Recommended: ${name}. No engine was faster in any of the ${all.length} workloads.`;
     }
     const isAlone = all.every(([, { answer }]) => answer.engines[0] === first);
     const led = isAlone ? "led" : "led or shared the lead";
-    return `${name} ${led} in each of the ${all.length} workloads, but o${doubt}`;
+    return `${name} ${led} in each of the ${all.length} workloads, but o${caveatTail}`;
   }
   const workloads = new Map<string, string[]>();
   for (const [name, { answer }] of all) {
-    const labels = answer.engines.map((engine) => labelOf(engine, rows));
-    const engines = labels.length === 0 ? "none" : listOf(labels, "or");
+    const labels = answer.engines.map((engine) => formatEngineLabel(engine, rows));
+    const engines = labels.length === 0 ? "none" : joinWithConjunction(labels, "or");
     workloads.set(engines, [...(workloads.get(engines) ?? []), name]);
   }
   const parts = [...workloads]
     .sort((a, b) => b[1].length - a[1].length)
-    .map(([engines, names]) => `${engines} for ${listOf(names)}`)
+    .map(([engines, names]) => `${engines} for ${joinWithConjunction(names)}`)
     .join("; ");
-  return open.length === 0
+  return inconclusiveChoices.length === 0
     ? `The best engine depends on the workload: ${parts}.`
-    : `The leader varied with the workload: ${parts}. O${doubt}`;
+    : `The leader varied with the workload: ${parts}. O${caveatTail}`;
 }
 
 /** Returns notes that prevent common misreadings of a recommendation. */
-export function answerNotes(choices: readonly Choice[]): string[] {
+export function listRecommendationNotes(choices: readonly Choice[]): string[] {
   const isMemory = choices.some(({ answer }) => answer.engines.includes("memory"));
   // If the choices cover several compression ratios, their names already include the ratio.
   const [ratio, ...others] = new Set(choices.map(({ compressionRatio }) => compressionRatio));
@@ -74,53 +81,59 @@ export function describeCompression(ratio: number): string {
   return `Measured with values that ${values}. If yours differ, set --compression-ratio.`;
 }
 
-export function listOf(names: readonly string[], word: "and" | "or" = "and"): string {
+export function joinWithConjunction(
+  names: readonly string[],
+  conjunction: "and" | "or" = "and",
+): string {
   return names.length < 2
     ? names.join("")
-    : `${names.slice(0, -1).join(", ")} ${word} ${names.at(-1)}`;
+    : `${names.slice(0, -1).join(", ")} ${conjunction} ${names.at(-1)}`;
 }
 
 /**
  * Returns the engine's name, with its durability level if that differs from the requested one:
  * `lmdb (group)`.
  */
-export function labelOf(engine: string, rows: readonly ChoiceRow[]): string {
-  const level = levelOf(engine, rows);
+export function formatEngineLabel(engine: string, rows: readonly ChoiceRow[]): string {
+  const level = findDurabilityOverride(engine, rows);
   return level === undefined ? engine : `${engine} (${level})`;
 }
 
-function levelOf(engine: string, rows: readonly ChoiceRow[]): string | undefined {
+function findDurabilityOverride(engine: string, rows: readonly ChoiceRow[]): string | undefined {
   return rows.find((row) => row.engine === engine && row.durability !== undefined)?.durability;
 }
 
 /**
  * Returns whether both engines ran at the same durability level, so that their ratio is meaningful.
  */
-export function isFair({ faster, slower }: OrderedPair, rows: readonly ChoiceRow[]): boolean {
-  return levelOf(faster, rows) === levelOf(slower, rows);
+export function hasSameDurability(
+  { faster, slower }: OrderedPair,
+  rows: readonly ChoiceRow[],
+): boolean {
+  return findDurabilityOverride(faster, rows) === findDurabilityOverride(slower, rows);
 }
 
 /** Returns whether the engine was measured and was shown to meet every requirement. */
-export function isFit({ failure, misses, wishes = [] }: ChoiceRow): boolean {
-  const isKept = misses === undefined && wishes.every(({ verdict }) => verdict === "kept");
-  return failure === undefined && isKept;
+export function meetsAllRequirements({ failure, misses, wishes = [] }: ChoiceRow): boolean {
+  const isMet = misses === undefined && wishes.every(({ verdict }) => verdict === "kept");
+  return failure === undefined && isMet;
 }
 
 /**
  * Returns whether the measurements are inconclusive as to whether the engine meets every
  * requirement.
  */
-export function isOpen(row: ChoiceRow): boolean {
-  return row.failure === undefined && row.misses === undefined && !isFit(row);
+export function mayMeetRequirements(row: ChoiceRow): boolean {
+  return row.failure === undefined && row.misses === undefined && !meetsAllRequirements(row);
 }
 
 /** Returns the other eligible engines that may be as fast as `best`. */
-export function rivalsOf(
+export function findRivalEngines(
   { rows, pairs, undecided, method }: Pick<Choice, "rows" | "pairs" | "undecided" | "method">,
   best = "",
 ): string[] {
   const others = rows
-    .filter(isFit)
+    .filter(meetsAllRequirements)
     .map(({ engine }) => engine)
     .filter((engine) => engine !== best);
   return others.filter((engine) => {
@@ -135,54 +148,61 @@ export function rivalsOf(
 /**
  * Returns the inconclusive comparisons of the best engine with engines that meet the requirements.
  */
-export function findOpenPairs(
+export function findInconclusivePairs(
   { rows, inconclusive = [] }: Pick<Choice, "rows" | "inconclusive">,
   best: string | undefined,
 ): InconclusivePair[] {
-  const fit = rows.filter(isFit).map(({ engine }) => engine);
-  return inconclusive.filter(({ ahead, behind }) => ahead === best && fit.includes(behind));
+  const eligible = rows.filter(meetsAllRequirements).map(({ engine }) => engine);
+  return inconclusive.filter(({ ahead, behind }) => ahead === best && eligible.includes(behind));
 }
 
 /**
  * Estimates the trials needed for the hardest comparison: `about 12 trials of each would decide
  * (--seconds 90)`.
  */
-export function describeStartsNeeded(questions: readonly StartsNeeded[]): string {
-  const runs = questions.map(({ startsNeeded = 0 }) => ({ runsNeeded: startsNeeded }));
+export function describeTrialsNeeded(comparisons: readonly TrialsNeeded[]): string {
+  const runs = comparisons.map(({ startsNeeded = 0 }) => ({ runsNeeded: startsNeeded }));
   const text = describeRunsNeeded(runs, "trials");
-  const seconds = Math.max(0, ...questions.map(({ secondsNeeded = 0 }) => secondsNeeded));
+  const seconds = Math.max(0, ...comparisons.map(({ secondsNeeded = 0 }) => secondsNeeded));
   const isKnown = seconds > 0 && runs.every(({ runsNeeded }) => runsNeeded < RUNS_NEEDED_MAX);
   return isKnown ? `${text} (--seconds ${seconds})` : text;
 }
 
 /** Formats the confidence interval of a lead as speedup factors: `1.01 to 5.75`. */
-export function rangeOf({ ciPercent }: Pick<OrderedPair, "ciPercent">): string {
-  return ciPercent.map((percent) => formatDigits(leadOf(percent))).join(" to ");
+export function formatSpeedupRange({ ciPercent }: Pick<OrderedPair, "ciPercent">): string {
+  return ciPercent.map((percent) => formatDigits(toSpeedup(percent))).join(" to ");
 }
 
 /** 20 % faster is 1.2 times as fast. */
-function leadOf(percent: number): number {
+function toSpeedup(percent: number): number {
   return 1 + percent / 100;
 }
 
 /** Describes a lead, omitting the factor if the two engines ran at different durability levels. */
-function leadText(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
-  const faster = labelOf(pair.faster, rows);
-  if (!isFair(pair, rows)) return `slower than ${faster}`;
-  return `${faster} was ${formatDigits(pair.ratio)} times as fast (${rangeOf(pair)})`;
+function describeLead(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
+  const faster = formatEngineLabel(pair.faster, rows);
+  if (!hasSameDurability(pair, rows)) return `slower than ${faster}`;
+  return `${faster} was ${formatDigits(pair.ratio)} times as fast (${formatSpeedupRange(pair)})`;
 }
 
 /**
  * Describes an inconclusive comparison. Version 1 of the method stored no ratio for such a pair.
  */
 function describeRivalry({ rows, inconclusive }: Choice, engine: string, best: string): string {
-  const text = `inconclusive against ${labelOf(best, rows)}`;
+  const text = `inconclusive against ${formatEngineLabel(best, rows)}`;
   const pair = inconclusive?.find(({ ahead, behind }) => ahead === best && behind === engine);
-  if (pair === undefined || levelOf(best, rows) !== levelOf(engine, rows)) return text;
-  return `${text}, which was ${formatDigits(pair.ratio)} times as fast (${rangeOf(pair)})`;
+  if (
+    pair === undefined ||
+    findDurabilityOverride(best, rows) !== findDurabilityOverride(engine, rows)
+  )
+    return text;
+  return (
+    `${text}, which was ${formatDigits(pair.ratio)} times as ` +
+    `fast (${formatSpeedupRange(pair)})`
+  );
 }
 
-function doubtText({ wish, range, problem }: JudgedWish): string {
+function describeUndecidedRequirement({ wish, range, problem }: EvaluatedRequirement): string {
   if (problem !== undefined) return `may or may not meet ${wish}: ${problem}`;
   return range === undefined
     ? `has no measurement to check against ${wish}`
@@ -190,7 +210,7 @@ function doubtText({ wish, range, problem }: JudgedWish): string {
 }
 
 /** Returns one line for each engine that was not recommended, or whose results need a remark. */
-export function choiceReasons(choice: Choice): string[] {
+export function listChoiceReasons(choice: Choice): string[] {
   const { answer, rows, pairs, undecided } = choice;
   const best = answer.engines[0];
   return rows.flatMap((row) => {
@@ -200,11 +220,11 @@ export function choiceReasons(choice: Choice): string[] {
     const isRival =
       engine !== best &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
-    const why = [
+    const reasons = [
       ...(failure === undefined ? [] : [`excluded: ${failure}`]),
       ...misses.map((text) => `does not meet ${text}`),
-      ...wishes.filter(({ verdict }) => verdict === "undecided").map(doubtText),
-      ...(pair === undefined ? [] : [leadText(pair, rows)]),
+      ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
+      ...(pair === undefined ? [] : [describeLead(pair, rows)]),
       ...(isRival ? [describeRivalry(choice, engine, best!)] : []),
       ...(address === undefined
         ? []
@@ -212,9 +232,13 @@ export function choiceReasons(choice: Choice): string[] {
       ...(durability === undefined
         ? []
         : [`runs at durability ${durability}, because a weaker level could lose flushed data`]),
-      ...(compactionLeftBytes === undefined ? [] : [compactionLeftText(compactionLeftBytes)]),
+      ...(compactionLeftBytes === undefined
+        ? []
+        : [describePendingCompaction(compactionLeftBytes)]),
       ...(unsteady.length === 0 ? [] : [`had not stabilised: ${unsteady.join(", ")}`]),
     ];
-    return why.length === 0 ? [] : [`${labelOf(engine, rows)}: ${why.join("; ")}`];
+    return reasons.length === 0
+      ? []
+      : [`${formatEngineLabel(engine, rows)}: ${reasons.join("; ")}`];
   });
 }

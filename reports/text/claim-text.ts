@@ -6,7 +6,7 @@ import {
   CLAIM_VERDICTS,
   type ClaimCase,
   type ClaimVerdict,
-  type JudgedClaim,
+  type EvaluatedClaim,
   UNBOUNDED,
 } from "../model/claims.ts";
 import { ABSENT } from "./format.ts";
@@ -32,7 +32,7 @@ export function describeCase({ measured, interval, reason }: ClaimCase, unit: st
  * Describes a claim's measured value. For a claim over several settings, returns the range of the
  * values and the worst case.
  */
-function describeClaim(claim: JudgedClaim): string {
+function describeClaim(claim: EvaluatedClaim): string {
   const { cases = [], worst, unit } = claim;
   const values = cases.flatMap(({ measured }) => measured ?? []);
   if (worst === undefined || claim.measured === undefined) return describeCase(claim, unit);
@@ -41,17 +41,20 @@ function describeClaim(claim: JudgedClaim): string {
 }
 
 /** Counts the verdicts: `28 of 30 claims hold, 1 fails, 1 is undecided.` */
-export function claimsSummary(claims: readonly JudgedClaim[]): string {
-  const countOf = (verdict: ClaimVerdict) =>
+export function summariseClaims(claims: readonly EvaluatedClaim[]): string {
+  const countVerdicts = (verdict: ClaimVerdict) =>
     claims.filter((each) => each.verdict === verdict).length;
-  const [held, failed, open] = CLAIM_VERDICTS.map(countOf) as [number, number, number];
+  const [held, failed, undecided] = CLAIM_VERDICTS.map(countVerdicts) as [number, number, number];
   const all = held === 1 && claims.length === 1 ? "claim holds" : "claims hold";
-  const again = claims.filter(failsAgain).length;
-  const before = again === 0 ? "" : ` (${again === failed ? "" : `${again} `}as before)`;
+  const repeatedFailure = claims.filter(failsAgain).length;
+  const before =
+    repeatedFailure === 0
+      ? ""
+      : ` (${repeatedFailure === failed ? "" : `${repeatedFailure} `}as before)`;
   return [
     `${held} of ${claims.length} ${all}`,
     ...(failed === 0 ? [] : [`${failed} ${failed === 1 ? "fails" : "fail"}${before}`]),
-    ...(open === 0 ? [] : [`${open} ${open === 1 ? "is" : "are"} undecided`]),
+    ...(undecided === 0 ? [] : [`${undecided} ${undecided === 1 ? "is" : "are"} undecided`]),
   ]
     .join(", ")
     .concat(".");
@@ -63,16 +66,22 @@ export const CLAIM_HEAD = ["claim", "verdict", "measured", "published"] as const
  * Returns the table row of a claim, followed by one row per setting if the settings differ in their
  * verdicts or in the reason for being undecided.
  */
-export function claimRows(claim: JudgedClaim): string[][] {
+export function buildClaimRows(claim: EvaluatedClaim): string[][] {
   const { cases = [], unit, published = "", verdict } = claim;
   const isMixed = cases.some((each) => {
     return each.verdict !== verdict || (verdict === "undecided" && each.reason !== claim.reason);
   });
-  const which = cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
-  const here = claim.holds === undefined ? "" : " (may fail on other machines)";
-  const again = failsAgain(claim) ? " (also failed before)" : "";
+  const settingsNote =
+    cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
+  const machineNote = claim.holds === undefined ? "" : " (may fail on other machines)";
+  const repeatedFailure = failsAgain(claim) ? " (also failed before)" : "";
   return [
-    [`${claim.claim}${which}${here}${again}`, verdict, describeClaim(claim), published],
+    [
+      `${claim.claim}${settingsNote}${machineNote}${repeatedFailure}`,
+      verdict,
+      describeClaim(claim),
+      published,
+    ],
     ...(claim.warning === undefined ? [] : [["  warning", "", claim.warning, ""]]),
     ...(isMixed ? cases : []).map((each) => {
       return [`  with ${each.setting}`, each.verdict, describeCase(each, unit), ""];

@@ -1,9 +1,20 @@
 // The result of `engines --suite faults` as a table and sentences.
 
-import { type FaultResult, type FaultRow, LIES, liesOf } from "../model/fault-result.ts";
+import {
+  countIncorrectOutcomes,
+  type FaultResult,
+  type FaultRow,
+  INCORRECT_OUTCOMES,
+} from "../model/fault-result.ts";
 import { alignCells, formatCount } from "./format.ts";
 
-export const FAULT_COLUMNS = ["cases", "detected", "recovered", "prefix", ...LIES] as const;
+export const FAULT_COLUMNS = [
+  "cases",
+  "detected",
+  "recovered",
+  "prefix",
+  ...INCORRECT_OUTCOMES,
+] as const;
 
 export const COLUMN_TITLES: Readonly<Record<(typeof FAULT_COLUMNS)[number], string>> = {
   cases: "cases",
@@ -18,17 +29,17 @@ export const COLUMN_TITLES: Readonly<Record<(typeof FAULT_COLUMNS)[number], stri
 };
 
 /** Formats a table cell. If the number of possible cases is finite, cases read "40 of 8,802". */
-export function cellOf(row: FaultRow, column: (typeof FAULT_COLUMNS)[number]): string {
+export function formatFaultCell(row: FaultRow, column: (typeof FAULT_COLUMNS)[number]): string {
   const count = formatCount(row[column]);
-  const isOfMany = column === "cases" && row.possible !== undefined;
-  return isOfMany ? `${count} of ${formatCount(row.possible)}` : count;
+  const hasTotal = column === "cases" && row.possible !== undefined;
+  return hasTotal ? `${count} of ${formatCount(row.possible)}` : count;
 }
 
-export function faultText({ rows, skipped, seed, partial }: FaultResult): string {
+export function formatFaultResult({ rows, skipped, seed, partial }: FaultResult): string {
   const head = ["engine", "fault", ...FAULT_COLUMNS.map((name) => COLUMN_TITLES[name])];
   const tried = rows.filter(({ cases }) => cases > 0);
   const cells = tried.map((row) => {
-    return [row.engine, row.fault, ...FAULT_COLUMNS.map((name) => cellOf(row, name))];
+    return [row.engine, row.fault, ...FAULT_COLUMNS.map((name) => formatFaultCell(row, name))];
   });
   const examples = tried.flatMap(({ engine, fault, example }) => {
     return example === undefined
@@ -37,12 +48,12 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
   });
   const notes = [
     ...(partial ? ["interrupted before all cases had run"] : []),
-    ...notesOf(rows),
+    ...listFaultNotes(rows),
     ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ];
   const parts = [
     cells.length === 0 ? [] : alignCells([head, ...cells]),
-    [verdictOf(rows), `Seed: ${seed}`],
+    [describeFaultVerdict(rows), `Seed: ${seed}`],
     examples,
     notes.map((note) => `Note: ${note}`),
   ];
@@ -51,26 +62,29 @@ export function faultText({ rows, skipped, seed, partial }: FaultResult): string
 }
 
 /** Returns one line per distinct note, with the engines and faults that it applies to. */
-export function notesOf(rows: readonly FaultRow[]): string[] {
+export function listFaultNotes(rows: readonly FaultRow[]): string[] {
   const noted = rows.filter(({ note }) => note !== undefined);
-  return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, its]) => {
-    const all = (names: readonly string[]) => [...new Set(names)].join(", ");
-    const who = all(its.map(({ engine }) => engine));
-    return `${who}: ${all(its.map(({ fault }) => fault))}: ${note}`;
+  return [...Map.groupBy(noted, ({ note }) => note!)].map(([note, notedRows]) => {
+    const joinUnique = (names: readonly string[]) => [...new Set(names)].join(", ");
+    const engineNames = joinUnique(notedRows.map(({ engine }) => engine));
+    return `${engineNames}: ${joinUnique(notedRows.map(({ fault }) => fault))}: ${note}`;
   });
 }
 
-export function verdictOf(rows: readonly FaultRow[]): string {
+export function describeFaultVerdict(rows: readonly FaultRow[]): string {
   const tried = rows.filter(({ cases }) => cases > 0);
   const engines = [...new Set(tried.map(({ engine }) => engine))];
   if (engines.length === 0) return "No cases were run.";
-  const liars = engines.filter((name) => {
-    return rows.some((row) => row.engine === name && liesOf(row) > 0);
+  const failing = engines.filter((name) => {
+    return rows.some((row) => row.engine === name && countIncorrectOutcomes(row) > 0);
   });
-  const honest = engines.filter((name) => !liars.includes(name));
-  const one = (names: readonly string[]) => names.join(", ");
-  if (liars.length === 0)
-    return `No silent data loss, wrong data, crash or hang in these cases: ${one(honest)}.`;
-  const rest = honest.length === 0 ? "" : ` Not affected: ${one(honest)}.`;
-  return `Crashed, hung, or returned wrong or missing data without an error: ${one(liars)}.${rest}`;
+  const passing = engines.filter((name) => !failing.includes(name));
+  const joinNames = (names: readonly string[]) => names.join(", ");
+  if (failing.length === 0)
+    return `No silent data loss, wrong data, crash or hang in these cases: ${joinNames(passing)}.`;
+  const rest = passing.length === 0 ? "" : ` Not affected: ${joinNames(passing)}.`;
+  return (
+    "Crashed, hung, or returned wrong or missing data without an error: " +
+    `${joinNames(failing)}.${rest}`
+  );
 }

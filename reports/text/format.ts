@@ -1,7 +1,7 @@
 // Formats values for display: three significant digits and a unit. All functions are pure, and an
 // absent value is shown as a dash, never as 0.
 
-import { oneLine } from "./plain-text.ts";
+import { toSingleLine } from "./plain-text.ts";
 
 /** Text for an absent value. */
 export const ABSENT = "–";
@@ -28,26 +28,26 @@ export function formatDigits(value: number): string {
   return Number(value.toPrecision(2)).toString();
 }
 
-interface Step {
+interface UnitStep {
   readonly from: number;
   readonly unit: string;
 }
 
-const RATE_STEPS: readonly Step[] = [
+const RATE_STEPS: readonly UnitStep[] = [
   { from: 1e9, unit: "G" },
   { from: 1e6, unit: "M" },
   { from: 1e3, unit: "k" },
   { from: 1, unit: "" },
 ];
 
-const TIME_STEPS: readonly Step[] = [
+const TIME_STEPS: readonly UnitStep[] = [
   { from: 1e9, unit: "s" },
   { from: 1e6, unit: "ms" },
   { from: 1e3, unit: "µs" },
   { from: 1, unit: "ns" },
 ];
 
-const BYTE_STEPS: readonly Step[] = [
+const BYTE_STEPS: readonly UnitStep[] = [
   { from: 1024 ** 4, unit: "TiB" },
   { from: 1024 ** 3, unit: "GiB" },
   { from: 1024 ** 2, unit: "MiB" },
@@ -55,7 +55,7 @@ const BYTE_STEPS: readonly Step[] = [
   { from: 1, unit: "B" },
 ];
 
-function inSteps(value: number, steps: readonly Step[], separator: string): string {
+function formatWithUnit(value: number, steps: readonly UnitStep[], separator: string): string {
   const size = Math.abs(value);
   // 999.6 would print as 1000 of this unit, so it becomes 1.00 of the next.
   const step = steps.find((each) => size >= each.from * 0.9995) ?? steps[steps.length - 1]!;
@@ -65,23 +65,23 @@ function inSteps(value: number, steps: readonly Step[], separator: string): stri
 /** Operations per second, without "per second": 1230000 -> `1.23 M`. */
 export function formatRate(opsPerSec: number | undefined): string {
   if (opsPerSec === undefined || !Number.isFinite(opsPerSec)) return ABSENT;
-  return inSteps(opsPerSec, RATE_STEPS, THIN_SPACE);
+  return formatWithUnit(opsPerSec, RATE_STEPS, THIN_SPACE);
 }
 
 /** Nanoseconds in the largest unit that gives a value of at least 1: 4500 -> `4.50 µs`. */
 export function formatNanoseconds(ns: number | undefined): string {
   if (ns === undefined || !Number.isFinite(ns)) return ABSENT;
-  return inSteps(ns, TIME_STEPS, THIN_SPACE);
+  return formatWithUnit(ns, TIME_STEPS, THIN_SPACE);
 }
 
 /** Bytes in binary units: 1048576 -> `1.00 MiB`. */
 export function formatBytes(bytes: number | undefined): string {
   if (bytes === undefined || !Number.isFinite(bytes)) return ABSENT;
   if (Math.abs(bytes) < 1023.5) return `${Math.round(bytes)}${THIN_SPACE}B`;
-  return inSteps(bytes, BYTE_STEPS, THIN_SPACE);
+  return formatWithUnit(bytes, BYTE_STEPS, THIN_SPACE);
 }
 
-export function compactionLeftText(bytes: number): string {
+export function describePendingCompaction(bytes: number): string {
   return `${formatBytes(bytes)} of compaction pending`;
 }
 
@@ -120,16 +120,16 @@ export function formatTimes(ratio: number): string {
 
 /** Quotes a command so that a POSIX shell parses it into the same arguments. */
 export function formatCommand(command: readonly string[]): string {
-  return command.map(shellWord).join(" ");
+  return command.map(quoteShellArg).join(" ");
 }
 
-export function shellWord(text: string): string {
+export function quoteShellArg(text: string): string {
   return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 /** Aligns rows of cells: the first column to the left, the others to the right. */
 export function alignCells(table: readonly (readonly string[])[]): string[] {
-  const rows = table.map((row) => row.map(oneLine));
+  const rows = table.map((row) => row.map(toSingleLine));
   const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
   return rows.map((row) =>
     row

@@ -5,23 +5,23 @@
  * Control characters except tab and line feed, bidirectional controls, and characters that XML
  * forbids.
  */
-const COMMANDS =
+const CONTROL_CHARACTERS =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose.
   /[\0-\x08\v-\x1f\x7f-\x9f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufffe\uffff]/g;
 
 /** Keeps line breaks. Control characters are escaped as in JSON, so JSON stays equivalent. */
-export function visibleText(text: string): string {
-  return text.replaceAll("\r\n", "\n").replace(COMMANDS, escaped);
+export function escapeControlCharacters(text: string): string {
+  return text.replaceAll("\r\n", "\n").replace(CONTROL_CHARACTERS, escapeCharacter);
 }
 
-/** Like `visibleText`, on one line, for table cells and names within a sentence. */
-export function oneLine(text: string): string {
-  return visibleText(text.replace(/[\t\n\v\f\r\x85\u2028\u2029]+/g, " "));
+/** Like `escapeControlCharacters`, on one line, for table cells and names within a sentence. */
+export function toSingleLine(text: string): string {
+  return escapeControlCharacters(text.replace(/[\t\n\v\f\r\x85\u2028\u2029]+/g, " "));
 }
 
 /** Escapes text as one line of a paragraph, heading or table cell in GitHub Flavored Markdown. */
-export function markdownLine(text: string): string {
-  return oneLine(text)
+export function escapeMarkdownLine(text: string): string {
+  return toSingleLine(text)
     .trim()
     .replace(/[\\`*_[\]|~$]/g, "\\$&")
     .replaceAll("&", "&amp;")
@@ -29,14 +29,16 @@ export function markdownLine(text: string): string {
     .replaceAll(">", "&gt;");
 }
 
-/** Like `markdownLine`, for the start of a block: also escapes list, heading and rule markers. */
-export function markdownBlock(text: string): string {
-  return markdownLine(text).replace(/^(\d*)([-+#=.)])/, "$1\\$2");
+/**
+ * Like `escapeMarkdownLine`, for the start of a block: also escapes list, heading and rule markers.
+ */
+export function escapeMarkdownBlock(text: string): string {
+  return escapeMarkdownLine(text).replace(/^(\d*)([-+#=.)])/, "$1\\$2");
 }
 
 /** Escapes text for an HTML or XML element or a quoted attribute. Keeps line breaks. */
-export function markupText(text: string): string {
-  return visibleText(text)
+export function escapeMarkup(text: string): string {
+  return escapeControlCharacters(text)
     .replaceAll("&", "&amp;")
     .replaceAll("<", "&lt;")
     .replaceAll(">", "&gt;")
@@ -44,7 +46,7 @@ export function markupText(text: string): string {
     .replaceAll("'", "&#39;");
 }
 
-function escaped(character: string): string {
+function escapeCharacter(character: string): string {
   const short = JSON.stringify(character).slice(1, -1);
   if (short !== character) return short;
   return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;

@@ -1,7 +1,7 @@
 // Warnings about the reliability of a cluster's measured staleness, shared by the terminal output,
 // the JSON output and the report.
 
-import { overlapOf } from "../analysis/acknowledgements.ts";
+import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
 import type { Row, Staleness } from "../model/result.ts";
 import { formatCount, formatDigits, formatDuration } from "./format.ts";
 
@@ -39,12 +39,14 @@ export function isTooShort({ elapsedNs, staleness }: Row): boolean {
 
 /** Returns the distinct warnings for cluster runs. Warnings about the topology come first. */
 export function listQuorumWarnings(runs: readonly NamedRow[]): string[] {
-  const judged = runs.filter(({ row }) => row.cluster !== undefined && row.staleness !== undefined);
+  const checked = runs.filter(
+    ({ row }) => row.cluster !== undefined && row.staleness !== undefined,
+  );
   const warnings = [
-    ...judged.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
-    ...judged.map(warnOfPrediction),
-    warnOfShortRuns(judged),
-    describePacedRuns(judged),
+    ...checked.flatMap(({ row }) => [warnOfZeroDistance(row), warnOfMissingClients(row)]),
+    ...checked.map(warnOfPrediction),
+    warnOfShortRuns(checked),
+    describePacedRuns(checked),
   ];
   return [...new Set(warnings.filter((warning) => warning !== undefined))];
 }
@@ -80,7 +82,9 @@ function warnOfPrediction({ name, row }: NamedRow): string | undefined {
 
 function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
   const short = runs.filter(({ row }) => {
-    return isTooShort(row) && row.staleness!.pacedRun === undefined && overlapOf(row) !== "yes";
+    return (
+      isTooShort(row) && row.staleness!.pacedRun === undefined && findQuorumOverlap(row) !== "yes"
+    );
   });
   if (short.length === 0) return undefined;
   const names = [...new Set(short.map(({ name }) => name))].join(", ");
@@ -96,13 +100,13 @@ function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
   if (paced.length === 0) return undefined;
   const pauses = paced.map(({ row }) => formatDuration(row.staleness!.pacedRun!.thinkMs));
   const clients = paced.map(({ row }) => formatCount(row.staleness!.pacedRun!.clients));
-  const either = (values: string[]) => [...new Set(values)].join(" or ");
+  const joinAlternatives = (values: string[]) => [...new Set(values)].join(" or ");
   const limit = paced.some(({ row }) => isTooShort(row))
     ? " A long run at full speed may have a higher fraction of stale reads."
     : "";
   return (
     `To span ${ROUND_TRIPS_MIN} round trips, staleness was also measured with ` +
-    `${either(clients)} clients that pause ${either(pauses)} between operations. The worse ` +
-    `result is used.${limit}`
+    `${joinAlternatives(clients)} clients that pause ${joinAlternatives(pauses)} between ` +
+    `operations. The worse result is used.${limit}`
   );
 }

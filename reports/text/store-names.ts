@@ -11,84 +11,97 @@ import type { Subject } from "../analysis/groups.ts";
 import type { Row } from "../model/result.ts";
 
 /** Splits a name into tokens. The two-word settings `repair X` and `fan-out X` stay one token. */
-const BETWEEN_WORDS = /(?<!\b(?:repair|fan-out)) /;
+const TOKEN_SEPARATOR = /(?<!\b(?:repair|fan-out)) /;
 
 /** A consistency level that applies only to reads or only to writes, as in `rLOCAL_ONE`. */
-const OWN_LEVEL = /^([rw])([A-Z_]+)$/;
+const ONE_SIDED_LEVEL = /^([rw])([A-Z_]+)$/;
 const SIDES: Readonly<Record<string, string>> = { r: "reads", w: "writes" };
 
-export function shortStoreNames(all: readonly Subject[]): Subject[] {
-  const subjects = shortVariantNames(all);
-  const isMixed = subjects.some((subject) => !isCluster(subject) || isOfOthers(rowOf(subject)));
-  const [ours, theirs] = [sharedWords(subjects, false), sharedWords(subjects, true)];
+export function shortenStoreNames(all: readonly Subject[]): Subject[] {
+  const subjects = shortenVariantNames(all);
+  const isMixed = subjects.some(
+    (subject) => !isCluster(subject) || isExternalDatabase(getFirstRow(subject)),
+  );
+  const [clusterTokens, externalTokens] = [
+    findSharedTokens(subjects, false),
+    findSharedTokens(subjects, true),
+  ];
   return subjects.map((subject) => {
-    const isOthers = isOfOthers(rowOf(subject));
+    const isExternal = isExternalDatabase(getFirstRow(subject));
     // An external database keeps its full name if the report also has a ringbench cluster.
-    if (!isCluster(subject) || (isOthers && ours !== undefined)) return subject;
-    const shared = isOthers ? theirs : ours;
-    const words = subject.store.split(BETWEEN_WORDS);
-    const own = words.filter((word) => !shared!.has(word)).map(wordText);
-    const rest = subject.name.slice(subject.store.length);
-    if (isOthers || !isMixed || rowOf(subject).target === "sim") {
-      return { ...subject, name: (own.length > 0 ? own : words.map(wordText)).join(" ") + rest };
+    if (!isCluster(subject) || (isExternal && clusterTokens !== undefined)) return subject;
+    const shared = isExternal ? externalTokens : clusterTokens;
+    const tokens = subject.store.split(TOKEN_SEPARATOR);
+    const own = tokens.filter((token) => !shared!.has(token)).map(formatToken);
+    const suffix = subject.name.slice(subject.store.length);
+    if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
+      return {
+        ...subject,
+        name: (own.length > 0 ? own : tokens.map(formatToken)).join(" ") + suffix,
+      };
     }
-    const [engine] = words;
-    const only = engine === "cluster" ? engine : `cluster of ${engine}`;
-    return { ...subject, name: (own.length === 0 ? only : `cluster ${own.join(" ")}`) + rest };
+    const [engine] = tokens;
+    const soleName = engine === "cluster" ? engine : `cluster of ${engine}`;
+    return {
+      ...subject,
+      name: (own.length === 0 ? soleName : `cluster ${own.join(" ")}`) + suffix,
+    };
   });
 }
 
 /** Omits from the names the settings that all variants of an engine share. */
-function shortVariantNames(subjects: readonly Subject[]): Subject[] {
+function shortenVariantNames(subjects: readonly Subject[]): Subject[] {
   const engines = subjects.filter((subject) => !isCluster(subject));
-  const byEngine = Map.groupBy(engines, engineOf);
+  const byEngine = Map.groupBy(engines, getEngineName);
   return subjects.map((subject) => {
     if (isCluster(subject)) return subject;
-    const all = byEngine.get(engineOf(subject))!.map(settingsOf);
-    const telling = [...new Set(all.flatMap(Object.keys))].filter((name) => {
+    const all = byEngine.get(getEngineName(subject))!.map(parseSettings);
+    const distinguishing = [...new Set(all.flatMap(Object.keys))].filter((name) => {
       return new Set(all.map((settings) => settings[name])).size > 1;
     });
-    if (telling.length === 0) return subject;
-    const isWord = all.every((settings) => !/^(\d|true$|false$)/.test(settings[telling[0]!] ?? ""));
-    const words = telling.flatMap((name) => {
-      const value = settingsOf(subject)[name];
+    if (distinguishing.length === 0) return subject;
+    const isSelfExplanatory = all.every(
+      (settings) => !/^(\d|true$|false$)/.test(settings[distinguishing[0]!] ?? ""),
+    );
+    const tokens = distinguishing.flatMap((name) => {
+      const value = parseSettings(subject)[name];
       if (value === undefined) return [];
-      return telling.length === 1 && isWord ? [value] : [`${name}=${value}`];
+      return distinguishing.length === 1 && isSelfExplanatory ? [value] : [`${name}=${value}`];
     });
-    const rest = subject.name.slice(subject.engine.length);
-    return { ...subject, name: [engineOf(subject), ...words].join(" ") + rest };
+    const suffix = subject.name.slice(subject.engine.length);
+    return { ...subject, name: [getEngineName(subject), ...tokens].join(" ") + suffix };
   });
 }
 
 /** Splits a name into the engine and its settings: `lsm compaction=tiered memtableBytes=65536`. */
-const BETWEEN_SETTINGS = / (?=\w+=)/;
+const SETTING_SEPARATOR = / (?=\w+=)/;
 
-function engineOf({ engine }: Subject): string {
-  return engine.split(BETWEEN_SETTINGS)[0]!;
+function getEngineName({ engine }: Subject): string {
+  return engine.split(SETTING_SEPARATOR)[0]!;
 }
 
-function settingsOf({ engine }: Subject): Readonly<Record<string, string>> {
-  const [, ...words] = engine.split(BETWEEN_SETTINGS);
-  return Object.fromEntries(words.map((word) => /^(\w+)=(.*)$/s.exec(word)!.slice(1)));
+function parseSettings({ engine }: Subject): Readonly<Record<string, string>> {
+  const [, ...tokens] = engine.split(SETTING_SEPARATOR);
+  return Object.fromEntries(tokens.map((token) => /^(\w+)=(.*)$/s.exec(token)!.slice(1)));
 }
 
 /**
  * Returns the tokens omitted from the short names of ringbench clusters, or "" if there are none.
  */
-export function leftOutWords(subjects: readonly Subject[]): string {
+export function formatOmittedTokens(subjects: readonly Subject[]): string {
   const isShort = subjects.some((each) => isCluster(each) && !each.name.startsWith(each.store));
-  return isShort ? [...(sharedWords(subjects, false) ?? [])].map(wordText).join(" ") : "";
+  return isShort ? [...(findSharedTokens(subjects, false) ?? [])].map(formatToken).join(" ") : "";
 }
 
 /**
  * Returns whether the row measured an external database. Such a row has the database's own
  * consistency levels instead of ringbench's quorum settings.
  */
-export function isOfOthers({ cluster }: Row): boolean {
+export function isExternalDatabase({ cluster }: Row): boolean {
   return cluster?.reads !== undefined;
 }
 
-function rowOf({ rows }: Subject): Row {
+function getFirstRow({ rows }: Subject): Row {
   return rows.values().next().value!;
 }
 
@@ -100,14 +113,24 @@ function isCluster({ rows }: Subject): boolean {
  * Returns the name tokens shared by all external databases, or by all ringbench clusters. Returns
  * undefined if the report has no store of that kind.
  */
-function sharedWords(subjects: readonly Subject[], ofOthers: boolean): Set<string> | undefined {
-  const same = subjects.filter((each) => isCluster(each) && isOfOthers(rowOf(each)) === ofOthers);
+function findSharedTokens(
+  subjects: readonly Subject[],
+  isExternal: boolean,
+): Set<string> | undefined {
+  const same = subjects.filter(
+    (each) => isCluster(each) && isExternalDatabase(getFirstRow(each)) === isExternal,
+  );
   const [first, ...others] = new Set(same.map(({ store }) => store));
-  const words = others.map((name) => new Set(name.split(BETWEEN_WORDS)));
-  const common = first?.split(BETWEEN_WORDS).filter((word) => words.every((own) => own.has(word)));
+  const tokens = others.map((name) => new Set(name.split(TOKEN_SEPARATOR)));
+  const common = first
+    ?.split(TOKEN_SEPARATOR)
+    .filter((token) => tokens.every((own) => own.has(token)));
   return common && new Set(common);
 }
 
-function wordText(word: string): string {
-  return word.replace(OWN_LEVEL, (_, side: string, level: string) => `${SIDES[side]} ${level}`);
+function formatToken(token: string): string {
+  return token.replace(
+    ONE_SIDED_LEVEL,
+    (_, side: string, level: string) => `${SIDES[side]} ${level}`,
+  );
 }

@@ -8,22 +8,30 @@ import { formatCount, formatDigits } from "./format.ts";
 /**
  * Returns one or more sentences, or undefined unless every run had faults and checked its reads.
  */
-export function survivalText({ groups }: ComparisonSet): string | undefined {
-  const isJudged = groups.every(({ rows }) => {
+export function describeFaultSurvival({ groups }: ComparisonSet): string | undefined {
+  const isChecked = groups.every(({ rows }) => {
     return rows.every(({ faults, staleness }) => (faults?.length ?? 0) > 0 && staleness);
   });
-  if (!isJudged || groups.length === 0) return undefined;
-  const all = groups.map(survivalOf);
-  const hurt = all.filter((each) => each.gone + each.goneEarlier + each.staleReads > 0);
+  if (!isChecked || groups.length === 0) return undefined;
+  const all = groups.map(computeSurvival);
+  const affected = all.filter((each) => each.gone + each.goneEarlier + each.staleReads > 0);
   // An observed loss is certain, but only usable runs can show that nothing was lost.
-  const unknown = all.filter((each) => !hurt.includes(each) && each.problem !== undefined);
-  const sound = all.filter((each) => !hurt.includes(each) && !unknown.includes(each));
-  const lost = (each: Survival) => each.gone + each.goneEarlier;
-  hurt.sort((a, b) => lost(a) - lost(b) || staleShare(a) - staleShare(b));
-  const kept = sound.map((each) => each.name + failuresOf(each)).join(", ");
+  const unknown = all.filter((each) => !affected.includes(each) && each.problem !== undefined);
+  const unaffected = all.filter((each) => !affected.includes(each) && !unknown.includes(each));
+  const lostWrites = (each: Survival) => each.gone + each.goneEarlier;
+  affected.sort(
+    (a, b) => lostWrites(a) - lostWrites(b) || computeStaleFraction(a) - computeStaleFraction(b),
+  );
+  const unaffectedNames = unaffected
+    .map((each) => each.name + describeFailedOperations(each))
+    .join(", ");
   return [
-    ...(kept === "" ? [] : [`No acknowledged write was lost, and no read was stale: ${kept}.`]),
-    ...hurt.map((each) => `${each.name}: ${damageOf(each)}${failuresOf(each)}.`),
+    ...(unaffectedNames === ""
+      ? []
+      : [`No acknowledged write was lost, and no read was stale: ${unaffectedNames}.`]),
+    ...affected.map(
+      (each) => `${each.name}: ${describeDamage(each)}${describeFailedOperations(each)}.`,
+    ),
     ...unknown.map(({ name, problem }) => `${name}: no loss was observed, but ${problem}.`),
   ].join(" ");
 }
@@ -42,11 +50,11 @@ interface Survival {
   readonly problem: string | undefined;
 }
 
-function survivalOf(group: Group): Survival {
+function computeSurvival(group: Group): Survival {
   const { subject, rows } = group;
   const { kind, reason } = findGroupProblem(group, findMetric("lostWrites")!) ?? {};
-  const sum = (of: (row: Group["rows"][number]) => number) => {
-    return rows.reduce((total, row) => total + of(row), 0);
+  const sum = (read: (row: Group["rows"][number]) => number) => {
+    return rows.reduce((total, row) => total + read(row), 0);
   };
   return {
     name: subject.name,
@@ -60,23 +68,23 @@ function survivalOf(group: Group): Survival {
   };
 }
 
-function damageOf(survival: Survival): string {
+function describeDamage(survival: Survival): string {
   const { gone, goneEarlier, writes, staleReads } = survival;
-  const lost = `${formatCount(gone)} of ${formatCount(writes)} acknowledged writes lost`;
+  const lostWrites = `${formatCount(gone)} of ${formatCount(writes)} acknowledged writes lost`;
   const earlier = `${formatCount(goneEarlier)} writes from before the measurement lost`;
-  const stale = `${formatDigits(100 * staleShare(survival))} % of the reads stale`;
+  const stale = `${formatDigits(100 * computeStaleFraction(survival))} % of the reads stale`;
   return [
-    ...(gone > 0 ? [lost] : []),
+    ...(gone > 0 ? [lostWrites] : []),
     ...(goneEarlier > 0 ? [earlier] : []),
     ...(staleReads > 0 ? [stale] : []),
   ].join(", ");
 }
 
 /** Returns 0 if no read was checked, for example because the store was unavailable. */
-function staleShare({ staleReads, reads }: Survival): number {
+function computeStaleFraction({ staleReads, reads }: Survival): number {
   return reads === 0 ? 0 : staleReads / reads;
 }
 
-function failuresOf({ failed }: Survival): string {
+function describeFailedOperations({ failed }: Survival): string {
   return failed === 0 ? "" : ` (${formatCount(failed)} operations failed)`;
 }

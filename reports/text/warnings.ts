@@ -1,51 +1,54 @@
 // The warnings of a report: reasons why its numbers may be unreliable.
 
-import { faultText, whyPartial } from "../analysis/groups.ts";
+import { explainPartialRow, formatRowFault } from "../analysis/groups.ts";
 import { isShort } from "../analysis/latencies.ts";
 import { OPS_PER_SEC } from "../analysis/metrics.ts";
 import { findRowProblems } from "../analysis/validity.ts";
 import type { Result, Row } from "../model/result.ts";
 import { formatCount, formatNanoseconds } from "./format.ts";
-import { oneLine } from "./plain-text.ts";
-import { runNames } from "./run-names.ts";
+import { toSingleLine } from "./plain-text.ts";
+import { createRunNamer } from "./run-names.ts";
 
-type RowName = ReturnType<typeof runNames>;
+type RowName = ReturnType<typeof createRunNamer>;
 
 /**
  * Returns all warnings of the report, most severe first. Each is one or two sentences of plain
  * text.
  */
-export function reportWarnings(results: readonly Result[], labels: readonly string[]): string[] {
+export function listReportWarnings(
+  results: readonly Result[],
+  labels: readonly string[],
+): string[] {
   const warnings = new Set<string>();
   const add = (list: readonly string[]) => {
     for (const text of list) warnings.add(text);
   };
-  const about = (index: number) => (results.length > 1 ? `${labels[index]}: ` : "");
-  const names = results.map(runNames);
+  const getPrefix = (index: number) => (results.length > 1 ? `${labels[index]}: ` : "");
+  const names = results.map(createRunNamer);
   results.forEach((result, i) => {
-    add(partialWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(failureWarnings(result, names[i]!).map((text) => about(i) + text));
+    add(warnOfPartialRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfFailedRuns(result, names[i]!).map((text) => getPrefix(i) + text));
   });
   results.forEach((result, i) => {
-    add(invalidWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(incomparableWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(lateFaultWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(bottleneckWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(errorWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(shortWarnings(result).map((text) => about(i) + text));
-    add(unsteadyWarnings(result, names[i]!).map((text) => about(i) + text));
-    add(policyWarnings(result).map((text) => about(i) + text));
-    add(durabilityWarnings(result).map((text) => about(i) + text));
-    add(traceNotes(result).map((text) => about(i) + text));
+    add(warnOfInvalidRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfIncomparableRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfLateFaults(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfBottlenecks(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfErrors(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfShortRuns(result).map((text) => getPrefix(i) + text));
+    add(warnOfUnsteadyRuns(result, names[i]!).map((text) => getPrefix(i) + text));
+    add(warnOfTooFewFlushes(result).map((text) => getPrefix(i) + text));
+    add(warnOfDurability(result).map((text) => getPrefix(i) + text));
+    add(listTraceNotes(result).map((text) => getPrefix(i) + text));
   });
-  add(differenceWarnings(results));
-  add(logMappingWarnings(results));
-  add(clusterNotes(results));
+  add(warnOfDifferences(results));
+  add(warnOfLogMapping(results));
+  add(listClusterNotes(results));
   results.forEach((result, i) => {
     for (const { engine, reason } of result.skipped) {
-      add([`${about(i)}${engine} was skipped: ${reason}`]);
+      add([`${getPrefix(i)}${engine} was skipped: ${reason}`]);
     }
-    add(result.environment.warnings.map((text) => about(i) + text));
+    add(result.environment.warnings.map((text) => getPrefix(i) + text));
   });
   return [...warnings];
 }
@@ -53,26 +56,26 @@ export function reportWarnings(results: readonly Result[], labels: readonly stri
 /**
  * Notes on how a trace was interpreted count as warnings, because they affect what was measured.
  */
-function traceNotes({ rows }: Result): string[] {
+function listTraceNotes({ rows }: Result): string[] {
   return rows.flatMap(({ notes }) => notes.filter((note) => note.startsWith("trace: ")));
 }
 
-function partialWarnings(result: Result, rowName: RowName): string[] {
+function warnOfPartialRuns(result: Result, rowName: RowName): string[] {
   const partial = result.rows.filter((row) => row.partial);
   const rows = partial.filter((row) => row.lostAgents === undefined);
   const losses = partial.flatMap((row) => {
     const { lostAgents, generators = [], cores } = row;
     if (lostAgents === undefined) return [];
     const rest = `The values cover ${generators.length} of ${cores} load generators.`;
-    return [`Partial result: ${rowName(row)}: ${whyPartial(row)}. ${rest}`];
+    return [`Partial result: ${rowName(row)}: ${explainPartialRow(row)}. ${rest}`];
   });
   if (rows.length === 0 && (losses.length > 0 || !result.partial)) return losses;
-  const which = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
-  return [`Partial result: the benchmark was stopped early.${which}`, ...losses];
+  const interrupted = rows.length === 0 ? "" : ` Interrupted: ${rows.map(rowName).join(", ")}.`;
+  return [`Partial result: the benchmark was stopped early.${interrupted}`, ...losses];
 }
 
 /** Returns one warning per reason, because a hundred runs may fail for the same reason. */
-function failureWarnings(result: Result, rowName: RowName): string[] {
+function warnOfFailedRuns(result: Result, rowName: RowName): string[] {
   const byReason = new Map<string, string[]>();
   for (const row of result.rows) {
     if (row.failure === undefined) continue;
@@ -84,7 +87,7 @@ function failureWarnings(result: Result, rowName: RowName): string[] {
 }
 
 /** Returns one warning per durability note, with the stores that it applies to. */
-function durabilityWarnings(result: Result): string[] {
+function warnOfDurability(result: Result): string[] {
   const byNote = new Map<string, Set<string>>();
   for (const { durabilityNote, engine } of result.rows) {
     if (durabilityNote === undefined) continue;
@@ -93,7 +96,7 @@ function durabilityWarnings(result: Result): string[] {
   return [...byNote].map(([note, engines]) => `${[...engines].join(", ")}: ${note}`);
 }
 
-function invalidWarnings(result: Result, rowName: RowName): string[] {
+function warnOfInvalidRuns(result: Result, rowName: RowName): string[] {
   return result.rows.flatMap((row) => {
     if (row.loop.kind !== "open" || !row.loop.invalid) return [];
     const late = row.loop.latenessNs;
@@ -104,7 +107,7 @@ function invalidWarnings(result: Result, rowName: RowName): string[] {
   });
 }
 
-function incomparableWarnings(result: Result, rowName: RowName): string[] {
+function warnOfIncomparableRuns(result: Result, rowName: RowName): string[] {
   return result.rows.flatMap((row) => {
     const problem = findRowProblems(row, OPS_PER_SEC).find(({ kind }) => kind === "not comparable");
     if (problem === undefined) return [];
@@ -113,48 +116,50 @@ function incomparableWarnings(result: Result, rowName: RowName): string[] {
 }
 
 /** Warns of saturated load generators, with their number in each run, as in "2 of 2". */
-function bottleneckWarnings(result: Result, rowName: RowName): string[] {
-  const each = result.rows.flatMap((row) => {
+function warnOfBottlenecks(result: Result, rowName: RowName): string[] {
+  const descriptions = result.rows.flatMap((row) => {
     const { generators = [] } = row;
     const limiting = generators.filter(({ isBottleneck }) => isBottleneck).length;
     return limiting === 0 ? [] : [`${rowName(row)} (${limiting} of ${generators.length})`];
   });
-  if (each.length === 0) return [];
-  const why = "Load generators were saturated, so the store may be faster with more cores";
-  return [`${why}: ${each.join(", ")}.`];
+  if (descriptions.length === 0) return [];
+  const explanation = "Load generators were saturated, so the store may be faster with more cores";
+  return [`${explanation}: ${descriptions.join(", ")}.`];
 }
 
 /** If a fault was never injected, the run wrongly looks as if the store had survived it. */
-function lateFaultWarnings(result: Result, rowName: RowName): string[] {
+function warnOfLateFaults(result: Result, rowName: RowName): string[] {
   return result.rows.flatMap((row) => {
     const last = row.intervals.at(-1);
     if (last === undefined) return [];
     const late = (row.faults ?? []).filter(({ atMs }) => atMs > last.startMs + last.durationMs);
     return late.map(
-      (fault) => `${rowName(row)} ended before this fault was injected: ${faultText(fault)}.`,
+      (fault) => `${rowName(row)} ended before this fault was injected: ${formatRowFault(fault)}.`,
     );
   });
 }
 
-function errorWarnings(result: Result, rowName: RowName): string[] {
+function warnOfErrors(result: Result, rowName: RowName): string[] {
   const rows = result.rows.filter((row) => row.errors > 0);
   if (rows.length === 0) return [];
-  const each = rows.map((row) => {
+  const descriptions = rows.map((row) => {
     const [first] = row.errorSamples ?? [];
-    const why = first === undefined ? "" : `, first error: ${oneLine(first)}`;
-    return `${rowName(row)} (${formatCount(row.errors)}${why})`;
+    const explanation = first === undefined ? "" : `, first error: ${toSingleLine(first)}`;
+    return `${rowName(row)} (${formatCount(row.errors)}${explanation})`;
   });
   const old = rows.filter(({ succeeded }) => succeeded === undefined).map(rowName);
-  const why = "their throughput and latencies include failed operations";
+  const explanation = "their throughput and latencies include failed operations";
   return [
-    `Operations failed: ${each.join(", ")}.`,
-    ...(old.length === 0 ? [] : [`Measured by an older release: ${old.join(", ")}; ${why}.`]),
+    `Operations failed: ${descriptions.join(", ")}.`,
+    ...(old.length === 0
+      ? []
+      : [`Measured by an older release: ${old.join(", ")}; ${explanation}.`]),
   ];
 }
 
-function shortWarnings(result: Result): string[] {
+function warnOfShortRuns(result: Result): string[] {
   const rows = result.rows.filter(
-    (row) => isShort(row) && !row.partial && row.failure === undefined && !isSafe(row, result),
+    (row) => isShort(row) && !row.partial && row.failure === undefined && !isExempt(row, result),
   );
   if (rows.length === 0) return [];
   const count = `${rows.length} of ${result.rows.length} runs`;
@@ -165,14 +170,14 @@ function shortWarnings(result: Result): string[] {
  * Returns whether a row is exempt from the warnings about short or unstable runs. Virtual time has
  * no pauses, and `choose` reports the uncertainty of its trials itself.
  */
-function isSafe(row: Row, { choices = {} }: Result): boolean {
+function isExempt(row: Row, { choices = {} }: Result): boolean {
   return row.target === "sim" || Object.hasOwn(choices, row.benchmark);
 }
 
 const NAMED_MAX = 4;
 
-function unsteadyWarnings(result: Result, rowName: RowName): string[] {
-  const rows = result.rows.filter((row) => row.steady === false && !isSafe(row, result));
+function warnOfUnsteadyRuns(result: Result, rowName: RowName): string[] {
+  const rows = result.rows.filter((row) => row.steady === false && !isExempt(row, result));
   if (rows.length === 0) return [];
   const named = rows
     .slice(0, NAMED_MAX)
@@ -184,30 +189,31 @@ function unsteadyWarnings(result: Result, rowName: RowName): string[] {
 /** With fewer flushed memtables, hardly any compaction happens under any policy. */
 const MEMTABLES_MIN = 30;
 
-function policyWarnings({ rows }: Result): string[] {
-  const policyOf = ({ factors }: Row) => factors?.["lsm.compaction"];
+function warnOfTooFewFlushes({ rows }: Result): string[] {
+  const getPolicy = ({ factors }: Row) => factors?.["lsm.compaction"];
   const written = rows.filter((row) => {
-    return policyOf(row) !== undefined && typeof row.stats.writeAmplification === "number";
+    return getPolicy(row) !== undefined && typeof row.stats.writeAmplification === "number";
   });
-  const policies = new Set(written.map(policyOf));
+  const policies = new Set(written.map(getPolicy));
   const memtables = written.map(({ events = [] }) => {
     const flushes = events.filter(({ kind }) => kind === "flush");
     return flushes.reduce((sum, { count = 1 }) => sum + count, 0);
   });
-  const most = Math.max(...memtables);
-  if (policies.size < 2 || most >= MEMTABLES_MIN) return [];
+  const maxFlushes = Math.max(...memtables);
+  if (policies.size < 2 || maxFlushes >= MEMTABLES_MIN) return [];
   return [
     "Too little data was written to compare compaction policies: they start to differ after " +
-      `about ${MEMTABLES_MIN} memtable flushes, and no run had more than ${most}. Write more ` +
-      "data, or set a smaller memtableBytes.",
+      `about ${MEMTABLES_MIN} memtable flushes, and no run had more than ${maxFlushes}. Write ` +
+      "more data, or set a smaller memtableBytes.",
   ];
 }
 
 /** Explains the limitations of cluster measurements. */
-function clusterNotes(results: readonly Result[]): string[] {
+function listClusterNotes(results: readonly Result[]): string[] {
   // Exclude external databases, which have their own consistency levels and processes.
-  const isOurs = ({ cluster }: Row) => cluster !== undefined && cluster.reads === undefined;
-  const rows = results.flatMap((result) => result.rows).filter(isOurs);
+  const isRingbenchCluster = ({ cluster }: Row) =>
+    cluster !== undefined && cluster.reads === undefined;
+  const rows = results.flatMap((result) => result.rows).filter(isRingbenchCluster);
   const targets = new Set(rows.map(({ target }) => target ?? "process"));
   const notes: string[] = [];
   if (targets.has("process")) {
@@ -230,13 +236,13 @@ function clusterNotes(results: readonly Result[]): string[] {
  * A memory-mapped log can double the throughput of small writes, and whether it is used depends on
  * the Node version and the file system.
  */
-function logMappingWarnings(results: readonly Result[]): string[] {
+function warnOfLogMapping(results: readonly Result[]): string[] {
   const rows = results.flatMap((result) => result.rows);
   const writing = rows.filter((row) => row.logMapped !== undefined && row.stats.writes !== 0);
-  const alike = Map.groupBy(writing, (row) =>
+  const rowsBySettings = Map.groupBy(writing, (row) =>
     JSON.stringify([row.engine, row.benchmark, row.durability, row.valueBytes, row.concurrency]),
   );
-  const mixed = [...alike.values()].filter((each) => {
+  const mixed = [...rowsBySettings.values()].filter((each) => {
     return each.some((row) => row.logMapped) && each.some((row) => !row.logMapped);
   });
   if (results.length < 2 || mixed.length === 0) return [];
@@ -245,7 +251,7 @@ function logMappingWarnings(results: readonly Result[]): string[] {
 }
 
 /** Warns of conditions that should be equal in compared results but differ. */
-function differenceWarnings(results: readonly Result[]): string[] {
+function warnOfDifferences(results: readonly Result[]): string[] {
   const differs = (read: (result: Result) => unknown) =>
     new Set(results.map((result) => JSON.stringify(read(result)) ?? "")).size > 1;
   const warnings: string[] = [];
@@ -256,11 +262,11 @@ function differenceWarnings(results: readonly Result[]): string[] {
     ["platform", (result) => result.environment.platform],
     ["file system", (result) => result.environment.fileSystem],
   ];
-  const hard = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (hard.length > 0) {
+  const hardwareDifferences = hardware.filter(([, read]) => differs(read)).map(([name]) => name);
+  if (hardwareDifferences.length > 0) {
     warnings.push(
-      `The results come from different machines (differences: ${hard.join(", ")}), so stores ` +
-        "are not ranked across results.",
+      "The results come from different machines (differences: " +
+        `${hardwareDifferences.join(", ")}), so stores are not ranked across results.`,
     );
   }
   if (results.length > 1) {
@@ -278,9 +284,9 @@ function differenceWarnings(results: readonly Result[]): string[] {
     ["git commit", (result) => result.environment.gitCommit],
     ["seed", (result) => result.seed],
   ];
-  const soft = software.filter(([, read]) => differs(read)).map(([name]) => name);
-  if (soft.length > 0) {
-    warnings.push(`The results differ in more than the store: ${soft.join(", ")}.`);
+  const softwareDifferences = software.filter(([, read]) => differs(read)).map(([name]) => name);
+  if (softwareDifferences.length > 0) {
+    warnings.push(`The results differ in more than the store: ${softwareDifferences.join(", ")}.`);
   }
   return warnings;
 }

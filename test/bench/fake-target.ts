@@ -1,7 +1,7 @@
 // A target of which a test says what every operation does, and clients that count what they were
 // asked for.
 
-import { Outcome, PENDING, type Target, type TargetAnswer } from "../../bench/measure/target.ts";
+import { Outcome, PENDING, type Target, type TargetResult } from "../../bench/measure/target.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
 
 /** What a fake store does with an operation: an outcome at once, or a promise of anything. */
@@ -23,18 +23,18 @@ export class FakeTarget implements Target {
     this.#behaviour = behaviour;
   }
 
-  start(client: number, operation: Operation): TargetAnswer {
+  start(client: number, operation: Operation): TargetResult {
     const answer = this.#behaviour(client, operation);
     if (typeof answer === "number") return answer;
     this.pending = answer;
     return PENDING;
   }
 
-  resume(): TargetAnswer {
+  resume(): TargetResult {
     return Outcome.ok;
   }
 
-  fail(_client: number, _operation: Operation, error: unknown): TargetAnswer {
+  fail(_client: number, _operation: Operation, error: unknown): TargetResult {
     this.failures.push(error);
     return Outcome.error;
   }

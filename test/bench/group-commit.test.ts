@@ -12,7 +12,7 @@ import { openEngine } from "../../engines/registry.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import { resolveProperties } from "../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../workloads/ycsb/presets.ts";
 
 const CLIENTS = 64;
 const RECORDS = 1280;
@@ -31,7 +31,7 @@ afterEach(() => {
 /** Reads of the latest records, and three times as many inserts; values follow from the keys. */
 function integrityWorkload(records: number): CoreWorkload {
   const sizes = [`recordcount=${records}`, `operationcount=${OPERATIONS}`, "fieldlength=10"];
-  const preset = presetOverrides(findPreset("workloadd"));
+  const preset = toPresetOverrides(findPreset("workloadd"));
   const mix = ["readproportion=0.25", "insertproportion=0.75", "dataintegrity=true"];
   return new CoreWorkload(resolveProperties([], [...preset, ...sizes, ...mix]), { name: "d" });
 }

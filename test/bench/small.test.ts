@@ -2,12 +2,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { ycsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
-import { captureEnvironment, environmentChecks } from "../../bench/doctor/environment.ts";
+import { formatYcsbStatusLine } from "../../bench/cli/commands/ycsb/files.ts";
+import { captureEnvironment, runEnvironmentChecks } from "../../bench/doctor/environment.ts";
 import { measureClock, SparseClock } from "../../bench/measure/clock.ts";
-import { judgeLateness } from "../../bench/measure/lateness.ts";
+import { evaluateLateness } from "../../bench/measure/lateness.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../bench/spec/numbers.ts";
-import { childEnvironment } from "../../bench/system/child-environment.ts";
+import { createChildEnvironment } from "../../bench/system/child-environment.ts";
 import { DataDir } from "../../bench/system/data-dir.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { resultSchema } from "../../reports/model/result.ts";
@@ -98,8 +98,8 @@ describe("environment", () => {
   });
 
   test("warns of what makes figures doubtful, and of nothing else", () => {
-    const warningsOf = (facts: Parameters<typeof environmentChecks>[0]) => {
-      return environmentChecks(facts).filter(({ state }) => state === "poor");
+    const warningsOf = (facts: Parameters<typeof runEnvironmentChecks>[0]) => {
+      return runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
     };
     const { warnings: _, ...facts } = captureEnvironment(os.tmpdir());
     const { governor: _governor, fileSystem: _type, ...rest } = facts;
@@ -113,7 +113,7 @@ describe("environment", () => {
 test("processes are started with huge pages, unless the user has said otherwise", () => {
   const offered = (given?: string) => {
     const environment = given === undefined ? {} : { GLIBC_TUNABLES: given };
-    return childEnvironment(environment).GLIBC_TUNABLES;
+    return createChildEnvironment(environment).GLIBC_TUNABLES;
   };
   expect(offered()).toBe("glibc.malloc.hugetlb=1");
   expect(offered("glibc.malloc.hugetlb=0")).toBe("glibc.malloc.hugetlb=0");
@@ -132,30 +132,30 @@ describe("lateness", () => {
   };
 
   test("up to a tenth of the response time is noise, beyond it the run is invalid", () => {
-    const noise = judgeLateness(lateBy(990_000), responseOf(1e7));
+    const noise = evaluateLateness(lateBy(990_000), responseOf(1e7));
     expect(noise).toMatchObject({ invalid: false, latenessNs: { p99: expect.any(Number) } });
     expect(noise.note).toBeUndefined();
-    const verdict = judgeLateness(lateBy(1_010_000), responseOf(1e7));
+    const verdict = evaluateLateness(lateBy(1_010_000), responseOf(1e7));
     expect(verdict.invalid).toBe(true);
     expect(verdict.invalidReason).toMatch(/^the load generator was the bottleneck: .* 10 %$/);
   });
 
   test("what a machine takes from any thread is a note, however quick the store is", () => {
-    const { invalid, note } = judgeLateness(lateBy(99_000), responseOf(101_000));
+    const { invalid, note } = evaluateLateness(lateBy(99_000), responseOf(101_000));
     expect(invalid).toBe(false);
     expect(note).toContain("the load generator's own lateness");
-    expect(judgeLateness(lateBy(101_000), responseOf(102_000)).invalid).toBe(true);
+    expect(evaluateLateness(lateBy(101_000), responseOf(102_000)).invalid).toBe(true);
   });
 
   test("so is what a generator that slept was woken late by, but not its own work", () => {
-    const judged = (work: number) => judgeLateness(lateBy(2e6, work), responseOf(5e6));
+    const judged = (work: number) => evaluateLateness(lateBy(2e6, work), responseOf(5e6));
     expect(judged(490_000)).toMatchObject({ invalid: false, note: expect.any(String) });
     expect(judged(510_000).invalid).toBe(true);
   });
 
   test("nothing was sent: nothing is judged", () => {
     const silent = { lateness: new Histogram(), workLateness: new Histogram() };
-    expect(judgeLateness(silent, responseOf(1000))).toEqual({ invalid: false });
+    expect(evaluateLateness(silent, responseOf(1000))).toEqual({ invalid: false });
   });
 });
 
@@ -164,7 +164,7 @@ test("a status line has YCSB's form", () => {
   for (let i = 1; i <= 4; i++) histogram.record(i * 1000);
   const progress = { finished: 2000, total: 10_000, elapsedNs: 20e9, opsPerSec: 123.456 };
   const now = new Date(2026, 0, 31, 9, 5, 7, 42).getTime();
-  const line = ycsbStatusLine("run ", now, progress, [{ operation: "READ", histogram }]);
+  const line = formatYcsbStatusLine("run ", now, progress, [{ operation: "READ", histogram }]);
   expect(line).toBe(
     "run 2026-01-31 09:05:07:042 20 sec: 2000 operations; 123.46 current ops/sec; " +
       "est completion in 1 minute 20 seconds " +

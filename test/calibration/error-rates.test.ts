@@ -3,8 +3,8 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
-import { overallVerdict, setVerdict } from "../../reports/analysis/verdict.ts";
+import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
+import { computeSetVerdict, formatOverallVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import { type Answer, askAdvice, askChoose, askClaims, askReport, askSite } from "./outputs.ts";
@@ -70,7 +70,9 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
     );
     const rows = results.flatMap((each, i) => each.rows.map((row) => ({ ...row, valueBytes: i })));
     const all = [{ ...results[0]!, rows }];
-    const summary = overallVerdict(comparisonSets(all, subjectsOf(all, [""])).map(setVerdict));
+    const summary = formatOverallVerdict(
+      buildComparisonSets(all, listReportSubjects(all, [""])).map(computeSetVerdict),
+    );
     if (!summary.startsWith("No store led")) named++;
   }
   expect(named).toBeGreaterThan(0);

@@ -1,19 +1,19 @@
 // Asks each output of ringbench what it says about one result, and puts the answers into one form.
 
-import { choiceOf } from "../../bench/methods/choose/choice.ts";
-import { cellsOf } from "../../bench/methods/claims/cells.ts";
-import { judgeClaims } from "../../bench/methods/claims/judge.ts";
+import { buildChoice } from "../../bench/methods/choose/choice.ts";
+import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
+import { evaluateClaims } from "../../bench/methods/claims/evaluate-claims.ts";
 import { findAgreement } from "../../bench/methods/claims/repeated.ts";
-import { runAdvice } from "../../bench/methods/quorum/run-advice.ts";
+import { listRunAdvice } from "../../bench/methods/quorum/run-advice.ts";
 import type { PlannedRun } from "../../bench/plan/planned-run.ts";
-import { comparisonSets, subjectsOf } from "../../reports/analysis/groups.ts";
-import { setVerdict } from "../../reports/analysis/verdict.ts";
-import { publishedText } from "../../reports/files/published-text.ts";
+import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/groups.ts";
+import { computeSetVerdict } from "../../reports/analysis/verdict.ts";
+import { formatPublishedResult } from "../../reports/files/published-text.ts";
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
 import { parsePublished } from "../../reports/model/published.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
-import { summaryOf } from "../../reports/site/summary.ts";
+import { summariseResult } from "../../reports/site/summary.ts";
 import { WORKLOAD } from "./stores.ts";
 
 export interface Lead {
@@ -51,15 +51,15 @@ function makeLead(a: string, b: string, isBetter: boolean, ratio: number): Lead 
 
 /** The last line in the terminal, and the verdict of the report. */
 export function askReport(result: Result): Answer {
-  const [set] = comparisonSets([result], subjectsOf([result], [""]));
-  const { places, compare } = setVerdict(set!);
+  const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
+  const { places, compare } = computeSetVerdict(set!);
   const ranked = places.flat();
   const leads = listPairs(ranked.map(({ group }) => group)).flatMap(([a, b]) => {
     const { verdict, ratio } = compare(a, b)!;
     if (verdict !== "better" && verdict !== "worse") return [];
     return [makeLead(a.subject.name, b.subject.name, verdict === "better", ratio)];
   });
-  const values = new Map(ranked.map(({ group, figure }) => [group.subject.name, figure.median]));
+  const values = new Map(ranked.map(({ group, summary }) => [group.subject.name, summary.median]));
   return { leads, values, ...(ranked.length > 0 && { used: [...values.keys()] }) };
 }
 
@@ -67,7 +67,7 @@ const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
 /** The lists of a site name only those that may be first. */
 export function askSite(result: Result): Answer {
-  const [standing] = summaryOf({ result, publisher: PUBLISHER, isSealed: true }).standings;
+  const [standing] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
   const { leaders = [], stores: all = [] } = standing ?? {};
   const stores = all.filter(({ problem }) => problem === undefined);
   const others = stores.filter(({ name }) => !leaders.includes(name));
@@ -104,7 +104,7 @@ export function askAdvice(result: Result): Answer {
     const perOperation = row.perOperation.map((each) => ({ ...each, serviceHistogram }));
     return { ...row, perOperation, staleness, cluster: { nodes: 3, n: 3, r: 2, w: 2 } } as Row;
   });
-  const advice = runAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
+  const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
   const [, better] = /: take (\w+):/.exec(advice.at(-1)!) ?? [];
   if (better === undefined) return { leads: [] };
   const others = listStores(result).filter((name) => name !== better);
@@ -123,7 +123,7 @@ export function askRepeat(result: Result): Answer {
 
 /** Returns the result as a site stores it. */
 export function publish(result: Result): Result {
-  return parsePublished(publishedText(result, PUBLISHER), "generated").result;
+  return parsePublished(formatPublishedResult(result, PUBLISHER), "generated").result;
 }
 
 /** `choose` and `start` at their last look, which has 80 % of their error rate. */
@@ -133,7 +133,7 @@ export function askChoose(result: Result): Answer {
     const starts = rows.map((row) => ({ rows: new Map([[WORKLOAD, row]]) }));
     return { engine: { name, engine: name, settings: {} }, starts };
   });
-  const { pairs, rows } = choiceOf(records, { workload: WORKLOAD, errorShare: 0.8 });
+  const { pairs, rows } = buildChoice(records, { workload: WORKLOAD, errorFraction: 0.8 });
   return {
     leads: pairs.map(({ faster, slower, ratio }) => makeLead(faster, slower, true, ratio)),
     used: rows.flatMap(({ engine, failure }) => (failure === undefined ? [engine] : [])),
@@ -143,13 +143,13 @@ export function askChoose(result: Result): Answer {
 /** One claim for each pair. A claim that fails names a winner too. */
 export function askClaims(result: Result): Answer {
   const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
-  const cells = cellsOf(result.rows);
+  const cells = groupIntoCells(result.rows);
   const pairs = listPairs(listStores(result));
   const given = pairs.map(([a, b]) => ({ claim: `${a} ${metric} ${sign} ${b}` }));
-  const leads = judgeClaims(given, cells).flatMap(({ verdict, measured }, i) => {
+  const leads = evaluateClaims(given, cells).flatMap(({ verdict, measured }, i) => {
     return verdict === "undecided" ? [] : [makeLead(...pairs[i]!, verdict === "holds", measured!)];
   });
-  const levels = judgeClaims(
+  const levels = evaluateClaims(
     listStores(result).map((name) => ({
       claim: `${name} ${metric} ${sign} 1${sign === "<" ? " s" : ""}`,
     })),

@@ -6,7 +6,7 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_SETTINGS } from "../../bench/spec/cluster-fields.ts";
-import { flagName, SpecFields } from "../../bench/spec/fields.ts";
+import { getFlagName, SpecFields } from "../../bench/spec/fields.ts";
 import { type ClientOptions, limitsOf, READ_MODE } from "../../cluster/client/options.ts";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
@@ -81,7 +81,7 @@ describe("each table has the settings of the code", () => {
     const rows = rowsOf("Settings of a cluster in this process");
     const listed = rows.flatMap(([flags]) => flags!.split(", "));
     const { all } = new SpecFields("cluster", [], CLUSTER_SETTINGS);
-    const flags = all.map((field) => `--${flagName(field)}`);
+    const flags = all.map((field) => `--${getFlagName(field)}`);
     expect(listed.sort()).toEqual(flags.sort());
   });
 });

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { InvalidRowError } from "../../bench/measure/result.ts";
 import { GateError, type GateErrorCode } from "../../bench/methods/gate/gate-error.ts";
-import { failureOf } from "../../bench/run/failure.ts";
+import { toFailure } from "../../bench/run/failure.ts";
 import { LatencyFileError } from "../../bench/staleness/latency-file.ts";
 import { StoreError, type StoreErrorCode } from "../../bench/system/store-error.ts";
 import { Exit } from "../../bench/system/usage.ts";
@@ -84,7 +84,7 @@ describe("the table of codes", () => {
     expect(cells).toHaveLength(3);
     expect(when).toMatch(/\.$/);
     expect(what).toMatch(/\.$/);
-    expect(Number(exit)).toBe(failureOf(thrown(codesOf(code!)[0]!)).exit);
+    expect(Number(exit)).toBe(toFailure(thrown(codesOf(code!)[0]!)).exit);
   });
 });
 

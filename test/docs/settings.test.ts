@@ -6,9 +6,9 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import {
-  profileWords,
-  settingRangeText,
-  settingValueText,
+  formatProfileArgs,
+  formatSettingRange,
+  formatSettingValue,
 } from "../../bench/cli/commands/settings/text.ts";
 import { parseEngineSetting } from "../../bench/system/quantity.ts";
 import { declaredProfiles, declaredSettings } from "../../engines/declarations.ts";
@@ -27,8 +27,8 @@ const settingRows = modules.flatMap((module) =>
   Object.entries(declaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
     `\`${module.name}\``,
     `\`${name}\``,
-    spec.defaultText ?? settingValueText(name, settingDefault(spec)),
-    settingRangeText(name, spec),
+    spec.defaultText ?? formatSettingValue(name, settingDefault(spec)),
+    formatSettingRange(name, spec),
     spec.meaning,
   ]),
 );
@@ -37,7 +37,7 @@ const profileRows = modules.flatMap((module) =>
   declaredProfiles(module, CACHE_BYTES).map((profile) => [
     `\`${module.name}\``,
     `\`${profile.name}\``,
-    `\`${profileWords(profile).join(" ")}\``,
+    `\`${formatProfileArgs(profile).join(" ")}\``,
     profile.why,
   ]),
 );

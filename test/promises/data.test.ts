@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../bench/faults/free-ports.ts";
+import { findFreePorts } from "../../bench/faults/free-ports.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
 import { cli } from "../bench/cli/run-cli.ts";
@@ -143,7 +143,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
 
 async function expectServed(dir: string): Promise<void> {
   // At ports that are free here.
-  const ports = await freePorts(20_000 + (process.pid % 20_000), 3);
+  const ports = await findFreePorts(20_000 + (process.pid % 20_000), 3);
   for (const name of ["cluster.json", "n1/node.yaml", "n2/node.yaml", "n3/node.yaml"]) {
     const file = path.join(dir, name);
     const text = fs.readFileSync(file, "utf8");

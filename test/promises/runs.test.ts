@@ -11,7 +11,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import type { PlannedStart } from "../../bench/plan/planned-run.ts";
+import type { PlannedTrial } from "../../bench/plan/planned-run.ts";
 import type { ExecuteTrial } from "../../bench/run/execute-trial.ts";
 import type { Result, Row } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
@@ -51,7 +51,7 @@ describe.each(fs.readdirSync(HOME))("%s", (archive) => {
   test("kept stores are found by their descriptions, and read without a new load", async () => {
     const dir = unpack(archive);
     const [kept, out] = [path.join(dir, "kept"), path.join(dir, "out")];
-    const trials: PlannedStart[] = [];
+    const trials: PlannedTrial[] = [];
     const executeTrial: ExecuteTrial = (trial, observer, host) => {
       trials.push(trial);
       return executeInProcess(trial, observer, host);

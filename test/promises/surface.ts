@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import type { Command, Option } from "commander";
-import { VERBS } from "../../bench/cli/commands.ts";
+import { COMMANDS } from "../../bench/cli/commands.ts";
 import { addSchemaFlag } from "../../bench/cli/schema-flag.ts";
 import { checkOutput } from "../bench/cli/check-output.ts";
 import { cli } from "../bench/cli/run-cli.ts";
@@ -22,7 +22,7 @@ export async function commandSurface(): Promise<Record<string, string[]>> {
     ];
     for (const child of command.commands) enter(child, `${name} `);
   };
-  for (const { load } of Object.values(VERBS)) {
+  for (const { load } of Object.values(COMMANDS)) {
     const verb = await load();
     enter(
       verb({ program: "ringbench" } as never, () => {}),

@@ -4,8 +4,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, globSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { networkMisfit } from "../../bench/faults/server-network.ts";
-import { checkCanBeCold } from "../../bench/run/cold.ts";
+import { findNamespaceProblem } from "../../bench/faults/server-network.ts";
+import { checkColdCacheSupport } from "../../bench/run/cold.ts";
 import { canLimitMemory } from "../../bench/system/memory-group.ts";
 import { nodeProblem } from "../../engines/storage/node-version.ts";
 import type { FileFacts } from "../tidy/facts.ts";
@@ -77,7 +77,7 @@ export function diskFolder(env: Environment): string | undefined {
   const dir = "/var/tmp";
   if (!existsSync(dir) || !hasProgram(env, ["fincore"])) return undefined;
   try {
-    checkCanBeCold(dir);
+    checkColdCacheSupport(dir);
     return dir;
   } catch {
     return undefined;
@@ -91,7 +91,7 @@ export function skipReasons(env: Environment): SkipReason[] {
     {
       what: "network namespaces",
       mark: /network namespaces/i,
-      present: networkMisfit() === undefined,
+      present: findNamespaceProblem() === undefined,
     },
     { what: "strace", mark: /strace/i, present: hasProgram(env, ["strace"]) },
     { what: "ps", mark: /needs ps\b/i, present: hasProgram(env, ["ps"]) },

@@ -5,20 +5,20 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { quotasOf } from "../../bench/measure/loop.ts";
+import { computeQuotas } from "../../bench/measure/loop.ts";
 import type { RunOptions } from "../../bench/measure/phase.ts";
 import { Recorder } from "../../bench/measure/recorder.ts";
 import type { Settle } from "../../bench/measure/result.ts";
-import type { Measured } from "../../bench/measure/shared-workload.ts";
+import type { MeasuredOutcome } from "../../bench/measure/shared-workload.ts";
 import { newOperation, Outcome } from "../../bench/measure/target.ts";
 import { systemTimer } from "../../bench/measure/timer.ts";
-import type { PlannedRun, PlannedStart } from "../../bench/plan/planned-run.ts";
-import { executeOnOneFilling, executeStart } from "../../bench/run/execute-run.ts";
+import type { PlannedRun, PlannedTrial } from "../../bench/plan/planned-run.ts";
+import { executeOnSameDataSet, executeRealTimeTrial } from "../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../bench/run/execute-trial.ts";
-import { closeStore, openStore } from "../../bench/run/kept-stores.ts";
+import { markStoreClosed, markStoreOpen } from "../../bench/run/kept-stores.ts";
 import { Slicer } from "../../bench/run/worker/slicer.ts";
-import { loadMeasured } from "../../bench/stores/measured-engine.ts";
-import { rowNames } from "../../bench/targets/row-names.ts";
+import { loadMeasuredEngine } from "../../bench/stores/measured-engine.ts";
+import { describeClusterForRows } from "../../bench/targets/row-names.ts";
 import { type RunTarget, withSettings } from "../../bench/targets/run-target.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { loadEngine } from "../../engines/registry.ts";
@@ -46,7 +46,7 @@ export interface FakeExecutor {
   /** Advances only by the time that the runs claim to have taken. */
   readonly clock: Clock;
   /** All trials so far, in the order in which they began. */
-  readonly trials: readonly PlannedStart[];
+  readonly trials: readonly PlannedTrial[];
 }
 
 /**
@@ -54,7 +54,7 @@ export interface FakeExecutor {
  * speed that is deterministic but not the given one. Computed runs are executed for real.
  */
 export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
-  const trials: PlannedStart[] = [];
+  const trials: PlannedTrial[] = [];
   let nowNs = 0;
   const execute: ExecuteTrial = async function* (trial, observer, host) {
     trials.push(trial);
@@ -63,7 +63,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
     let { kept, runs: pending } = trial;
     while (pending.length > 0) {
       if (kept !== undefined) {
-        openStore(kept, isSample);
+        markStoreOpen(kept, isSample);
         fs.mkdirSync(kept.dir, { recursive: true });
         fs.writeFileSync(path.join(kept.dir, "records"), "fake");
       }
@@ -72,12 +72,12 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
       const isEngine = pending[0]!.target === "engine";
       const settling = isEngine ? { ...observer, settle } : observer;
       let count = 0;
-      for await (const row of executeOnOneFilling(target, pending, settling, { kept, isSample })) {
+      for await (const row of executeOnSameDataSet(target, pending, settling, { kept, isSample })) {
         const run = pending[count++]!;
         nowNs += row.elapsedNs + 1e6 * row.warmup.ms;
         yield options.amendRow?.(row, run) ?? row;
       }
-      if (kept !== undefined && !isSample) closeStore(kept);
+      if (kept !== undefined && !isSample) markStoreClosed(kept);
       pending = observer.signal.aborted ? [] : pending.slice(count);
       kept = kept === undefined || pending[0]?.finds === "empty" ? undefined : { dir: kept.dir };
     }
@@ -91,15 +91,15 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
  */
 export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
-  const { turns, dataParent } = host;
+  const { timeSlices, dataParent } = host;
   const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.isSample);
   const real = { clock: slicer.time, timer: slicer.time, dataParent };
   // A rehearsal only makes the figures better.
   const start = { ...trial, rehearsal: [] };
-  const rows = executeStart(start, { ...observer, settle: slicer.settle }, real);
+  const rows = executeRealTimeTrial(start, { ...observer, settle: slicer.settle }, real);
   try {
     for (;;) {
-      const step = await turns.take(() => rows.next());
+      const step = await timeSlices.runInSlices(() => rows.next());
       if (step.done) return;
       yield step.value;
     }
@@ -121,21 +121,25 @@ async function createTarget(
   options: FakeOptions,
 ): Promise<RunTarget> {
   const isDatabase = run.target === "store";
-  const module = await loadMeasured(isDatabase ? "null" : run.engine);
+  const module = await loadMeasuredEngine(isDatabase ? "null" : run.engine);
   const store = await (await loadEngine("null")).open(completeOptions({ dir }));
   Object.assign(store, { supports: module.supports, compact: async () => {} });
   const name = isDatabase ? run.engine : withSettings(module.name, run.engineSettings);
   let nowNs = 0;
   return {
-    module: { name, version: () => "fake", ...(run.cluster && rowNames(run, run.cluster)) },
+    module: {
+      name,
+      version: () => "fake",
+      ...(run.cluster && describeClusterForRows(run, run.cluster)),
+    },
     clock: { now: () => (nowNs += 1000) },
     timer: { ...systemTimer, reference: undefined },
-    judged: undefined,
-    isLeft,
+    checked: undefined,
+    isPreloaded: isLeft,
     // The load of an engine gives the size of its data. That of a cluster would only wait.
     fill: async (load) => (run.target === "engine" ? load(store) : undefined),
     open: async () => store,
-    shut: async () => dir,
+    closeTemporarily: async () => dir,
     close: () => store.close(),
     injectFaults: () => {},
     measure: (phase, _shared, planned) => measure(phase, planned, options),
@@ -147,9 +151,9 @@ async function measure(
   phase: RunOptions,
   run: PlannedRun,
   options: FakeOptions,
-): Promise<Measured> {
+): Promise<MeasuredOutcome> {
   const { offer, signal, maxSeconds, warmupOperations } = phase;
-  const { total, quotas } = quotasOf(phase);
+  const { total, quotas } = computeQuotas(phase);
   const clients = quotas.length;
   const speed = options.opsPerSec?.(run) ?? 1000;
   const opsPerSec = offer.kind === "open" ? Math.min(speed, offer.ratePerSec) : speed;
@@ -172,7 +176,7 @@ async function measure(
   const finished = warmupOperations + count;
   for (let i = 0; i < finished; i++) {
     if (i > 0 && i === warmupOperations) recorder.beginMeasurement(timeAfterNs(i));
-    recorder.beat(timeAfterNs(i));
+    recorder.onHeartbeat(timeAfterNs(i));
     recorder.record(kinds[i % kinds.length]!, Outcome.ok, 0, 0, latencyNs);
   }
   const elapsedNs = timeAfterNs(finished);

@@ -24,7 +24,7 @@ export function createHost(
   const scheduler = new Scheduler({
     ...session,
     probe,
-    virtualAtOnce: 1,
+    virtualConcurrency: 1,
     findCapacityBytes: () => 0,
   });
   return { session, scheduler };

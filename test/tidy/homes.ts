@@ -281,7 +281,7 @@ export const BANS: readonly Ban[] = [
       ...[TESTS, SCRIPTS, CHILD, POSITION, COMMIT, DB_BENCH, PROCESSES, SERVERS, GATE, GUARD],
       ...[COMMANDS, NETWORK, MICRO_THREADS],
       {
-        path: "bench/fault-suite/recorded-lives.ts",
+        path: "bench/fault-suite/recorded-cycles.ts",
         reason: "has strace watch a process that writes",
       },
       { path: "bench/fault-suite/strace.ts", reason: "finds out whether strace works here" },

@@ -6,7 +6,7 @@ import { fuzz } from "../support/fuzz.ts";
 
 const TABLE = {
   columns: ["leg", "latencyMs"],
-  errorOf: (line: number, message: string) => new Error(`line ${line}: ${message}`),
+  createError: (line: number, message: string) => new Error(`line ${line}: ${message}`),
 };
 const ROWS = ["2: W 0.5", "3: A 1,5"];
 
@@ -44,7 +44,7 @@ describe("a table", () => {
 
   test("has comments where they are allowed, and else rows that look like them", () => {
     const text = 'leg,latencyMs\n"# in ms, one way",\nW,1\n';
-    expect(rowsOf(text, { hasRemarks: true })).toEqual(["3: W 1"]);
+    expect(rowsOf(text, { allowsComments: true })).toEqual(["3: W 1"]);
     expect(rowsOf(text)).toEqual(["2: # in ms, one way ", "3: W 1"]);
   });
 
@@ -56,9 +56,11 @@ describe("a table", () => {
 
   test("may call its columns otherwise, but its own names come first", () => {
     const otherNames = { latencyMs: ["time_ms", "ms"] };
-    expect(rowsOf("ms,time_ms,leg\n5,1,W", { otherNames })).toEqual(["2: W 1"]);
-    expect(rowsOf("ms,latencyMs,leg\n5,1,W", { otherNames })).toEqual(["2: W 1"]);
-    expect(() => rowsOf("ms,ms,leg\n5,1,W", { otherNames })).toThrow("two columns are named ms");
+    expect(rowsOf("ms,time_ms,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
+    expect(rowsOf("ms,latencyMs,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
+    expect(() => rowsOf("ms,ms,leg\n5,1,W", { aliases: otherNames })).toThrow(
+      "two columns are named ms",
+    );
   });
 
   test("may have an optional column", () => {
@@ -107,7 +109,7 @@ test("any text is a table, or refused with a line of it", () => {
         return new Refusal(message);
       };
       let before = 0;
-      readCsv(input, { ...TABLE, hasRemarks: true, errorOf }, (cells, line) => {
+      readCsv(input, { ...TABLE, allowsComments: true, createError: errorOf }, (cells, line) => {
         if (line <= before || line > lines) throw new Error(`line ${line} of ${lines}`);
         if (cells.length !== 2) throw new Error(`${cells.length} cells`);
         before = line;

@@ -1,7 +1,7 @@
 // The supported benchmarks of RocksDB's db_bench.
 
 import { WorkloadError } from "../errors.ts";
-import { unknownName } from "../nearest.ts";
+import { describeUnknownName } from "../nearest.ts";
 import { OperationKind } from "../workload.ts";
 
 export interface DbBenchmark {
@@ -35,7 +35,7 @@ export interface DbBenchmark {
   /**
    * Whether an extra client overwrites random keys concurrently. Its operations are not measured.
    */
-  readonly writerBeside: boolean;
+  readonly hasConcurrentWriter: boolean;
 }
 
 /** In execution order: fills, then reads, then other writes, with deletes last. */
@@ -70,11 +70,11 @@ const COMMON = {
   divisor: 1,
   synced: false,
   unsettled: false,
-  writerBeside: false,
+  hasConcurrentWriter: false,
 } as const;
 
 const FILL = { ...COMMON, kind: OperationKind.insert, store: "empty" } as const;
-const PASS = {
+const FULL_SCAN = {
   ...COMMON,
   shape: "scan",
   kind: OperationKind.scan,
@@ -118,8 +118,8 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
     kind: OperationKind.read,
     extraKeyBytes: 1,
   },
-  readseq: { ...PASS, description: "one forward scan over the records" },
-  readreverse: { ...PASS, description: "one reverse scan over the records", reverse: true },
+  readseq: { ...FULL_SCAN, description: "one forward scan over the records" },
+  readreverse: { ...FULL_SCAN, description: "one reverse scan over the records", reverse: true },
   seekrandom: {
     ...COMMON,
     description: "seeks to random keys, each reading one record",
@@ -129,7 +129,7 @@ const BENCHMARKS: Readonly<Record<DbBenchmarkName, Omit<DbBenchmark, "name">>> =
     ...COMMON,
     description: "gets of random keys while an extra client overwrites random keys",
     kind: OperationKind.read,
-    writerBeside: true,
+    hasConcurrentWriter: true,
   },
   mixgraph: {
     ...COMMON,
@@ -152,7 +152,7 @@ export function findDbBenchmark(name: string): DbBenchmark {
     const known = name as DbBenchmarkName;
     return { name: known, ...BENCHMARKS[known] };
   }
-  const message = unknownName("benchmark", name, DB_BENCHMARK_NAMES);
+  const message = describeUnknownName("benchmark", name, DB_BENCHMARK_NAMES);
   throw new WorkloadError("WORKLOAD_UNKNOWN", message);
 }
 
@@ -160,7 +160,7 @@ export function findDbBenchmark(name: string): DbBenchmark {
  * Returns the number of operations to run for a requested number. As in db_bench, some benchmarks
  * run fewer.
  */
-export function dbBenchOperations(benchmark: DbBenchmark, operations: number): number {
+export function countDbBenchOperations(benchmark: DbBenchmark, operations: number): number {
   if (benchmark.shape === "compaction") return 1;
   return Math.max(1, Math.floor(operations / benchmark.divisor));
 }

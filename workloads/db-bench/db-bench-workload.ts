@@ -11,12 +11,12 @@ import { Random } from "../random.ts";
 import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
 import { type DbBenchmark, findDbBenchmark } from "./benchmarks.ts";
 import {
+  drawMixgraphKind,
+  drawMixgraphScanLength,
+  drawMixgraphValueBytes,
   MIXGRAPH_KINDS,
-  MIXGRAPH_VALUE_LAW,
+  MIXGRAPH_VALUE_DISTRIBUTION,
   MixgraphKeys,
-  mixgraphKind,
-  mixgraphScanLength,
-  mixgraphValueBytes,
 } from "./mixgraph.ts";
 
 export interface DbBenchOptions {
@@ -56,7 +56,7 @@ export class DbBenchWorkload implements Workload {
   private readonly keyBytes: number;
   private readonly makeValues: () => Values;
   /** Created lazily for the first client that writes, because that takes tens of milliseconds. */
-  private made: Values | undefined;
+  private cachedValues: Values | undefined;
   private mixgraph: Mixgraph | undefined;
 
   /** Throws WORKLOAD_UNKNOWN for the benchmark, WORKLOAD_VALUE for numbers out of range. */
@@ -82,21 +82,25 @@ export class DbBenchWorkload implements Workload {
     };
     this.random = new Random(seed);
     this.makeValues = () => {
-      const values = valuesOf(seed, compressionRatio, valueBytes);
+      const values = getCachedValues(seed, compressionRatio, valueBytes);
       // Prepare twice as many values to cover the warm-up. For a time-limited run, the count is
       // unknown, so prepare all of them.
-      values.make(operations === 0 ? Number.POSITIVE_INFINITY : 2 * Math.max(records, operations));
+      values.prepare(
+        operations === 0 ? Number.POSITIVE_INFINITY : 2 * Math.max(records, operations),
+      );
       return values;
     };
     const { kind, order } = this.benchmark;
     const isMixgraph = order === "mixgraph";
     this.kinds = isMixgraph ? MIXGRAPH_KINDS : [kind];
-    this.recordBytesMax = isMixgraph ? Math.max(valueBytes, MIXGRAPH_VALUE_LAW.max) : valueBytes;
+    this.recordBytesMax = isMixgraph
+      ? Math.max(valueBytes, MIXGRAPH_VALUE_DISTRIBUTION.max)
+      : valueBytes;
   }
 
   private get values(): Values {
-    this.made ??= this.makeValues();
-    return this.made;
+    this.cachedValues ??= this.makeValues();
+    return this.cachedValues;
   }
 
   loadCount(index: number, count: number): number {
@@ -105,13 +109,13 @@ export class DbBenchWorkload implements Workload {
 
   /** Inserts every record once in scattered order, since some stores load sorted keys faster. */
   loadClient(index: number, count: number): WorkloadClient {
-    const places = new Permutation(this.recordCount);
+    const permutation = new Permutation(this.recordCount);
     const { values } = this;
     const load = { kind: OperationKind.insert, keyBytes: this.keyBytes, values };
-    let turn = index;
+    let position = index;
     return new DbBenchClient(load, () => {
-      const keyNumber = places.at(turn % this.recordCount);
-      turn += count;
+      const keyNumber = permutation.at(position % this.recordCount);
+      position += count;
       return keyNumber;
     });
   }
@@ -121,8 +125,8 @@ export class DbBenchWorkload implements Workload {
     const keyBytes = this.keyBytes + extraKeyBytes;
     const random = this.random.split("run").split(index);
     if (order === "mixgraph") {
-      this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.wholePool());
-      return this.mixgraph.client(keyBytes, random);
+      this.mixgraph ??= new Mixgraph(this.recordCount, this.random, this.values.getFilledPool());
+      return this.mixgraph.createClient(keyBytes, random);
     }
     const scanLength = shape === "scan" ? this.operationCount : 1;
     const isWrite = kind === OperationKind.insert || kind === OperationKind.update;
@@ -130,10 +134,10 @@ export class DbBenchWorkload implements Workload {
     const keys = this.keyCount;
     if (shape === "scan") return new DbBenchClient(run, () => (reverse ? keys - 1 : 0));
     if (order === "sequential") {
-      let turn = index;
+      let position = index;
       return new DbBenchClient(run, () => {
-        const keyNumber = turn % keys;
-        turn += count;
+        const keyNumber = position % keys;
+        position += count;
         return keyNumber;
       });
     }
@@ -174,19 +178,19 @@ function checkDbBench(options: DbBenchOptions): {
   return { valueBytes, keyBytes, compressionRatio };
 }
 
-let latest: { readonly key: string; readonly values: Values } | undefined;
+let cached: { readonly key: string; readonly values: Values } | undefined;
 
 /**
  * Returns the values for these settings, and caches the most recent result. A suite runs many
  * benchmarks in a row with the same settings, and filling a pool takes longer than a short run.
  */
-function valuesOf(seed: number, compressionRatio: number, valueBytes: number): Values {
-  const made = [seed, compressionRatio, valueBytes].join(" ");
-  if (latest?.key !== made) {
+function getCachedValues(seed: number, compressionRatio: number, valueBytes: number): Values {
+  const cacheKey = [seed, compressionRatio, valueBytes].join(" ");
+  if (cached?.key !== cacheKey) {
     const random = new Random(seed).split("values");
-    latest = { key: made, values: new Values(random, compressionRatio, valueBytes) };
+    cached = { key: cacheKey, values: new Values(random, compressionRatio, valueBytes) };
   }
-  return latest.values;
+  return cached.values;
 }
 
 /**
@@ -212,7 +216,7 @@ class Values {
   }
 
   /** Creates the first `count` values, or as many as the pool allows. */
-  make(count: number): void {
+  prepare(count: number): void {
     const { views, valueBytes } = this;
     const wanted = Math.min(count, this.viewsMax);
     this.pool.fillTo(wanted * valueBytes);
@@ -222,19 +226,19 @@ class Values {
   }
 
   /** Returns the index of the next value, wrapping around after the last one. */
-  after(index: number): number {
+  nextIndex(index: number): number {
     if (index + 1 < this.views.length) return index + 1;
-    this.make(2 * this.views.length);
+    this.prepare(2 * this.views.length);
     return index + 1 < this.views.length ? index + 1 : 0;
   }
 
-  wholePool(): Uint8Array {
+  getFilledPool(): Uint8Array {
     this.pool.fillTo(this.pool.bytes.length);
     return this.pool.bytes;
   }
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 interface DbBenchClientOptions {
   readonly kind: OperationKind;
@@ -275,11 +279,11 @@ class DbBenchClient implements WorkloadClient {
     operation.field = -1;
     operation.scanLength = this.scanLength;
     if (this.values === undefined) {
-      operation.value = NOTHING;
+      operation.value = EMPTY_VALUE;
       return;
     }
     operation.value = this.values.views[this.valueIndex]!;
-    this.valueIndex = this.values.after(this.valueIndex);
+    this.valueIndex = this.values.nextIndex(this.valueIndex);
   }
 }
 
@@ -287,7 +291,7 @@ class DbBenchClient implements WorkloadClient {
  * The number of distinct values of each size. Clients rotate through them, so that overwriting a
  * key changes its bytes.
  */
-const MIXGRAPH_TURNS = 16;
+const MIXGRAPH_VARIANTS = 16;
 
 /** State shared by the clients of mixgraph. */
 class Mixgraph {
@@ -296,10 +300,10 @@ class Mixgraph {
 
   constructor(records: number, random: Random, pool: Uint8Array) {
     this.keys = new MixgraphKeys(records, random.split("ranges"));
-    this.values = valuesBySize(pool, MIXGRAPH_VALUE_LAW.max, MIXGRAPH_TURNS);
+    this.values = createValuesBySize(pool, MIXGRAPH_VALUE_DISTRIBUTION.max, MIXGRAPH_VARIANTS);
   }
 
-  client(keyBytes: number, random: Random): WorkloadClient {
+  createClient(keyBytes: number, random: Random): WorkloadClient {
     return new MixgraphClient({ keyBytes, keys: this.keys, values: this.values, random });
   }
 }
@@ -307,12 +311,12 @@ class Mixgraph {
 /** Prepared values, indexed by size and then by variant. */
 type ValuesBySize = readonly (readonly Uint8Array[])[];
 
-/** Creates `each` views for every size from 0 to `largest`, spread over the pool. */
-function valuesBySize(pool: Uint8Array, largest: number, each: number): ValuesBySize {
-  const step = Math.floor((pool.length - largest) / (each * (largest + 1)));
+/** Creates `variantCount` views for every size from 0 to `largest`, spread over the pool. */
+function createValuesBySize(pool: Uint8Array, largest: number, variantCount: number): ValuesBySize {
+  const step = Math.floor((pool.length - largest) / (variantCount * (largest + 1)));
   return Array.from({ length: largest + 1 }, (_, size) =>
-    Array.from({ length: each }, (_, turn) => {
-      const start = (turn * (largest + 1) + size) * step;
+    Array.from({ length: variantCount }, (_, variant) => {
+      const start = (variant * (largest + 1) + size) * step;
       return pool.subarray(start, start + size);
     }),
   );
@@ -333,7 +337,7 @@ class MixgraphClient implements WorkloadClient {
   private readonly kindRandom: Random;
   private readonly sizeRandom: Random;
   private readonly key: KeyBuffer;
-  private turn = 0;
+  private variant = 0;
 
   constructor(options: MixgraphClientOptions) {
     this.keys = options.keys;
@@ -347,18 +351,19 @@ class MixgraphClient implements WorkloadClient {
   next(operation: Operation): void {
     const keyNumber = this.keys.next(this.keyRandom);
     this.key.set(keyNumber);
-    const kind = mixgraphKind(this.kindRandom);
+    const kind = drawMixgraphKind(this.kindRandom);
     operation.kind = kind;
     operation.keyNumber = keyNumber;
     operation.key = this.key.bytes;
     operation.field = -1;
-    operation.scanLength = kind === OperationKind.scan ? mixgraphScanLength(this.sizeRandom) : 0;
-    operation.value = kind === OperationKind.update ? this.nextValue() : NOTHING;
+    operation.scanLength =
+      kind === OperationKind.scan ? drawMixgraphScanLength(this.sizeRandom) : 0;
+    operation.value = kind === OperationKind.update ? this.nextValue() : EMPTY_VALUE;
   }
 
   private nextValue(): Uint8Array {
-    const ofSize = this.values[mixgraphValueBytes(this.sizeRandom)]!;
-    this.turn = this.turn + 1 >= ofSize.length ? 0 : this.turn + 1;
-    return ofSize[this.turn]!;
+    const ofSize = this.values[drawMixgraphValueBytes(this.sizeRandom)]!;
+    this.variant = this.variant + 1 >= ofSize.length ? 0 : this.variant + 1;
+    return ofSize[this.variant]!;
   }
 }

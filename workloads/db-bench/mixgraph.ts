@@ -25,7 +25,7 @@ import type { Random } from "../random.ts";
 import { OperationKind } from "../workload.ts";
 
 /** p(x) = a e^(bx) + c e^(dx), over `ranges` ranges. */
-export const MIXGRAPH_RANGE_LAW = {
+export const MIXGRAPH_RANGE_DISTRIBUTION = {
   ranges: 30,
   a: 14.18,
   b: -2.917,
@@ -34,31 +34,31 @@ export const MIXGRAPH_RANGE_LAW = {
 } as const;
 
 /** P(s <= x) = a x^b. */
-export const MIXGRAPH_KEY_LAW = { a: 0.002312, b: 0.3467 } as const;
+export const MIXGRAPH_KEY_DISTRIBUTION = { a: 0.002312, b: 0.3467 } as const;
 
 /** The parameters of the generalised Pareto distribution with theta 0, and its upper limit. */
-export const MIXGRAPH_VALUE_LAW = { k: 0.2615, sigma: 25.45, max: 1024 } as const;
-export const MIXGRAPH_SCAN_LAW = { k: 2.517, sigma: 14.236, max: 10_000 } as const;
+export const MIXGRAPH_VALUE_DISTRIBUTION = { k: 0.2615, sigma: 25.45, max: 1024 } as const;
+export const MIXGRAPH_SCAN_DISTRIBUTION = { k: 2.517, sigma: 14.236, max: 10_000 } as const;
 
 /** The fraction of operations of each kind. */
-export const MIXGRAPH_SHARES = { get: 0.83, put: 0.14, scan: 0.03 } as const;
+export const MIXGRAPH_PROPORTIONS = { get: 0.83, put: 0.14, scan: 0.03 } as const;
 
-interface ParetoLaw {
+interface ParetoParameters {
   readonly k: number;
   readonly sigma: number;
 }
 
 /** Returns the (1 - v) quantile of the generalised Pareto distribution, rounded up; 0 < v <= 1. */
-function paretoAt(law: ParetoLaw, v: number): number {
-  return Math.ceil((law.sigma * (v ** -law.k - 1)) / law.k);
+function computeParetoQuantile(parameters: ParetoParameters, v: number): number {
+  return Math.ceil((parameters.sigma * (v ** -parameters.k - 1)) / parameters.k);
 }
 
 /** Returns the integer weights of the key ranges, hottest first (item 1 in the file header). */
-function rangeShares(): number[] {
-  const { ranges, a, b, c, d } = MIXGRAPH_RANGE_LAW;
-  const chance = (x: number) => a * Math.exp(b * x) + c * Math.exp(d * x);
-  const amplify = Math.floor(1 / chance(ranges)) + 1;
-  return Array.from({ length: ranges }, (_, i) => Math.floor(amplify * chance(i + 1)));
+function computeRangeWeights(): number[] {
+  const { ranges, a, b, c, d } = MIXGRAPH_RANGE_DISTRIBUTION;
+  const probability = (x: number) => a * Math.exp(b * x) + c * Math.exp(d * x);
+  const amplify = Math.floor(1 / probability(ranges)) + 1;
+  return Array.from({ length: ranges }, (_, i) => Math.floor(amplify * probability(i + 1)));
 }
 
 /** Draws keys; all clients share the hot ones. Fewer than 30 records form a single range. */
@@ -69,29 +69,31 @@ export class MixgraphKeys {
    */
   readonly rangeSize: number;
   /** A lookup table in which each range appears as many times as its weight. */
-  private readonly rangeOf: Uint8Array;
+  private readonly rangeTable: Uint8Array;
   private readonly hash = new Int32Array(2);
 
   /** @param records 1 to 2^52. @param random is used only to shuffle the ranges. */
   constructor(records: number, random: Random) {
-    const shares = rangeShares();
-    const ranges = records < shares.length ? 1 : shares.length;
+    const weights = computeRangeWeights();
+    const ranges = records < weights.length ? 1 : weights.length;
     this.rangeSize = Math.floor(records / ranges);
-    const places = Array.from({ length: ranges }, (_, i) => i);
+    const rangeOrder = Array.from({ length: ranges }, (_, i) => i);
     for (let i = ranges - 1; i > 0; i--) {
       const other = random.nextBelow(i + 1);
-      const place = places[i]!;
-      places[i] = places[other]!;
-      places[other] = place;
+      const range = rangeOrder[i]!;
+      rangeOrder[i] = rangeOrder[other]!;
+      rangeOrder[other] = range;
     }
-    this.rangeOf = Uint8Array.from(places.flatMap((place, i) => Array(shares[i]!).fill(place)));
+    this.rangeTable = Uint8Array.from(
+      rangeOrder.flatMap((range, i) => Array(weights[i]!).fill(range)),
+    );
   }
 
   /** Draws a key number, 0 <= number < records. */
   next(random: Random): number {
     const size = this.rangeSize;
-    const range = this.rangeOf[random.nextBelow(this.rangeOf.length)]!;
-    const { a, b } = MIXGRAPH_KEY_LAW;
+    const range = this.rangeTable[random.nextBelow(this.rangeTable.length)]!;
+    const { a, b } = MIXGRAPH_KEY_DISTRIBUTION;
     const u = random.nextBelow(size) / size;
     // `scattered` is at most 4e7, so its high 32 bits are 0.
     const scattered = Math.ceil((u / a) ** (1 / b));
@@ -108,20 +110,24 @@ export const MIXGRAPH_KINDS = [
 ] as const;
 
 /** Draws the kind of the next operation from `MIXGRAPH_KINDS`. */
-export function mixgraphKind(random: Random): OperationKind {
+export function drawMixgraphKind(random: Random): OperationKind {
   const draw = random.nextDouble();
-  if (draw < MIXGRAPH_SHARES.get) return OperationKind.read;
-  if (draw < MIXGRAPH_SHARES.get + MIXGRAPH_SHARES.put) return OperationKind.update;
+  if (draw < MIXGRAPH_PROPORTIONS.get) return OperationKind.read;
+  if (draw < MIXGRAPH_PROPORTIONS.get + MIXGRAPH_PROPORTIONS.put) return OperationKind.update;
   return OperationKind.scan;
 }
 
-/** Draws the size of a value: 0 to `MIXGRAPH_VALUE_LAW.max`, inclusive. */
-export function mixgraphValueBytes(random: Random): number {
-  const size = paretoAt(MIXGRAPH_VALUE_LAW, 1 - random.nextDouble());
-  return size > MIXGRAPH_VALUE_LAW.max ? size % MIXGRAPH_VALUE_LAW.max : size;
+/** Draws the size of a value: 0 to `MIXGRAPH_VALUE_DISTRIBUTION.max`, inclusive. */
+export function drawMixgraphValueBytes(random: Random): number {
+  const size = computeParetoQuantile(MIXGRAPH_VALUE_DISTRIBUTION, 1 - random.nextDouble());
+  return size > MIXGRAPH_VALUE_DISTRIBUTION.max ? size % MIXGRAPH_VALUE_DISTRIBUTION.max : size;
 }
 
-/** Draws the number of records of a scan: 1 to `MIXGRAPH_SCAN_LAW.max` - 1. */
-export function mixgraphScanLength(random: Random): number {
-  return Math.max(1, paretoAt(MIXGRAPH_SCAN_LAW, 1 - random.nextDouble()) % MIXGRAPH_SCAN_LAW.max);
+/** Draws the number of records of a scan: 1 to `MIXGRAPH_SCAN_DISTRIBUTION.max` - 1. */
+export function drawMixgraphScanLength(random: Random): number {
+  return Math.max(
+    1,
+    computeParetoQuantile(MIXGRAPH_SCAN_DISTRIBUTION, 1 - random.nextDouble()) %
+      MIXGRAPH_SCAN_DISTRIBUTION.max,
+  );
 }

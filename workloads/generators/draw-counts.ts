@@ -2,7 +2,7 @@
 // distributions.
 
 import { checkInteger, WorkloadError } from "../errors.ts";
-import { unknownName } from "../nearest.ts";
+import { describeUnknownName } from "../nearest.ts";
 import { Random } from "../random.ts";
 import {
   Exponential,
@@ -26,7 +26,7 @@ export const DISTRIBUTIONS = [
 ] as const;
 type Distribution = (typeof DISTRIBUTIONS)[number];
 
-/** Limits the size of the array that `drawCounts` returns. */
+/** Limits the size of the array that `countDraws` returns. */
 const DRAW_ITEMS_MAX = 100_000_000;
 
 export interface DrawOptions {
@@ -56,17 +56,17 @@ export interface DrawOptions {
  * Throws WORKLOAD_UNKNOWN for an unknown distribution, and WORKLOAD_VALUE for a number out of
  * range.
  */
-export function drawCounts(options: DrawOptions): number[] {
+export function countDraws(options: DrawOptions): number[] {
   const { distribution, items, count, seed } = options;
   if (!(DISTRIBUTIONS as readonly string[]).includes(distribution)) {
-    const message = unknownName("distribution", distribution, DISTRIBUTIONS);
+    const message = describeUnknownName("distribution", distribution, DISTRIBUTIONS);
     throw new WorkloadError("WORKLOAD_UNKNOWN", message);
   }
   checkInteger("items", items, 1, DRAW_ITEMS_MAX);
   checkInteger("count", count, 0, Number.MAX_SAFE_INTEGER);
   checkInteger("seed", seed, 0, Number.MAX_SAFE_INTEGER);
   const theta = checkTheta(distribution, options.theta);
-  const generator = bareGenerator(distribution as Distribution, items, new Random(seed), theta);
+  const generator = createGenerator(distribution as Distribution, items, new Random(seed), theta);
   const cells = distribution === "exponential" ? items + 1 : items;
   const counts = new Float64Array(cells);
   for (let i = 0; i < count; i++) {
@@ -76,7 +76,7 @@ export function drawCounts(options: DrawOptions): number[] {
   return Array.from(counts);
 }
 
-function bareGenerator(
+function createGenerator(
   distribution: Distribution,
   items: number,
   random: Random,
@@ -86,11 +86,11 @@ function bareGenerator(
     case "uniform":
       return new Uniform(random, 0, items - 1);
     case "zipfian":
-      return rankGenerator(random, items, theta);
+      return createRankGenerator(random, items, theta);
     case "scrambled":
       return new Scrambled(random, 0, items, theta);
     case "latest":
-      return new Latest({ lastValue: items - 1 }, rankGenerator(random, items - 1, theta));
+      return new Latest({ lastValue: items - 1 }, createRankGenerator(random, items - 1, theta));
     case "hotspot":
       return new Hotspot(random, { min: 0, items, dataFraction: 0.2, operationFraction: 0.8 });
     case "exponential":
@@ -101,7 +101,7 @@ function bareGenerator(
 }
 
 /** Uses YCSB's Zipfian approximation if theta < 1, and the exact Zipf distribution otherwise. */
-function rankGenerator(
+function createRankGenerator(
   random: Random,
   items: number,
   theta: number,

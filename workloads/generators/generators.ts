@@ -1,7 +1,7 @@
 // YCSB's integer generators. The Zipfian generators are in zipfian.ts.
 
 import { WorkloadError } from "../errors.ts";
-import { quoted } from "../nearest.ts";
+import { quoteInput } from "../nearest.ts";
 import type { Random } from "../random.ts";
 
 /** Draws integers from a distribution. */
@@ -12,7 +12,7 @@ export interface IntegerGenerator {
 /** Draws ranks from a range that may grow between draws; rank 0 is the most frequent. */
 export interface RankGenerator {
   /** Draws a rank, 0 <= rank < count; `count` is at least 1. */
-  nextOf(count: number): number;
+  nextRank(count: number): number;
 }
 
 /** Draws every integer of a range with equal probability. */
@@ -57,7 +57,7 @@ export class Discrete implements IntegerGenerator {
   private readonly random: Random;
   private readonly values: number[] = [];
   /** Cumulative probabilities of the values, up to 1. */
-  private readonly ends: number[] = [];
+  private readonly cumulative: number[] = [];
 
   /** @param entries at least one with a weight above 0. */
   constructor(random: Random, entries: readonly Weighted[]) {
@@ -69,7 +69,7 @@ export class Discrete implements IntegerGenerator {
       if (weight <= 0) continue;
       end += weight / sum;
       this.values.push(value);
-      this.ends.push(end);
+      this.cumulative.push(end);
     }
   }
 
@@ -79,7 +79,7 @@ export class Discrete implements IntegerGenerator {
     const draw = this.random.nextDouble();
     let i = 0;
     // If rounding leaves the cumulative sum below 1, draws above it go to the last value.
-    while (i < last && draw >= this.ends[i]!) i++;
+    while (i < last && draw >= this.cumulative[i]!) i++;
     return this.values[i]!;
   }
 }
@@ -163,7 +163,7 @@ export class Latest implements IntegerGenerator {
 
   next(): number {
     const newest = this.basis.lastValue;
-    return newest === 0 ? 0 : newest - this.ranks.nextOf(newest);
+    return newest === 0 ? 0 : newest - this.ranks.nextRank(newest);
   }
 }
 
@@ -216,30 +216,35 @@ export interface HistogramTable {
 export function parseHistogram(text: string): HistogramTable {
   const lines = text.trimEnd().split(/[ \t]*(?:\r\n|\r|\n)/);
   const head = lines[0]?.split("\t") ?? [];
-  if (head[0] !== "BlockSize") throw malformed(1, "expected BlockSize, a tab and a number");
-  const blockSize = integer(head[1], 1, 1);
+  if (head[0] !== "BlockSize")
+    throw createMalformedError(1, "expected BlockSize, a tab and a number");
+  const blockSize = parseInteger(head[1], 1, 1);
   const counts: number[] = [];
   for (let i = 1; i < lines.length; i++) {
     const [bucket, count] = lines[i]!.split("\t");
-    if (integer(bucket, i + 1, 0) !== counts.length) {
-      throw malformed(i + 1, `expected bucket ${counts.length}`);
+    if (parseInteger(bucket, i + 1, 0) !== counts.length) {
+      throw createMalformedError(i + 1, `expected bucket ${counts.length}`);
     }
-    counts.push(integer(count, i + 1, 0));
+    counts.push(parseInteger(count, i + 1, 0));
   }
   const sum = counts.reduce((total, count) => total + count, 0);
-  if (sum < 1) throw malformed(lines.length, "at least one count must be greater than 0");
+  if (sum < 1)
+    throw createMalformedError(lines.length, "at least one count must be greater than 0");
   return { blockSize, counts };
 }
 
-function integer(text: string | undefined, line: number, min: number): number {
+function parseInteger(text: string | undefined, line: number, min: number): number {
   const value = /^\d{1,15}$/.test(text ?? "") ? Number(text) : Number.NaN;
   if (!(value >= min)) {
-    throw malformed(line, `expected an integer of at least ${min}, got ${quoted(text ?? "")}`);
+    throw createMalformedError(
+      line,
+      `expected an integer of at least ${min}, got ${quoteInput(text ?? "")}`,
+    );
   }
   return value;
 }
 
-function malformed(line: number, what: string): WorkloadError {
-  const message = `fieldlengthhistogram: line ${line} of the file: ${what}`;
+function createMalformedError(line: number, problem: string): WorkloadError {
+  const message = `fieldlengthhistogram: line ${line} of the file: ${problem}`;
   return new WorkloadError("WORKLOAD_PROPERTY_VALUE", message, "fieldlengthhistogram");
 }

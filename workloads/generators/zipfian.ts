@@ -58,7 +58,7 @@ export class ZipfianShape {
     this.zeta2 = zeta(2, theta);
     this.count = items;
     this.zetan = zetan;
-    this.eta = this.etaOf(zetan);
+    this.eta = this.computeEta(zetan);
   }
 
   /** The shape of YCSB's scrambled generator: 10^10 + 1 ranks, zeta over 10^10 of them. */
@@ -72,7 +72,7 @@ export class ZipfianShape {
     if (count <= this.count) return;
     this.zetan = extendZeta(this.count, count, this.theta, this.zetan);
     this.count = count;
-    this.eta = this.etaOf(this.zetan);
+    this.eta = this.computeEta(this.zetan);
   }
 
   /** Returns the rank at quantile u, 0 <= u < 1 (step 3 in the class comment). */
@@ -86,7 +86,7 @@ export class ZipfianShape {
     return rank < count ? rank : count - 1;
   }
 
-  private etaOf(zetan: number): number {
+  private computeEta(zetan: number): number {
     return (1 - (2 / this.items) ** (1 - this.theta)) / (1 - this.zeta2 / zetan);
   }
 }
@@ -104,10 +104,10 @@ export class Zipfian implements IntegerGenerator, RankGenerator {
   }
 
   next(): number {
-    return this.min + this.nextOf(this.shape.items);
+    return this.min + this.nextRank(this.shape.items);
   }
 
-  nextOf(count: number): number {
+  nextRank(count: number): number {
     const shape = this.shape;
     if (count > shape.count) shape.grow(count);
     return shape.rankAt(this.random.nextDouble(), count);
@@ -187,10 +187,10 @@ export class TrueZipf implements IntegerGenerator, RankGenerator {
   }
 
   next(): number {
-    return this.min + this.nextOf(this.items);
+    return this.min + this.nextRank(this.items);
   }
 
-  nextOf(count: number): number {
+  nextRank(count: number): number {
     if (count !== this.count) {
       this.count = count;
       this.areaEnd = this.integral(count + 0.5);
@@ -237,11 +237,11 @@ const DIRECT_TERMS = 2 ** 14;
 function extendZeta(from: number, n: number, theta: number, sum: number): number {
   const directEnd = n - from <= DIRECT_TERMS ? n : Math.max(from, DIRECT_TERMS);
   for (let i = from; i < directEnd; i++) sum += 1 / (i + 1) ** theta;
-  return directEnd === n ? sum : sum + tail(directEnd, n, theta);
+  return directEnd === n ? sum : sum + sumTail(directEnd, n, theta);
 }
 
 /** The sum of i^-theta for i = first + 1 .. n, by Euler-Maclaurin from `first`. */
-function tail(first: number, n: number, theta: number): number {
+function sumTail(first: number, n: number, theta: number): number {
   const firstTerm = first ** -theta;
   const lastTerm = n ** -theta;
   const exponent = 1 - theta;

@@ -32,19 +32,19 @@ export const DIURNAL: PatternKind = {
   make(properties, { records, operations }): Pattern {
     const day = properties.number("daywrites");
     const swing = properties.number("nightwrites") - day;
-    const dayOperations = roundOf(operations) / properties.number("days");
+    const dayOperations = getPeriod(operations) / properties.number("days");
     const shape = new ZipfianShape(records, YCSB_THETA);
     return {
       kinds: [OperationKind.read, OperationKind.update],
       ordered: false,
-      chooser(random, index, count) {
+      createChooser(random, index, count) {
         const timeline = new Timeline(index, count);
         const keys = new Zipfian(random.split("keys"), shape);
         return {
           choose(operation) {
             const angle = (2 * Math.PI * timeline.next()) / dayOperations;
-            const writes = random.nextDouble() < day + (swing * (1 + Math.cos(angle))) / 2;
-            operation.kind = writes ? OperationKind.update : OperationKind.read;
+            const isWrite = random.nextDouble() < day + (swing * (1 + Math.cos(angle))) / 2;
+            operation.kind = isWrite ? OperationKind.update : OperationKind.read;
             operation.keyNumber = keys.next();
           },
         };
@@ -91,19 +91,19 @@ export const HOTSPOT_SHIFT: PatternKind = {
     const hotProportion = hot === records ? 1 : properties.number("hotproportion");
     const shiftOperations = properties.has("shiftoperations")
       ? properties.number("shiftoperations")
-      : Math.ceil(roundOf(operations) / SHIFTS);
+      : Math.ceil(getPeriod(operations) / SHIFTS);
     return {
       kinds: [OperationKind.read, OperationKind.update],
       ordered: false,
-      chooser(random, index, count) {
+      createChooser(random, index, count) {
         const timeline = new Timeline(index, count);
         return {
           choose(operation) {
             const shift = Math.floor(timeline.next() / shiftOperations);
             const isHot = random.nextDouble() < hotProportion;
             const drawn = isHot ? random.nextBelow(hot) : hot + random.nextBelow(records - hot);
-            const writes = random.nextDouble() < writeProportion;
-            operation.kind = writes ? OperationKind.update : OperationKind.read;
+            const isWrite = random.nextDouble() < writeProportion;
+            operation.kind = isWrite ? OperationKind.update : OperationKind.read;
             operation.keyNumber = (shift * hot + drawn) % records;
           },
         };
@@ -112,10 +112,10 @@ export const HOTSPOT_SHIFT: PatternKind = {
   },
 };
 
-const START = 0.25;
-const RISE = 0.05;
+const RISE_START = 0.25;
+const RISE_LENGTH = 0.05;
 const FALL_START = 0.55;
-const FALL = 0.2;
+const FALL_LENGTH = 0.2;
 
 /**
  * Flash crowd: most operations suddenly hit one key, and later that traffic disappears. A key has
@@ -143,19 +143,19 @@ export const FLASH_CROWD: PatternKind = {
   make(properties, { records, operations }): Pattern {
     const writeProportion = properties.number("writeproportion");
     const peak = properties.number("peakproportion");
-    const round = roundOf(operations);
+    const period = getPeriod(operations);
     const shape = new ZipfianShape(records, YCSB_THETA);
     return {
       kinds: [OperationKind.read, OperationKind.update],
       ordered: false,
-      chooser(random, index, count) {
+      createChooser(random, index, count) {
         const timeline = new Timeline(index, count);
         const keys = new Zipfian(random.split("keys"), shape);
         return {
           choose(operation) {
-            const crowd = peak * crowdAt((timeline.next() % round) / round);
-            const writes = random.nextDouble() < writeProportion;
-            operation.kind = writes ? OperationKind.update : OperationKind.read;
+            const crowd = peak * computeCrowdSize((timeline.next() % period) / period);
+            const isWrite = random.nextDouble() < writeProportion;
+            operation.kind = isWrite ? OperationKind.update : OperationKind.read;
             operation.keyNumber = random.nextDouble() < crowd ? records - 1 : keys.next();
           },
         };
@@ -165,21 +165,21 @@ export const FLASH_CROWD: PatternKind = {
 };
 
 /** Returns the size of the crowd relative to its peak, at the fraction t (0 to 1) of the run. */
-function crowdAt(t: number): number {
-  const come = (t - START) / RISE;
-  const gone = (t - FALL_START) / FALL;
-  return Math.max(0, Math.min(1, come, 1 - gone));
+function computeCrowdSize(t: number): number {
+  const rampUp = (t - RISE_START) / RISE_LENGTH;
+  const rampDown = (t - FALL_START) / FALL_LENGTH;
+  return Math.max(0, Math.min(1, rampUp, 1 - rampDown));
 }
 
 /** The period of the pattern, in operations, if the run has only a time limit. */
-const ENDLESS_ROUND = 1_000_000;
+const DEFAULT_PERIOD = 1_000_000;
 
 /**
  * Returns the period of the pattern: the number of operations, summed over all clients, after which
  * it repeats.
  */
-function roundOf(operations: number): number {
-  return operations === 0 ? ENDLESS_ROUND : operations;
+function getPeriod(operations: number): number {
+  return operations === 0 ? DEFAULT_PERIOD : operations;
 }
 
 /**

@@ -24,13 +24,14 @@ export class KeyTable {
   }
 
   /** Returns the number of a key; a new key gets the previous `count`. */
-  numberOf(key: string): number {
+  intern(key: string): number {
     const start = this.#starts[this.#count]!;
     // A UTF-16 code unit takes at most three bytes in UTF-8.
-    const room = start + 3 * key.length;
-    if (room > this.#bytes.length) this.#bytes = Buffer.concat([this.#bytes], 2 * room);
+    const requiredBytes = start + 3 * key.length;
+    if (requiredBytes > this.#bytes.length)
+      this.#bytes = Buffer.concat([this.#bytes], 2 * requiredBytes);
     const end = start + this.#bytes.write(key, start);
-    const hash = hashOf(this.#bytes, start, end);
+    const hash = hashBytes(this.#bytes, start, end);
     const mask = this.#slots.length - 1;
     let slot = hash & mask;
     for (; this.#slots[slot] !== 0; slot = (slot + 1) & mask) {
@@ -63,8 +64,8 @@ export class KeyTable {
   }
 
   #grow(): void {
-    this.#starts = longer(this.#starts);
-    this.#hashes = longer(this.#hashes);
+    this.#starts = doubleCapacity(this.#starts);
+    this.#hashes = doubleCapacity(this.#hashes);
     this.#slots = new Uint32Array(2 * this.#slots.length);
     const mask = this.#slots.length - 1;
     for (let number = 0; number < this.#count; number++) {
@@ -79,7 +80,7 @@ export class KeyTable {
  * FNV-1a followed by MurmurHash3's final mix, without which keys that differ only in digits would
  * cluster.
  */
-function hashOf(bytes: Uint8Array, start: number, end: number): number {
+function hashBytes(bytes: Uint8Array, start: number, end: number): number {
   let hash = FNV_OFFSET;
   for (let i = start; i < end; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -88,7 +89,7 @@ function hashOf(bytes: Uint8Array, start: number, end: number): number {
 }
 
 /** Copies the numbers into an array of twice the length. */
-export function longer(numbers: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
+export function doubleCapacity(numbers: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
   const copy = new Uint32Array(2 * numbers.length);
   copy.set(numbers);
   return copy;

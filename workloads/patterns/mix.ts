@@ -11,7 +11,7 @@ import {
   type PropertyReader,
 } from "../properties.ts";
 import type { Random } from "../random.ts";
-import { type Lane, numberInLane, type Operation, OperationKind } from "../workload.ts";
+import { type Lane, type Operation, OperationKind, toGlobalKeyNumber } from "../workload.ts";
 import type { Chooser, Pattern, PatternKind, PatternSize } from "./pattern-workload.ts";
 
 /** The upper bound for key numbers created by inserts: more records than any disk can hold. */
@@ -71,7 +71,7 @@ class Mix implements Pattern {
   /**
    * The number of slots in the ring (item 3 in the comment on `MIX`); 0 if there are no deletes.
    */
-  private readonly places: number;
+  private readonly slotCount: number;
   /** The live records are those with `oldest` <= key number < `next`. */
   private oldest: number;
   private next: number;
@@ -94,16 +94,16 @@ class Mix implements Pattern {
     this.scanLength = properties.number("scanlength");
     this.isLatest = properties.text("requestdistribution") === "latest";
     this.skew = properties.number("skew");
-    this.places = this.kinds.includes(OperationKind.delete) ? records : 0;
+    this.slotCount = this.kinds.includes(OperationKind.delete) ? records : 0;
     this.oldest = properties.number("deleted");
     this.next = records + properties.number("inserted");
     this.lane = lane;
     this.loaded = this.next;
-    if (this.places > 0 && lane.count > 1) {
-      const cure = "remove the deletes, or use a single load generator";
+    if (this.slotCount > 0 && lane.count > 1) {
+      const advice = "remove the deletes, or use a single load generator";
       throw new WorkloadError(
         "WORKLOAD_VALUE",
-        `mix: multiple load generators would delete the same records; ${cure}`,
+        `mix: multiple load generators would delete the same records; ${advice}`,
       );
     }
     if (this.oldest >= this.next) {
@@ -111,9 +111,9 @@ class Mix implements Pattern {
     }
   }
 
-  chooser(random: Random): Chooser {
+  createChooser(random: Random): Chooser {
     const kinds = new Discrete(random, this.weights);
-    const ranks = ranksOf(random.split("ranks"), this.next - this.oldest, this.skew);
+    const ranks = createRankGenerator(random.split("ranks"), this.next - this.oldest, this.skew);
     return {
       choose: (operation: Operation) => {
         let kind = kinds.next() as OperationKind;
@@ -124,27 +124,27 @@ class Mix implements Pattern {
         operation.kind = kind;
         if (kind === OperationKind.insert) operation.keyNumber = this.next++;
         else if (kind === OperationKind.delete) operation.keyNumber = this.oldest++;
-        else operation.keyNumber = this.numberOf(ranks);
-        operation.keyNumber = numberInLane(operation.keyNumber, this.loaded, this.lane);
+        else operation.keyNumber = this.drawKeyNumber(ranks);
+        operation.keyNumber = toGlobalKeyNumber(operation.keyNumber, this.loaded, this.lane);
         if (kind === OperationKind.scan) operation.scanLength = this.scanLength;
       },
     };
   }
 
-  private numberOf(ranks: RankGenerator): number {
+  private drawKeyNumber(ranks: RankGenerator): number {
     const count = this.next - this.oldest;
-    const rank = ranks.nextOf(count);
+    const rank = ranks.nextRank(count);
     if (this.isLatest) return this.next - 1 - rank;
-    if (this.places === 0) return rank;
-    const { places } = this;
-    const first = this.next - places;
-    const place = rank % places;
-    const number = first + ((((place - first) % places) + places) % places);
+    if (this.slotCount === 0) return rank;
+    const { slotCount } = this;
+    const first = this.next - slotCount;
+    const slot = rank % slotCount;
+    const number = first + ((((slot - first) % slotCount) + slotCount) % slotCount);
     return number < this.oldest ? this.oldest + rank : number;
   }
 }
 
-function ranksOf(random: Random, count: number, skew: number): RankGenerator {
+function createRankGenerator(random: Random, count: number, skew: number): RankGenerator {
   if (skew > 0) return new TrueZipf(random, count, skew);
-  return { nextOf: (size) => random.nextBelow(size) };
+  return { nextRank: (size) => random.nextBelow(size) };
 }

@@ -6,7 +6,12 @@
 //  I2. A client's operations depend only on the seed, its index, the number of clients, and the
 //      number of data centres.
 
-import { compressiblePool, DEFAULT_COMPRESSION_RATIO, KeyBuffer, sizedViews } from "../buffers.ts";
+import {
+  createCompressiblePool,
+  createSizedViews,
+  DEFAULT_COMPRESSION_RATIO,
+  KeyBuffer,
+} from "../buffers.ts";
 import { checkInteger } from "../errors.ts";
 import { Permutation } from "../generators/scatter.ts";
 import {
@@ -25,7 +30,7 @@ import {
   type Workload,
   type WorkloadClient,
 } from "../workload.ts";
-import { SIZE_COUNT, sizesOf } from "./size-law.ts";
+import { createSizeTable, SIZE_COUNT } from "./size-distribution.ts";
 
 export interface Pattern {
   /** Kinds of operation that the pattern issues. */
@@ -41,9 +46,9 @@ export interface Pattern {
    */
   readonly keyNumbers?: number;
   /** Maps a record of the load phase to its key number; by default they are equal. */
-  keyNumberOf?(record: number): number;
+  toKeyNumber?(record: number): number;
   /** Creates the chooser of client `index` of `count`. */
-  chooser(random: Random, index: number, count: number): Chooser;
+  createChooser(random: Random, index: number, count: number): Chooser;
 }
 
 export interface PatternKind {
@@ -105,13 +110,13 @@ const VALUE_BYTES_MAX = 2 ** 30;
  */
 const POOL_SPARE_BYTES = 4 * 1024 * 1024;
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 /**
- * The most recently created values, with the settings that produced them (`made`). A sweep runs
+ * The most recently created values, with the settings that produced them (`cacheKey`). A sweep runs
  * many workloads with the same seed in a row, and they share these values.
  */
-let latest: { readonly made: string; readonly values: readonly Uint8Array[] } | undefined;
+let cached: { readonly cacheKey: string; readonly values: readonly Uint8Array[] } | undefined;
 
 /** The properties common to all patterns. Sizes are given as distributions (size-law.ts). */
 const COMMON_PROPERTIES = {
@@ -147,17 +152,17 @@ export class PatternWorkload implements Workload {
     checkOptions(options);
     const { valueBytes, seed, clients, centres = 1, lane = ONLY_LANE } = options;
     const reader = new PropertyReader<string>(given, { ...COMMON_PROPERTIES, ...kind.properties });
-    const valueLaw = reader.text("valuesize") ?? String(valueBytes);
-    const valueSizes = sizesOf("valuesize", valueLaw, 0, VALUE_BYTES_MAX);
-    const keyLaw = reader.text("keysize")!;
-    const keySizes = sizesOf("keysize", keyLaw, KEY_BYTES_MIN, KEY_BYTES_MAX);
-    const share = kind.sameBytes ? Math.min(1, valueBytes / meanOf(valueSizes)) : 1;
-    const records = Math.max(1, Math.round(options.records * share));
-    const operations = Math.ceil(options.operations * share);
+    const valueDistribution = reader.text("valuesize") ?? String(valueBytes);
+    const valueSizes = createSizeTable("valuesize", valueDistribution, 0, VALUE_BYTES_MAX);
+    const keyDistribution = reader.text("keysize")!;
+    const keySizes = createSizeTable("keysize", keyDistribution, KEY_BYTES_MIN, KEY_BYTES_MAX);
+    const scale = kind.sameBytes ? Math.min(1, valueBytes / computeMean(valueSizes)) : 1;
+    const records = Math.max(1, Math.round(options.records * scale));
+    const operations = Math.ceil(options.operations * scale);
     this.name = kind.name;
     this.recordCount = records;
     this.operationCount = operations;
-    this.properties = { ...reader.inForce(), valuesize: valueLaw };
+    this.properties = { ...reader.getEffectiveValues(), valuesize: valueDistribution };
     this.seed = seed;
     this.clients = clients;
     this.pattern = kind.make(reader, { records, operations, clients, centres, lane });
@@ -166,21 +171,21 @@ export class PatternWorkload implements Workload {
     const { ordered, keyNumbers = records } = this.pattern;
     const range = keyNumbers === records ? "" : ` over ${keyNumbers}`;
     const keyOrder = ordered
-      ? `${kind.name} ${JSON.stringify(reader.inForce())}`
+      ? `${kind.name} ${JSON.stringify(reader.getEffectiveValues())}`
       : `scattered${range}`;
-    this.dataSet = `${keyOrder} ${records} ${keyLaw} ${valueLaw}`;
+    this.dataSet = `${keyOrder} ${records} ${keyDistribution} ${valueDistribution}`;
     this.keys = { scattered: ordered ? undefined : keyNumbers, sizes: keySizes };
     this.random = new Random(seed);
     this.makeValues = () => {
       const ratio = reader.number("compressionratio");
-      const made = [seed, ratio, valueLaw].join(" ");
-      if (latest?.made !== made) {
+      const cacheKey = [seed, ratio, valueDistribution].join(" ");
+      if (cached?.cacheKey !== cacheKey) {
         const random = this.random.split("values");
         const bytes = this.recordBytesMax + Math.min(this.recordBytesMax, POOL_SPARE_BYTES);
-        const pool = compressiblePool(random, ratio, bytes);
-        latest = { made, values: sizedViews(random, pool, valueSizes) };
+        const pool = createCompressiblePool(random, ratio, bytes);
+        cached = { cacheKey, values: createSizedViews(random, pool, valueSizes) };
       }
-      return latest.values;
+      return cached.values;
     };
   }
 
@@ -194,9 +199,9 @@ export class PatternWorkload implements Workload {
     const choose = (operation: Operation) => {
       record += count;
       operation.kind = OperationKind.insert;
-      operation.keyNumber = pattern.keyNumberOf?.(record) ?? record;
+      operation.keyNumber = pattern.toKeyNumber?.(record) ?? record;
     };
-    return this.client({ choose }, this.random.split("load").split(index));
+    return this.createClient({ choose }, this.random.split("load").split(index));
   }
 
   /** Throws RangeError for more clients than `options.clients`. */
@@ -204,7 +209,10 @@ export class PatternWorkload implements Workload {
     if (count > this.clients)
       throw new RangeError(`this workload supports at most ${this.clients} clients, got ${count}`);
     const random = this.random.split("run").split(index);
-    return this.client(this.pattern.chooser(random.split("choices"), index, count), random);
+    return this.createClient(
+      this.pattern.createChooser(random.split("choices"), index, count),
+      random,
+    );
   }
 
   /** Does nothing: the operations do not depend on acknowledgements (I2). */
@@ -215,7 +223,7 @@ export class PatternWorkload implements Workload {
     return value;
   }
 
-  private client(chooser: Chooser, random: Random): WorkloadClient {
+  private createClient(chooser: Chooser, random: Random): WorkloadClient {
     this.values ??= this.makeValues();
     const keys = new PatternKeys(this.keys);
     return new PatternClient(chooser, keys, this.values, random.split("values"));
@@ -240,13 +248,13 @@ class PatternClient implements WorkloadClient {
     this.chooser.choose(operation);
     operation.key = this.keys.write(operation.keyNumber);
     operation.field = -1;
-    operation.value = writes(operation.kind)
+    operation.value = isWrite(operation.kind)
       ? this.values[this.random.nextInt32() & (SIZE_COUNT - 1)]!
-      : NOTHING;
+      : EMPTY_VALUE;
   }
 }
 
-function writes(kind: OperationKind): boolean {
+function isWrite(kind: OperationKind): boolean {
   return (
     kind === OperationKind.update ||
     kind === OperationKind.insert ||
@@ -262,7 +270,7 @@ function checkOptions(options: PatternWorkloadOptions): void {
   checkInteger("clients", options.clients, 1, 2 ** 32);
 }
 
-function meanOf(sizes: Float64Array): number {
+function computeMean(sizes: Float64Array): number {
   return sizes.reduce((sum, size) => sum + size, 0) / sizes.length;
 }
 
@@ -287,21 +295,21 @@ const TABLE_SHIFT = 32 - Math.log2(SIZE_COUNT);
  *  I2. Different numbers have different keys: the first eight bytes differ.
  */
 class PatternKeys {
-  private readonly places: Permutation | undefined;
+  private readonly permutation: Permutation | undefined;
   private readonly sizes: Float64Array;
   private readonly buffer: KeyBuffer;
   private readonly views: (Uint8Array | undefined)[] = [];
 
   constructor({ scattered, sizes }: PatternKeysOptions) {
-    this.places = scattered === undefined ? undefined : new Permutation(scattered);
+    this.permutation = scattered === undefined ? undefined : new Permutation(scattered);
     this.sizes = sizes;
     this.buffer = new KeyBuffer(sizes.at(-1)!);
   }
 
   write(keyNumber: number): Uint8Array {
-    const place = this.places === undefined ? keyNumber : this.places.at(keyNumber);
-    this.buffer.set(place);
-    const size = this.sizes[Math.imul(place | 0, GOLDEN) >>> TABLE_SHIFT]!;
+    const position = this.permutation === undefined ? keyNumber : this.permutation.at(keyNumber);
+    this.buffer.set(position);
+    const size = this.sizes[Math.imul(position | 0, GOLDEN) >>> TABLE_SHIFT]!;
     this.views[size] ??= this.buffer.bytes.subarray(0, size);
     return this.views[size];
   }

@@ -66,31 +66,31 @@ class WriteRead implements Pattern {
     this.writesBack = properties.number("writesback");
   }
 
-  chooser(random: Random, index: number, count: number): Chooser {
+  createChooser(random: Random, index: number, count: number): Chooser {
     const { written, centres } = this;
     const logQ = Math.log(this.writesBack / (1 + this.writesBack));
-    const ownedBy = (client: number): number => Math.ceil((this.records - client) / count);
+    const countOwnedKeys = (client: number): number => Math.ceil((this.records - client) / count);
     const group = index - (index % centres);
     const groupSize = Math.min(centres, count - group);
     written[index] = 0;
     return {
       choose: (operation: Operation) => {
-        const own = written[index]!;
-        if (own === 0 || random.nextDouble() < this.writeProportion) {
+        const ownWriteCount = written[index]!;
+        if (ownWriteCount === 0 || random.nextDouble() < this.writeProportion) {
           operation.kind = OperationKind.update;
-          operation.keyNumber = index + (own % ownedBy(index)) * count;
-          written[index] = own + 1;
+          operation.keyNumber = index + (ownWriteCount % countOwnedKeys(index)) * count;
+          written[index] = ownWriteCount + 1;
           return;
         }
         operation.kind = OperationKind.read;
         let writer = groupSize === 1 ? index : group + random.nextBelow(groupSize);
         if (!written[writer]) writer = index;
-        const owned = ownedBy(writer);
+        const owned = countOwnedKeys(writer);
         const last = written[writer]!;
         const back = Math.floor(Math.log(1 - random.nextDouble()) / logQ);
         // A geometric draw modulo n follows the same distribution, truncated to n values.
-        const turn = last - 1 - (back % Math.min(last, owned));
-        operation.keyNumber = writer + (turn % owned) * count;
+        const writeIndex = last - 1 - (back % Math.min(last, owned));
+        operation.keyNumber = writer + (writeIndex % owned) * count;
       },
     };
   }
@@ -129,7 +129,7 @@ export const QUEUE: PatternKind = {
     return {
       kinds: [OperationKind.insert, OperationKind.delete, ...peeks],
       ordered: true,
-      chooser(random, index, count) {
+      createChooser(random, index, count) {
         let first = index;
         let next = index + Math.max(0, Math.ceil((records - index) / count)) * count;
         return {
@@ -206,28 +206,28 @@ class TimeSeries implements Pattern {
     throw new WorkloadError("WORKLOAD_VALUE", message);
   }
 
-  keyNumberOf(record: number): number {
+  toKeyNumber(record: number): number {
     return (record % this.series) * SERIES_STEP + Math.floor(record / this.series);
   }
 
-  chooser(random: Random, index: number, count: number): Chooser {
-    const fed = Math.ceil((this.series - index) / count);
+  createChooser(random: Random, index: number, count: number): Chooser {
+    const ownedSeries = Math.ceil((this.series - index) / count);
     let appended = 0;
     /**
      * Returns the number of points in the client's series with this local index, including those
      * from the load phase.
      */
-    const pointsOf = (place: number) => {
-      const loaded = Math.ceil((this.records - (index + place * count)) / this.series);
-      return Math.max(0, loaded) + Math.ceil((appended - place) / fed);
+    const countPoints = (localIndex: number) => {
+      const loaded = Math.ceil((this.records - (index + localIndex * count)) / this.series);
+      return Math.max(0, loaded) + Math.ceil((appended - localIndex) / ownedSeries);
     };
     return {
       choose: (operation: Operation) => {
-        let place = random.nextBelow(fed);
-        let point = pointsOf(place);
+        let localIndex = random.nextBelow(ownedSeries);
+        let point = countPoints(localIndex);
         if (random.nextDouble() < this.insertProportion || point === 0) {
-          place = appended % fed;
-          point = pointsOf(place);
+          localIndex = appended % ownedSeries;
+          point = countPoints(localIndex);
           appended++;
           operation.kind = OperationKind.insert;
         } else {
@@ -237,7 +237,7 @@ class TimeSeries implements Pattern {
           operation.scanLength = length;
           point = isRecent ? point - length : random.nextBelow(point - length + 1);
         }
-        operation.keyNumber = (index + place * count) * SERIES_STEP + point;
+        operation.keyNumber = (index + localIndex * count) * SERIES_STEP + point;
       },
     };
   }
@@ -272,10 +272,10 @@ export const LARGE_VALUES: PatternKind = {
     return {
       kinds: [OperationKind.read, OperationKind.update],
       ordered: false,
-      chooser: (random) => ({
+      createChooser: (random) => ({
         choose(operation) {
-          const writes = random.nextDouble() < writeProportion;
-          operation.kind = writes ? OperationKind.update : OperationKind.read;
+          const isWrite = random.nextDouble() < writeProportion;
+          operation.kind = isWrite ? OperationKind.update : OperationKind.read;
           operation.keyNumber = random.nextBelow(records);
         },
       }),

@@ -1,13 +1,13 @@
 // Replays a trace: reads recorded operations from a CSV file, and issues them in the same order.
 
-import { compressiblePool, DEFAULT_COMPRESSION_RATIO, sizedViews } from "../buffers.ts";
+import { createCompressiblePool, createSizedViews, DEFAULT_COMPRESSION_RATIO } from "../buffers.ts";
 import { type CsvTable, readCsv } from "../csv.ts";
 import { checkInteger, WorkloadError } from "../errors.ts";
-import { quoted, unknownName } from "../nearest.ts";
+import { describeUnknownName, quoteInput } from "../nearest.ts";
 import { numberProperty, type Properties, PropertyReader } from "../properties.ts";
 import { Random } from "../random.ts";
 import { type Operation, OperationKind, type Workload, type WorkloadClient } from "../workload.ts";
-import { KeyTable, longer } from "./key-table.ts";
+import { doubleCapacity, KeyTable } from "./key-table.ts";
 
 /**
  * Maps operation names to kinds. It includes the memcached operations in Twitter's traces (gets,
@@ -37,7 +37,7 @@ const KINDS: ReadonlyMap<string, OperationKind> = new Map([
  * memcached operations that modify a stored value. They cannot be replayed, because traces do not
  * record the resulting size.
  */
-const CHANGES: ReadonlySet<string> = new Set(["append", "prepend", "incr", "decr"]);
+const IN_PLACE_UPDATES: ReadonlySet<string> = new Set(["append", "prepend", "incr", "decr"]);
 
 /** The README of twitter/cache-trace describes these columns; its files have no header. */
 const TWITTER_HEADER = [
@@ -56,7 +56,8 @@ function recognizeHeader(cells: readonly string[]): readonly string[] | undefine
   const hasColumns = (operation: number, numbers: readonly number[]) => {
     const name = cells[operation]?.toLowerCase() ?? "";
     return (
-      (KINDS.has(name) || CHANGES.has(name)) && numbers.every((i) => /^\d+$/.test(cells[i] ?? ""))
+      (KINDS.has(name) || IN_PLACE_UPDATES.has(name)) &&
+      numbers.every((i) => /^\d+$/.test(cells[i] ?? ""))
     );
   };
   if (cells.length === TWITTER_HEADER.length && hasColumns(5, [0, 2, 3])) return TWITTER_HEADER;
@@ -66,7 +67,7 @@ function recognizeHeader(cells: readonly string[]): readonly string[] | undefine
 
 const TABLE: CsvTable = {
   columns: ["operation", "key", "size"],
-  otherNames: {
+  aliases: {
     operation: ["op", "method", "command", "cmd", "verb", "action", "request", "type"],
     key_size: ["key_bytes", "key_length", "key_len"],
     key: ["anonymized key", "obj_id", "object_id"],
@@ -83,7 +84,7 @@ const TABLE: CsvTable = {
   optional: ["op_count", "key_size"],
   isFirstRow: ([name]) => KINDS.has(name!.toLowerCase()),
   recognizeHeader,
-  errorOf: malformed,
+  createError: createMalformedError,
 };
 
 /**
@@ -96,16 +97,16 @@ const VALUE_BYTES_MAX = 2 ** 30;
 const SIZES_MAX = 2 ** 24;
 
 /** Index of the unknown size in `OperationTrace.sizes`. */
-const PLACE_UNKNOWN = 0;
+const UNKNOWN_SIZE_INDEX = 0;
 const UNKNOWN = -1;
 
 /** The largest size found so far, and the line on which it occurs; both are 0 if there is none. */
-interface Greatest {
+interface LargestSize {
   readonly bytes: number;
   readonly line: number;
 }
 
-const NONE: Greatest = { bytes: 0, line: 0 };
+const NONE: LargestSize = { bytes: 0, line: 0 };
 
 /** The state of a key according to the rows read so far. Misses do not change it. */
 const KeyState = { unused: 0, filled: 1, empty: 2, deleted: 3 } as const;
@@ -144,7 +145,7 @@ export class OperationTrace {
   readonly firstSizes: number[] = [];
   /** The length of each key in bytes, including padding, by key number. */
   readonly keySizes: number[] = [];
-  /** The keys that exist before the trace starts (I2); see also `keysToLoad`. */
+  /** The keys that exist before the trace starts (I2); see also `listKeysToLoad`. */
   readonly loaded: number[] = [];
   readonly table: KeyTable = new KeyTable();
   readonly ignoredColumns: readonly string[];
@@ -154,9 +155,9 @@ export class OperationTrace {
    * from the trace.
    */
   private hitsAfterDeleteCount = 0;
-  largestValue: Greatest = NONE;
-  longestKey: Greatest = NONE;
-  private readonly places = new Map([[UNKNOWN, PLACE_UNKNOWN]]);
+  largestValue: LargestSize = NONE;
+  longestKey: LargestSize = NONE;
+  private readonly sizeIndexes = new Map([[UNKNOWN, UNKNOWN_SIZE_INDEX]]);
   private readonly states: number[] = [];
 
   /**
@@ -164,19 +165,19 @@ export class OperationTrace {
    * @throws WORKLOAD_VALUE with the number of the first invalid line
    */
   constructor(text: Uint8Array) {
-    refuseRedisMonitor(text);
+    rejectRedisMonitor(text);
     let operations = 0;
-    const read = readCsv(text, TABLE, ([name, key, size, times, keySize], line) => {
-      const end = operations + timesOf(times, line);
+    const read = readCsv(text, TABLE, ([name, key, size, opCount, keySize], line) => {
+      const end = operations + parseOpCount(opCount, line);
       if (end > TRACE_OPERATIONS_MAX) {
-        throw malformed(
+        throw createMalformedError(
           line,
           `the trace exceeds the limit of ${TRACE_OPERATIONS_MAX} ` +
             "operations; truncate it before this line",
         );
       }
-      const kind = kindOf(name!, line);
-      const amount = amountOf(kind, size!, line);
+      const kind = parseKind(name!, line);
+      const amount = parseAmount(kind, size!, line);
       const keyNumber = this.addKey(key!, parseKeySize(keySize!, line), line);
       while (operations < end) this.add(operations++, kind, keyNumber, amount, line);
     });
@@ -210,7 +211,7 @@ export class OperationTrace {
    * it. With multiple clients, every key that the trace writes and then reads is therefore loaded
    * too.
    */
-  keysToLoad(clients: number): readonly number[] {
+  listKeysToLoad(clients: number): readonly number[] {
     if (clients === 1) return this.loaded;
     const [UNUSED, WRITTEN, LOADED] = [0, 1, 2];
     const states = new Uint8Array(this.table.count);
@@ -230,10 +231,10 @@ export class OperationTrace {
   /** Returns the total size in bytes of the first value of every key that is loaded or written. */
   countValueBytes(unknownSizeBytes: number): number {
     const written = this.firstSizes.reduce(
-      (sum, place) => sum + Math.max(0, this.sizes[place]!),
+      (sum, sizeIndex) => sum + Math.max(0, this.sizes[sizeIndex]!),
       0,
     );
-    const unknown = this.loaded.filter((key) => this.firstSizes[key] === PLACE_UNKNOWN);
+    const unknown = this.loaded.filter((key) => this.firstSizes[key] === UNKNOWN_SIZE_INDEX);
     return written + unknown.length * unknownSizeBytes;
   }
 
@@ -258,7 +259,7 @@ export class OperationTrace {
     if (kind === OperationKind.scan) {
       this.amounts[operation] = amount;
     } else {
-      this.amounts[operation] = this.placeOf(amount, line);
+      this.amounts[operation] = this.internSize(amount, line);
       this.firstSizes[key] ||= this.amounts[operation];
     }
     const isDelete = kind === OperationKind.delete;
@@ -278,42 +279,45 @@ export class OperationTrace {
     const ownBytes = Buffer.byteLength(key);
     const bytes = ownBytes === 0 ? 0 : Math.max(ownBytes, paddedBytes);
     if (bytes === 0 || bytes > KEY_BYTES_MAX) {
-      throw malformed(line, `a key must be 1 to ${KEY_BYTES_MAX} bytes long, got ${bytes}`);
+      throw createMalformedError(
+        line,
+        `a key must be 1 to ${KEY_BYTES_MAX} bytes long, got ${bytes}`,
+      );
     }
-    const keyNumber = this.table.numberOf(key);
+    const keyNumber = this.table.intern(key);
     if (keyNumber === this.states.length) {
       this.states.push(KeyState.unused);
-      this.firstSizes.push(PLACE_UNKNOWN);
+      this.firstSizes.push(UNKNOWN_SIZE_INDEX);
     }
     this.keySizes[keyNumber] = Math.max(bytes, this.keySizes[keyNumber] ?? 0);
     if (bytes > this.longestKey.bytes) this.longestKey = { bytes, line };
     return keyNumber;
   }
 
-  private placeOf(size: number, line: number): number {
-    const known = this.places.get(size);
+  private internSize(size: number, line: number): number {
+    const known = this.sizeIndexes.get(size);
     if (known !== undefined) return known;
     if (size > this.largestValue.bytes) this.largestValue = { bytes: size, line };
-    if (this.places.size === SIZES_MAX) {
-      throw malformed(
+    if (this.sizeIndexes.size === SIZES_MAX) {
+      throw createMalformedError(
         line,
         `the trace exceeds the limit of ${SIZES_MAX} distinct sizes; truncate it before this line`,
       );
     }
-    const place = this.sizes.push(size) - 1;
-    this.places.set(size, place);
-    return place;
+    const sizeIndex = this.sizes.push(size) - 1;
+    this.sizeIndexes.set(size, sizeIndex);
+    return sizeIndex;
   }
 
   private grow(): void {
-    this.kinds = longerBytes(this.kinds);
-    this.redirected = longerBytes(this.redirected);
-    this.keys = longer(this.keys);
-    this.amounts = longer(this.amounts);
+    this.kinds = doubleByteCapacity(this.kinds);
+    this.redirected = doubleByteCapacity(this.redirected);
+    this.keys = doubleCapacity(this.keys);
+    this.amounts = doubleCapacity(this.amounts);
   }
 }
 
-function longerBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
+function doubleByteCapacity(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const copy = new Uint8Array(2 * bytes.length);
   copy.set(bytes);
   return copy;
@@ -327,7 +331,7 @@ function isWrite(kind: OperationKind): boolean {
 const MONITOR_LINE = /^\+?\d+\.\d+ \[\d+ \S+\] "/m;
 const MONITOR_SEARCH_BYTES = 4096;
 
-function refuseRedisMonitor(text: Uint8Array): void {
+function rejectRedisMonitor(text: Uint8Array): void {
   if (!MONITOR_LINE.test(new TextDecoder().decode(text.subarray(0, MONITOR_SEARCH_BYTES)))) return;
   const cause = "this is the output of Redis MONITOR, which cannot be replayed";
   const fix = 'convert its GET, SET and DEL commands to CSV with the columns "operation,key,size"';
@@ -337,26 +341,29 @@ function refuseRedisMonitor(text: Uint8Array): void {
 /** Returns 0 for an empty cell. */
 function parseKeySize(text: string, line: number): number {
   if (/^(\d+(\.0)?)?$/.test(text)) return Number(text);
-  throw malformed(line, `key_size must be a number of bytes, got ${quoted(text)}`);
+  throw createMalformedError(line, `key_size must be a number of bytes, got ${quoteInput(text)}`);
 }
 
-function kindOf(name: string, line: number): OperationKind {
+function parseKind(name: string, line: number): OperationKind {
   const kind = KINDS.get(name.toLowerCase());
   if (kind !== undefined) return kind;
-  if (CHANGES.has(name.toLowerCase())) {
-    const why = `cannot replay ${name}, because the size of the resulting value is unknown`;
-    throw malformed(line, `${why}; replace it with a set of that size, or remove such rows`);
+  if (IN_PLACE_UPDATES.has(name.toLowerCase())) {
+    const reason = `cannot replay ${name}, because the size of the resulting value is unknown`;
+    throw createMalformedError(
+      line,
+      `${reason}; replace it with a set of that size, or remove such rows`,
+    );
   }
-  throw malformed(line, unknownName("operation", name, [...KINDS.keys()]));
+  throw createMalformedError(line, describeUnknownName("operation", name, [...KINDS.keys()]));
 }
 
-function timesOf(text: string | undefined, line: number): number {
+function parseOpCount(text: string | undefined, line: number): number {
   if (text === undefined || text === "") return 1;
   if (/^[1-9]\d{0,14}(\.0)?$/.test(text)) return Number(text);
-  throw malformed(line, `op_count must be a positive integer, got ${quoted(text)}`);
+  throw createMalformedError(line, `op_count must be a positive integer, got ${quoteInput(text)}`);
 }
 
-function amountOf(kind: OperationKind, text: string, line: number): number {
+function parseAmount(kind: OperationKind, text: string, line: number): number {
   const isScan = kind === OperationKind.scan;
   if (!isScan && !isWrite(kind) && text === "") return UNKNOWN;
   // Traces record size 0 for a delete because it carries no value, so 0 does not show whether the
@@ -365,14 +372,14 @@ function amountOf(kind: OperationKind, text: string, line: number): number {
   // Many programs treat a column with gaps as floating-point numbers and write 100.0.
   const amount = /^\d+(\.0)?$/.test(text) ? Number(text) : Number.NaN;
   if (amount >= (isScan ? 1 : 0) && amount <= VALUE_BYTES_MAX) return amount;
-  const what = isScan
+  const expected = isScan
     ? "a record count of at least 1"
     : `a size in bytes from 0 to ${VALUE_BYTES_MAX}`;
-  throw malformed(line, `expected ${what}, got ${quoted(text)}`);
+  throw createMalformedError(line, `expected ${expected}, got ${quoteInput(text)}`);
 }
 
-function malformed(line: number, what: string): WorkloadError {
-  return new WorkloadError("WORKLOAD_VALUE", `trace: line ${line}: ${what}`);
+function createMalformedError(line: number, problem: string): WorkloadError {
+  return new WorkloadError("WORKLOAD_VALUE", `trace: line ${line}: ${problem}`);
 }
 
 export const TRACE = {
@@ -385,8 +392,8 @@ export const TRACE = {
  * different values.
  */
 const VALUES_MIN = 16_384;
-const TURNS_MIN = 4;
-const NOTHING = new Uint8Array(0);
+const VARIANTS_MIN = 4;
+const EMPTY_VALUE = new Uint8Array(0);
 
 interface TraceWorkloadOptions {
   readonly trace: OperationTrace | undefined;
@@ -425,14 +432,14 @@ export class TraceWorkload implements Workload {
   private readonly loaded: readonly number[];
   private readonly makeValues: () => Uint8Array[];
   /** Created with the first client. */
-  private made: readonly Uint8Array[] | undefined;
+  private cachedValues: readonly Uint8Array[] | undefined;
 
   /** Notes on how the trace was interpreted, and on whether only part of it is replayed. */
   get notes(): string[] {
     const { length } = this.trace.kinds;
     const part = `only the first ${this.operationCount} of its ${length} operations are replayed`;
-    const isCut = this.operationCount < length;
-    return [...this.trace.notes, ...(isCut ? [`trace: ${part}; raise --operations`] : [])];
+    const isTruncated = this.operationCount < length;
+    return [...this.trace.notes, ...(isTruncated ? [`trace: ${part}; raise --operations`] : [])];
   }
 
   /** Throws WORKLOAD_VALUE if there is no trace, or if a number is out of range. */
@@ -448,28 +455,28 @@ export class TraceWorkload implements Workload {
     });
     const length = trace.kinds.length;
     this.trace = trace;
-    this.loaded = trace.keysToLoad(clients);
+    this.loaded = trace.listKeysToLoad(clients);
     this.recordCount = this.loaded.length;
     this.operationCount = operations === 0 ? length : Math.min(operations, length);
-    this.properties = reader.inForce();
+    this.properties = reader.getEffectiveValues();
     this.seed = seed;
     this.kinds = Object.values(OperationKind).filter((kind) => trace.kinds.includes(kind));
-    const isUnknown = trace.loaded.some((key) => trace.firstSizes[key] === PLACE_UNKNOWN);
-    const sizes = [isUnknown ? valueBytes : 0, ...trace.sizes.slice(PLACE_UNKNOWN + 1)];
+    const isUnknown = trace.loaded.some((key) => trace.firstSizes[key] === UNKNOWN_SIZE_INDEX);
+    const sizes = [isUnknown ? valueBytes : 0, ...trace.sizes.slice(UNKNOWN_SIZE_INDEX + 1)];
     this.recordBytesMax = sizes.reduce((largest, size) => Math.max(largest, size), 0);
     this.makeValues = () => {
       const random = new Random(seed).split("values");
       const ratio = reader.number("compressionratio");
-      const pool = compressiblePool(random, ratio, 2 * this.recordBytesMax);
-      const turns = Math.max(TURNS_MIN, Math.ceil(VALUES_MIN / sizes.length));
-      const lengths = Array.from({ length: turns }, () => sizes).flat();
-      return sizedViews(random, pool, Float64Array.from(lengths));
+      const pool = createCompressiblePool(random, ratio, 2 * this.recordBytesMax);
+      const variants = Math.max(VARIANTS_MIN, Math.ceil(VALUES_MIN / sizes.length));
+      const lengths = Array.from({ length: variants }, () => sizes).flat();
+      return createSizedViews(random, pool, Float64Array.from(lengths));
     };
   }
 
   private get values(): readonly Uint8Array[] {
-    this.made ??= this.makeValues();
-    return this.made;
+    this.cachedValues ??= this.makeValues();
+    return this.cachedValues;
   }
 
   loadCount(index: number, count: number): number {
@@ -490,14 +497,14 @@ export class TraceWorkload implements Workload {
 
   runClient(index: number, count: number): WorkloadClient {
     const { kinds, keys, amounts, redirected, table } = this.trace;
-    let place = index % kinds.length;
+    let position = index % kinds.length;
     return new TraceClient(this.trace, this.values, (operation) => {
-      const amount = amounts[place]!;
-      operation.kind = kinds[place] as OperationKind;
+      const amount = amounts[position]!;
+      operation.kind = kinds[position] as OperationKind;
       // A twin (I3) has its own key number; otherwise the stale-read check would expect the
       // original key's value.
-      operation.keyNumber = keys[place]! + redirected[place]! * table.count;
-      place = (place + count) % kinds.length;
+      operation.keyNumber = keys[position]! + redirected[position]! * table.count;
+      position = (position + count) % kinds.length;
       return amount;
     });
   }
@@ -520,7 +527,7 @@ class TraceClient implements WorkloadClient {
   private readonly step: Step;
   private readonly key: Uint8Array;
   private readonly keyViews: (Uint8Array | undefined)[] = [];
-  private turn = 0;
+  private variantOffset = 0;
 
   constructor(trace: OperationTrace, values: readonly Uint8Array[], step: Step) {
     this.trace = trace;
@@ -545,9 +552,9 @@ class TraceClient implements WorkloadClient {
     operation.key = this.keyViews[length];
     operation.field = -1;
     operation.scanLength = operation.kind === OperationKind.scan ? amount : 0;
-    operation.value = NOTHING;
+    operation.value = EMPTY_VALUE;
     if (!isWrite(operation.kind)) return;
-    operation.value = this.values[this.turn + amount]!;
-    this.turn = (this.turn + this.trace.sizes.length) % this.values.length;
+    operation.value = this.values[this.variantOffset + amount]!;
+    this.variantOffset = (this.variantOffset + this.trace.sizes.length) % this.values.length;
   }
 }

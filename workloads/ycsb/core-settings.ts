@@ -1,6 +1,6 @@
 // The settings of YCSB's core workload and of its client, typed and validated together.
 
-import { badValue, mergeProperties, PropertyReader } from "../properties.ts";
+import { createPropertyValueError, mergeProperties, PropertyReader } from "../properties.ts";
 import { OperationKind } from "../workload.ts";
 import { PROPERTY_TABLE, type PropertyName } from "./property-table.ts";
 
@@ -124,10 +124,10 @@ export function resolveProperties(
 ): ResolvedProperties {
   const reader = new PropertyReader(mergeProperties(texts, overrides), PROPERTY_TABLE);
   const core = readCoreSettings(reader);
-  const inForce = reader.inForce();
+  const inForce = reader.getEffectiveValues();
   inForce.recordcount = String(core.recordCount);
   inForce.insertcount = String(core.insertCount);
-  return { core, client: readClientProperties(reader), inForce, warnings: warningsOf(reader) };
+  return { core, client: readClientProperties(reader), inForce, warnings: collectWarnings(reader) };
 }
 
 function readCoreSettings(reader: PropertyReader<PropertyName>): CoreSettings {
@@ -153,15 +153,15 @@ function readRange(reader: PropertyReader<PropertyName>) {
     ? reader.number("insertcount")
     : recordCount - insertStart;
   if (insertStart >= recordCount) {
-    throw badValue(
+    throw createPropertyValueError(
       "insertstart",
       String(insertStart),
       `must be less than recordcount (${recordCount})`,
     );
   }
   if (insertStart + insertCount > recordCount) {
-    const what = `plus insertstart (${insertStart}) exceeds recordcount (${recordCount})`;
-    throw badValue("insertcount", String(insertCount), what);
+    const problem = `plus insertstart (${insertStart}) exceeds recordcount (${recordCount})`;
+    throw createPropertyValueError("insertcount", String(insertCount), problem);
   }
   return { recordCount, insertStart, insertCount };
 }
@@ -175,22 +175,24 @@ function readFields(reader: PropertyReader<PropertyName>) {
   ) as CoreSettings["fieldLengthDistribution"];
   const ranged = distribution === "uniform" || distribution === "zipfian";
   if (ranged && fieldLengthMinBytes > fieldLengthBytes) {
-    const what = `must not exceed fieldlength (${fieldLengthBytes})`;
-    throw badValue("minfieldlength", String(fieldLengthMinBytes), what);
+    const problem = `must not exceed fieldlength (${fieldLengthBytes})`;
+    throw createPropertyValueError("minfieldlength", String(fieldLengthMinBytes), problem);
   }
   if (fieldCount * fieldLengthBytes > RECORD_BYTES_MAX) {
-    const what = `times fieldcount (${fieldCount}) exceeds the limit of ${RECORD_BYTES_MAX} bytes`;
-    throw badValue("fieldlength", String(fieldLengthBytes), what);
+    const problem =
+      `times fieldcount (${fieldCount}) exceeds the limit ` + `of ${RECORD_BYTES_MAX} bytes`;
+    throw createPropertyValueError("fieldlength", String(fieldLengthBytes), problem);
   }
   const dataIntegrity = reader.boolean("dataintegrity");
   if (dataIntegrity && distribution !== "constant") {
-    const what = "requires fieldlengthdistribution=constant";
-    throw badValue("dataintegrity", "true", what);
+    const problem = "requires fieldlengthdistribution=constant";
+    throw createPropertyValueError("dataintegrity", "true", problem);
   }
   const compressionRatio = reader.number("ringbench.compressionratio");
   if (dataIntegrity && !Number.isNaN(compressionRatio)) {
-    const what = "cannot be used with dataintegrity=true, which determines every byte of a value";
-    throw badValue("ringbench.compressionratio", String(compressionRatio), what);
+    const problem =
+      "cannot be used with dataintegrity=true, which determines every byte of a value";
+    throw createPropertyValueError("ringbench.compressionratio", String(compressionRatio), problem);
   }
   return {
     fieldCount,
@@ -208,7 +210,7 @@ function readFields(reader: PropertyReader<PropertyName>) {
 function readMix(reader: PropertyReader<PropertyName>) {
   const proportions = PROPORTIONS.map(([name, value]) => ({ value, weight: reader.number(name) }));
   if (!proportions.some(({ weight }) => weight > 0)) {
-    throw badValue(
+    throw createPropertyValueError(
       "readproportion",
       reader.text("readproportion")!,
       "and all other proportions sum to 0; at least one must be greater than 0",
@@ -217,8 +219,8 @@ function readMix(reader: PropertyReader<PropertyName>) {
   const scanLengthMin = reader.number("minscanlength");
   const scanLengthMax = reader.number("maxscanlength");
   if (scanLengthMin > scanLengthMax) {
-    const what = `must not exceed maxscanlength (${scanLengthMax})`;
-    throw badValue("minscanlength", String(scanLengthMin), what);
+    const problem = `must not exceed maxscanlength (${scanLengthMax})`;
+    throw createPropertyValueError("minscanlength", String(scanLengthMin), problem);
   }
   return {
     proportions,
@@ -234,8 +236,8 @@ function readRequests(reader: PropertyReader<PropertyName>) {
   const skewed = requestDistribution === "zipfian" || requestDistribution === "latest";
   for (const name of ["ringbench.zipfian.theta", "ringbench.truezipf"] as const) {
     if (skewed || reader.isDefault(name)) continue;
-    const what = `has no effect with requestdistribution=${requestDistribution}`;
-    throw badValue(name, reader.text(name)!, what);
+    const problem = `has no effect with requestdistribution=${requestDistribution}`;
+    throw createPropertyValueError(name, reader.text(name)!, problem);
   }
   const theta = reader.number("ringbench.zipfian.theta");
   return {
@@ -249,7 +251,7 @@ function readRequests(reader: PropertyReader<PropertyName>) {
   };
 }
 
-function warningsOf(reader: PropertyReader<PropertyName>): string[] {
+function collectWarnings(reader: PropertyReader<PropertyName>): string[] {
   const warnings: string[] = [];
   if (reader.number("recordcount") === 0) {
     warnings.push(`recordcount is not set; using YCSB's default of ${RECORD_COUNT_UNSET} records`);
@@ -295,7 +297,7 @@ function readClientProperties(reader: PropertyReader<PropertyName>): ClientPrope
     exporter: /JSONArray/.test(exporter) ? "json-array" : /JSON/.test(exporter) ? "json" : "text",
     exportFile: exportFile === "" ? undefined : exportFile,
     measurementInterval: reader.text("measurement.interval") as "op" | "intended" | "both",
-    percentiles: percentiles(reader),
+    percentiles: parsePercentiles(reader),
     histogramFileOutput: reader.boolean("hdrhistogram.fileoutput"),
     histogramOutputPath: reader.text("hdrhistogram.output.path")!,
     insertRetryLimit: reader.number("core_workload_insertion_retry_limit"),
@@ -304,12 +306,12 @@ function readClientProperties(reader: PropertyReader<PropertyName>): ClientPrope
   };
 }
 
-function percentiles(reader: PropertyReader<PropertyName>): number[] {
+function parsePercentiles(reader: PropertyReader<PropertyName>): number[] {
   const text = reader.text("hdrhistogram.percentiles")!;
   return text.split(",").map((part) => {
     const percentile = part.trim() === "" ? Number.NaN : Number(part);
     if (percentile > 0 && percentile <= 100) return percentile;
-    throw badValue(
+    throw createPropertyValueError(
       "hdrhistogram.percentiles",
       text,
       "must be a list of numbers greater than 0 and at most 100",

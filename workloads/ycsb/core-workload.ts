@@ -15,14 +15,14 @@ import {
   Uniform,
 } from "../generators/generators.ts";
 import { YCSB_THETA, Zipfian, ZipfianShape } from "../generators/zipfian.ts";
-import { badValue } from "../properties.ts";
+import { createPropertyValueError } from "../properties.ts";
 import { Random } from "../random.ts";
 import {
   type Lane,
-  numberInLane,
   ONLY_LANE,
   type Operation,
   OperationKind,
+  toGlobalKeyNumber,
   type ValueCheck,
   type Workload,
   type WorkloadClient,
@@ -69,7 +69,7 @@ export class CoreWorkload implements Workload {
    * Created lazily for the first client, because that takes tens of milliseconds and planning a run
    * needs no clients.
    */
-  private made: Values | undefined;
+  private cachedValues: Values | undefined;
 
   /** Throws WORKLOAD_PROPERTY_VALUE for a missing or malformed histogram of field lengths. */
   constructor(resolved: ResolvedProperties, options: CoreWorkloadOptions) {
@@ -84,7 +84,7 @@ export class CoreWorkload implements Workload {
     this.kinds = settings.proportions.filter(({ weight }) => weight > 0).map((each) => each.value);
     this.fieldCount = settings.fieldCount;
     this.random = new Random(settings.seed);
-    const table = histogramTable(settings, options.fieldLengthHistogram);
+    const table = readHistogramTable(settings, options.fieldLengthHistogram);
     this.layout = new RecordLayout({
       fieldCount: settings.fieldCount,
       fieldLengthMaxBytes:
@@ -97,15 +97,15 @@ export class CoreWorkload implements Workload {
     const { insertStart, insertCount, hashedInserts, zeroPadding } = settings;
     const keys = [insertStart, insertCount, hashedInserts, zeroPadding];
     this.dataSet = `ycsb ${[...keys, this.recordBytesMax].join(" ")}`;
-    this.makeValues = () => this.valuesOf(table);
+    this.makeValues = () => this.createValues(table);
     this.counter = new AcknowledgedCounter(settings.recordCount);
     this.keys = new RequestKeys(settings, this.counter);
-    this.check = settings.dataIntegrity ? this.integrityCheck() : undefined;
+    this.check = settings.dataIntegrity ? this.createIntegrityCheck() : undefined;
   }
 
   private get values(): Values {
-    this.made ??= this.makeValues();
-    return this.made;
+    this.cachedValues ??= this.makeValues();
+    return this.cachedValues;
   }
 
   loadCount(index: number, count: number): number {
@@ -136,7 +136,7 @@ export class CoreWorkload implements Workload {
     return this.layout.mergeField(record, field, value);
   }
 
-  private valuesOf(table: HistogramTable | undefined): Values {
+  private createValues(table: HistogramTable | undefined): Values {
     const settings = this.settings;
     const layout = this.layout;
     if (settings.dataIntegrity) {
@@ -147,23 +147,27 @@ export class CoreWorkload implements Workload {
       : new VaryingValues(this.random.split("values"), settings, layout, table);
   }
 
-  private integrityCheck(): ValueCheck {
+  private createIntegrityCheck(): ValueCheck {
     const expected = new IntegritySource(this.layout, this.settings.fieldNamePrefix);
     return (_keyNumber, key, value) => Buffer.compare(expected.record(key), value) === 0;
   }
 }
 
-function histogramTable(
+function readHistogramTable(
   settings: CoreSettings,
   text: string | undefined,
 ): HistogramTable | undefined {
   if (settings.fieldLengthDistribution !== "histogram") return undefined;
   if (text !== undefined) return parseHistogram(text);
-  const what = "names a file whose contents were not provided";
-  throw badValue("fieldlengthhistogram", settings.fieldLengthHistogramFile!, what);
+  const problem = "names a file whose contents were not provided";
+  throw createPropertyValueError(
+    "fieldlengthhistogram",
+    settings.fieldLengthHistogramFile!,
+    problem,
+  );
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_VALUE = new Uint8Array(0);
 
 /** Inserts every `count`-th record, starting with number `index`. */
 class CoreLoadClient implements WorkloadClient {
@@ -194,7 +198,7 @@ class CoreLoadClient implements WorkloadClient {
   }
 }
 
-interface CoreRunClientParts {
+interface CoreRunClientDeps {
   readonly settings: CoreSettings;
   readonly keys: IntegerGenerator;
   readonly values: ValueSource;
@@ -216,19 +220,19 @@ class CoreRunClient implements WorkloadClient {
   private readonly readsField: boolean;
   private readonly writesField: boolean;
 
-  constructor(random: Random, parts: CoreRunClientParts) {
-    const settings = parts.settings;
+  constructor(random: Random, deps: CoreRunClientDeps) {
+    const settings = deps.settings;
     const { scanLengthMin: min, scanLengthMax: max } = settings;
     this.kinds = new Discrete(random, settings.proportions);
-    this.keys = parts.keys;
+    this.keys = deps.keys;
     this.fields = new Uniform(random, 0, settings.fieldCount - 1);
     this.scanLengths =
       settings.scanLengthDistribution === "uniform"
         ? new Uniform(random, min, max)
         : new Zipfian(random, new ZipfianShape(max - min + 1, YCSB_THETA), min);
-    this.values = parts.values;
-    this.counter = parts.counter;
-    this.lane = parts.lane;
+    this.values = deps.values;
+    this.counter = deps.counter;
+    this.lane = deps.lane;
     this.loaded = settings.recordCount;
     this.keyWriter = new KeyWriter({
       hashed: settings.hashedInserts,
@@ -243,13 +247,13 @@ class CoreRunClient implements WorkloadClient {
     const kind = this.kinds.next() as OperationKind;
     const insert = kind === OperationKind.insert;
     const keyNumber = insert ? this.counter.next() : this.keys.next();
-    const key = this.keyWriter.write(numberInLane(keyNumber, this.loaded, this.lane));
+    const key = this.keyWriter.write(toGlobalKeyNumber(keyNumber, this.loaded, this.lane));
     operation.kind = kind;
     operation.keyNumber = keyNumber;
     operation.key = key;
     operation.scanLength = 0;
     if (kind === OperationKind.read || kind === OperationKind.scan) {
-      operation.value = NOTHING;
+      operation.value = EMPTY_VALUE;
       operation.field = this.readsField ? this.fields.next() : -1;
       if (kind === OperationKind.scan) operation.scanLength = this.scanLengths.next();
     } else if (insert || !this.writesField) {

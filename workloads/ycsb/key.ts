@@ -92,9 +92,9 @@ export class KeyWriter {
     view.setUint32(end - 4, FOUR_DIGITS[digits0To7 - bottom * 10_000]!);
 
     let digits: number;
-    if (digits16To19 !== 0) digits = 16 + digitCount(digits16To19);
-    else if (digits8To15 !== 0) digits = 8 + digitCount(digits8To15);
-    else digits = digitCount(digits0To7);
+    if (digits16To19 !== 0) digits = 16 + countDigits(digits16To19);
+    else if (digits8To15 !== 0) digits = 8 + countDigits(digits8To15);
+    else digits = countDigits(digits0To7);
     if (digits < this.zeroPadding) digits = this.zeroPadding;
     view.setUint32(end - digits - 4, PREFIX_WORD);
     return this.views[digits]!;
@@ -102,7 +102,7 @@ export class KeyWriter {
 }
 
 /** Number of decimal digits of an integer below 10^8; 1 for 0. */
-function digitCount(value: number): number {
+function countDigits(value: number): number {
   if (value < 10_000) return value < 100 ? (value < 10 ? 1 : 2) : value < 1000 ? 3 : 4;
   return value < 1_000_000 ? (value < 100_000 ? 5 : 6) : value < 10_000_000 ? 7 : 8;
 }

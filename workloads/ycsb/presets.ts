@@ -3,7 +3,7 @@
 // Each preset sets every proportion, since YCSB's defaults for reads and updates are not 0.
 
 import { WorkloadError } from "../errors.ts";
-import { unknownName } from "../nearest.ts";
+import { describeUnknownName } from "../nearest.ts";
 
 export interface Preset {
   readonly name: string;
@@ -69,10 +69,10 @@ export function findPreset(name: string): Preset {
   const found = PRESETS.find((candidate) => candidate.name === name);
   if (found !== undefined) return found;
   const names = PRESETS.map((candidate) => candidate.name);
-  throw new WorkloadError("WORKLOAD_UNKNOWN", unknownName("workload", name, names));
+  throw new WorkloadError("WORKLOAD_UNKNOWN", describeUnknownName("workload", name, names));
 }
 
 /** Converts a preset's properties to the overrides that `resolveProperties` takes. */
-export function presetOverrides(preset: Preset): string[] {
+export function toPresetOverrides(preset: Preset): string[] {
   return Object.entries(preset.properties).map(([name, value]) => `${name}=${value}`);
 }

@@ -5,7 +5,7 @@
 // field is copied from a random offset in the pool into a buffer. With dataintegrity, every byte is
 // derived from the key.
 
-import { compressiblePool, poolViews, Scratch, ycsbPool } from "../buffers.ts";
+import { createCompressiblePool, createPoolViews, createYcsbPool, Scratch } from "../buffers.ts";
 import {
   HistogramGenerator,
   type HistogramTable,
@@ -58,11 +58,11 @@ export class ConstantValues {
     const bytesMin = 2 * layout.recordBytesMax;
     const pool =
       compressionRatio === undefined
-        ? ycsbPool(random, length, bytesMin)
-        : compressiblePool(random, compressionRatio, bytesMin);
+        ? createYcsbPool(random, length, bytesMin)
+        : createCompressiblePool(random, compressionRatio, bytesMin);
     const places = { unit: length, count: VIEW_COUNT };
-    this.records = poolViews(random, pool, { ...places, length: layout.recordBytesMax });
-    this.fields = poolViews(random, pool, { ...places, length });
+    this.records = createPoolViews(random, pool, { ...places, length: layout.recordBytesMax });
+    this.fields = createPoolViews(random, pool, { ...places, length });
   }
 
   source(random: Random): ValueSource {
@@ -110,8 +110,8 @@ export class VaryingValues {
     const ratio = settings.compressionRatio;
     this.pool =
       ratio === undefined
-        ? ycsbPool(random, YCSB_GROUP_BYTES, bytesMin)
-        : compressiblePool(random, ratio, bytesMin);
+        ? createYcsbPool(random, YCSB_GROUP_BYTES, bytesMin)
+        : createCompressiblePool(random, ratio, bytesMin);
   }
 
   source(random: Random): ValueSource {

@@ -2,10 +2,10 @@
 
 import { Command } from "commander";
 import type { StartedAgent } from "../../../reports/model/cluster.ts";
-import { endWithInput } from "../../system/folders.ts";
+import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { credentialsOf, identityOf } from "../flags/cluster-connection.ts";
+import { readClientCredentials, readTlsIdentity } from "../flags/cluster-connection.ts";
 import { Interrupt } from "../terminal/interrupt.ts";
 
 const EXAMPLE = `
@@ -27,7 +27,7 @@ interface AgentFlags {
   readonly untilEof?: true;
 }
 
-export function agentVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createAgentCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("agent")
     .option("--listen <host:port>", "address that runners connect to; port 0 picks a free port")
     .option("--tls <ca,cert,key>", "the agent's PEM files; required for remote runners")
@@ -44,17 +44,17 @@ export function agentVerb(context: CliContext, done: (exit: Exit) => void): Comm
 async function serve(context: CliContext, flags: AgentFlags): Promise<Exit> {
   const { listen = "", tls, clusterTls, json, untilEof } = flags;
   if (!/^[^\s/@]+:\d{1,5}$/.test(listen)) {
-    const what = listen === "" ? "--listen is required" : `invalid --listen address ${listen}`;
-    throw new UsageError(`${what}: use HOST:PORT, for example 127.0.0.1:7400`);
+    const problem = listen === "" ? "--listen is required" : `invalid --listen address ${listen}`;
+    throw new UsageError(`${problem}: use HOST:PORT, for example 127.0.0.1:7400`);
   }
-  if (untilEof === true) endWithInput();
+  if (untilEof === true) exitWhenStdinCloses();
   const { Agent } = await import("../../agents/agent.ts");
   const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const agent = await Agent.start({
     listen,
-    credentials: credentialsOf(clusterTls === undefined ? {} : { tls: clusterTls }),
+    credentials: readClientCredentials(clusterTls === undefined ? {} : { tls: clusterTls }),
     hasClusterTls: clusterTls !== undefined,
-    ...(tls === undefined ? {} : { identity: identityOf(tls) }),
+    ...(tls === undefined ? {} : { identity: readTlsIdentity(tls) }),
   });
   const { address } = agent;
   const document: StartedAgent = { address, pid: process.pid };

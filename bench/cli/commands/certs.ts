@@ -9,7 +9,7 @@ import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { readInput } from "../../system/input-file.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
 const EXAMPLE = `
@@ -27,7 +27,7 @@ the node name as CN and the DNS name node.ringbench; client certificates OU=read
 const DAYS_MAX = 3650;
 const DAY_MS = 86_400_000;
 /** File mode of a private key: only its owner may read it. */
-const SECRET = 0o600;
+const PRIVATE_KEY_MODE = 0o600;
 
 interface CertsFlags {
   readonly dir: string;
@@ -37,24 +37,24 @@ interface CertsFlags {
   readonly role?: string;
 }
 
-export function certsVerb(context: CliContext): Command {
-  const verb = new Command("certs").helpCommand(false).addHelpText("after", EXAMPLE);
+export function createCertsCommand(context: CliContext): Command {
+  const certs = new Command("certs").helpCommand(false).addHelpText("after", EXAMPLE);
   const node = new Command("node")
     .description("create a node certificate")
     .argument("<id>", "name of the node")
     .requiredOption("--hosts <name,...>", "host names and IP addresses of the node")
     .action((id: string, flags: CertsFlags) => {
-      return make(context, id, NODE_ROLE, parseList("--hosts", flags.hosts!), flags);
+      return issueCertificate(context, id, NODE_ROLE, parseList("--hosts", flags.hosts!), flags);
     });
   const client = new Command("client")
     .description("create a client certificate")
     .argument("<name>", "name of the client")
     .option("--role <role>", ROLES.join(", "), "write")
     .action((name: string, flags: CertsFlags) => {
-      return make(context, name, oneOf("role", flags.role!, ROLES), [], flags);
+      return issueCertificate(context, name, parseChoice("role", flags.role!, ROLES), [], flags);
     });
   for (const command of [node, client]) {
-    verb.addCommand(
+    certs.addCommand(
       command
         .option("--dir <dir>", "folder for the certificates and the CA", "certs")
         .option("--days <n>", "days of validity, limited by that of the CA", "365")
@@ -65,10 +65,10 @@ export function certsVerb(context: CliContext): Command {
         ),
     );
   }
-  return verb;
+  return certs;
 }
 
-async function make(
+async function issueCertificate(
   context: CliContext,
   name: string,
   role: string,
@@ -82,30 +82,34 @@ async function make(
     max: DAYS_MAX,
   });
   const nowMs = wallClockMs();
-  const file = (end: string): string => path.join(dir, end);
+  const file = (fileName: string): string => path.join(dir, fileName);
   const [cert, key] = [file(`${name}.pem`), file(`${name}-key.pem`)];
   if (fs.existsSync(cert)) throw new UsageError(`${cert} already exists: remove it first`);
   fs.mkdirSync(dir, { recursive: true });
   if (!fs.existsSync(file("ca.pem"))) {
     const authority = await newAuthority("ringbench", nowMs, authorityDays);
-    saveFile(file("ca-key.pem"), authority.key, SECRET);
+    saveFile(file("ca-key.pem"), authority.key, PRIVATE_KEY_MODE);
     saveFile(file("ca.pem"), authority.cert);
   }
   const authority = { cert: readInput(file("ca.pem")), key: readInput(file("ca-key.pem")) };
-  const endMs = endOf(authority.cert);
-  const renewal = "create a new CA in another --dir, and reissue all certificates";
-  if (endMs <= nowMs) {
-    throw new UsageError(`${file("ca.pem")} expired on ${dayOf(endMs)}: ${renewal}`);
+  const authorityExpiryMs = endOf(authority.cert);
+  const renewalAdvice = "create a new CA in another --dir, and reissue all certificates";
+  if (authorityExpiryMs <= nowMs) {
+    throw new UsageError(
+      `${file("ca.pem")} expired on ${formatDate(authorityExpiryMs)}: ${renewalAdvice}`,
+    );
   }
-  const made = await signCredential(authority, { name, role, hosts }, nowMs, days);
-  saveFile(key, made.key, SECRET);
-  saveFile(cert, made.cert);
+  const credential = await signCredential(authority, { name, role, hosts }, nowMs, days);
+  saveFile(key, credential.key, PRIVATE_KEY_MODE);
+  saveFile(cert, credential.cert);
   context.out(`${cert}\n${key}\n`);
-  if (endMs > nowMs + (days - 1) * DAY_MS) return;
-  const what = `${cert} expires on ${dayOf(endMs)}, sooner than the requested ${days} days`;
-  context.warn(`${what}, because its CA expires then; for a longer validity, ${renewal}`);
+  if (authorityExpiryMs > nowMs + (days - 1) * DAY_MS) return;
+  const problem =
+    `${cert} expires on ${formatDate(authorityExpiryMs)}, ` +
+    `sooner than the requested ${days} days`;
+  context.warn(`${problem}, because its CA expires then; for a longer validity, ${renewalAdvice}`);
 }
 
-function dayOf(ms: number): string {
+function formatDate(ms: number): string {
   return new Date(ms).toISOString().slice(0, 10);
 }

@@ -10,14 +10,14 @@ import {
   type Metric,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
-import { chartPoints } from "../../../reports/files/chart-points.ts";
+import { formatChartPointsCsv } from "../../../reports/files/chart-points.ts";
 import { parseResult, type Result } from "../../../reports/model/result.ts";
 import type { ChartPaths } from "../../../reports/model/written-files.ts";
 import type { ChartSpec } from "../../../reports/page/chart-spec.ts";
-import { metricCharts, reportCharts } from "../../../reports/page/report-page.ts";
-import { quoted } from "../../../workloads/nearest.ts";
+import { createMetricCharts, reportCharts } from "../../../reports/page/report-page.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
 import { parseNumber } from "../../spec/numbers.ts";
-import { checkFolder, resultFile } from "../../system/folders.ts";
+import { checkFolder, resolveResultFile } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -38,7 +38,7 @@ interface ChartsFlags {
   readonly json?: true;
 }
 
-export function chartsVerb(context: CliContext): Command {
+export function createChartsCommand(context: CliContext): Command {
   return new Command("charts")
     .argument("<result>", "a result folder, or its JSON file")
     .requiredOption("--out <dir>", "output folder")
@@ -49,13 +49,17 @@ export function chartsVerb(context: CliContext): Command {
     )
     .option("--json", "print the file paths as one JSON document")
     .addHelpText("after", EXAMPLE)
-    .action((given: string, flags: ChartsFlags) => writeCharts(context, given, flags));
+    .action((resultPath: string, flags: ChartsFlags) => writeCharts(context, resultPath, flags));
 }
 
-async function writeCharts(context: CliContext, given: string, flags: ChartsFlags): Promise<void> {
+async function writeCharts(
+  context: CliContext,
+  resultPath: string,
+  flags: ChartsFlags,
+): Promise<void> {
   const widthMm = parseNumber("--width", flags.width.replace(/\s*mm$/, ""), { min: 40, max: 1000 });
   checkFolder("--out", flags.out);
-  const file = resultFile(given);
+  const file = resolveResultFile(resultPath);
   const result = parseResult(readInput(file), file);
   const all = reportCharts([result]);
   // Comparison charts are interactive (the reader picks the two sides), so they are not exported.
@@ -72,10 +76,10 @@ async function writeCharts(context: CliContext, given: string, flags: ChartsFlag
   const drawn = await drawCharts(specs, options, widthMm);
   fs.mkdirSync(flags.out, { recursive: true });
   const paths = drawn.flatMap(({ svg, pdf }, i) => {
-    const contents = { svg, pdf, csv: chartPoints(specs[i]!, options[i]!) };
-    return Object.entries(contents).flatMap(([ending, content]) => {
+    const contents = { svg, pdf, csv: formatChartPointsCsv(specs[i]!, options[i]!) };
+    return Object.entries(contents).flatMap(([extension, content]) => {
       if (content === undefined) return [];
-      const target = path.join(flags.out, `${specs[i]!.id}.${ending}`);
+      const target = path.join(flags.out, `${specs[i]!.id}.${extension}`);
       saveDerivedFile(target, content);
       return [target];
     });
@@ -95,12 +99,15 @@ function selectCharts(name: string, specs: readonly ChartSpec[], result: Result)
     return initial < 0 ? [] : [{ ...spec, choices: [{ ...spec.choices[0]!, initial }] }];
   });
   const metric = findChartMetric(name);
-  const found = titled.length > 0 || metric === undefined ? titled : metricCharts(result, metric);
+  const found =
+    titled.length > 0 || metric === undefined ? titled : createMetricCharts(result, metric);
   const suffix = name.toLowerCase().replace(/[^a-z\d]+/g, "-");
   if (found.length > 0) return found.map((spec) => ({ ...spec, id: `${spec.id}-${suffix}` }));
-  const known = METRICS.filter((each) => metricCharts(result, each).length > 0);
-  const all = known.map((each) => `${each.name} (${quoted(each.title)})`).join(", ");
-  throw new UsageError(`no chart shows the metric ${quoted(name)}: use one of ${all}`);
+  const known = METRICS.filter((candidate) => createMetricCharts(result, candidate).length > 0);
+  const all = known
+    .map((candidate) => `${candidate.name} (${quoteInput(candidate.title)})`)
+    .join(", ");
+  throw new UsageError(`no chart shows the metric ${quoteInput(name)}: use one of ${all}`);
 }
 
 function findChartMetric(name: string): Metric | undefined {

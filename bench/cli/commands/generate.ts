@@ -2,9 +2,9 @@
 
 import { Command } from "commander";
 import type { GenerateDocument } from "../../../reports/model/generate.ts";
-import { DISTRIBUTIONS, drawCounts } from "../../../workloads/generators/draw-counts.ts";
+import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
 import { parseCount, parseNumber } from "../../spec/numbers.ts";
-import { type Exit, oneOf } from "../../system/usage.ts";
+import { type Exit, parseChoice } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
 const EXAMPLE = `
@@ -13,7 +13,7 @@ Examples:
   $ ringbench generate --distribution scrambled --items 1000 --count 2000000 --seed 1 --json`;
 
 /** Number of table rows without --json. */
-const TOP = 20;
+const TABLE_ROWS = 20;
 
 interface GenerateFlags {
   readonly distribution: string;
@@ -24,7 +24,7 @@ interface GenerateFlags {
   readonly json?: true;
 }
 
-export function generateVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+export function createGenerateCommand(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("generate")
     .requiredOption("--distribution <name>", DISTRIBUTIONS.join(", "))
     .option("--items <n>", "number of distinct items", "1000")
@@ -34,7 +34,7 @@ export function generateVerb(context: CliContext, _done: (exit: Exit) => void): 
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((flags: GenerateFlags) => {
-      const distribution = oneOf("distribution", flags.distribution, DISTRIBUTIONS);
+      const distribution = parseChoice("distribution", flags.distribution, DISTRIBUTIONS);
       const items = parseCount("--items", flags.items, { min: 1 });
       const count = parseCount("--count", flags.count, { min: 0 });
       const seed = parseCount("--seed", flags.seed, { min: 0 });
@@ -42,21 +42,21 @@ export function generateVerb(context: CliContext, _done: (exit: Exit) => void): 
         flags.theta === undefined
           ? {}
           : { theta: parseNumber("--theta", flags.theta, { min: Number.MIN_VALUE }) };
-      const counts = drawCounts({ distribution, items, count, seed, ...theta });
+      const counts = countDraws({ distribution, items, count, seed, ...theta });
       const document: GenerateDocument = { distribution, items, seed, ...theta, counts };
-      context.out(flags.json ? `${JSON.stringify(document)}\n` : textOf(counts, count));
+      context.out(flags.json ? `${JSON.stringify(document)}\n` : formatCounts(counts, count));
     });
 }
 
-function textOf(counts: readonly number[], total: number): string {
+function formatCounts(counts: readonly number[], total: number): string {
   const order = counts.map((count, item) => ({ item, count }));
   order.sort((a, b) => b.count - a.count || a.item - b.item);
   const drawn = order.filter(({ count }) => count > 0).length;
-  const rows = order.slice(0, TOP).map(({ item, count }) => {
+  const rows = order.slice(0, TABLE_ROWS).map(({ item, count }) => {
     const share = total > 0 ? ((100 * count) / total).toFixed(3) : "0";
     return `${String(item).padStart(10)} ${String(count).padStart(12)} ${share.padStart(8)} %`;
   });
-  const more = counts.length > TOP ? `\n${counts.length - TOP} more` : "";
+  const more = counts.length > TABLE_ROWS ? `\n${counts.length - TABLE_ROWS} more` : "";
   const head = `${"item".padStart(10)} ${"draws".padStart(12)} ${"share".padStart(10)}`;
   return `${head}\n${rows.join("\n")}${more}\n${drawn} of ${counts.length} items were drawn\n`;
 }

@@ -7,7 +7,7 @@ import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import type { LogSummary } from "../../../reports/model/hlog.ts";
 import { parseTimeIn } from "../../spec/numbers.ts";
 import { readInput } from "../../system/input-file.ts";
-import { type Exit, oneOf, UsageError } from "../../system/usage.ts";
+import { type Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
 /** Values of `--unit`, with their names in ringbench's own logs. */
@@ -28,7 +28,7 @@ interface HlogFlags {
   readonly json?: true;
 }
 
-export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+export function createHlogCommand(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("hlog")
     .argument("<file>", "the interval log")
     .option(
@@ -44,40 +44,45 @@ export function hlogVerb(context: CliContext, _done: (exit: Exit) => void): Comm
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((file: string, flags: HlogFlags) => {
-      const unit = unitOf(flags);
-      const read = summaryOf(file, {
-        ...(flags.from === undefined ? {} : { fromSeconds: secondsOf("--from", flags.from) }),
-        ...(flags.to === undefined ? {} : { toSeconds: secondsOf("--to", flags.to) }),
+      const unit = parseUnit(flags);
+      const read = readLogSummary(file, {
+        ...(flags.from === undefined ? {} : { fromSeconds: parseSeconds("--from", flags.from) }),
+        ...(flags.to === undefined ? {} : { toSeconds: parseSeconds("--to", flags.to) }),
         ...(flags.tag === undefined ? {} : { tag: flags.tag }),
       });
       const summary: LogSummary = { ...read, unit: unit ?? read.unit };
       if (read.unit !== null && summary.unit !== read.unit) {
-        const cure = "remove --unit";
-        throw new UsageError(`${file} declares that its values are in ${read.unit}: ${cure}`);
+        const advice = "remove --unit";
+        throw new UsageError(`${file} declares that its values are in ${read.unit}: ${advice}`);
       }
-      if (read.beforeStart !== undefined) context.warn(beforeStartLine(read.beforeStart));
+      if (read.beforeStart !== undefined)
+        context.warn(formatEarlyIntervalsWarning(read.beforeStart));
       if (summary.intervals === 0) context.warn("no interval in the log matches the filters");
-      context.out(flags.json ? `${JSON.stringify(summary)}\n` : textOf(summary));
+      context.out(flags.json ? `${JSON.stringify(summary)}\n` : formatSummary(summary));
     });
 }
 
-function unitOf({ unit }: HlogFlags): string | undefined {
-  return unit === undefined ? undefined : UNITS[oneOf("unit", unit, Object.keys(UNITS) as Unit[])];
+function parseUnit({ unit }: HlogFlags): string | undefined {
+  return unit === undefined
+    ? undefined
+    : UNITS[parseChoice("unit", unit, Object.keys(UNITS) as Unit[])];
 }
 
-function beforeStartLine(count: number): string {
-  const what = count === 1 ? "1 interval" : `${count} intervals`;
-  return `${what} began before the log's start time and ${count === 1 ? "is" : "are"} excluded`;
+function formatEarlyIntervalsWarning(count: number): string {
+  const intervals = count === 1 ? "1 interval" : `${count} intervals`;
+  return (
+    `${intervals} began before the log's start time and ` + `${count === 1 ? "is" : "are"} excluded`
+  );
 }
 
-function secondsOf(flag: string, text: string): number {
+function parseSeconds(flag: string, text: string): number {
   return parseTimeIn("s", flag, text, { min: 0 });
 }
 
 /**
  * Percentile outputs that are often mistaken for an interval log, each with advice for the user.
  */
-const PERCENTILE_TEXTS = [
+const PERCENTILE_FORMATS = [
   {
     // The header, a row and the footer of HdrHistogram's outputPercentileDistribution, also as CSV.
     pattern:
@@ -103,19 +108,19 @@ const PERCENTILE_TEXTS = [
  * Reads and summarises the log. A HistogramError is rethrown with the file name and, if the file
  * has another known format, the name of that format.
  */
-function summaryOf(file: string, filter: LogFilter): LogSummary {
+function readLogSummary(file: string, filter: LogFilter): LogSummary {
   const text = readInput(file);
   try {
     return summarizeLog(text, filter);
   } catch (error) {
     if (!(error instanceof HistogramError)) throw error;
-    const other = PERCENTILE_TEXTS.find(({ pattern }) => pattern.test(text));
+    const other = PERCENTILE_FORMATS.find(({ pattern }) => pattern.test(text));
     const problem = other && `it is not an interval log but ${other.name}; ${other.fix}`;
     throw new HistogramError(error.code, `${file}: ${problem ?? error.message}`, { cause: error });
   }
 }
 
-function textOf(summary: LogSummary): string {
+function formatSummary(summary: LogSummary): string {
   const start = new Date(summary.startTimeSeconds * 1000).toISOString();
   const lines = [
     `start      ${summary.startTimeSeconds} (${start})`,

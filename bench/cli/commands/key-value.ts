@@ -12,10 +12,10 @@ import {
 import type { AnsweredBy } from "../../../cluster/wire/message.ts";
 import type { KeyValueDocument, ScanEntry } from "../../../reports/model/cluster.ts";
 import { parseCount } from "../../spec/numbers.ts";
-import { Exit, oneOf, UsageError } from "../../system/usage.ts";
+import { Exit, parseChoice, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { type AddressFlags, addClusterAddress } from "../flags/cluster-address.ts";
-import { connectTo } from "../flags/cluster-connection.ts";
+import { connectToCluster } from "../flags/cluster-connection.ts";
 
 interface RequestFlags extends AddressFlags {
   readonly consistency?: string;
@@ -29,7 +29,7 @@ interface RequestFlags extends AddressFlags {
 }
 
 /** The client and settings of a request. */
-interface Asked {
+interface RequestTarget {
   readonly client: ClusterClient;
   readonly keyspace: string;
   readonly options: { readonly consistency?: Consistency };
@@ -39,9 +39,9 @@ interface Asked {
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 
-export function getVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGetCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("get").argument("<key>", "UTF-8 text");
-  return withFlags(command).action(async (key: string, flags: RequestFlags) => {
+  return addRequestFlags(command).action(async (key: string, flags: RequestFlags) => {
     const result = await withClient(context, flags, ({ client, keyspace, options }) =>
       client.get(keyspace, encode(key), options),
     );
@@ -52,7 +52,7 @@ export function getVerb(context: CliContext, done: (exit: Exit) => void): Comman
   });
 }
 
-export function putVerb(context: CliContext): Command {
+export function createPutCommand(context: CliContext): Command {
   const command = new Command("put")
     .argument("<key>", "UTF-8 text")
     .argument("<value>", "UTF-8 text")
@@ -61,51 +61,58 @@ export function putVerb(context: CliContext): Command {
       "causal context of an earlier read, as printed by --json; replaces the values of that read",
     )
     .option("--blind", "write without a context: the value becomes a sibling of existing values");
-  return withFlags(command).action((key: string, value: string, flags: RequestFlags) =>
-    write(context, key, flags, (asked, seen) =>
-      asked.client.put(asked.keyspace, encode(key), encode(value), { ...asked.options, ...seen }),
+  return addRequestFlags(command).action((key: string, value: string, flags: RequestFlags) =>
+    write(context, key, flags, (target, causalContext) =>
+      target.client.put(target.keyspace, encode(key), encode(value), {
+        ...target.options,
+        ...causalContext,
+      }),
     ),
   );
 }
 
-export function deleteVerb(context: CliContext): Command {
+export function createDeleteCommand(context: CliContext): Command {
   const command = new Command("delete")
     .argument("<key>", "UTF-8 text")
     .option(
       "--context <text>",
       "causal context of an earlier read, as printed by --json; deletes the values of that read",
     );
-  return withFlags(command).action((key: string, flags: RequestFlags) =>
-    write(context, key, flags, (asked, seen) =>
-      asked.client.delete(asked.keyspace, encode(key), { ...asked.options, ...seen, blind: true }),
+  return addRequestFlags(command).action((key: string, flags: RequestFlags) =>
+    write(context, key, flags, (target, causalContext) =>
+      target.client.delete(target.keyspace, encode(key), {
+        ...target.options,
+        ...causalContext,
+        blind: true,
+      }),
     ),
   );
 }
 
-export function scanVerb(context: CliContext): Command {
+export function createScanCommand(context: CliContext): Command {
   const command = new Command("scan")
     .option("--from <key>", "first key (default: the smallest key)")
     .option("--to <key>", "end key, exclusive (default: none)")
     .option("--limit <n>", "maximum number of keys", "100");
-  return withFlags(command).action((flags: RequestFlags) =>
+  return addRequestFlags(command).action((flags: RequestFlags) =>
     withClient(context, flags, async ({ client, keyspace, options }) => {
-      let left = parseCount("--limit", flags.limit!, { min: 1 });
+      let remaining = parseCount("--limit", flags.limit!, { min: 1 });
       const { from = "", to } = flags;
       const range = { from: encode(from), ...(to === undefined ? {} : { to: encode(to) }) };
       for await (const page of client.scan(keyspace, range, options)) {
-        for (const { key, values } of page.entries.slice(0, left)) {
+        for (const { key, values } of page.entries.slice(0, remaining)) {
           const entry: ScanEntry = { key: decode(key), values: values.map(decode) };
           const text = `${entry.key}\t${entry.values.join("\t")}`;
           context.out(`${flags.json ? JSON.stringify(entry) : text}\n`);
         }
-        left -= page.entries.length;
-        if (left <= 0) return;
+        remaining -= page.entries.length;
+        if (remaining <= 0) return;
       }
     }),
   );
 }
 
-function withFlags(command: Command): Command {
+function addRequestFlags(command: Command): Command {
   return addClusterAddress(command)
     .option("--consistency <level>", `${LEVELS.join(", ")} (default: QUORUM)`)
     .option("--keyspace <name>", "keyspace to use (default: the first)")
@@ -118,45 +125,49 @@ async function write(
   key: string,
   flags: RequestFlags,
   run: (
-    asked: Asked,
-    seen: { readonly context?: Uint8Array },
+    target: RequestTarget,
+    causalContext: { readonly context?: Uint8Array },
   ) => Promise<{ readonly answeredBy: AnsweredBy }>,
 ): Promise<void> {
   if (flags.context !== undefined && flags.blind) {
     throw new UsageError("--context cannot be used with --blind: choose one");
   }
-  await withClient(context, flags, async (asked) => {
-    const { client, keyspace, options, isLinearizable } = asked;
-    const isRead = flags.context === undefined && !flags.blind && !isLinearizable;
+  await withClient(context, flags, async (target) => {
+    const { client, keyspace, options, isLinearizable } = target;
+    const needsRead = flags.context === undefined && !flags.blind && !isLinearizable;
     const { consistency } = options;
-    const reading = consistency === undefined ? {} : { consistency: toReadable(consistency) };
-    const seen = isRead
-      ? (await client.get(keyspace, encode(key), reading)).context
+    const readOptions = consistency === undefined ? {} : { consistency: toReadable(consistency) };
+    const causalContext = needsRead
+      ? (await client.get(keyspace, encode(key), readOptions)).context
       : flags.context && encodeContext(parseContext(flags.context));
-    const { answeredBy } = await run(asked, seen ? { context: seen } : {});
+    const { answeredBy } = await run(target, causalContext ? { context: causalContext } : {});
     if (!flags.json) return;
-    const { values, context: now } = await client.get(keyspace, encode(key), reading);
-    print(context, key, { values, context: now, answeredBy }, flags);
+    const { values, context: currentContext } = await client.get(
+      keyspace,
+      encode(key),
+      readOptions,
+    );
+    print(context, key, { values, context: currentContext, answeredBy }, flags);
   });
 }
 
 async function withClient<T>(
   context: CliContext,
   flags: RequestFlags,
-  run: (asked: Asked) => Promise<T>,
+  run: (target: RequestTarget) => Promise<T>,
 ): Promise<T> {
-  const connection = await connectTo(context, flags);
+  const connection = await connectToCluster(context, flags);
   try {
     const { client, keyspaces } = connection;
     const names = keyspaces.map((each) => each.name);
-    const keyspace = oneOf("keyspace", flags.keyspace ?? names[0]!, names);
+    const keyspace = parseChoice("keyspace", flags.keyspace ?? names[0]!, names);
     const { conflicts } = keyspaces.find((each) => each.name === keyspace)!;
     const isLinearizable = conflicts === "linearizable";
     const { consistency } = flags;
     const options =
       consistency === undefined
         ? {}
-        : { consistency: { level: oneOf("level", consistency.toUpperCase(), LEVELS) } };
+        : { consistency: { level: parseChoice("level", consistency.toUpperCase(), LEVELS) } };
     return await run({ client, keyspace, options, isLinearizable });
   } finally {
     connection.close();
@@ -171,8 +182,8 @@ function print(
 ): void {
   const texts = values.map(decode);
   if (json) {
-    const seen = context === undefined ? null : formatContext(decodeContext(context));
-    const document: KeyValueDocument = { key, values: texts, context: seen, answeredBy };
+    const causalContext = context === undefined ? null : formatContext(decodeContext(context));
+    const document: KeyValueDocument = { key, values: texts, context: causalContext, answeredBy };
     out(`${JSON.stringify(document)}\n`);
   } else if (texts.length > 0) out(`${texts.join("\n")}\n`);
 }

@@ -11,10 +11,10 @@ import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import type { StartedNode } from "../../../reports/model/cluster.ts";
 import { Random } from "../../../workloads/random.ts";
-import { failureOf } from "../../run/failure.ts";
-import { parentProvider } from "../../stores/process-provider.ts";
-import { realWorld } from "../../stores/real-runtime.ts";
-import { endWithInput } from "../../system/folders.ts";
+import { toFailure } from "../../run/failure.ts";
+import { createParentProvider } from "../../stores/process-provider.ts";
+import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
+import { exitWhenStdinCloses } from "../../system/folders.ts";
 import { readInput } from "../../system/input-file.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
@@ -45,7 +45,7 @@ interface NodeFlags {
   readonly untilEof?: true;
 }
 
-export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createNodeCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("node")
     .option("--config <file>", "the node's settings file, YAML or JSON")
     .option("--json", "print a JSON line once the node is serving, and log events as JSON lines")
@@ -61,26 +61,26 @@ export function nodeVerb(context: CliContext, done: (exit: Exit) => void): Comma
       }
       if (flags.config === undefined)
         throw new UsageError("--config is required: pass the node's settings file");
-      if (flags.untilEof) endWithInput();
+      if (flags.untilEof) exitWhenStdinCloses();
       const config = parseNodeConfig(readInput(flags.config), process.env, flags.config);
-      done(await run(context, config, flags.json === true));
+      done(await runNode(context, config, flags.json === true));
     });
 }
 
 /** Runs until a signal, a drain or a failure ends the node. */
-async function run(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
+async function runNode(context: CliContext, config: NodeConfig, isJson: boolean): Promise<Exit> {
   const { clock, timer } = context;
   const ended = Promise.withResolvers<Exit>();
   const interrupt = new Interrupt({ warn: () => {}, clock });
   interrupt.signal.addEventListener("abort", () => ended.resolve(Exit.ok));
   const fail = (error: unknown): void => {
-    const { line, exit } = failureOf(error);
+    const { line, exit } = toFailure(error);
     context.warn(line);
     ended.resolve(exit);
   };
-  const provider = parentProvider();
+  const provider = createParentProvider();
   const { signal } = interrupt;
-  const runtime = realWorld(config.id, context);
+  const runtime = createRuntimeWithoutNetwork(config.id, context);
   const starting = NodeProcess.start({
     signal,
     config,

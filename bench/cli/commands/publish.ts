@@ -3,23 +3,26 @@
 import path from "node:path";
 import { Command } from "commander";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import { addressOf } from "../../../reports/analysis/address.ts";
-import { PUBLISHED_BYTES_WANTED, publishedText } from "../../../reports/files/published-text.ts";
-import type { Checked, PublishDocument } from "../../../reports/model/publish.ts";
-import { resultPath } from "../../../reports/site/frame.ts";
-import { formatBytes } from "../../../reports/text/format.ts";
-import { oneLine } from "../../../reports/text/plain-text.ts";
+import { getResultAddress } from "../../../reports/analysis/address.ts";
 import {
-  check,
+  formatPublishedResult,
+  PUBLISHED_TARGET_BYTES,
+} from "../../../reports/files/published-text.ts";
+import type { CheckedResultFile, PublishDocument } from "../../../reports/model/publish.ts";
+import { getResultPagePath } from "../../../reports/site/frame.ts";
+import { formatBytes } from "../../../reports/text/format.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
+import {
+  checkContribution,
   checkNotices,
+  findContributionProblems,
   isSameRun,
-  problemsOf,
   readContribution,
 } from "../../publish/check.ts";
-import { Site, unsound } from "../../publish/site.ts";
-import { gapsOf } from "../../publish/soundness.ts";
-import { checkFolder, resultFile } from "../../system/folders.ts";
-import { Exit, oneOf, parseList, UsageError } from "../../system/usage.ts";
+import { createInvalidResultError, Site } from "../../publish/site.ts";
+import { findResultGaps } from "../../publish/validate-result.ts";
+import { checkFolder, resolveResultFile } from "../../system/folders.ts";
+import { Exit, parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
 
@@ -45,7 +48,7 @@ interface PublishFlags {
   readonly json?: true;
 }
 
-export function publishVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createPublishCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("publish")
     .argument("[result...]", "result folders, or their JSON files")
     .option("--to <dir>", "folder of the site, which any static host can serve")
@@ -61,7 +64,7 @@ export function publishVerb(context: CliContext, done: (exit: Exit) => void): Co
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action((given: string[], flags: PublishFlags) => {
-      const files = given.map(resultFile);
+      const files = given.map(resolveResultFile);
       checkFlags(flags, files);
       done(flags.check ? checkAll(context, files, flags) : publish(context, files, flags));
     });
@@ -92,12 +95,12 @@ function checkFlags(flags: PublishFlags, files: readonly string[]): void {
     ],
     [makerOf !== undefined && files.length === 0, "--maker-of requires a result"],
   ];
-  const mistake = mistakes.find(([isMade]) => isMade);
+  const mistake = mistakes.find(([applies]) => applies);
   if (mistake !== undefined) throw new UsageError(mistake[1]);
 }
 
 /** Throws UsageError if the folder does not contain a site. */
-function existingSite(dir: string): Site {
+function openExistingSite(dir: string): Site {
   const site = new Site(dir);
   if (!site.isNew) return site;
   throw new UsageError(`--to ${dir} is not a site yet: publish a result there first`);
@@ -107,30 +110,39 @@ function existingSite(dir: string): Site {
 const PROBLEMS_MAX = 10;
 
 function checkAll(context: CliContext, given: readonly string[], flags: PublishFlags): Exit {
-  const site = flags.to === undefined ? undefined : existingSite(flags.to);
+  const site = flags.to === undefined ? undefined : openExistingSite(flags.to);
   // A pull request may also contain correction or withdrawal notices, which `checkNotices` checks
   // together.
-  const named = given.filter((file) => site === undefined || !file.endsWith(".notice.json"));
-  const files = given.length > 0 ? named : site!.addresses().map((each) => site!.fileOf(each));
-  const results = [...files.map((file) => check(file, site)), ...checkNotices(site)];
-  const lines = results.flatMap(checkedLines).map((line) => `${oneLine(line)}\n`);
+  const resultFiles = given.filter((file) => site === undefined || !file.endsWith(".notice.json"));
+  const files =
+    given.length > 0 ? resultFiles : site!.listAddresses().map((each) => site!.getResultFile(each));
+  const results = [...files.map((file) => checkContribution(file, site)), ...checkNotices(site)];
+  const lines = results.flatMap(formatCheckResult).map((line) => `${toSingleLine(line)}\n`);
   const document: PublishDocument = { results };
   context.out(flags.json ? `${JSON.stringify(document)}\n` : lines.join(""));
   return results.every(({ isSound }) => isSound) ? Exit.ok : Exit.bad;
 }
 
-function checkedLines({ file, isSound, problems, missing, whyNotRepeatable }: Checked): string[] {
+function formatCheckResult({
+  file,
+  isSound,
+  problems,
+  missing,
+  whyNotRepeatable,
+}: CheckedResultFile): string[] {
   const more = problems.length - PROBLEMS_MAX;
-  const repeat = whyNotRepeatable ? `CI must not rerun it: ${whyNotRepeatable}` : "CI may rerun it";
+  const rerunNote = whyNotRepeatable
+    ? `CI must not rerun it: ${whyNotRepeatable}`
+    : "CI may rerun it";
   return [
-    `${file}: ${isSound ? `sound; ${repeat}` : "not sound"}`,
+    `${file}: ${isSound ? `sound; ${rerunNote}` : "not sound"}`,
     ...problems.slice(0, PROBLEMS_MAX).map((text) => `  error: ${text}`),
     ...(more > 0 ? [`  and ${more} more`] : []),
     ...missing.map((text) => `  missing: ${text}`),
   ];
 }
 
-interface Added {
+interface AddedResult {
   readonly address: string;
   /** The contents of its file; absent if the site already has this run. */
   readonly text?: string;
@@ -139,53 +151,56 @@ interface Added {
 function publish(context: CliContext, files: readonly string[], flags: PublishFlags): Exit {
   const { to = "", corrects, withdraw } = flags;
   checkFolder("--to", to);
-  const taken = corrects ?? withdraw;
-  const site = files.length === 0 || taken !== undefined ? existingSite(to) : new Site(to);
+  const supersededName = corrects ?? withdraw;
+  const site =
+    files.length === 0 || supersededName !== undefined ? openExistingSite(to) : new Site(to);
   // Nothing is written until all results are accepted.
-  const added = accept(context, files, site, flags);
+  const added = acceptResults(context, files, site, flags);
   return site.update(() => writeSite(context, site, added, flags));
 }
 
 function writeSite(
   context: CliContext,
   site: Site,
-  added: readonly Added[],
+  added: readonly AddedResult[],
   flags: PublishFlags,
 ): Exit {
   const { to = "", by, corrects, withdraw, reason = "" } = flags;
-  const taken = corrects ?? withdraw;
-  const noticed = taken === undefined ? undefined : noticeTarget(site, taken, added[0]);
-  const author = noticed === undefined ? undefined : site.read(noticed)!.publisher.by;
+  const supersededName = corrects ?? withdraw;
+  const noticeAddress =
+    supersededName === undefined ? undefined : resolveNoticeTarget(site, supersededName, added[0]);
+  const author = noticeAddress === undefined ? undefined : site.read(noticeAddress)!.publisher.by;
   if (author !== undefined && author !== by) {
     context.warn(
-      `${noticed} was published by ${author}: its page will attribute this notice to ` +
+      `${noticeAddress} was published by ${author}: its page will attribute this notice to ` +
         `${by ?? "an anonymous author"}`,
     );
   }
   for (const { address, text } of added) if (text !== undefined) site.add(address, text);
-  if (noticed !== undefined) {
+  if (noticeAddress !== undefined) {
     const correction = corrects === undefined ? {} : { correctedBy: added[0]!.address };
     const at = new Date(wallClockMs()).toISOString();
-    site.addNotice(noticed, { at, ...(by && { by }), reason, ...correction });
+    site.addNotice(noticeAddress, { at, ...(by && { by }), reason, ...correction });
   }
-  const isWhole = added.length === 0 && taken === undefined;
-  const display = new ProgressDisplay(context, { isQuiet: !isWhole });
+  const isFullRebuild = added.length === 0 && supersededName === undefined;
+  const display = new ProgressDisplay(context, { isQuiet: !isFullRebuild });
   let count: number;
   try {
-    count = site.build(isWhole, (done, all) => {
+    count = site.build(isFullRebuild, (done, all) => {
       display.showStatus(`read ${done} of ${all} results`, done / all);
     });
   } finally {
     display.clear();
   }
-  const pages = [...added, ...(noticed === undefined ? [] : [{ address: noticed }])].map(
-    ({ address }) => ({ address, page: path.join(to, resultPath(address)) }),
-  );
+  const pages = [
+    ...added,
+    ...(noticeAddress === undefined ? [] : [{ address: noticeAddress }]),
+  ].map(({ address }) => ({ address, page: path.join(to, getResultPagePath(address)) }));
   const index = path.join(to, "index.html");
   const lines = pages.map(({ address, page }, i) => {
-    const ofNotice = corrects === undefined ? "withdrawn" : "corrected";
-    const what = i === added.length ? ofNotice : "published";
-    return `${what}: address ${address}, page ${page}`;
+    const noticeKind = corrects === undefined ? "withdrawn" : "corrected";
+    const action = i === added.length ? noticeKind : "published";
+    return `${action}: address ${address}, page ${page}`;
   });
   lines.push(`${index} is built from ${count === 1 ? "1 result" : `${count} results`}`);
   const document: PublishDocument = { index, count, results: pages };
@@ -197,26 +212,27 @@ function writeSite(
  * Validates the results to publish. Throws ReportError for a result that is not sound, and
  * UsageError for an unknown store.
  */
-function accept(
+function acceptResults(
   { warn }: CliContext,
   files: readonly string[],
   site: Site,
   flags: PublishFlags,
-): Added[] {
+): AddedResult[] {
   const contributions = files.map(readContribution);
-  const storesOf = ({ result }: (typeof contributions)[number]) => {
+  const listStores = ({ result }: (typeof contributions)[number]) => {
     return result.rows.map(({ engine }) => engine.split(/[ #]/)[0]!);
   };
-  const made = flags.makerOf === undefined ? [] : parseList("--maker-of", flags.makerOf);
-  for (const store of made) oneOf("store", store, [...new Set(contributions.flatMap(storesOf))]);
+  const ownStores = flags.makerOf === undefined ? [] : parseList("--maker-of", flags.makerOf);
+  for (const store of ownStores)
+    parseChoice("store", store, [...new Set(contributions.flatMap(listStores))]);
   return contributions.map((contribution) => {
     const { file, result } = contribution;
-    const address = addressOf(result);
-    const first = contributions.find((each) => addressOf(each.result) === address)!;
-    const problems = problemsOf(contribution, site);
+    const address = getResultAddress(result);
+    const first = contributions.find((each) => getResultAddress(each.result) === address)!;
+    const problems = findContributionProblems(contribution, site);
     if (!isSameRun(first.result, result))
       problems.push(`it is the same run as ${first.file}, but with different values`);
-    if (problems.length > 0) throw unsound(file, problems);
+    if (problems.length > 0) throw createInvalidResultError(file, problems);
     if (result.partial && flags.corrects !== undefined) {
       throw new UsageError(`--corrects requires a complete result, but ${file} was interrupted`);
     }
@@ -226,13 +242,16 @@ function accept(
     }
     const publisher = contribution.publisher ?? {
       ...(flags.by?.trim() && { by: flags.by.trim() }),
-      makerOf: made.filter((store) => storesOf(contribution).includes(store)),
+      makerOf: ownStores.filter((store) => listStores(contribution).includes(store)),
       licence: site.settings.licence,
     };
-    for (const gap of gapsOf(result, publisher)) warn(`${file} is accepted, but is missing ${gap}`);
-    const text = contribution.publisher ? contribution.text : publishedText(result, publisher);
+    for (const gap of findResultGaps(result, publisher))
+      warn(`${file} is accepted, but is missing ${gap}`);
+    const text = contribution.publisher
+      ? contribution.text
+      : formatPublishedResult(result, publisher);
     const bytes = Buffer.byteLength(text);
-    if (bytes > PUBLISHED_BYTES_WANTED) {
+    if (bytes > PUBLISHED_TARGET_BYTES) {
       warn(
         `${file} has ${result.rows.length} rows, which take up ${formatBytes(bytes)} on the site`,
       );
@@ -245,9 +264,13 @@ function accept(
  * Extracts a result's address from the name of its page or file. Throws UsageError if that result
  * cannot be corrected or withdrawn.
  */
-function noticeTarget(site: Site, given: string, replacement: Added | undefined): string {
-  const address = oneOf("result", path.parse(given).name, site.addresses());
-  const notices = site.notices();
+function resolveNoticeTarget(
+  site: Site,
+  given: string,
+  replacement: AddedResult | undefined,
+): string {
+  const address = parseChoice("result", path.parse(given).name, site.listAddresses());
+  const notices = site.readNotices();
   if (notices.has(address))
     throw new UsageError(`${address} has already been corrected or withdrawn`);
   if (replacement?.address === address || notices.has(replacement?.address ?? "")) {

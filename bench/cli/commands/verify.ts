@@ -9,13 +9,13 @@ import {
 } from "../../../engines/verify/verify-folder.ts";
 import type { VerifyDocument } from "../../../reports/model/verify.ts";
 import { formatBytes, formatCount } from "../../../reports/text/format.ts";
-import { markOf } from "../../stores/cluster-folder.ts";
+import { readFolderMarker } from "../../stores/cluster-folder.ts";
 import { CLUSTER_FORMAT } from "../../stores/cluster-mark.ts";
 import { checkReadable } from "../../system/folders.ts";
 import { Exit, UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 import { ProgressDisplay } from "../terminal/progress-display.ts";
-import { clusterProblems, isClusterFolder, storesWithin } from "./cluster/problems.ts";
+import { findClusterProblems, isClusterFolder, listStoreFolders } from "./cluster/problems.ts";
 
 const EXAMPLE = `
 Examples:
@@ -31,7 +31,7 @@ interface VerifyFlags {
   readonly json?: true;
 }
 
-export function verifyVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createVerifyCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("verify")
     .argument("[dir]", "the data folder")
     .option("--json", "print the result as one JSON document")
@@ -52,7 +52,7 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
       const text = `read ${formatBytes(bytesRead)}; the folder holds ${formatBytes(totalBytes)}`;
       display.showStatus(text);
     };
-    const check = (each: string) => verifyFolder({ dir: each, onProgress });
+    const check = (storeDir: string) => verifyFolder({ dir: storeDir, onProgress });
     report = isClusterFolder(dir) ? await verifyCluster(dir, check) : await check(dir);
   } finally {
     display.clear();
@@ -68,19 +68,19 @@ async function verify(context: CliContext, dir: string, flags: VerifyFlags): Pro
     problems: [...report.problems],
     notes: [...report.notes],
   };
-  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(dir, report));
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatReport(dir, report));
   if (document.clean) return Exit.ok;
   // Only needed with --json: the text report already ends with the verdict.
-  if (flags.json === true) context.warn(`${dir} is ${verdict(report)}`);
+  if (flags.json === true) context.warn(`${dir} is ${formatVerdict(report)}`);
   return Exit.bad;
 }
 
-function verdict({ problems }: FolderReport): string {
+function formatVerdict({ problems }: FolderReport): string {
   const count = problems.length;
   return count === 0 ? "clean" : `damaged: ${formatCount(count)} problem${count === 1 ? "" : "s"}`;
 }
 
-function reportText(dir: string, report: VerifiedFolder): string {
+function formatReport(dir: string, report: VerifiedFolder): string {
   const { engine, format, filesChecked, recordsChecked, bytesChecked, liveRecords } = report;
   const live = liveRecords === undefined ? "" : `, ${formatCount(liveRecords)} of them live`;
   const lines = [
@@ -88,24 +88,24 @@ function reportText(dir: string, report: VerifiedFolder): string {
     `${formatCount(filesChecked)} file${filesChecked === 1 ? "" : "s"}, ` +
       `${formatCount(recordsChecked)} record${recordsChecked === 1 ? "" : "s"}${live}, ` +
       `${formatBytes(bytesChecked)} checked`,
-    ...(report.stores ?? []).map(storeLine),
-    ...report.problems.flatMap(problemLines),
-    ...report.notes.map(noteLine),
-    verdict(report),
+    ...(report.stores ?? []).map(formatStore),
+    ...report.problems.flatMap(formatProblem),
+    ...report.notes.map(formatNote),
+    formatVerdict(report),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function storeLine({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
-  const verdict = clean ? "clean" : "damaged";
-  return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${verdict}`;
+function formatStore({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
+  const formatVerdict = clean ? "clean" : "damaged";
+  return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${formatVerdict}`;
 }
 
-function problemLines({ file, offset, message, cure }: FolderProblem): string[] {
+function formatProblem({ file, offset, message, cure }: FolderProblem): string[] {
   return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${cure}`];
 }
 
-function noteLine({ file, message }: FolderNote): string {
+function formatNote({ file, message }: FolderNote): string {
   return `note: ${file}: ${message}`;
 }
 
@@ -131,15 +131,15 @@ async function verifyCluster(
   check: (dir: string) => Promise<FolderReport>,
 ): Promise<VerifiedFolder> {
   const stores: VerifiedStore[] = [];
-  const mark = markOf(dir);
-  const filesChecked = mark === undefined ? 0 : 1;
+  const marker = readFolderMarker(dir);
+  const filesChecked = marker === undefined ? 0 : 1;
   const sum = { filesChecked, recordsChecked: 0, bytesChecked: 0, liveRecords: 0 };
-  const problems = clusterProblems(dir);
+  const problems = findClusterProblems(dir);
   const notes: FolderReport["notes"][number][] = [];
-  for (const each of storesWithin(dir)) {
-    const report = await check(each);
+  for (const storeDir of listStoreFolders(dir)) {
+    const report = await check(storeDir);
     const { engine, recordsChecked } = report;
-    stores.push({ dir: each, engine, clean: report.problems.length === 0, recordsChecked });
+    stores.push({ dir: storeDir, engine, clean: report.problems.length === 0, recordsChecked });
     sum.filesChecked += report.filesChecked;
     sum.recordsChecked += recordsChecked;
     sum.bytesChecked += report.bytesChecked;
@@ -148,11 +148,11 @@ async function verifyCluster(
     notes.push(...report.notes);
   }
   const liveRecords = problems.length === 0 ? sum.liveRecords : undefined;
-  const checked = mark === undefined ? "all stores" : "the ring and the stores of all nodes";
+  const checked = marker === undefined ? "all stores" : "the ring and the stores of all nodes";
   const message = `${checked} were checked; each node checks its other files when it starts`;
   notes.push({ file: dir, message });
   return {
-    engine: mark ?? "cluster",
+    engine: marker ?? "cluster",
     format: CLUSTER_FORMAT,
     ...sum,
     liveRecords,

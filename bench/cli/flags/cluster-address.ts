@@ -19,17 +19,22 @@ export function addClusterAddress(command: Command): Command {
 }
 
 /** Returns at least one address. @throws UsageError */
-export function addressesOf({
+export function readClusterAddresses({
   cluster = process.env[CLUSTER_VARIABLE] ?? "",
 }: AddressFlags): string[] {
-  return addressesIn("--cluster", cluster, "the HOST:PORT of a node, as printed by `cluster up`");
+  return parseAddressList(
+    "--cluster",
+    cluster,
+    "the HOST:PORT of a node, as printed by `cluster up`",
+  );
 }
 
 /** Parses a list of addresses. @throws UsageError */
-export function addressesIn(flag: string, list: string, wanted = "HOST:PORT"): string[] {
+export function parseAddressList(flag: string, list: string, expected = "HOST:PORT"): string[] {
   const addresses = list.split(",").map((part) => part.trim());
-  const wrong = addresses.find((address) => !NODE_ADDRESS.test(address));
-  if (wrong === undefined) return addresses;
-  const what = wrong === "" ? `${flag} is missing an address` : `invalid ${flag} address ${wrong}`;
-  throw new UsageError(`${what}: use ${wanted}`);
+  const invalid = addresses.find((address) => !NODE_ADDRESS.test(address));
+  if (invalid === undefined) return addresses;
+  const problem =
+    invalid === "" ? `${flag} is missing an address` : `invalid ${flag} address ${invalid}`;
+  throw new UsageError(`${problem}: use ${expected}`);
 }

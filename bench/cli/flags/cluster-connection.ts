@@ -8,22 +8,23 @@ import {
   connect,
 } from "../../../cluster/transport/grpc/connect.ts";
 import { TOKEN_VARIABLE } from "../../spec/address-fields.ts";
-import { realWorld } from "../../stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../../stores/real-runtime.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
-import { type AddressFlags, addressesOf } from "./cluster-address.ts";
+import { type AddressFlags, readClusterAddresses } from "./cluster-address.ts";
 
 /** Reads the client credentials from `--tls` and the token variable. @throws UsageError */
-export function credentialsOf({ tls }: AddressFlags) {
+export function readClientCredentials({ tls }: AddressFlags) {
   const token = process.env[TOKEN_VARIABLE];
-  const given = token === undefined ? {} : { token };
-  if (tls === undefined) return { credentials: ChannelCredentials.createInsecure(), ...given };
-  return { credentials: clientCredentials(identityOf(tls)), ...given };
+  const tokenOption = token === undefined ? {} : { token };
+  if (tls === undefined)
+    return { credentials: ChannelCredentials.createInsecure(), ...tokenOption };
+  return { credentials: clientCredentials(readTlsIdentity(tls)), ...tokenOption };
 }
 
 /** Reads the files of `--tls`. @throws UsageError */
-export function identityOf(tls: string): Identity {
+export function readTlsIdentity(tls: string): Identity {
   const files = tls.split(",");
   if (files.length !== 3)
     throw new UsageError(`--tls requires three files (ca,cert,key), got ${tls}`);
@@ -32,15 +33,15 @@ export function identityOf(tls: string): Identity {
 }
 
 /** Rejects with the errors of `connect`, and with UsageError. */
-export function connectTo(
+export function connectToCluster(
   context: CliContext,
   flags: AddressFlags,
   onPeer?: ConnectOptions["onPeer"],
 ): Promise<Connection> {
-  const world = realWorld(`client-${process.pid}`, context);
-  const addresses = addressesOf(flags);
+  const world = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
+  const addresses = readClusterAddresses(flags);
   return connect(
     { ...world, turns: context.timer },
-    { addresses, ...credentialsOf(flags), ...(onPeer && { onPeer }) },
+    { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) },
   );
 }

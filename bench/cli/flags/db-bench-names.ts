@@ -91,12 +91,12 @@ const DEFAULT_VALUES: ReadonlyMap<string, RegExp> = new Map(
  */
 export function explainDbBenchFlags(
   command: Command,
-  refused: string,
+  rejected: string,
   args: readonly string[],
 ): string | undefined {
   const hasFlag = (flag: string) => command.options.some(({ long }) => long === flag);
   const replacements = new Map<string, string | null>();
-  const needless = new Set<string>();
+  const redundant = new Set<string>();
   for (const [i, arg] of args.entries()) {
     // db_bench parses flags with gflags, which accepts one or two dashes, and "-" for "_" in a
     // name.
@@ -104,23 +104,25 @@ export function explainDbBenchFlags(
     const name = typed.replaceAll("-", "_");
     const option = command.options.find(({ long }) => long === flag);
     const isCount = COUNT_FLAGS.some((each) => each === name) && isInteger(value ?? args[i + 1]);
-    const isOurs = option?.isBoolean() ? value === undefined : option !== undefined;
-    if (isOurs && !(isCount && option!.hidden)) continue;
-    const ours = DB_BENCH_FLAGS.get(name);
+    const isRingbenchFlag = option?.isBoolean() ? value === undefined : option !== undefined;
+    if (isRingbenchFlag && !(isCount && option!.hidden)) continue;
+    const replacement = DB_BENCH_FLAGS.get(name);
     const isUnlisted = typed.includes("_") && !hasFlag(`--${typed.replaceAll("_", "-")}`);
-    if (ours && hasFlag(ours.split(" ")[0]!)) {
-      if (DEFAULT_VALUES.get(name)?.test(value ?? args[i + 1] ?? "none")) needless.add(flag);
-      else replacements.set(flag, ours);
-    } else if (hasFlag("--benchmarks") && (ours !== undefined || isUnlisted)) {
+    if (replacement && hasFlag(replacement.split(" ")[0]!)) {
+      if (DEFAULT_VALUES.get(name)?.test(value ?? args[i + 1] ?? "none")) redundant.add(flag);
+      else replacements.set(flag, replacement);
+    } else if (hasFlag("--benchmarks") && (replacement !== undefined || isUnlisted)) {
       replacements.set(flag, null);
     }
   }
-  if (!replacements.has(refused) && !needless.has(refused)) return undefined;
-  const steps = [...replacements].flatMap(([flag, ours]) => {
-    return ours === null ? [] : [`replace ${flag} with ${ours}`];
+  if (!replacements.has(rejected) && !redundant.has(rejected)) return undefined;
+  const steps = [...replacements].flatMap(([flag, replacement]) => {
+    return replacement === null ? [] : [`replace ${flag} with ${replacement}`];
   });
-  const lacking = [...replacements].filter(([, ours]) => ours === null).map(([flag]) => flag);
-  if (lacking.length > 0) steps.push(`remove ${lacking.join(", ")} (no equivalent)`);
-  if (needless.size > 0) steps.push(`remove ${[...needless].join(", ")} (not needed here)`);
+  const unsupported = [...replacements]
+    .filter(([, replacement]) => replacement === null)
+    .map(([flag]) => flag);
+  if (unsupported.length > 0) steps.push(`remove ${unsupported.join(", ")} (no equivalent)`);
+  if (redundant.size > 0) steps.push(`remove ${[...redundant].join(", ")} (not needed here)`);
   return `to convert a db_bench command, ${steps.join("; ")}`;
 }

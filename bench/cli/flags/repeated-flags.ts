@@ -8,8 +8,8 @@
 //     sweep over, since scripts override them by appending, as in `$BASE --records 1000`.
 
 import { type Command, CommanderError, type Option } from "commander";
-import { quoted } from "../../../workloads/nearest.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
 
 /** A comma before a digit may be part of a number, as in `--need "ops > 10,000"`. */
 const SEPARATOR = /,(?!\d)/;
@@ -46,9 +46,9 @@ export class RepeatedFlags {
   /** Returns equivalent arguments in which only the flags with their own collector are repeated. */
   toArgs(): string[] {
     return [...this.#values].flatMap(([option, values]) => {
-      const flag = spell(option);
+      const flag = getFlagName(option);
       if (values.length === 0) return [flag];
-      if (collectsItself(option)) return values.flatMap((value) => [flag, value]);
+      if (hasOwnCollector(option)) return values.flatMap((value) => [flag, value]);
       return [flag, isSet(option) ? joinSet(option, values) : values.at(-1)!];
     });
   }
@@ -77,12 +77,12 @@ export function mergeRepeatedFlags(
   }
 }
 
-function collectsItself(option: Option): boolean {
+function hasOwnCollector(option: Option): boolean {
   return option.parseArg !== undefined || option.variadic;
 }
 
 function isSet(option: Option): boolean {
-  return option.flags.endsWith(",...>") && !collectsItself(option);
+  return option.flags.endsWith(",...>") && !hasOwnCollector(option);
 }
 
 function joinSet(option: Option, values: readonly string[]): string {
@@ -98,22 +98,22 @@ function joinSet(option: Option, values: readonly string[]): string {
 }
 
 function describeOverrides(option: Option, values: readonly string[]): string[] {
-  const flag = spell(option);
+  const flag = getFlagName(option);
   if (option.flags.endsWith("<name=value>")) {
     // The values are not printed, since environment variables may hold secrets.
     const byName = Map.groupBy(new Set(values), (pair) => pair.split("=")[0]!.trim());
     const names = [...byName].filter(([, pairs]) => pairs.length > 1).map(([name]) => name);
     return names.map((name) => `${flag} sets ${name} more than once; the last value is used`);
   }
-  if (collectsItself(option) || isSet(option)) return [];
+  if (hasOwnCollector(option) || isSet(option)) return [];
   const last = values.at(-1)!;
   const ignored = [...new Set(values)].filter((value) => value !== last);
   if (ignored.length === 0) return [];
-  const show = (value: string) => quoted(withoutPasswords(value));
+  const show = (value: string) => quoteInput(redactPasswords(value));
   const outcome = `the last value, ${show(last)}, replaces ${ignored.map(show).join(", ")}`;
   return [`${flag} is given more than once; ${outcome}`];
 }
 
-function spell(option: Option): string {
+function getFlagName(option: Option): string {
   return option.long ?? option.short!;
 }

@@ -2,8 +2,8 @@
 
 import type { Command } from "commander";
 import type { CliContext } from "../context.ts";
-import { verbOf } from "../program.ts";
-import { savedFlags } from "./given-flags.ts";
+import { getFullCommandName } from "../program.ts";
+import { collectFlagsToSave } from "./given-flags.ts";
 
 /**
  * Writes the command to a file that `run` can execute. Rejects with UsageError if the file exists
@@ -13,6 +13,6 @@ export async function saveCommand(context: CliContext, command: Command): Promis
   const { save: file } = command.opts<{ readonly save?: string }>();
   if (file === undefined) return;
   const { writeCommand } = await import("./saved-command.ts");
-  writeCommand(file, verbOf(command), savedFlags(command));
+  writeCommand(file, getFullCommandName(command), collectFlagsToSave(command));
   context.warn(`saved to ${file}`);
 }

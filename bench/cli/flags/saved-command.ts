@@ -8,35 +8,42 @@ import fs from "node:fs";
 import type { Command } from "commander";
 import { Document, visit } from "yaml";
 import { saveFile } from "../../../engines/storage/save-file.ts";
-import { mistakesAt } from "../../spec/experiment-file.ts";
-import { explain } from "../../spec/explain.ts";
+import { createExperimentError } from "../../spec/experiment-file.ts";
+import { explainIssues } from "../../spec/explain.ts";
 import type { FileSpec } from "../../spec/fields.ts";
-import { commandSchema, SAVED } from "../../spec/file.ts";
-import { Source } from "../../spec/yaml-source.ts";
+import { commandSchema, SAVED_COMMANDS } from "../../spec/file.ts";
+import { YamlSource } from "../../spec/yaml-source.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { asInHelp, flagsOf, type Given, isRepeatable } from "./given-flags.ts";
+import { type GivenFlags, isRepeatable, listGivenFlags, toCanonicalFlag } from "./given-flags.ts";
 
-type Verb = keyof typeof SAVED;
+type CommandName = keyof typeof SAVED_COMMANDS;
 
 export class SavedCommand {
   /** The command's name, such as `ycsb load`. */
-  readonly verb: Verb;
+  readonly commandName: CommandName;
   readonly #file: string;
-  readonly #source: Source;
-  readonly #given: Given;
-  readonly #over: Given;
+  readonly #source: YamlSource;
+  readonly #given: GivenFlags;
+  readonly #overrides: GivenFlags;
 
-  private constructor(file: string, source: Source, verb: Verb, over: Given) {
-    this.verb = verb;
+  private constructor(
+    file: string,
+    source: YamlSource,
+    commandName: CommandName,
+    overrides: GivenFlags,
+  ) {
+    this.commandName = commandName;
     this.#file = file;
     this.#source = source;
-    this.#over = over;
+    this.#overrides = overrides;
     const result = commandSchema.safeParse(source.data, { reportInput: true });
     if (!result.success) {
-      throw new UsageError(`${file}:${mistakesAt(source, explain(result.error.issues)).message}`);
+      throw new UsageError(
+        `${file}:${createExperimentError(source, explainIssues(result.error.issues)).message}`,
+      );
     }
-    this.#given = Object.entries(result.data[verb]!);
+    this.#given = Object.entries(result.data[commandName]!);
   }
 
   /**
@@ -45,66 +52,78 @@ export class SavedCommand {
    *
    * @param by the command that received the file; its own flags override those in the file
    */
-  static read(file: string, by?: Command): SavedCommand | undefined {
+  static read(file: string, invoker?: Command): SavedCommand | undefined {
     if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
-    let source: Source;
+    let source: YamlSource;
     try {
       // The failsafe schema reads all values as strings, so 010 is not octal and the engine name
       // null is not a null value.
-      source = new Source(readInput(file), "failsafe");
+      source = new YamlSource(readInput(file), "failsafe");
     } catch {
       return undefined;
     }
-    return SavedCommand.in(file, source, by === undefined ? [] : flagsOf(by));
+    return SavedCommand.fromSource(
+      file,
+      source,
+      invoker === undefined ? [] : listGivenFlags(invoker),
+    );
   }
 
-  /** Like `read`, for a file that is already parsed. `over` overrides the flags in the file. */
-  static in(file: string, source: Source, over: Given): SavedCommand | undefined {
+  /**
+   * Like `read`, for a file that is already parsed. `overrides` overrides the flags in the file.
+   */
+  static fromSource(
+    file: string,
+    source: YamlSource,
+    overrides: GivenFlags,
+  ): SavedCommand | undefined {
     const data = source.data as Readonly<Record<string, unknown>> | null;
     // `engines` with a list is not a saved command, but a misspelling of an experiment's `engine`
     // setting.
-    const verb = (Object.keys(SAVED) as Verb[]).find((name) => {
+    const commandName = (Object.keys(SAVED_COMMANDS) as CommandName[]).find((name) => {
       return data?.[name] instanceof Object && !Array.isArray(data[name]);
     });
-    return verb && new SavedCommand(file, source, verb, over);
+    return commandName && new SavedCommand(file, source, commandName, overrides);
   }
 
   /** Converts the saved flags and arguments to command-line arguments. */
-  wordsFor({ options, registeredArguments }: Command): string[] {
-    const optionOf = (name: string) => {
+  toArgs({ options, registeredArguments }: Command): string[] {
+    const findOption = (name: string) => {
       return options.find((each) => each.name() === name || each.attributeName() === name);
     };
-    const ours: Given = this.#given.map(([name, values]) => {
-      const option = optionOf(name);
-      return option === undefined ? [name, values] : asInHelp(option, values);
+    const fileFlags: GivenFlags = this.#given.map(([name, values]) => {
+      const option = findOption(name);
+      return option === undefined ? [name, values] : toCanonicalFlag(option, values);
     });
-    const behind: string[] = [];
+    const positionals: string[] = [];
     const flags = Object.entries({
-      ...Object.fromEntries(ours),
-      ...Object.fromEntries(this.#over),
+      ...Object.fromEntries(fileFlags),
+      ...Object.fromEntries(this.#overrides),
     });
-    const words = flags.flatMap(([name, values]) => {
+    const args = flags.flatMap(([name, values]) => {
       if (registeredArguments.some((argument) => argument.name() === name)) {
-        behind.push(...values);
+        positionals.push(...values);
         return [];
       }
-      const option = optionOf(name);
+      const option = findOption(name);
       const flag = option?.long ?? option?.short ?? `--${name}`;
       if (option?.isBoolean()) return values[0] === "false" ? [] : [flag];
       return (isRepeatable(option) ? values : [values.join(",")]).flatMap((value) => [flag, value]);
     });
-    return behind.length === 0 ? words : [...words, "--", ...behind];
+    return positionals.length === 0 ? args : [...args, "--", ...positionals];
   }
 
   /** Prefixes a message that mentions a flag with that flag's position in the file. */
   locate(message: string): string {
     const flags = [...message.matchAll(/(?<!\w)--?(\w[\w-]*)/g)].map(([, name]) => name);
-    const [named] = this.#given.find(([name]) => flags.includes(name)) ?? [];
-    if (named === undefined) {
-      const isOver = this.#over.some(([name]) => flags.includes(name));
-      return isOver ? `${this.#file} is a saved ${this.verb} command: ${message}` : message;
+    const [mentioned] = this.#given.find(([name]) => flags.includes(name)) ?? [];
+    if (mentioned === undefined) {
+      const isOverride = this.#overrides.some(([name]) => flags.includes(name));
+      return isOverride
+        ? `${this.#file} is a saved ${this.commandName} command: ${message}`
+        : message;
     }
-    const { line, column } = this.#source.positionOf([this.verb], named);
+    const { line, column } = this.#source.findPosition([this.commandName], mentioned);
     return `${this.#file}:${line}:${column}: ${message}`;
   }
 }
@@ -115,13 +134,19 @@ export class SavedCommand {
  *
  * @param comment written at the top of the file, one sentence per line
  */
-export function writeCommand(file: string, verb: string, flags: FileSpec, comment = ""): void {
-  if (fs.existsSync(file) && SavedCommand.read(file)?.verb !== verb) {
+export function writeCommand(
+  file: string,
+  commandName: string,
+  flags: FileSpec,
+  comment = "",
+): void {
+  if (fs.existsSync(file) && SavedCommand.read(file)?.commandName !== commandName) {
     throw new UsageError(
-      `--save ${file}: the file exists, and is not a saved ${verb} command: choose another file`,
+      `--save ${file}: the file exists, and is not a saved ` +
+        `${commandName} command: choose another file`,
     );
   }
-  const document = new Document({ [verb]: flags }, { schema: "failsafe" });
+  const document = new Document({ [commandName]: flags }, { schema: "failsafe" });
   document.commentBefore = comment && ` ${comment.replaceAll(". ", ".\n ")}`;
   visit(document, {
     Seq(_key, node) {

@@ -1,7 +1,7 @@
 // Turns the fields of a spec into flags, and the given flags back into a spec.
 
 import { type Command, Option } from "commander";
-import { type Field, type Spec, specName } from "../../spec/fields.ts";
+import { type Field, getSpecName, type Spec } from "../../spec/fields.ts";
 
 export const DRY_RUN = ["--dry-run", "print the plan and an estimate of its duration"] as const;
 export const KEEP = [
@@ -30,7 +30,7 @@ export function addFields(command: Command, fields: readonly Field[]): Command {
  * which determines the order of the factors in a sweep.
  */
 export function readSpec(command: Command, fields: readonly Field[]): Spec {
-  const names = fields.map(specName);
+  const names = fields.map(getSpecName);
   const given = Object.keys(command.opts()).filter((name) => {
     return names.includes(name) && command.getOptionValueSource(name) === "cli";
   });

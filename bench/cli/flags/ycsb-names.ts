@@ -4,7 +4,7 @@
 // takes `COMMAND BINDING [FLAGS]`, and passes the binding's class to the Java client as `-db`.
 
 import { engineNames } from "../../../engines/registry.ts";
-import { quoted } from "../../../workloads/nearest.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
 import { PRESETS } from "../../../workloads/ycsb/presets.ts";
 
 interface Binding {
@@ -35,42 +35,42 @@ const ANY_STORE = "--store ADDRESS for a database, or --engine NAME for an embed
 export function explainBinding(given: string): string {
   if (PRESETS.some(({ name }) => name === given))
     return `to select a workload, use --preset ${given}`;
-  const own = engineNames().includes(given) ? `--engine ${given} --dir DIR` : undefined;
-  const flags = BINDINGS.find(({ name }) => name.test(given))?.flags ?? own;
+  const engineFlags = engineNames().includes(given) ? `--engine ${given} --dir DIR` : undefined;
+  const flags = BINDINGS.find(({ name }) => name.test(given))?.flags ?? engineFlags;
   if (flags !== undefined) return `ringbench uses flags instead of YCSB's bindings: use ${flags}`;
-  const what = `ringbench has no equivalent of the YCSB binding ${quoted(given)}`;
-  return `${what}: use ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
+  const problem = `ringbench has no equivalent of the YCSB binding ${quoteInput(given)}`;
+  return `${problem}: use ${ANY_STORE}, or write an adapter (docs/own-store.md)`;
 }
 
 /** Properties of the Cassandra and JDBC bindings that do not begin with the binding's name. */
-const CONNECTION = /^(?:hosts|port|db\.(?:driver|url|user|passwd))$/;
+const CONNECTION_PROPERTY = /^(?:hosts|port|db\.(?:driver|url|user|passwd))$/;
 
 /** Returns advice for a property that configures a binding, and undefined for any other. */
 export function explainBindingProperty(property: string): string | undefined {
   const [, prefix = ""] = /^(\w+)\./.exec(property) ?? [];
   const known = BINDINGS.find(({ name }) => name.test(prefix))?.flags;
-  const flags = known ?? (CONNECTION.test(property) ? "--store ADDRESS" : undefined);
+  const flags = known ?? (CONNECTION_PROPERTY.test(property) ? "--store ADDRESS" : undefined);
   if (flags === undefined) return undefined;
   if (property.endsWith("consistencylevel")) {
-    return `property ${quoted(property)} is not supported: use --read-level or --write-level`;
+    return `property ${quoteInput(property)} is not supported: use --read-level or --write-level`;
   }
   // The text is the same for all properties of a binding, so that it can be printed once.
-  const which = known === undefined ? "hosts, port and db.*" : `${prefix}.*`;
-  return `the properties ${which} configure a YCSB binding: remove them, and use ${flags}`;
+  const properties = known === undefined ? "hosts, port and db.*" : `${prefix}.*`;
+  return `the properties ${properties} configure a YCSB binding: remove them, and use ${flags}`;
 }
 
-const NO_JAVA = "it configures YCSB's Java process, and has no equivalent: remove it";
-const PHASES = "YCSB's phases are `ringbench ycsb load` and `ringbench ycsb run`";
+const JAVA_FLAG_ADVICE = "it configures YCSB's Java process, and has no equivalent: remove it";
+const PHASES_ADVICE = "YCSB's phases are `ringbench ycsb load` and `ringbench ycsb run`";
 
 /** These flags, named without dashes, do not exist in `ringbench ycsb`. */
 const FLAGS_IN_YCSB: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    cp: NO_JAVA,
-    "jvm-args": NO_JAVA,
-    load: PHASES,
-    run: PHASES,
-    t: PHASES,
-    db: PHASES,
+    cp: JAVA_FLAG_ADVICE,
+    "jvm-args": JAVA_FLAG_ADVICE,
+    load: PHASES_ADVICE,
+    run: PHASES_ADVICE,
+    t: PHASES_ADVICE,
+    db: PHASES_ADVICE,
     records: "use -p recordcount=N",
     recordcount: "use -p recordcount=N",
     operations: "use -p operationcount=N",
@@ -104,16 +104,17 @@ export function explainYcsbFlag(
 ): string | undefined {
   const name = flag.replace(/^--?/, "");
   if (commandName.startsWith("ycsb")) return FLAGS_IN_YCSB.get(name);
-  const ours = FLAGS_ELSEWHERE.get(name);
-  if (ours !== undefined && known.includes(ours)) return `use ${ours} instead of YCSB's ${name}`;
+  const replacement = FLAGS_ELSEWHERE.get(name);
+  if (replacement !== undefined && known.includes(replacement))
+    return `use ${replacement} instead of YCSB's ${name}`;
   const isMeasuring = ["ringbench", "engines", "run"].includes(commandName);
   if (!isMeasuring || !["-P", "-p", "-s", "-load"].includes(flag)) return undefined;
-  return `it is a YCSB flag, and ${PHASES}`;
+  return `it is a YCSB flag, and ${PHASES_ADVICE}`;
 }
 
 /** Returns advice for an unknown subcommand that comes from YCSB, and undefined for any other. */
 export function explainYcsbCommand(commandName: string, given: string): string | undefined {
-  if (commandName === "ringbench" && given === "load") return PHASES;
+  if (commandName === "ringbench" && given === "load") return PHASES_ADVICE;
   if (commandName !== "ycsb" || given !== "shell") return undefined;
   return "YCSB's shell has no equivalent; for a cluster, use `ringbench get`, `put` and `scan`";
 }

@@ -3,53 +3,53 @@
 import {
   describeAgreement,
   formatPairCells,
-  PAIR_HEAD,
+  PAIR_COLUMNS,
 } from "../../../reports/analysis/agreement.ts";
-import { countedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
+import { listCountedVerdicts } from "../../../reports/analysis/claim-verdicts.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { CLAIM_HEAD, claimRows, claimsSummary } from "../../../reports/text/claim-text.ts";
+import { buildClaimRows, CLAIM_HEAD, summariseClaims } from "../../../reports/text/claim-text.ts";
 import { alignCells } from "../../../reports/text/format.ts";
-import { oneLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import { Exit } from "../../system/usage.ts";
 import type { CliContext } from "../context.ts";
 
-export function claimsExit({ claims = [] }: Result): Exit {
-  const verdicts = countedVerdicts(claims);
+export function computeClaimsExitCode({ claims = [] }: Result): Exit {
+  const verdicts = listCountedVerdicts(claims);
   if (verdicts.includes("fails")) return Exit.bad;
-  return verdicts.includes("undecided") ? Exit.cannotTell : Exit.ok;
+  return verdicts.includes("undecided") ? Exit.inconclusive : Exit.ok;
 }
 
 /**
  * Returns the lines that compare a rerun with the original result, if any, followed by the claims.
  */
-export function claimsTable(result: Result): string[] {
+export function formatClaimsTable(result: Result): string[] {
   return [...formatAgreement(result), ...formatClaims(result)];
 }
 
 function formatAgreement({ agreement }: Result): string[] {
   if (agreement === undefined) return [];
   const rows = agreement.pairs.map(formatPairCells);
-  const table = rows.length === 0 ? [] : [...alignCells([PAIR_HEAD, ...rows]), ""];
-  return [...table, ...describeAgreement(agreement), ""].map(oneLine);
+  const table = rows.length === 0 ? [] : [...alignCells([PAIR_COLUMNS, ...rows]), ""];
+  return [...table, ...describeAgreement(agreement), ""].map(toSingleLine);
 }
 
 function formatClaims({ claims = [] }: Result): string[] {
   if (claims.length === 0) return [];
-  const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(claimRows)]).map(oneLine);
-  return [...rows, "", claimsSummary(claims), ""];
+  const rows = alignCells([CLAIM_HEAD, ...claims.flatMap(buildClaimRows)]).map(toSingleLine);
+  return [...rows, "", summariseClaims(claims), ""];
 }
 
 /** Prints the claims, unless the output is JSON, and returns the exit code for their verdicts. */
-export function sayClaims(
+export function reportClaims(
   context: CliContext,
   result: Result,
-  isDocument: boolean | undefined,
+  isJson: boolean | undefined,
 ): Exit {
-  if (isDocument !== true)
+  if (isJson !== true)
     context.out(
-      claimsTable(result)
+      formatClaimsTable(result)
         .map((line) => `${line}\n`)
         .join(""),
     );
-  return claimsExit(result);
+  return computeClaimsExitCode(result);
 }

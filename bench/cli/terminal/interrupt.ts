@@ -3,13 +3,13 @@
 //
 // One interrupt may arrive as several signals: `timeout` signals its child and then the whole
 // group, a terminal signals the group, and npm forwards what it receives. Signals within
-// SAME_WISH_NS after the first therefore do not count as a second interrupt.
+// DEBOUNCE_NS after the first therefore do not count as a second interrupt.
 
 import type { EventEmitter } from "node:events";
 import type { Clock } from "../../../engines/storage/machine.ts";
 import { Exit } from "../../system/usage.ts";
 
-const SAME_WISH_NS = 1e9;
+const DEBOUNCE_NS = 1e9;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 export interface InterruptOptions {
@@ -59,10 +59,10 @@ export class Interrupt {
     const nowNs = this.#options.clock.now();
     if (!this.#controller.signal.aborted) {
       this.#firstNs = nowNs;
-      const how = "press Ctrl-C again, after at least a second, to exit immediately";
-      this.#options.warn(`interrupted: finishing the current step; ${how}`);
+      const advice = "press Ctrl-C again, after at least a second, to exit immediately";
+      this.#options.warn(`interrupted: finishing the current step; ${advice}`);
       this.#controller.abort();
-    } else if (nowNs - this.#firstNs >= SAME_WISH_NS) {
+    } else if (nowNs - this.#firstNs >= DEBOUNCE_NS) {
       // The "exit" handlers remove the data folders.
       (this.#options.exit ?? process.exit)(Exit.interrupted);
     }

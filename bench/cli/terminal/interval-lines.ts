@@ -10,7 +10,7 @@ import type { ProgressDisplay } from "./progress-display.ts";
 const SLACK_NS = 5e7;
 
 /** The counters of a phase when its last line was printed. */
-interface Printed {
+interface PhaseSnapshot {
   readonly label: string;
   readonly finished: number;
   readonly succeeded: number;
@@ -20,7 +20,7 @@ interface Printed {
 export class IntervalLines {
   readonly #intervalNs: number;
   /** The measured phases in progress. */
-  readonly #phases = new Map<number, Printed>();
+  readonly #phases = new Map<number, PhaseSnapshot>();
 
   constructor(intervalSeconds: number) {
     this.#intervalNs = intervalSeconds * 1e9;

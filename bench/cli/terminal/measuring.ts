@@ -7,10 +7,10 @@ import type { Method, Session } from "../../run/benchmark.ts";
 import type { BenchContext } from "../../run/context.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import { describeFailedRows } from "../../run/failed-rows.ts";
-import { failureOf } from "../../run/failure.ts";
+import { toFailure } from "../../run/failure.ts";
 import type { Outcome } from "../../run/lifecycle.ts";
 import { Exit } from "../../system/usage.ts";
-import { commandWithoutPasswords, jsonWithoutPasswords } from "../../system/without-passwords.ts";
+import { redactCommand, toRedactedJson } from "../../system/without-passwords.ts";
 import type { CliContext } from "../context.ts";
 import { saveCommand } from "../flags/save-command.ts";
 import { Interrupt } from "./interrupt.ts";
@@ -47,7 +47,7 @@ export interface MeasuringCommand<Details> extends DisplayOptions {
 }
 
 /** Thrown to end a command that has restarted itself; carries the exit code of the new process. */
-class Restarted extends Error {
+class RestartedError extends Error {
   readonly exit: Exit;
 
   constructor(exit: Exit) {
@@ -83,10 +83,10 @@ export async function runMeasuringCommand<Details>(
       measuring.onEvent?.(event, display);
     },
     allowMemoryLimits: async () => {
-      const { allowLimits } = await import("../memory-limits.ts");
+      const { enableMemoryLimits } = await import("../memory-limits.ts");
       // A restarted process handles interrupts itself.
-      const exit = await interrupt.suspend(allowLimits);
-      if (exit !== undefined) throw new Restarted(exit);
+      const exit = await interrupt.suspend(enableMemoryLimits);
+      if (exit !== undefined) throw new RestartedError(exit);
     },
   };
   const method: Method<Details> = async (session) => {
@@ -100,7 +100,7 @@ export async function runMeasuringCommand<Details>(
     const { planBenchmark, runBenchmark } = await import("../../run/lifecycle.ts");
     if (dryRun) {
       await planBenchmark(method, benchContext, async (plan, describe) => {
-        if (json) return terminal.out(`${jsonWithoutPasswords(plan)}\n`);
+        if (json) return terminal.out(`${toRedactedJson(plan)}\n`);
         const { summary, details } = await describe();
         terminal.out([...summary, ...details, ""].join("\n"));
       });
@@ -110,7 +110,7 @@ export async function runMeasuringCommand<Details>(
     display.clear();
     return await conclude(context, measuring, outcome, json === true);
   } catch (error) {
-    if (error instanceof Restarted) return error.exit;
+    if (error instanceof RestartedError) return error.exit;
     throw error;
   } finally {
     display.clear();
@@ -132,7 +132,7 @@ async function conclude<Details>(
   }
   const exit = reportFailure(context, outcome, measuring.allowsFailedRows === true) ?? verdict;
   if (canResume) {
-    const args = commandWithoutPasswords(measuring.resumeArgs ?? context.argv);
+    const args = redactCommand(measuring.resumeArgs ?? context.argv);
     context.warn(`to resume, run: ${context.program} ${formatCommand(args)}`);
   }
   return exit;
@@ -147,7 +147,7 @@ function reportFailure(
   allowsFailedRows: boolean,
 ): Exit | undefined {
   // The root cause is printed last, where the user looks first.
-  for (const failure of failures.toReversed()) warn(failureOf(failure).line);
+  for (const failure of failures.toReversed()) warn(toFailure(failure).line);
   if (failures.length > 0) return Exit.failed;
   if (isInterrupted) {
     const isEmpty = result.rows.length === 0;

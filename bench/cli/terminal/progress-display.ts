@@ -5,7 +5,7 @@
 // The terminal's modes are never changed (hidden cursor, alternate screen), so it stays usable
 // however the process ends.
 
-import { figuresText } from "../../../reports/analysis/computed.ts";
+import { formatComputedValues } from "../../../reports/analysis/computed.ts";
 import { isAllFailed } from "../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import {
@@ -18,8 +18,8 @@ import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
 import type { BenchEvent } from "../../run/events.ts";
 import { RemainingTime } from "../../run/remaining-time.ts";
-import { type CliContext, terminalLine } from "../context.ts";
-import { watchLine, watchLines } from "./watch-lines.ts";
+import { type CliContext, sanitizeTerminalLine } from "../context.ts";
+import { formatWatchLine, formatWatchLines } from "./watch-lines.ts";
 
 /** Candidate widths of the bar; the first that fits is used. */
 const BAR_CELLS = [24, 12];
@@ -28,14 +28,14 @@ const BAR_CELLS = [24, 12];
  */
 const LABEL_LENGTH_MIN = 24;
 /** Minimum time between two progress lines in plain output. */
-const PLAIN_EVERY_NS = 10e9;
+const PLAIN_INTERVAL_NS = 10e9;
 /** With concurrent phases, the bar stays on one phase for at least this long. */
 const SWITCH_AFTER_NS = 1e9;
 /**
  * Plain output prints a revised estimate only if it has changed by at least this fraction of the
  * remaining time, and by at least CORRECTION_MS_MIN.
  */
-const CORRECTION_SHARE = 0.3;
+const CORRECTION_FRACTION = 0.3;
 const CORRECTION_MS_MIN = 10_000;
 const CLEAR_LINE = "\r\x1b[K";
 const CLEAR_DOWN = "\r\x1b[J";
@@ -55,7 +55,7 @@ type Terminal = Pick<CliContext, "stderr" | "clock" | "colour" | "warn">;
 interface Line {
   readonly label: string;
   /** The completed fraction, 0 to 1; without it, there is no bar. */
-  readonly share?: number | undefined;
+  readonly fraction?: number | undefined;
   readonly details?: string;
 }
 
@@ -77,7 +77,7 @@ export class ProgressDisplay {
   #printedNs: number;
   /** Whether an engine's output ended without a newline, leaving the cursor mid-line. */
   #isLineOpen = false;
-  #status: { readonly estimator: RemainingTime; share: number } | undefined;
+  #status: { readonly estimator: RemainingTime; fraction: number } | undefined;
 
   constructor(terminal: Terminal, options: DisplayOptions = {}) {
     this.#terminal = terminal;
@@ -103,8 +103,8 @@ export class ProgressDisplay {
     const label = this.#labels.get(this.#shown.phase);
     if (label === undefined || !this.#options.isWatching) return;
     const { progress } = state;
-    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...watchLines(state)]);
-    else this.printLine(`${label}: ${formatDone(progress)}, ${watchLine(state)}`);
+    if (this.#hasBar) this.#draw([this.#formatBar(label, progress), ...formatWatchLines(state)]);
+    else this.printLine(`${label}: ${formatDone(progress)}, ${formatWatchLine(state)}`);
   };
 
   /**
@@ -114,13 +114,13 @@ export class ProgressDisplay {
    * @param fraction the completed fraction, 0 to 1, which adds a bar and an estimate. A smaller
    *        value than the previous one resets the estimate.
    */
-  showStatus(text: string, share?: number): void {
-    this.#show(text, share, this.#terminal.clock.now() - this.#printedNs >= PLAIN_EVERY_NS);
+  showStatus(text: string, fraction?: number): void {
+    this.#show(text, fraction, this.#terminal.clock.now() - this.#printedNs >= PLAIN_INTERVAL_NS);
   }
 
   /** Shows a status that plain output never omits. */
-  showStep(text: string, share?: number): void {
-    this.#show(text, share, true);
+  showStep(text: string, fraction?: number): void {
+    this.#show(text, fraction, true);
   }
 
   /** Prints a warning above the progress. */
@@ -136,7 +136,7 @@ export class ProgressDisplay {
   }
 
   printLine(text: string): void {
-    this.print(() => this.#terminal.stderr.write(`${terminalLine(text)}\n`));
+    this.print(() => this.#terminal.stderr.write(`${sanitizeTerminalLine(text)}\n`));
   }
 
   clear(): void {
@@ -161,11 +161,11 @@ export class ProgressDisplay {
     this.#isLineOpen = false;
   }
 
-  #show(text: string, share: number | undefined, isPlainDue: boolean): void {
+  #show(text: string, fraction: number | undefined, isPlainDue: boolean): void {
     if (this.#options.isQuiet) return;
-    this.#estimateFromShare(share);
+    this.#estimateFromFraction(fraction);
     if (this.#hasBar) {
-      const line = this.#fit({ label: terminalLine(text), share });
+      const line = this.#fit({ label: sanitizeTerminalLine(text), fraction });
       if (line !== this.#drawn[0]) this.#draw([line]);
     } else if (isPlainDue) {
       this.#printedNs = this.#terminal.clock.now();
@@ -173,28 +173,28 @@ export class ProgressDisplay {
     }
   }
 
-  #estimateFromShare(share: number | undefined): void {
-    const isInProgress = share !== undefined && share < 1;
-    if (!isInProgress || share < (this.#status?.share ?? 0)) {
+  #estimateFromFraction(fraction: number | undefined): void {
+    const isInProgress = fraction !== undefined && fraction < 1;
+    if (!isInProgress || fraction < (this.#status?.fraction ?? 0)) {
       this.#status = undefined;
       this.#remainingMs = undefined;
     }
     if (!isInProgress) return;
     this.#status ??= {
-      share,
+      fraction,
       estimator: new RemainingTime(this.#terminal.clock, (event) => {
         this.#remainingMs = event.remainingMs;
       }),
     };
-    this.#status.share = share;
-    this.#status.estimator.updateShare(share);
+    this.#status.fraction = fraction;
+    this.#status.estimator.updateFraction(fraction);
   }
 
   #start(phase: number, name: string, isMeasured: boolean): void {
     if (isMeasured) this.#startedRuns++;
     const runs = this.#runs ?? 0;
     const count = isMeasured && this.#startedRuns <= runs ? `[${this.#startedRuns}/${runs}] ` : "";
-    const label = terminalLine(`${count}${name}`);
+    const label = sanitizeTerminalLine(`${count}${name}`);
     this.#labels.set(phase, label);
     this.#printedNs = this.#terminal.clock.now();
     this.#shown = { phase, sinceNs: this.#printedNs };
@@ -214,7 +214,7 @@ export class ProgressDisplay {
     if (this.#hasBar) {
       // With metrics below it, the bar is redrawn once a second together with them.
       if (this.#drawn.length <= 1) this.#draw([this.#formatBar(label, progress)]);
-    } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_EVERY_NS) {
+    } else if (!this.#options.isWatching && nowNs - this.#printedNs >= PLAIN_INTERVAL_NS) {
       this.#printedNs = nowNs;
       const state = `${formatDone(progress)}, ${formatSpeed(progress)}`;
       this.printLine(`${label}: ${state}${this.#formatRemaining()}`);
@@ -245,15 +245,15 @@ export class ProgressDisplay {
   #printCorrection(): void {
     const remainingMs = this.#remainingMs ?? 0;
     const changeMs = Math.abs((this.#endMs ?? 0) - (this.#announcedEndMs ?? 0));
-    const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_SHARE * remainingMs);
+    const toleranceMs = Math.max(CORRECTION_MS_MIN, CORRECTION_FRACTION * remainingMs);
     if (changeMs < toleranceMs || remainingMs < CORRECTION_MS_MIN) return;
     this.#announcedEndMs = this.#endMs;
     this.printLine(`about ${formatRoughly(remainingMs)} left`);
   }
 
   #summarize(row: Row): string {
-    if (row.figures !== undefined) return terminalLine(figuresText(row));
-    if (row.invalid) return this.#red(terminalLine(row.failure!));
+    if (row.figures !== undefined) return sanitizeTerminalLine(formatComputedValues(row));
+    if (row.invalid) return this.#red(sanitizeTerminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
     const latency =
       row.latencyNs === undefined ? "" : `, p99 ${formatNanoseconds(row.latencyNs.p99)}`;
@@ -266,7 +266,9 @@ export class ProgressDisplay {
     const { stderr } = this.#terminal;
     // Lines that have scrolled away cannot be overwritten.
     const height = Math.max(1, (stderr.rows || 24) - 1);
-    const cut = lines.slice(0, height).map((line) => terminalLine(line).slice(0, this.#width));
+    const cut = lines
+      .slice(0, height)
+      .map((line) => sanitizeTerminalLine(line).slice(0, this.#width));
     this.#closeLine();
     stderr.write(this.#eraseSequence() + (cut.length === 1 ? cut[0]! : `${cut.join("\n")}\n`));
     this.#drawn = cut;
@@ -285,16 +287,17 @@ export class ProgressDisplay {
   #formatBar(label: string, progress: Progress): string {
     const { finished, total } = progress;
     const speed = formatSpeed(progress);
-    if (total > 0) return this.#fit({ label, share: finished / total, details: speed });
+    if (total > 0) return this.#fit({ label, fraction: finished / total, details: speed });
     return this.#fit({ label, details: `${formatCount(finished)} ${speed}` });
   }
 
   /** Shortens the bar, the label and the details, in this order, but never the estimate. */
-  #fit({ label, share, details }: Line): string {
-    const done = share === undefined ? "" : ` ${formatShare(share)}`;
+  #fit({ label, fraction, details }: Line): string {
+    const done = fraction === undefined ? "" : ` ${formatPercentDone(fraction)}`;
     const short = `${done}${this.#formatRemaining()}`;
     const long = details === undefined ? short : `${done} ${details}${this.#formatRemaining()}`;
-    const bars = share === undefined ? [] : BAR_CELLS.map((cells) => formatCells(share, cells));
+    const bars =
+      fraction === undefined ? [] : BAR_CELLS.map((cells) => formatBarCells(fraction, cells));
     const withBar = bars.map((bar) => `${label} ${bar}${long}`);
     const fitting = withBar.find((line) => line.length <= this.#width);
     if (fitting !== undefined) return fitting;
@@ -326,12 +329,12 @@ function shorten(label: string, length: number): string {
   return `${label.slice(0, kept - tail)}...${label.slice(label.length - tail)}`;
 }
 
-function formatCells(share: number, cells: number): string {
-  return `[${"#".repeat(Math.round(cells * Math.min(1, share))).padEnd(cells, ".")}]`;
+function formatBarCells(fraction: number, cells: number): string {
+  return `[${"#".repeat(Math.round(cells * Math.min(1, fraction))).padEnd(cells, ".")}]`;
 }
 
-function formatShare(share: number): string {
-  return `${Math.floor(100 * Math.min(1, share))} %`;
+function formatPercentDone(fraction: number): string {
+  return `${Math.floor(100 * Math.min(1, fraction))} %`;
 }
 
 function formatSpeed({ opsPerSec, more }: Progress): string {
@@ -339,5 +342,5 @@ function formatSpeed({ opsPerSec, more }: Progress): string {
 }
 
 function formatDone({ finished, total }: Progress): string {
-  return total > 0 ? formatShare(finished / total) : `${formatCount(finished)} ops`;
+  return total > 0 ? formatPercentDone(finished / total) : `${formatCount(finished)} ops`;
 }

@@ -13,87 +13,87 @@ import {
   formatRate,
 } from "../../../reports/text/format.ts";
 import type { LiveState } from "../../measure/watch.ts";
-import { sumOfParts } from "../../measure/watch-series.ts";
+import { sumCategories } from "../../measure/watch-series.ts";
 
-const NAME_CELLS = 15;
+const NAME_WIDTH = 15;
 /** The age of the engine's statistics is shown once it reaches this many milliseconds. */
-const AGE_MS_SHOWN = 2000;
+const SHOWN_AGE_MIN_MS = 2000;
 const LEVELS_MAX = 8;
-const PARTS_MAX = 5;
-const WORK_MAX = 3;
+const MEMORY_PARTS_MAX = 5;
+const BACKGROUND_JOBS_MAX = 3;
 
 /** Formats the lines shown below the progress bar. */
-export function watchLines(state: LiveState): string[] {
+export function formatWatchLines(state: LiveState): string[] {
   const { stats } = state;
   const lines: [name: string, text: string][] = [
-    ["throughput", joined([rates(state), latency(state)], "; ")],
-    ["engine", age(state)],
-    ["memory", memory(stats)],
-    ["disk", disk(stats)],
-    ["amplification", amplification(stats)],
-    ["cache, filters", joined([cache(state), filters(stats)], "; ")],
-    ["stalls", stalls(stats)],
-    ["levels", levels(stats)],
-    ["background", joined([work(state), ended(state)], "; ")],
+    ["throughput", joinNonEmpty([formatRates(state), formatLatency(state)], "; ")],
+    ["engine", formatStatsAge(state)],
+    ["memory", formatMemory(stats)],
+    ["disk", formatDisk(stats)],
+    ["amplification", formatAmplification(stats)],
+    ["cache, filters", joinNonEmpty([formatCacheHits(state), formatFilters(stats)], "; ")],
+    ["stalls", formatStalls(stats)],
+    ["levels", formatLevels(stats)],
+    ["background", joinNonEmpty([formatBackgroundWork(state), formatCompletedWork(state)], "; ")],
   ];
   return lines
     .filter(([, text]) => text !== "")
-    .map(([name, text]) => `  ${name.padEnd(NAME_CELLS)}${text}`);
+    .map(([name, text]) => `  ${name.padEnd(NAME_WIDTH)}${text}`);
 }
 
 /** Formats the same metrics on one line, limited to those that change every second. */
-export function watchLine(state: LiveState): string {
+export function formatWatchLine(state: LiveState): string {
   const { stats } = state;
   const { memoryBytes, diskBytes, writeAmplification, compactionDebtBytes } = stats;
-  const each = [
-    rates(state),
-    latency(state),
-    age(state),
-    memoryBytes === undefined ? "" : `memory ${formatBytes(sumOfParts(memoryBytes))}`,
+  const fields = [
+    formatRates(state),
+    formatLatency(state),
+    formatStatsAge(state),
+    memoryBytes === undefined ? "" : `memory ${formatBytes(sumCategories(memoryBytes))}`,
     diskBytes === undefined ? "" : `disk ${formatBytes(diskBytes)}`,
     writeAmplification === undefined ? "" : `write ampl. ${formatDigits(writeAmplification)}`,
     compactionDebtBytes === undefined ? "" : `compaction debt ${formatBytes(compactionDebtBytes)}`,
-    cache(state),
-    stats.stalls === undefined ? "" : `stalls ${stalls(stats)}`,
-    work(state),
+    formatCacheHits(state),
+    stats.stalls === undefined ? "" : `stalls ${formatStalls(stats)}`,
+    formatBackgroundWork(state),
   ];
-  return joined(each, ", ");
+  return joinNonEmpty(fields, ", ");
 }
 
-function joined(texts: readonly string[], separator: string): string {
+function joinNonEmpty(texts: readonly string[], separator: string): string {
   return texts.filter((text) => text !== "").join(separator);
 }
 
-function rates({ progress, meanOpsPerSec }: LiveState): string {
+function formatRates({ progress, meanOpsPerSec }: LiveState): string {
   return `${formatRate(progress.opsPerSec)} ops/s now, ${formatRate(meanOpsPerSec)} mean`;
 }
 
-function latency({ p99Ns }: LiveState): string {
+function formatLatency({ p99Ns }: LiveState): string {
   return p99Ns === undefined ? "" : `p99 now ${formatNanoseconds(p99Ns)}`;
 }
 
 /** Formats the age of the engine's statistics; the harness's own metrics are always current. */
-function age({ statsAgeMs }: LiveState): string {
-  return statsAgeMs < AGE_MS_SHOWN ? "" : `statistics ${formatDuration(statsAgeMs)} old`;
+function formatStatsAge({ statsAgeMs }: LiveState): string {
+  return statsAgeMs < SHOWN_AGE_MIN_MS ? "" : `statistics ${formatDuration(statsAgeMs)} old`;
 }
 
-function memory({ memoryBytes }: EngineStats): string {
+function formatMemory({ memoryBytes }: EngineStats): string {
   if (memoryBytes === undefined) return "";
   const parts = Object.entries(memoryBytes)
     .filter(([, bytes]) => bytes > 0)
     .sort((a, b) => b[1] - a[1])
-    .slice(0, PARTS_MAX)
+    .slice(0, MEMORY_PARTS_MAX)
     .map(([name, bytes]) => `${name} ${formatBytes(bytes)}`);
   const list = parts.length === 0 ? "" : `: ${parts.join(", ")}`;
-  return formatBytes(sumOfParts(memoryBytes)) + list;
+  return formatBytes(sumCategories(memoryBytes)) + list;
 }
 
-function disk({ diskBytes, files, deadBytes, compactionDebtBytes }: EngineStats): string {
+function formatDisk({ diskBytes, files, deadBytes, compactionDebtBytes }: EngineStats): string {
   const size = diskBytes === undefined ? "" : formatBytes(diskBytes);
   const inFiles = files === undefined ? "" : `${formatCount(files)} files`;
-  return joined(
+  return joinNonEmpty(
     [
-      joined([size, inFiles], " in "),
+      joinNonEmpty([size, inFiles], " in "),
       deadBytes === undefined ? "" : `dead ${formatBytes(deadBytes)}`,
       compactionDebtBytes === undefined
         ? ""
@@ -103,41 +103,41 @@ function disk({ diskBytes, files, deadBytes, compactionDebtBytes }: EngineStats)
   );
 }
 
-function amplification(stats: EngineStats): string {
+function formatAmplification(stats: EngineStats): string {
   const { writeAmplification: write, readAmplification: read, spaceAmplification: space } = stats;
-  const each = Object.entries({ write, read, space });
-  return each
+  const entries = Object.entries({ write, read, space });
+  return entries
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name} ${formatDigits(value!)}`)
     .join(", ");
 }
 
-function cache({ stats, previousStats }: LiveState): string {
-  const now = hitShare(stats, previousStats);
+function formatCacheHits({ stats, previousStats }: LiveState): string {
+  const now = computeHitRate(stats, previousStats);
   return now === undefined ? "" : `${formatDigits(100 * now)} % cache hits now`;
 }
 
 /** Hits / lookups since `before`; undefined without lookups, or when they are not counted. */
-function hitShare(stats: EngineStats, before: EngineStats | undefined): number | undefined {
+function computeHitRate(stats: EngineStats, before: EngineStats | undefined): number | undefined {
   if (stats.cacheHits === undefined || stats.cacheMisses === undefined) return undefined;
   const hits = stats.cacheHits - (before?.cacheHits ?? 0);
   const misses = stats.cacheMisses - (before?.cacheMisses ?? 0);
   return hits + misses > 0 ? hits / (hits + misses) : undefined;
 }
 
-function filters({ filterChecks, filterFalsePositives }: EngineStats): string {
+function formatFilters({ filterChecks, filterFalsePositives }: EngineStats): string {
   if (filterFalsePositives === undefined || !filterChecks) return "";
-  const share = formatDigits((100 * filterFalsePositives) / filterChecks);
-  return `${share} % filter false positives`;
+  const percent = formatDigits((100 * filterFalsePositives) / filterChecks);
+  return `${percent} % filter false positives`;
 }
 
-function stalls({ stalls: count, stallNs }: EngineStats): string {
+function formatStalls({ stalls: count, stallNs }: EngineStats): string {
   if (count === undefined) return "";
   const time = stallNs === undefined || count === 0 ? "" : ` (${formatDuration(stallNs / 1e6)})`;
   return formatCount(count) + time;
 }
 
-function levels({ levels: list }: EngineStats): string {
+function formatLevels({ levels: list }: EngineStats): string {
   if (list === undefined) return "";
   return list
     .map(({ files, bytes }, level) => ({
@@ -150,17 +150,17 @@ function levels({ levels: list }: EngineStats): string {
     .join(", ");
 }
 
-function work(state: LiveState): string {
-  const shown = state.work.slice(0, WORK_MAX).map(({ kind, detail, ms }) => {
+function formatBackgroundWork(state: LiveState): string {
+  const shown = state.work.slice(0, BACKGROUND_JOBS_MAX).map(({ kind, detail, ms }) => {
     // The engine's text must not contain control characters that move the cursor.
-    const what = detail === "" ? "" : ` (${detail.replace(/\p{Cc}+/gu, " ")})`;
-    return `${kind}${what} for ${formatDuration(ms)}`;
+    const detailText = detail === "" ? "" : ` (${detail.replace(/\p{Cc}+/gu, " ")})`;
+    return `${kind}${detailText} for ${formatDuration(ms)}`;
   });
   const more = state.work.length - shown.length;
-  return joined([...shown, more > 0 ? `${more} more` : ""], ", ");
+  return joinNonEmpty([...shown, more > 0 ? `${more} more` : ""], ", ");
 }
 
-function ended({ ended: counts }: LiveState): string {
+function formatCompletedWork({ ended: counts }: LiveState): string {
   if (counts.size === 0) return "";
   const list = [...counts].map(([kind, count]) => `${formatCount(count)} ${kind}`);
   return `completed in this run: ${list.join(", ")}`;

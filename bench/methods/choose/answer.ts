@@ -1,109 +1,136 @@
 // Builds the answer of `choose`: the recommended engine, and how certain the recommendation is.
 
-import type { Choice, ChoiceRow, JudgedWish } from "../../../reports/model/choice.ts";
+import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import {
-  describeStartsNeeded,
-  findOpenPairs,
-  isFair,
-  isFit,
-  isOpen,
-  labelOf,
-  listOf,
-  rangeOf,
-  rivalsOf,
+  describeTrialsNeeded,
+  findInconclusivePairs,
+  findRivalEngines,
+  formatEngineLabel,
+  formatSpeedupRange,
+  hasSameDurability,
+  joinWithConjunction,
+  mayMeetRequirements,
+  meetsAllRequirements,
 } from "../../../reports/text/choice-sentences.ts";
 import { formatDigits, formatRate } from "../../../reports/text/format.ts";
 import type { Ordering } from "./ordering.ts";
-import type { Wish } from "./requirements.ts";
+import type { Requirement } from "./requirements.ts";
 
 /** @param rows one row per engine, sorted with the fastest first */
-export function answerOf(
+export function buildAnswer(
   rows: ChoiceRow[],
   ordering: Ordering,
-  wishes: readonly Wish[],
+  requirements: readonly Requirement[],
 ): Choice["answer"] {
-  const fit = rows.filter(isFit);
-  const open = rows.filter(isOpen);
-  const [best, ...others] = fit.map(({ engine }) => engine);
-  const limits = wishes.map(({ text }) => text);
+  const eligible = rows.filter(meetsAllRequirements);
+  const undecidedRows = rows.filter(mayMeetRequirements);
+  const [best, ...others] = eligible.map(({ engine }) => engine);
+  const limits = requirements.map(({ text }) => text);
   if (best === undefined) {
-    return { engines: [], text: noneText(rows, open, limits) };
+    return { engines: [], text: describeNoRecommendation(rows, undecidedRows, limits) };
   }
   const equal = others.filter((name) => {
     return ordering.equal.some((pair) => pair.includes(best) && pair.includes(name));
   });
   const engines = [best, ...equal];
-  const labels = engines.map((name) => labelOf(name, rows));
-  const rivals = rivalsOf({ rows, ...ordering }, best).map((name) => labelOf(name, rows));
-  const rate = `${formatRate(fit[0]!.opsPerSec)} operations/s`;
+  const labels = engines.map((name) => formatEngineLabel(name, rows));
+  const rivals = findRivalEngines({ rows, ...ordering }, best).map((name) =>
+    formatEngineLabel(name, rows),
+  );
+  const rate = `${formatRate(eligible[0]!.opsPerSec)} operations/s`;
   // A faster engine may have exceeded a limit.
   const led = rows[0]!.engine === best ? "led" : "led among the engines that meet the limits,";
   if (rows.length === 1) {
-    const kept = limits.length === 0 ? "" : ` and meets ${listOf(limits)}`;
-    return { engines, text: `${labels[0]} reached ${rate}${kept}. No other engine was measured.` };
+    const limitsClause = limits.length === 0 ? "" : ` and meets ${joinWithConjunction(limits)}`;
+    return {
+      engines,
+      text: `${labels[0]} reached ${rate}${limitsClause}. No other engine was measured.`,
+    };
   }
   const sentences = [
     rivals.length === 0
-      ? `Recommended: ${listOf(labels, "or")} (${rate}).`
-      : `${listOf(labels)} ${led} with ${rate}, but ${listOf(rivals)} may be as fast: ` +
-        `${describeStartsNeeded(findOpenPairs({ rows, ...ordering }, best))}.`,
-    ...(equal.length === 0 ? [] : [`${listOf(labels)} are equally fast.`]),
-    ...leadText(fit, ordering),
+      ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
+      : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
+        `${joinWithConjunction(rivals)} may be as fast: ` +
+        `${describeTrialsNeeded(findInconclusivePairs({ rows, ...ordering }, best))}.`,
+    ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
+    ...describeLead(eligible, ordering),
     ...(limits.length === 0
       ? []
-      : [`${listOf(labels)} ${equal.length === 0 ? "meets" : "meet"} ${listOf(limits)}.`]),
-    ...openText(rows, open, best),
+      : [
+          `${joinWithConjunction(labels)} ${equal.length === 0 ? "meets" : "meet"} ` +
+            `${joinWithConjunction(limits)}.`,
+        ]),
+    ...describeFasterUndecided(rows, undecidedRows, best),
   ];
   return { engines, text: sentences.join(" ") };
 }
 
-function noneText(
+function describeNoRecommendation(
   rows: readonly ChoiceRow[],
-  open: readonly ChoiceRow[],
+  undecidedRows: readonly ChoiceRow[],
   limits: readonly string[],
 ): string {
   if (rows.every(({ failure }) => failure !== undefined)) return "No engine could be measured.";
-  if (open.length === 0) return `No engine meets ${listOf(limits)}.`;
-  const names = listOf(open.map(({ engine }) => labelOf(engine, rows)));
-  const doubts = open.flatMap(({ wishes = [] }) => wishes.filter(isUndecided));
-  const texts = [...new Set(doubts.map(({ wish }) => wish))];
-  return `Inconclusive: ${names} may or may not meet ${listOf(texts)}: ${describeDoubts(doubts)}.`;
-}
-
-function describeDoubts(doubts: readonly JudgedWish[]): string {
-  if (doubts.some(({ interval }) => interval !== undefined)) return describeStartsNeeded(doubts);
+  if (undecidedRows.length === 0) return `No engine meets ${joinWithConjunction(limits)}.`;
+  const names = joinWithConjunction(
+    undecidedRows.map(({ engine }) => formatEngineLabel(engine, rows)),
+  );
+  const undecided = undecidedRows.flatMap(({ wishes: requirements = [] }) =>
+    requirements.filter(isUndecided),
+  );
+  const texts = [...new Set(undecided.map(({ wish }) => wish))];
   return (
-    doubts.find(({ problem }) => problem)?.problem ?? "this traffic does not produce the metric"
+    `Inconclusive: ${names} may or may not meet ${joinWithConjunction(texts)}: ` +
+    `${describeUndecided(undecided)}.`
   );
 }
 
-function isUndecided({ verdict }: JudgedWish): boolean {
+function describeUndecided(undecided: readonly EvaluatedRequirement[]): string {
+  if (undecided.some(({ interval }) => interval !== undefined))
+    return describeTrialsNeeded(undecided);
+  return (
+    undecided.find(({ problem }) => problem)?.problem ?? "this traffic does not produce the metric"
+  );
+}
+
+function isUndecided({ verdict }: EvaluatedRequirement): boolean {
   return verdict === "undecided";
 }
 
 /** Names the engines that were faster than the recommended one and may also meet the limits. */
-function openText(rows: readonly ChoiceRow[], open: readonly ChoiceRow[], best: string): string[] {
+function describeFasterUndecided(
+  rows: readonly ChoiceRow[],
+  undecidedRows: readonly ChoiceRow[],
+  best: string,
+): string[] {
   const ahead = rows.slice(
     0,
     rows.findIndex(({ engine }) => engine === best),
   );
-  const faster = ahead.filter((row) => open.includes(row));
+  const faster = ahead.filter((row) => undecidedRows.includes(row));
   if (faster.length === 0) return [];
-  const names = listOf(faster.map(({ engine }) => labelOf(engine, rows)));
-  const doubts = faster.flatMap(({ wishes = [] }) => wishes.filter(isUndecided));
+  const names = joinWithConjunction(faster.map(({ engine }) => formatEngineLabel(engine, rows)));
+  const undecided = faster.flatMap(({ wishes: requirements = [] }) =>
+    requirements.filter(isUndecided),
+  );
   return [
-    `${names} had higher throughput and may also meet the limits: ${describeDoubts(doubts)}.`,
+    `${names} had higher throughput and may also meet the limits: ${describeUndecided(undecided)}.`,
   ];
 }
 
 /** Describes the best engine's lead over the next slower engine that offers the same guarantees. */
-function leadText(fit: readonly ChoiceRow[], { pairs }: Ordering): string[] {
-  const [best, ...others] = fit.map(({ engine }) => engine);
-  const known = pairs.filter((pair) => pair.faster === best && isFair(pair, fit));
+function describeLead(eligible: readonly ChoiceRow[], { pairs }: Ordering): string[] {
+  const [best, ...others] = eligible.map(({ engine }) => engine);
+  const known = pairs.filter((pair) => pair.faster === best && hasSameDurability(pair, eligible));
   const [next] = others.flatMap((name) => known.filter(({ slower }) => slower === name));
   if (next === undefined) return [];
-  const [faster, slower] = [labelOf(next.faster, fit), labelOf(next.slower, fit)];
+  const [faster, slower] = [
+    formatEngineLabel(next.faster, eligible),
+    formatEngineLabel(next.slower, eligible),
+  ];
   return [
-    `${faster} was ${formatDigits(next.ratio)} times as fast as ${slower} (${rangeOf(next)}).`,
+    `${faster} was ${formatDigits(next.ratio)} times as fast as ${slower} ` +
+      `(${formatSpeedupRange(next)}).`,
   ];
 }

@@ -6,28 +6,36 @@ import { findMissedReads } from "../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { ChooseDocument, TuningDocument } from "../../../reports/model/choose.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { scaleText } from "../../../reports/text/choice-growth.ts";
-import { describeCompression, listOf } from "../../../reports/text/choice-sentences.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { factorsText } from "../../plan/plan-text.ts";
-import { inCommon } from "../../run/config.ts";
-import type { Installed } from "./installed.ts";
+import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
+import {
+  describeCompression,
+  joinWithConjunction,
+} from "../../../reports/text/choice-sentences.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
+import { mergeConfigs } from "../../run/config.ts";
+import {
+  findChallenger,
+  formatProfileLines,
+  formatTuningAnswer,
+  getChosenCandidate,
+} from "./format-tuning.ts";
+import type { InstalledEngines } from "./installed.ts";
 import { describeConfig, formatTitle, type Question } from "./questions.ts";
-import { resultRows } from "./trials.ts";
-import { findOutcome, settingWords, type Tuning } from "./tuning.ts";
-import { challengerOf, chosenOf, profileLines, tuningAnswer } from "./tuning-text.ts";
+import { listResultRows } from "./trials.ts";
+import { findOutcome, formatSettingArgs, type Tuning } from "./tuning.ts";
 
 /** A question that is ready to measure: `engines` has only installed engines, plus the servers. */
-export interface Prepared extends Question, Pick<Installed, "skipped"> {
+export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skipped"> {
   /** With `--try`: the profiles to try on the question's single engine. */
   readonly profiles?: readonly EngineProfile[];
   /** Servers that are not among the engines, because a dry run does not connect to them. */
   readonly unreached?: readonly string[];
 }
 
-export interface Answered {
+export interface AnsweredQuestion {
   /** The question that this answers. */
-  readonly asked: Prepared;
+  readonly asked: PreparedQuestion;
   readonly choice: Choice;
   readonly rows: readonly Row[];
   /** Whether every engine failed. */
@@ -39,39 +47,43 @@ export interface Answered {
 }
 
 /** Whether the answer has no basis: every engine failed, or, with `--try`, the defaults failed. */
-export function hasFailed({ tuning, isAllFailed }: Answered): boolean {
+export function hasFailed({ tuning, isAllFailed }: AnsweredQuestion): boolean {
   return tuning === undefined ? isAllFailed === true : tuning.verdict === "failed";
 }
 
 /** Names a question by its factors: `value 400, clients 16`. Empty if it is the only question. */
-export function formatName({ factors }: Pick<Question, "factors">): string {
-  return factorsText(factors);
+export function formatQuestionName({ factors }: Pick<Question, "factors">): string {
+  return formatFactors(factors);
 }
 
 /** Creates the JSON output: a single choice, or `answers` with the settings that vary. */
-export function createDocument(answers: readonly Answered[]): ChooseDocument {
-  const toBody = (each: Answered) => (each.tuning ? createTuningDocument(each) : each.choice);
+export function createDocument(answers: readonly AnsweredQuestion[]): ChooseDocument {
+  const toBody = (each: AnsweredQuestion) =>
+    each.tuning ? createTuningDocument(each) : each.choice;
   const all = answers.map((each) => {
     return { factors: each.asked.factors, config: describeConfig(each.asked), ...toBody(each) };
   });
   const [first] = answers;
   const document: ChooseDocument =
-    formatName(first!.asked) === "" ? toBody(first!) : { answers: all };
+    formatQuestionName(first!.asked) === "" ? toBody(first!) : { answers: all };
   // Drop undefined fields, so that library callers get exactly what `--json` prints.
   return JSON.parse(JSON.stringify(document));
 }
 
 /** Builds the result's fields. Each answer becomes a workload that is named after its question. */
 export function describeResult(
-  answers: readonly Answered[],
-): Pick<ResultFacts, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
-  const [first] = answers as readonly [Answered];
+  answers: readonly AnsweredQuestion[],
+): Pick<ResultInputs, "title" | "config" | "skipped" | "rows" | "choices" | "answer"> {
+  const [first] = answers as readonly [AnsweredQuestion];
   const factors = Object.keys(first.asked.factors);
   const named = answers.flatMap(listWorkloads);
   const reasons = answers.flatMap(({ asked }) => asked.skipped);
   return {
-    title: factors.length === 0 ? formatTitle(first.asked) : `Engines by ${listOf(factors)}`,
-    config: inCommon(answers.map(({ asked }) => describeConfig(asked))),
+    title:
+      factors.length === 0
+        ? formatTitle(first.asked)
+        : `Engines by ${joinWithConjunction(factors)}`,
+    config: mergeConfigs(answers.map(({ asked }) => describeConfig(asked))),
     skipped: reasons.filter(({ engine }, i) => {
       return reasons.findIndex((each) => each.engine === engine) === i;
     }),
@@ -90,37 +102,37 @@ export function describeResult(
 }
 
 /** Returns the report workloads of an answer: one normally, or one per stage with `--try`. */
-function listWorkloads({ asked, choice, rows, tuning }: Answered) {
-  const name = formatName(asked);
+function listWorkloads({ asked, choice, rows, tuning }: AnsweredQuestion) {
+  const name = formatQuestionName(asked);
   if (tuning === undefined) return [{ name: name || asked.workload.name, asked, choice, rows }];
   const prefix = name && `${name}, `;
   const tried = { name: `${prefix}profiles`, asked, choice, rows };
   const { proof } = tuning;
   if (proof === undefined) return [tried];
-  const proved = resultRows(proof.records, [asked.workload.name]);
+  const proved = listResultRows(proof.records, [asked.workload.name]);
   return [{ name: `${prefix}proof`, asked, choice: proof.choice, rows: proved }, tried];
 }
 
-function describeTunings(answers: readonly Answered[]): ResultFacts["answer"] {
-  const [{ asked, tuning }] = answers as readonly [Answered];
-  const others = profileLines(tuning!);
+function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["answer"] {
+  const [{ asked, tuning }] = answers as readonly [AnsweredQuestion];
+  const others = formatProfileLines(tuning!);
   const better = answers.filter((each) => each.tuning!.verdict === "better");
   const proved = better.map((each) => listWorkloads(each)[0]!.name);
-  const isOneRatio = answers.every(
+  const hasSameRatio = answers.every(
     (each) => each.asked.compressionRatio === asked.compressionRatio,
   );
-  const compression = isOneRatio ? [describeCompression(asked.compressionRatio)] : [];
+  const compression = hasSameRatio ? [describeCompression(asked.compressionRatio)] : [];
   if (answers.length === 1) {
     return {
-      text: tuningAnswer(tuning!),
-      about: [...(asked.scale ? [scaleText(asked.scale)] : []), ...compression],
+      text: formatTuningAnswer(tuning!),
+      about: [...(asked.scale ? [describeScaleDown(asked.scale)] : []), ...compression],
       others,
       proved,
     };
   }
   const about = answers.map((each) => {
-    const scaled = each.asked.scale === undefined ? "" : ` ${scaleText(each.asked.scale)}`;
-    return `${formatName(each.asked)}: ${tuningAnswer(each.tuning!)}${scaled}`;
+    const scaled = each.asked.scale === undefined ? "" : ` ${describeScaleDown(each.asked.scale)}`;
+    return `${formatQuestionName(each.asked)}: ${formatTuningAnswer(each.tuning!)}${scaled}`;
   });
   return {
     text: `Recommended settings of ${asked.engines[0]!.engine} for each configuration:`,
@@ -131,11 +143,11 @@ function describeTunings(answers: readonly Answered[]): ResultFacts["answer"] {
 }
 
 /** Returns the settings that `--try` recommends, as command-line arguments. */
-export function listSettingArgs({ asked, tuning }: Answered): string[] {
+export function listSettingArgs({ asked, tuning }: AnsweredQuestion): string[] {
   const { engine } = asked.engines[0]!;
-  return settingWords(chosenOf(tuning!).settings).flatMap((word) => [
+  return formatSettingArgs(getChosenCandidate(tuning!).settings).flatMap((assignment) => [
     "--setting",
-    `${engine}.${word}`,
+    `${engine}.${assignment}`,
   ]);
 }
 
@@ -143,25 +155,25 @@ export function listSettingArgs({ asked, tuning }: Answered): string[] {
  * Creates the JSON output of `--try`. `settings` holds the recommended settings, and `gain` the
  * speed-up of the best alternative to the defaults.
  */
-function createTuningDocument(answered: Answered): TuningDocument {
+function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
   const { asked, file } = answered;
   const tuning = answered.tuning!;
   const { verdict, tried, proof } = tuning;
-  const challenger = challengerOf(tuning);
-  const [chosen, defaults] = [chosenOf(tuning), (proof ?? tried).candidates[0]!];
-  const costOf = (name: "peakMemoryBytes" | "diskBytes") => {
+  const challenger = findChallenger(tuning);
+  const [chosen, defaults] = [getChosenCandidate(tuning), (proof ?? tried).candidates[0]!];
+  const compareCost = (name: "peakMemoryBytes" | "diskBytes") => {
     return { settings: chosen[name], defaults: defaults[name] };
   };
   return {
     verdict,
     outcome: findOutcome(tuning),
-    text: tuningAnswer(tuning),
+    text: formatTuningAnswer(tuning),
     engine: asked.engines[0]!.engine,
     settings: chosen.settings,
     flags: listSettingArgs(answered),
     file,
     gain: challenger?.gain && { ...challenger.gain, settings: challenger.settings },
-    cost: { peakMemoryBytes: costOf("peakMemoryBytes"), diskBytes: costOf("diskBytes") },
+    cost: { peakMemoryBytes: compareCost("peakMemoryBytes"), diskBytes: compareCost("diskBytes") },
     tried: tried.candidates,
     proof: proof?.candidates,
     scale: asked.scale,

@@ -1,7 +1,7 @@
 // Builds the `Choice` that `ringbench choose` outputs: a row per engine, their ranking, and the
 // answer.
 
-import { spread } from "../../../reports/analysis/groups.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
 import type { Samples } from "../../../reports/analysis/noise.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
@@ -10,26 +10,26 @@ import type { Choice, ChoiceRow } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { sum } from "../../agents/merge-generators.ts";
 import { mergeCosts } from "../../measure/costs.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
-import { answerOf } from "./answer.ts";
-import { order } from "./ordering.ts";
-import type { Wish } from "./requirements.ts";
-import { steadinessOfStarts } from "./steady.ts";
-import { rateOf } from "./trial-metrics.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
+import { buildAnswer } from "./answer.ts";
+import { orderEngines } from "./ordering.ts";
+import type { Requirement } from "./requirements.ts";
+import { checkTrialSteadiness } from "./steady.ts";
+import { getSettledRate } from "./trial-metrics.ts";
 import type { EngineRecord, TrialSample } from "./trials.ts";
 
 /** The allowed probability of ordering any pair wrongly, in total over all interim analyses. */
-export const ERROR = 0.01;
+export const CHOICE_ERROR_RATE = 0.01;
 
 interface ChoiceOptions {
   /** The workload that the choice is for. */
   readonly workload: string;
-  readonly wishes?: readonly Wish[];
+  readonly wishes?: readonly Requirement[];
   readonly harness?: EngineRecord | undefined;
   /** The fraction of the allowed error rate that this analysis may spend. */
-  readonly errorShare?: number;
+  readonly errorFraction?: number;
   /** How much of `--seconds` one more round (a trial of every engine) takes, if known. */
-  readonly startSeconds?: number;
+  readonly roundSeconds?: number;
 }
 
 /**
@@ -38,91 +38,105 @@ interface ChoiceOptions {
  *
  * @param all the engine records, with at least two trials for each engine that has not failed
  */
-export function choiceOf(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
-  const { workload, wishes = [], errorShare = 1, startSeconds } = options;
-  const records = all.filter(isStore);
-  const harness = options.harness ?? all.find((record) => !isStore(record));
+export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
+  const { workload, wishes = [], errorFraction = 1, roundSeconds } = options;
+  const records = all.filter(isPersistent);
+  const harness = options.harness ?? all.find((record) => !isPersistent(record));
   const rows = records.map((record) => {
-    const row = rowOf(record, workload);
+    const row = buildChoiceRow(record, workload);
     if (row.failure !== undefined || wishes.length === 0) return row;
-    const starts = rowsOf(record.starts, workload);
-    const judged = wishes.map((wish) => wish.judge(starts, startSeconds));
-    const misses = judged.filter(({ verdict }) => verdict === "broken").map(({ wish }) => wish);
-    return { ...row, wishes: judged, ...(misses.length > 0 && { misses }) };
+    const trialRows = getWorkloadRows(record.starts, workload);
+    const evaluated = wishes.map((requirement) => requirement.evaluate(trialRows, roundSeconds));
+    const misses = evaluated
+      .filter(({ verdict }) => verdict === "broken")
+      .map(({ wish: requirement }) => requirement);
+    return { ...row, wishes: evaluated, ...(misses.length > 0 && { misses }) };
   });
-  const ordering = order(samplesOf(records, workload), ERROR * errorShare, startSeconds);
+  const ordering = orderEngines(
+    collectRateSamples(records, workload),
+    CHOICE_ERROR_RATE * errorFraction,
+    roundSeconds,
+  );
   const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
   return {
-    answer: answerOf(sorted, ordering, wishes),
+    answer: buildAnswer(sorted, ordering, wishes),
     rows: sorted,
     ...ordering,
-    ...(harness === undefined ? {} : { harness: rowOf(harness, workload) }),
-    starts: Math.max(0, ...records.map(({ starts }) => starts.length)),
+    ...(harness === undefined ? {} : { harness: buildChoiceRow(harness, workload) }),
+    starts: Math.max(0, ...records.map(({ starts: trialRows }) => trialRows.length)),
   };
 }
 
 /** Whether measuring longer would change nothing: all verdicts are decided and metrics steady. */
-export function isClear({ undecided, rows }: Choice): boolean {
+export function isConclusive({ undecided, rows }: Choice): boolean {
   const isSettled = ({ steady, wishes = [] }: ChoiceRow) =>
     steady !== false &&
     wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
   return undecided.length === 0 && rows.every(isSettled);
 }
 
-function isStore({ supports }: EngineRecord): boolean {
+function isPersistent({ supports }: EngineRecord): boolean {
   return supports?.persistent !== false;
 }
 
 /** Returns the throughput of each trial, by engine name, for the engines with usable results. */
-export function samplesOf(
+export function collectRateSamples(
   records: readonly EngineRecord[],
   workload: string,
 ): ReadonlyMap<string, Samples> {
-  const left = records.filter((record) => whyNot(record, workload) === undefined);
-  const samples = left.map(({ engine, starts }) => {
-    return [engine.name, new Map(rowsOf(starts, workload).map(rateOf).entries())] as const;
+  const usable = records.filter((record) => findExclusionReason(record, workload) === undefined);
+  const samples = usable.map(({ engine, starts }) => {
+    return [
+      engine.name,
+      new Map(getWorkloadRows(starts, workload).map(getSettledRate).entries()),
+    ] as const;
   });
   return new Map(samples);
 }
 
-function rowsOf(starts: readonly TrialSample[], workload: string): Row[] {
-  return starts.map(({ rows }) => rows.get(workload)!);
+function getWorkloadRows(trials: readonly TrialSample[], workload: string): Row[] {
+  return trials.map(({ rows }) => rows.get(workload)!);
 }
 
 /** Returns the reason why an engine has no usable results for a workload, or undefined. */
-function whyNot({ starts, failure }: EngineRecord, workload: string): string | undefined {
+function findExclusionReason(
+  { starts, failure }: EngineRecord,
+  workload: string,
+): string | undefined {
   if (failure !== undefined) return failure;
   if (starts.length === 0) return "no trial was run";
   if (!starts[0]!.rows.has(workload)) return "the engine does not support scans";
-  const rows = rowsOf(starts, workload);
+  const rows = getWorkloadRows(starts, workload);
   const problem = findProblem(rows, SETTLED_OPS_PER_SEC);
   if (problem === undefined) {
     // A rate of zero cannot be compared as a ratio.
-    return rows.every((row) => rateOf(row) > 0) ? undefined : "a trial completed no operations";
+    return rows.every((row) => getSettledRate(row) > 0)
+      ? undefined
+      : "a trial completed no operations";
   }
   const [sample] = rows.flatMap(({ errorSamples = [] }) => errorSamples);
   return problem.kind === "errors" && sample ? `${problem.reason}: ${sample}` : problem.reason;
 }
 
-export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
+export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRow {
   const { engine, starts } = record;
   const { address } = engine.server?.store ?? {};
   const name = { engine: engine.name };
-  const failure = whyNot(record, workload);
+  const failure = findExclusionReason(record, workload);
   if (failure !== undefined) return { ...name, failure };
-  const rows = rowsOf(starts, workload);
+  const rows = getWorkloadRows(starts, workload);
   const operations = sum(rows.map((row) => row.operations));
   const costs: Partial<NonNullable<Row["costs"]>> = mergeCosts(
     rows.flatMap((row) => row.costs ?? []),
   );
   const { cpuNs, peakAnonymousBytes, peakSharedBytes, deviceBytesRead, deviceBytesWritten } = costs;
   const { userBytesWritten = 0 } = costs;
-  const { changing, hasEnoughData } = steadinessOfStarts(starts, workload);
-  return withoutUnknown({
+  const { changing, hasEnoughData } = checkTrialSteadiness(starts, workload);
+  return omitUndefined({
     ...name,
-    address: address === undefined ? undefined : withoutPasswords(address),
+    address: address === undefined ? undefined : redactPasswords(address),
     operations,
-    opsPerSec: geometricMean(rows.map(rateOf)),
+    opsPerSec: geometricMean(rows.map(getSettledRate)),
     opsPerSecBusy: geometricMean(rows.map(({ opsPerSec }) => opsPerSec)),
     readP99Ns: mergeP99(rows, "reads"),
     writeP99Ns: mergeP99(rows, "writes"),
@@ -137,14 +151,14 @@ export function rowOf(record: EngineRecord, workload: string): ChoiceRow {
         : deviceBytesWritten / userBytesWritten,
     diskBytes: DISK_BYTES.read(rows.at(-1)!),
     durability: rows.at(-1)!.stats.durability as string | undefined,
-    reopenMs: spread(rows.map(({ reopenMs }) => reopenMs))?.median,
+    reopenMs: computeSpread(rows.map(({ reopenMs }) => reopenMs))?.median,
     compactionLeftBytes: Math.max(...rows.map((row) => row.compactionLeftBytes ?? 0)) || undefined,
     steady: hasEnoughData ? changing.length === 0 : undefined,
     unsteady: changing.length === 0 ? undefined : [...changing],
   });
 }
 
-function withoutUnknown(row: { [Key in keyof ChoiceRow]: ChoiceRow[Key] | undefined }): ChoiceRow {
+function omitUndefined(row: { [Key in keyof ChoiceRow]: ChoiceRow[Key] | undefined }): ChoiceRow {
   return Object.fromEntries(
     Object.entries(row).filter(([, value]) => value !== undefined),
   ) as unknown as ChoiceRow;

@@ -2,13 +2,13 @@
 // memory limits, and how resource use grows with the data.
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
-import { scaleText } from "../../../reports/text/choice-growth.ts";
-import { checkLimit } from "../../run/memory-limits.ts";
+import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
+import { checkMemoryLimit } from "../../run/memory-limits.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { megabytes } from "../../system/quantity.ts";
+import { formatMegabytes } from "../../system/quantity.ts";
 import { UsageError } from "../../system/usage.ts";
-import type { Answered, Prepared } from "./answers.ts";
-import { choiceOf, isClear } from "./choice.ts";
+import type { AnsweredQuestion, PreparedQuestion } from "./answers.ts";
+import { buildChoice, isConclusive } from "./choice.ts";
 import {
   estimateComparisonMs,
   estimateLoadMs,
@@ -20,24 +20,24 @@ import {
 import {
   GROWTH_DATA_BYTES_MIN,
   GROWTH_ROUNDS,
-  listStartRows,
+  listTrialRows,
   measureGrowth,
-  SMALLER_SHARE,
+  SMALLER_STORE_FRACTION,
 } from "./growth.ts";
 import {
   CURVE_ROUNDS,
   chooseShape,
-  estimateLongestStartSeconds,
-  measure,
+  estimateLongestRoundSeconds,
   measureCurve,
   measureHarness,
+  measureUntilDecided,
 } from "./measure.ts";
-import type { Asked } from "./questions.ts";
+import type { QuestionSettings } from "./questions.ts";
 import type { ChooseSpec } from "./spec.ts";
 import {
   type ComparedEngine,
   listRemaining,
-  resultRows,
+  listResultRows,
   SideBySide,
   type SideBySideOptions,
 } from "./trials.ts";
@@ -48,36 +48,36 @@ export function isLocal({ server }: ComparedEngine): boolean {
   return server === undefined;
 }
 
-function countEngines({ engines, unreached = [] }: Prepared): number {
+function countEngines({ engines, unreached = [] }: PreparedQuestion): number {
   return engines.length + unreached.length;
 }
 
 /** Counts the engines and servers that still have to be loaded with records. */
-function countLoads(question: Prepared): number {
+function countLoads(question: PreparedQuestion): number {
   const loaded = question.engines.filter(({ kept }) => kept?.changes !== undefined);
   return countEngines(question) - loaded.length;
 }
 
-export function chooseComparisonShape(question: Prepared): TrialShape {
+export function chooseComparisonShape(question: PreparedQuestion): TrialShape {
   const { traffic, seconds } = question;
   return chooseShape(traffic.isWriting, seconds / ROUNDS_MIN / countEngines(question));
 }
 
-function hasGrowth({ hasGrowth, dataBytes, scale }: Prepared): boolean {
+function hasGrowth({ hasGrowth, dataBytes, scale }: PreparedQuestion): boolean {
   return hasGrowth ?? (scale !== undefined || dataBytes >= GROWTH_DATA_BYTES_MIN);
 }
 
-function estimateGrowthMs(question: Prepared): number {
+function estimateGrowthMs(question: PreparedQuestion): number {
   if (!hasGrowth(question)) return 0;
   const trialsMs = (1 + GROWTH_ROUNDS) * estimateTrialMs(chooseComparisonShape(question));
   return (
     question.engines.filter(isLocal).length *
-    (SMALLER_SHARE * estimateLoadMs(question.workload) + trialsMs)
+    (SMALLER_STORE_FRACTION * estimateLoadMs(question.workload) + trialsMs)
   );
 }
 
 /** Estimates everything that `answerByComparing` does. */
-export function estimateAnswerMs(question: Prepared): number {
+export function estimateAnswerMs(question: PreparedQuestion): number {
   const { workload, seconds, bounds, engines } = question;
   const trialMs = estimateTrialMs(chooseComparisonShape(question));
   const comparisonMs = estimateComparisonMs({
@@ -92,7 +92,7 @@ export function estimateAnswerMs(question: Prepared): number {
   return comparisonMs + (1 + curveTrials) * trialMs + estimateGrowthMs(question);
 }
 
-export function formatComparisonPlan(questions: readonly Prepared[]): string {
+export function formatComparisonPlan(questions: readonly PreparedQuestion[]): string {
   const first = questions[0]!;
   const loadingMs = questions.reduce((sum, question) => {
     const loadsMs = countLoads(question) * estimateLoadMs(question.workload);
@@ -109,7 +109,10 @@ export function formatComparisonPlan(questions: readonly Prepared[]): string {
   });
 }
 
-async function inDataDir<T>({ dataParent }: Asked, use: (dir: string) => Promise<T>): Promise<T> {
+async function withDataDir<T>(
+  { dataParent }: QuestionSettings,
+  use: (dir: string) => Promise<T>,
+): Promise<T> {
   const dataDir = new DataDir(dataParent);
   try {
     return await use(dataDir.path);
@@ -120,65 +123,75 @@ async function inDataDir<T>({ dataParent }: Asked, use: (dir: string) => Promise
 
 /** Resolves to undefined if the run was interrupted before an answer was possible. */
 export async function answerByComparing(
-  asked: Prepared,
+  question: PreparedQuestion,
   options: Options,
-): Promise<Answered | undefined> {
-  const { dataBytes, scale, compressionRatio } = asked;
-  const measured = await inDataDir(asked, (dir) => measureAnswer(asked, { ...options, dir }));
+): Promise<AnsweredQuestion | undefined> {
+  const { dataBytes, scale, compressionRatio } = question;
+  const measured = await withDataDir(question, (dir) =>
+    measureAnswer(question, { ...options, dir }),
+  );
   if (measured === undefined) return undefined;
-  const { startRows, ...answered } = measured;
+  const { trialRows, ...answered } = measured;
   let choice: Choice = { ...answered.choice, compressionRatio };
   if (scale !== undefined) {
-    const text = `${choice.answer.text} ${scaleText(scale)}`;
+    const text = `${choice.answer.text} ${describeScaleDown(scale)}`;
     choice = { ...choice, answer: { ...choice.answer, text }, scale };
   }
-  if (!hasGrowth(asked) || options.session.signal.aborted) return { ...answered, choice };
-  const growth = await inDataDir(asked, (dir) => {
-    return measureGrowth({ ...options, dir }, { dataBytes, rows: choice.rows, startRows });
+  if (!hasGrowth(question) || options.session.signal.aborted) return { ...answered, choice };
+  const growth = await withDataDir(question, (dir) => {
+    return measureGrowth({ ...options, dir }, { dataBytes, rows: choice.rows, trialRows });
   });
   return { ...answered, choice: { ...choice, ...(growth && { growth }) } };
 }
 
 async function measureAnswer(
-  asked: Prepared,
+  question: PreparedQuestion,
   options: SideBySideOptions,
-): Promise<(Answered & { readonly startRows: readonly ChoiceRow[] }) | undefined> {
-  const { bounds, dataBytes, seconds, wishes } = asked;
-  const workload = asked.workload.name;
+): Promise<(AnsweredQuestion & { readonly trialRows: readonly ChoiceRow[] }) | undefined> {
+  const { bounds, dataBytes, seconds, wishes } = question;
+  const workload = question.workload.name;
   const { session } = options;
   const run = new SideBySide(options);
   const { records } = run;
   try {
-    const measured = await measure(run, {
+    const measured = await measureUntilDecided(run, {
       seconds,
-      isDecided: (all, errorShare) => isClear(choiceOf(all, { workload, wishes, errorShare })),
+      isDecided: (all, errorShare) =>
+        isConclusive(buildChoice(all, { workload, wishes, errorFraction: errorShare })),
     });
-    const left = listRemaining(records);
-    const isShort = left.length === 0 || left.some(({ starts }) => starts.length < 2);
-    if (session.signal.aborted && isShort) {
+    const remaining = listRemaining(records);
+    const hasTooFewTrials =
+      remaining.length === 0 || remaining.some(({ starts }) => starts.length < 2);
+    if (session.signal.aborted && hasTooFewTrials) {
       session.warn(
         "interrupted before every engine had completed two trials; no recommendation is possible",
       );
       return undefined;
     }
     const harness = await measureHarness(options);
-    const longest = chooseShape(asked.traffic.isWriting, Number.POSITIVE_INFINITY);
-    const startSeconds = estimateLongestStartSeconds(measured, options, longest);
-    const { errorShare } = measured;
-    const choice = choiceOf(records, { workload, wishes, harness, errorShare, startSeconds });
+    const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY);
+    const startSeconds = estimateLongestRoundSeconds(measured, options, longest);
+    const { errorFraction } = measured;
+    const choice = buildChoice(records, {
+      workload,
+      wishes,
+      harness,
+      errorFraction,
+      roundSeconds: startSeconds,
+    });
     const curveOptions = { workload, dataBytes, bounds: bounds.slice(1) };
     const curve = await measureCurve(run, curveOptions).catch((error: Error) => {
       // The answer is still valid without the curve.
       session.warn(`cannot measure the memory curve: ${error.message}`);
       return [];
     });
-    const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, asked), ...curve] };
+    const points = curve.length === 0 ? {} : { curve: [...listPoints(choice, question), ...curve] };
     return {
-      asked,
+      asked: question,
       choice: { ...choice, ...points },
-      rows: resultRows(records, [workload]),
+      rows: listResultRows(records, [workload]),
       isAllFailed: listRemaining(records).length === 0,
-      startRows: listStartRows(records, workload),
+      trialRows: listTrialRows(records, workload),
     };
   } finally {
     run.close();
@@ -186,30 +199,35 @@ async function measureAnswer(
 }
 
 /** Rejects with UsageError for the first memory limit that is too low for any engine to open. */
-export async function checkBounds(
-  asked: Prepared,
+export async function checkMemoryBounds(
+  question: PreparedQuestion,
   { cache, cacheBytes }: ChooseSpec,
   options: Options,
 ): Promise<void> {
-  const { bounds, workload, profiles = [], scale } = asked;
+  const { bounds, workload, profiles = [], scale } = question;
   if (bounds.length === 0) return;
-  const short = await inDataDir(asked, (dir) => {
+  const harness = await withDataDir(question, (dir) => {
     return measureHarness({ ...options, engines: [], dir, shape: chooseShape(false, 0) });
   });
-  const harnessBytes = short?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
+  const harnessBytes = harness?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
   const isCacheShare = (cache ?? cacheBytes) === undefined;
-  const engines = asked.engines.filter(isLocal).length + profiles.length;
+  const engines = question.engines.filter(isLocal).length + profiles.length;
   try {
-    for (const bound of bounds) checkLimit({ ...bound, isCacheShare, harnessBytes, engines });
+    for (const bound of bounds)
+      checkMemoryLimit({ ...bound, isCacheProportional: isCacheShare, harnessBytes, engines });
   } catch (error) {
     if (scale === undefined || !(error instanceof UsageError)) throw error;
-    const [all, part] = [scale.asked, scale.measured].map(({ dataBytes }) => megabytes(dataBytes));
-    throw new UsageError(`cannot scale ${all} of data down to ${part}: ${error.message}`);
+    const [requestedSize, scaledSize] = [scale.asked, scale.measured].map(({ dataBytes }) =>
+      formatMegabytes(dataBytes),
+    );
+    throw new UsageError(
+      `cannot scale ${requestedSize} of data down to ${scaledSize}: ${error.message}`,
+    );
   }
 }
 
 /** Returns the curve points for the first memory limit, which the answer applies to. */
-function listPoints({ rows }: Choice, { bounds, dataBytes }: Asked): CurvePoint[] {
+function listPoints({ rows }: Choice, { bounds, dataBytes }: QuestionSettings): CurvePoint[] {
   const { memoryBytes } = bounds[0]!;
   const limited = rows.filter(({ address }) => address === undefined);
   return limited.flatMap(({ engine, opsPerSecBusy: opsPerSec, deviceBytesRead, operations }) => {

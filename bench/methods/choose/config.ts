@@ -1,6 +1,6 @@
 // Reads and records the settings that `choose` and `start` have in common.
 
-import { onlyLoad, onlyRun } from "../../plan/combinations.ts";
+import { getSingleLoad, getSingleRun } from "../../plan/combinations.ts";
 import { checkCores } from "../../spec/engine-list.ts";
 import type { PartSettings } from "../../spec/table.ts";
 import type { ComparedWorkload, TrialSettings } from "./trials.ts";
@@ -12,17 +12,17 @@ interface SharedSettings extends Pick<TrialSettings, "load" | "cold"> {
 
 /** Extracts the settings of each trial from an experiment part. Throws UsageError. */
 export function readTrialSettings(part: PartSettings): SharedSettings {
-  const { workload, cold } = onlyRun(part);
-  const { operations: _, warmupOperations: __, ...own } = workload;
-  const load = onlyLoad(part);
+  const { workload, cold } = getSingleRun(part);
+  const { operations: _, warmupOperations: __, ...compared } = workload;
+  const load = getSingleLoad(part);
   checkCores([load.cores ?? 1], load.clients, "--clients");
-  return { load, workload: own, ...(cold && { cold }) };
+  return { load, workload: compared, ...(cold && { cold }) };
 }
 
 /**
  * Returns the workload settings to record in a result, without those that define the operations.
  */
-export function workloadConfig(workload: ComparedWorkload): Record<string, unknown> {
+export function describeWorkloadConfig(workload: ComparedWorkload): Record<string, unknown> {
   const omitted = ["name", "properties", "trace", "needsScan", "conditions"];
   return Object.fromEntries(Object.entries(workload).filter(([name]) => !omitted.includes(name)));
 }

@@ -96,11 +96,11 @@ export function formatRoughPlan(plan: RoughPlan): string {
   const load = plan.loadingMs === undefined ? "time" : `about ${formatTime(plan.loadingMs)}`;
   const loading = isLoaded ? "" : `, plus ${load} to load the data`;
   if (neededMs <= 1000 * seconds) return `about ${formatTime(1000 * seconds)}${loading}`;
-  const each = answers === 1 ? "" : `${answers} configurations x `;
-  const all = `${each}${engines === 1 ? "1 engine" : `${engines} engines`}`;
-  const hint = engines === 1 ? "" : "; select fewer --engines to save time";
-  const least = `${all} x ${ROUNDS_MIN} trials take about ${formatTime(neededMs)}`;
-  return `${least}${loading}${hint}`;
+  const prefix = answers === 1 ? "" : `${answers} configurations x `;
+  const all = `${prefix}${engines === 1 ? "1 engine" : `${engines} engines`}`;
+  const advice = engines === 1 ? "" : "; select fewer --engines to save time";
+  const minimum = `${all} x ${ROUNDS_MIN} trials take about ${formatTime(neededMs)}`;
+  return `${minimum}${loading}${advice}`;
 }
 
 /** Formats a duration with plain spaces, so that it can be searched for in logs. */

@@ -10,15 +10,15 @@ export interface SizedRows {
   readonly dataBytes: number;
   readonly rows: readonly ChoiceRow[];
   /** One row per trial of each engine. */
-  readonly startRows: readonly ChoiceRow[];
+  readonly trialRows: readonly ChoiceRow[];
 }
 
 /** Returns the slopes between two sizes; undefined if no engine has two trials at both. */
-export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | undefined {
-  const gibs = (whole.dataBytes - smaller.dataBytes) / GIB;
-  const rows = whole.rows.flatMap(({ engine }) => {
+export function estimateGrowth(smaller: SizedRows, full: SizedRows): Growth | undefined {
+  const gibs = (full.dataBytes - smaller.dataBytes) / GIB;
+  const rows = full.rows.flatMap(({ engine }) => {
     const slopes = GROWTH_METRICS.flatMap(({ name }) => {
-      const [from, to] = [smaller, whole].map((size) => estimateMetric(size, engine, name));
+      const [from, to] = [smaller, full].map((size) => estimateMetric(size, engine, name));
       if (from === undefined || to === undefined) return [];
       const slope = (to.value - from.value) / gibs;
       const middle = (to.middle - from.middle) / gibs;
@@ -35,17 +35,17 @@ export function estimateGrowth(smaller: SizedRows, whole: SizedRows): Growth | u
     return [{ engine, perGiB, rangePerGiB }];
   });
   if (rows.length === 0 || gibs <= 0) return undefined;
-  return { fromDataBytes: smaller.dataBytes, toDataBytes: whole.dataBytes, rows };
+  return { fromDataBytes: smaller.dataBytes, toDataBytes: full.dataBytes, rows };
 }
 
 /** Returns the aggregate value, and the midpoint and half-width of its 95 % interval. */
 function estimateMetric(
-  { rows, startRows }: SizedRows,
+  { rows, trialRows }: SizedRows,
   engine: string,
   name: (typeof GROWTH_METRICS)[number]["name"],
 ) {
   const value = rows.find((row) => row.engine === engine)?.[name];
-  const values = startRows.flatMap((row) => (row.engine === engine ? (row[name] ?? []) : []));
+  const values = trialRows.flatMap((row) => (row.engine === engine ? (row[name] ?? []) : []));
   if (value === undefined || values.length < 2) return undefined;
   const [low, high] = estimateInterval(new Map(values.entries()));
   return { value, middle: (low + high) / 2, margin: (high - low) / 2 };

@@ -3,21 +3,21 @@
 
 import type { ChoiceRow, Growth } from "../../../reports/model/choice.ts";
 import { stopAfter } from "../../run/scheduler.ts";
-import { rowOf } from "./choice.ts";
+import { buildChoiceRow } from "./choice.ts";
 import { estimateGrowth, type SizedRows } from "./growth-slopes.ts";
 import { type EngineRecord, SideBySide, type SideBySideOptions } from "./trials.ts";
 
 /** The size of the smaller store, as a fraction of the records. */
-export const SMALLER_SHARE = 1 / 4;
+export const SMALLER_STORE_FRACTION = 1 / 4;
 /** With less data, the noise in a process's baseline usage exceeds what the data adds. */
 export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 
 /** Measured trials on the smaller store. With only two, the t-interval is too wide to be useful. */
 export const GROWTH_ROUNDS = 3;
 
-export function listStartRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
+export function listTrialRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
   return records.flatMap((record) => {
-    return record.starts.map((start) => rowOf({ ...record, starts: [start] }, workload));
+    return record.starts.map((trial) => buildChoiceRow({ ...record, starts: [trial] }, workload));
   });
 }
 
@@ -27,7 +27,7 @@ export async function measureGrowth(
   full: SizedRows,
 ): Promise<Growth | undefined> {
   const workload = options.workloads[0]!;
-  const records = Math.ceil(SMALLER_SHARE * workload.records);
+  const records = Math.ceil(SMALLER_STORE_FRACTION * workload.records);
   const engines = options.engines.flatMap(({ kept: _, ...engine }) => {
     const row = full.rows.find((each) => each.engine === engine.name);
     return row?.diskBytes === undefined || engine.server ? [] : [engine];
@@ -41,7 +41,7 @@ export async function measureGrowth(
     run.close();
   }
   const dataBytes = Math.round((full.dataBytes * records) / workload.records);
-  const rows = run.records.map((record) => rowOf(record, workload.name));
-  const startRows = listStartRows(run.records, workload.name);
-  return estimateGrowth({ dataBytes, rows, startRows }, full);
+  const rows = run.records.map((record) => buildChoiceRow(record, workload.name));
+  const trialRows = listTrialRows(run.records, workload.name);
+  return estimateGrowth({ dataBytes, rows, trialRows }, full);
 }

@@ -1,12 +1,12 @@
 // Finds the engines that can take part in a comparison on this machine.
 
 import { engineNames, loadEngine } from "../../../engines/registry.ts";
-import { cannotShare, canShare } from "../../agents/generators.ts";
-import { openOnce } from "../../measure/store.ts";
+import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
+import { probeEngine } from "../../measure/store.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import type { ComparedEngine, TrialSettings } from "./trials.ts";
 
-export interface Installed {
+export interface InstalledEngines {
   readonly found: readonly ComparedEngine[];
   readonly skipped: readonly { readonly engine: string; readonly reason: string }[];
 }
@@ -21,24 +21,28 @@ export async function findInstalled(
   context: WarningSink,
   engines: readonly ComparedEngine[],
   { run, dataParent }: Conditions,
-): Promise<Installed> {
+): Promise<InstalledEngines> {
   const found: ComparedEngine[] = [];
   const skipped: { engine: string; reason: string }[] = [];
   const { durability, cacheBytes, load } = run;
-  for (const each of engines) {
+  for (const compared of engines) {
     try {
-      if (load.cores !== undefined && !canShare(await loadEngine(each.engine))) {
-        throw cannotShare(each.engine);
+      if (load.cores !== undefined && !supportsThreads(await loadEngine(compared.engine))) {
+        throw createSingleThreadError(compared.engine);
       }
-      await openOnce(each.engine, dataParent, { durability, cacheBytes, settings: each.settings });
-      found.push(each);
+      await probeEngine(compared.engine, dataParent, {
+        durability,
+        cacheBytes,
+        settings: compared.settings,
+      });
+      found.push(compared);
     } catch (error) {
       const { code, message } = error as Error & { readonly code?: string };
-      const isKnown = engineNames().includes(each.engine);
-      const isLeftOut = code === "ENGINE_UNAVAILABLE" || code === "ENGINE_UNSUPPORTED";
-      if (!isKnown || !isLeftOut) throw error;
-      context.warn(`skipping engine ${each.name}: ${message}`);
-      skipped.push({ engine: each.name, reason: message });
+      const isBuiltIn = engineNames().includes(compared.engine);
+      const isSkippable = code === "ENGINE_UNAVAILABLE" || code === "ENGINE_UNSUPPORTED";
+      if (!isBuiltIn || !isSkippable) throw error;
+      context.warn(`skipping engine ${compared.name}: ${message}`);
+      skipped.push({ engine: compared.name, reason: message });
     }
   }
   return { found, skipped };

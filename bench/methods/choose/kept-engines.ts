@@ -11,23 +11,23 @@ interface Question {
 }
 
 /** Returns the engines, each with a kept store for its records. Servers are returned unchanged. */
-export async function keptEngines(
+export async function assignKeptStores(
   context: WarningSink,
   stores: KeptStores | undefined,
   { engines, run, workload }: Question,
 ): Promise<readonly ComparedEngine[]> {
   if (stores === undefined) return engines;
   const kept: ComparedEngine[] = [];
-  for (const each of engines) {
-    const { engine, settings: engineSettings, server } = each;
+  for (const compared of engines) {
+    const { engine, settings: engineSettings, server } = compared;
     if (server !== undefined) {
-      kept.push(each);
+      kept.push(compared);
       continue;
     }
     const measured = { ...workload, operations: 0, warmupOperations: 0 };
-    const filling = { ...run, ...run.load, engine, engineSettings, workload: measured };
-    const store = await stores.take(filling, { seed: run.seed, tell: context.warn });
-    kept.push({ ...each, kept: store });
+    const loadSettings = { ...run, ...run.load, engine, engineSettings, workload: measured };
+    const store = await stores.take(loadSettings, { seed: run.seed, notify: context.warn });
+    kept.push({ ...compared, kept: store });
   }
   return kept;
 }

@@ -16,10 +16,10 @@ const WRITING_SECONDS = 2;
  * @param seconds the time budget for one trial of one engine; only read-only trials are shortened
  */
 export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
-  const part = Math.min(1, seconds / 2);
-  const reading = Math.max(READING_SECONDS.min, part * READING_SECONDS.max);
+  const fraction = Math.min(1, seconds / 2);
+  const reading = Math.max(READING_SECONDS.min, fraction * READING_SECONDS.max);
   return {
-    warmupSeconds: Math.max(WARMUP_SECONDS.min, part * WARMUP_SECONDS.max),
+    warmupSeconds: Math.max(WARMUP_SECONDS.min, fraction * WARMUP_SECONDS.max),
     seconds: isWriting ? WRITING_SECONDS : reading,
   };
 }
@@ -33,12 +33,12 @@ export async function measureHarness(
 ): Promise<EngineRecord | undefined> {
   const { memoryBytes: _, ...unlimited } = options;
   const engines = [{ name: "null", engine: "null", settings: {} }];
-  const alone = new SideBySide({ ...unlimited, engines, durability: "memory", stage: "harness" });
+  const harness = new SideBySide({ ...unlimited, engines, durability: "memory", stage: "harness" });
   try {
-    await alone.runRounds(stopAfter(1));
-    return alone.records.find(({ starts }) => starts.length > 0);
+    await harness.runRounds(stopAfter(1));
+    return harness.records.find(({ starts }) => starts.length > 0);
   } finally {
-    alone.close();
+    harness.close();
   }
 }
 
@@ -46,13 +46,13 @@ export async function measureHarness(
  * The engines may already be distinguishable halfway through. That interim analysis may spend this
  * fraction of the allowed error rate, and the final analysis spends the rest.
  */
-const EARLY_ERROR_SHARE = 0.2;
+const INTERIM_ERROR_FRACTION = 0.2;
 
 export type Rounds = Pick<SideBySide, "records" | "load" | "runRounds" | "estimateRoundMs">;
 
 export interface MeasureOptions {
   /** Whether the engines are distinguishable, so that the measurement may end early. */
-  readonly isDecided: (records: readonly EngineRecord[], errorShare: number) => boolean;
+  readonly isDecided: (records: readonly EngineRecord[], errorFraction: number) => boolean;
   /** The time budget after loading. The minimum number of rounds may exceed it. */
   readonly seconds: number;
   /** Default: `ROUNDS_MIN`. */
@@ -62,49 +62,50 @@ export interface MeasureOptions {
 interface Measured {
   readonly records: readonly EngineRecord[];
   /** The fraction of the allowed error rate assigned to the analysis that ended the measurement. */
-  readonly errorShare: number;
+  readonly errorFraction: number;
   /** The mean duration of a round. */
-  readonly startSeconds: number;
+  readonly roundSeconds: number;
 }
 
 /** Loads the records, and runs rounds until the time is up or the engines are distinguishable. */
-export async function measure(
+export async function measureUntilDecided(
   run: Rounds,
   { isDecided, seconds, roundsMin }: MeasureOptions,
 ): Promise<Measured> {
   const { records } = run;
-  let errorShare = 1 - EARLY_ERROR_SHARE;
-  let startSeconds = 0;
-  let hasLooked = false;
+  let errorFraction = 1 - INTERIM_ERROR_FRACTION;
+  let roundSeconds = 0;
+  let hasRunInterimAnalysis = false;
   const rule: StoppingRule = ({ rounds, roundMs }) => {
     if (listRemaining(records).length === 0) return 0;
     if (rounds === 0) return countRounds(seconds, run.estimateRoundMs(), roundsMin);
-    startSeconds = roundMs / 1000;
-    const wanted = countRounds(seconds, roundMs, roundsMin);
-    if (rounds >= wanted) return 0;
-    if (hasLooked || rounds < ROUNDS_MIN || rounds < wanted / 2) return wanted - rounds;
-    hasLooked = true;
-    if (!isDecided(records, EARLY_ERROR_SHARE)) return wanted - rounds;
-    errorShare = EARLY_ERROR_SHARE;
+    roundSeconds = roundMs / 1000;
+    const plannedRounds = countRounds(seconds, roundMs, roundsMin);
+    if (rounds >= plannedRounds) return 0;
+    if (hasRunInterimAnalysis || rounds < ROUNDS_MIN || rounds < plannedRounds / 2)
+      return plannedRounds - rounds;
+    hasRunInterimAnalysis = true;
+    if (!isDecided(records, INTERIM_ERROR_FRACTION)) return plannedRounds - rounds;
+    errorFraction = INTERIM_ERROR_FRACTION;
     return 0;
   };
   await run.load();
   await run.runRounds(rule);
-  return { records, errorShare, startSeconds };
+  return { records, errorFraction, roundSeconds };
 }
 
 /**
  * Estimates the duration of a round in a benchmark with a much larger time budget. Such a benchmark
  * first lengthens its trials to `longest`, and only then runs more of them.
  */
-export function estimateLongestStartSeconds(
-  { records, startSeconds }: Measured,
+export function estimateLongestRoundSeconds(
+  { records, roundSeconds }: Measured,
   { shape, workloads }: Pick<SideBySideOptions, "shape" | "workloads">,
   longest: TrialShape,
 ): number {
   const extraMs =
     estimateTrialMs(longest, workloads.length) - estimateTrialMs(shape, workloads.length);
-  return startSeconds + (listRemaining(records).length * extraMs) / 1000;
+  return roundSeconds + (listRemaining(records).length * extraMs) / 1000;
 }
 
 /**
@@ -128,7 +129,7 @@ export async function measureCurve(
   // The limits are in descending order, because an engine that exceeds one is dropped.
   for (const bound of bounds) {
     const { memoryBytes } = bound;
-    for (const [engine, samples] of await run.runUnder(bound, CURVE_ROUNDS)) {
+    for (const [engine, samples] of await run.runWithMemoryLimit(bound, CURVE_ROUNDS)) {
       const rows = samples.map((sample) => sample.rows.get(workload)!);
       const { deviceBytesRead } = mergeCosts(rows.flatMap(({ costs }) => costs ?? []));
       const operations = sum(rows.map((row) => row.operations));

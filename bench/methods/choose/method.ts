@@ -3,35 +3,35 @@
 // trials left in the stores.
 
 import type { ChooseDocument } from "../../../reports/model/choose.ts";
-import { scaleText } from "../../../reports/text/choice-growth.ts";
+import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
-import { dataFolder, openKeptStores } from "../../run/kept-folder.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { StartedServers } from "../../run/started-servers.ts";
-import { warnOfCores } from "../../spec/engine-list.ts";
+import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import {
-  type Answered,
+  type AnsweredQuestion,
   createDocument,
   describeResult,
-  formatName,
-  type Prepared,
+  formatQuestionName,
+  type PreparedQuestion,
 } from "./answers.ts";
 import {
   answerByComparing,
-  checkBounds,
+  checkMemoryBounds,
   chooseComparisonShape,
   estimateAnswerMs,
   formatComparisonPlan,
   isLocal,
 } from "./compare.ts";
-import { findInstalled, type Installed } from "./installed.ts";
-import { keptEngines } from "./kept-engines.ts";
-import { checkDisk, withinDisk } from "./limits.ts";
+import { findInstalled, type InstalledEngines } from "./installed.ts";
+import { assignKeptStores } from "./kept-engines.ts";
+import { checkDisk, scaleToFitDisk } from "./limits.ts";
 import {
   deriveDefaults,
   describeConfig,
@@ -39,7 +39,7 @@ import {
   listQuestions,
   type Question,
 } from "./questions.ts";
-import { clearServers, nameServers, reachServers } from "./servers.ts";
+import { clearServers, connectServers, listServerNames } from "./servers.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import { planFirstRound, type TrialSettings } from "./trials.ts";
 import {
@@ -60,21 +60,21 @@ export interface ChooseOptions {
   /** Called when the spec is known to be valid, before it is checked against this machine. */
   readonly onValid?: () => Promise<void>;
   /** Optionally saves the recommended settings to a file and returns its path. Default: no file. */
-  readonly saveSettings?: (answered: Answered) => Promise<string | undefined>;
+  readonly saveSettings?: (answered: AnsweredQuestion) => Promise<string | undefined>;
   /** Called with each answer as soon as it is measured. */
-  readonly onAnswer?: ((answered: Answered) => void) | undefined;
+  readonly onAnswer?: ((answered: AnsweredQuestion) => void) | undefined;
 }
 
 export interface ChooseDetails {
   /** The output of `--json`; undefined if there is no answer. */
   readonly document: ChooseDocument | undefined;
-  readonly answers: readonly Answered[];
+  readonly answers: readonly AnsweredQuestion[];
   /** False if a question had no usable engine, or if the benchmark ended early. */
   readonly isAllAnswered: boolean;
 }
 
 /** The state shared by all questions of a benchmark. */
-interface Shared {
+interface SharedState {
   readonly spec: ChooseSpec;
   readonly options: ChooseOptions;
   readonly session: Session;
@@ -87,18 +87,18 @@ export async function prepareChoose(
   session: Session,
 ): Promise<Benchmark<ChooseDetails>> {
   const spec = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
-  const dataParent = dataFolder(session, options);
+  const dataParent = resolveDataFolder(session, options);
   const questions = listQuestions(given, dataParent);
   const { notes, bounds, run } = questions[0]!;
   checkReportFolder(session.out);
   for (const note of notes) session.warn(note);
   await options.onValid?.();
-  if (run.cold) checkCanBeCold(dataParent);
+  if (run.cold) checkColdCacheSupport(dataParent);
   await session.allowMemoryLimits(bounds);
   const stores = session.isDryRun ? undefined : openKeptStores(session, options.keep);
   const shared = { spec, options, session, stores };
   const { prepared, skipped } = await prepareQuestions(questions, shared);
-  warnOfCores(
+  warnIfTooFewCores(
     session,
     prepared.map((question) => question.run.load.cores ?? 1),
   );
@@ -126,12 +126,12 @@ export async function prepareChoose(
       const isAllAnswered = answers.length === questions.length;
       const document = answers.length === 0 ? undefined : createDocument(answers);
       const first = questions[0]!;
-      const facts =
+      const metadata =
         answers.length === 0
           ? { title: formatTitle(first), config: describeConfig(first), skipped, rows: [] }
           : describeResult(answers);
       return {
-        ...facts,
+        ...metadata,
         kind: "engines",
         seed: run.seed,
         partial: session.signal.aborted || failure !== undefined || answers.length === 0,
@@ -143,18 +143,18 @@ export async function prepareChoose(
 }
 
 /** Finds the engines and servers of each question, and drops the questions that have none. */
-async function prepareQuestions(questions: readonly Question[], shared: Shared) {
+async function prepareQuestions(questions: readonly Question[], shared: SharedState) {
   const { session } = shared;
   const { dataParent, bounds } = questions[0]!;
   const started = new StartedServers(session, dataParent, bounds[0]?.memoryBytes);
   session.defer(() => started.close());
-  const prepared: Prepared[] = [];
-  const allSkipped = new Map<string, Installed["skipped"][number]>();
+  const prepared: PreparedQuestion[] = [];
+  const allSkipped = new Map<string, InstalledEngines["skipped"][number]>();
   for (const question of questions) {
     const local = await findInstalled(session, question.engines, question);
     const servers = session.isDryRun ? [] : question.servers;
-    const served = await reachServers(session, { ...question, servers }, started);
-    const unreached = session.isDryRun ? await nameServers(question) : [];
+    const served = await connectServers(session, { ...question, servers }, started);
+    const unreached = session.isDryRun ? await listServerNames(question) : [];
     const engines = [...local.found, ...served.found];
     const skipped = [...local.skipped, ...served.skipped];
     for (const each of skipped) allSkipped.set(each.engine, each);
@@ -163,12 +163,15 @@ async function prepareQuestions(questions: readonly Question[], shared: Shared) 
   }
   // The estimate depends on which engines are already loaded, so the first question acquires its
   // stores now. Later questions may reuse the same stores, and acquire them only when measured.
-  if (prepared[0] !== undefined) prepared[0] = await takeStores(prepared[0], shared);
+  if (prepared[0] !== undefined) prepared[0] = await acquireStores(prepared[0], shared);
   return { prepared, skipped: [...allSkipped.values()] };
 }
 
 /** Adds the profiles for `--try`, and scales down or rejects data that does not fit on the disk. */
-async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise<Prepared> {
+async function fitToDisk(
+  question: PreparedQuestion,
+  { spec, options }: SharedState,
+): Promise<PreparedQuestion> {
   if (spec.try) {
     const profiles = await findProfiles(question, spec);
     checkDisk(question, 1 + profiles.length, true);
@@ -177,18 +180,18 @@ async function fitToDisk(question: Prepared, { spec, options }: Shared): Promise
   // Kept stores are never scaled: their size must not depend on free space that they consume.
   if (options.keep !== undefined) return question;
   const { length } = question.engines.filter(isLocal);
-  const fitted = withinDisk(question, length);
+  const fitted = scaleToFitDisk(question, length);
   checkDisk(fitted, length);
   return fitted;
 }
 
 /** Assigns kept stores to the engines. `--try` does this itself, for each profile. */
-async function takeStores(
-  question: Prepared,
-  { spec, session, stores }: Shared,
-): Promise<Prepared> {
+async function acquireStores(
+  question: PreparedQuestion,
+  { spec, session, stores }: SharedState,
+): Promise<PreparedQuestion> {
   if (stores === undefined || spec.try) return question;
-  const engines = await keptEngines(session, stores, question);
+  const engines = await assignKeptStores(session, stores, question);
   const empty = engines.filter((each) => isLocal(each) && each.kept?.changes === undefined);
   checkDisk(question, empty.length);
   return { ...question, engines };
@@ -197,18 +200,18 @@ async function takeStores(
 /**
  * Records the size that the data was scaled to on this disk, so that a rerun uses the same size.
  */
-function deriveScale(questions: readonly Prepared[]) {
+function deriveScale(questions: readonly PreparedQuestion[]) {
   const sizes = questions.flatMap(({ scale }) => scale?.measured.dataBytes ?? []);
   return sizes.length === 0 ? {} : { "scale-to": String(Math.min(...sizes)) };
 }
 
-function toTrialSettings(question: Prepared): TrialSettings {
+function toTrialSettings(question: PreparedQuestion): TrialSettings {
   const { run, engines, workload, bounds, profiles } = question;
   const shape = profiles ? chooseTuningShape(question) : chooseComparisonShape(question);
   return { ...run, engines, workloads: [workload], shape, memoryBytes: bounds[0]?.memoryBytes };
 }
 
-function describePlan(questions: readonly Prepared[]): PlanDescription {
+function describePlan(questions: readonly PreparedQuestion[]): PlanDescription {
   if (questions.length === 0)
     return { estimatedMs: 0, summary: ["no engines are available to measure"], details: [] };
   const isTuning = questions[0]!.profiles !== undefined;
@@ -219,29 +222,31 @@ function describePlan(questions: readonly Prepared[]): PlanDescription {
   return { estimatedMs, summary, details: questions.flatMap(describeQuestion) };
 }
 
-function describeQuestion(question: Prepared): string[] {
+function describeQuestion(question: PreparedQuestion): string[] {
   const { engines, unreached = [], profiles, scale } = question;
-  const name = formatName(question);
+  const name = formatQuestionName(question);
   const lines = [
     `${name && `${name}: `}${formatTitle(question)}`,
     `  engines: ${[...engines.map((engine) => engine.name), ...unreached].join(", ")}`,
     ...(profiles ? [`  profiles: ${profiles.map((profile) => profile.name).join(", ")}`] : []),
-    ...(scale ? [`  ${scaleText(scale)}`] : []),
+    ...(scale ? [`  ${describeScaleDown(scale)}`] : []),
   ];
   return lines.map((line) => line.replaceAll("\u202f", " "));
 }
 
 async function answerAll(
-  questions: readonly Prepared[],
-  shared: Shared,
+  questions: readonly PreparedQuestion[],
+  shared: SharedState,
   scheduler: Scheduler,
-): Promise<{ readonly answers: readonly Answered[] } & Pick<Measurement<unknown>, "failure">> {
+): Promise<
+  { readonly answers: readonly AnsweredQuestion[] } & Pick<Measurement<unknown>, "failure">
+> {
   const { session, options } = shared;
-  const answers: Answered[] = [];
+  const answers: AnsweredQuestion[] = [];
   try {
     for (const [i, question] of questions.entries()) {
-      if (questions.length > 1) session.warn(`measuring ${formatName(question)}`);
-      const ready = i === 0 ? question : await takeStores(question, shared);
+      if (questions.length > 1) session.warn(`measuring ${formatQuestionName(question)}`);
+      const ready = i === 0 ? question : await acquireStores(question, shared);
       const answered = await answerOne(ready, shared, scheduler);
       if (answered !== undefined) {
         answers.push({ ...answered, file: await options.saveSettings?.(answered) });
@@ -258,17 +263,17 @@ async function answerAll(
 
 /** Resolves to undefined if the run was interrupted before an answer was possible. */
 async function answerOne(
-  question: Prepared,
-  shared: Shared,
+  question: PreparedQuestion,
+  shared: SharedState,
   scheduler: Scheduler,
-): Promise<Answered | undefined> {
+): Promise<AnsweredQuestion | undefined> {
   const { spec, session, stores } = shared;
   const { program = "npx ringbench" } = shared.options;
   const { engines, scale } = question;
   const options = { ...toTrialSettings(question), session, scheduler };
   try {
-    if (scale !== undefined) session.warn(scaleText(scale).replaceAll("\u202f", " "));
-    await checkBounds(question, spec, options);
+    if (scale !== undefined) session.warn(describeScaleDown(scale).replaceAll("\u202f", " "));
+    await checkMemoryBounds(question, spec, options);
     if (spec.try) return await answerByTuning(question, options, stores);
     return await answerByComparing(question, options);
   } finally {

@@ -11,7 +11,7 @@ import type {
   Choice,
   InconclusivePair,
   OrderedPair,
-  StartsNeeded,
+  TrialsNeeded,
 } from "../../../reports/model/choice.ts";
 
 export type Ordering = Pick<Choice, "pairs" | "equal" | "undecided" | "inconclusive" | "method">;
@@ -24,12 +24,12 @@ export type Lead = Pick<OrderedPair, "ratio" | "ciPercent">;
  *
  * @param rates positive rates by engine, with at least two trials in common
  * @param errorRate the probability that any of the pairs is ordered wrongly
- * @param startSeconds how much of `--seconds` one more round of trials takes, if known
+ * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
  */
-export function order(
+export function orderEngines(
   rates: ReadonlyMap<string, Samples>,
   errorRate: number,
-  startSeconds?: number,
+  roundSeconds?: number,
 ): Ordering {
   const ranking = rank(rates, { errorRate });
   const names = [...rates.keys()];
@@ -48,7 +48,7 @@ export function order(
       else if (comparison.verdict === "equivalent") equal.push([first, second]);
       else {
         undecided.push([first, second]);
-        const needed = toStartsNeeded(comparison.runsNeeded, startSeconds);
+        const needed = toTrialsNeeded(comparison.runsNeeded, roundSeconds);
         inconclusive.push({ ahead, behind, ...lead, ...needed });
       }
     }
@@ -63,9 +63,9 @@ export function toLead({ ratio, interval: [low, high] }: Comparison): Lead {
 /** The time needed is only an estimate, so it is rounded up to a multiple of this. */
 const STEP_SECONDS = 10;
 
-export function toStartsNeeded(starts: number | undefined, startSeconds = 0): StartsNeeded {
-  if (starts === undefined) return {};
-  if (startSeconds <= 0 || starts >= RUNS_NEEDED_MAX) return { startsNeeded: starts };
-  const secondsNeeded = STEP_SECONDS * Math.ceil((starts * startSeconds) / STEP_SECONDS);
-  return { startsNeeded: starts, secondsNeeded };
+export function toTrialsNeeded(trials: number | undefined, roundSeconds = 0): TrialsNeeded {
+  if (trials === undefined) return {};
+  if (roundSeconds <= 0 || trials >= RUNS_NEEDED_MAX) return { startsNeeded: trials };
+  const secondsNeeded = STEP_SECONDS * Math.ceil((trials * roundSeconds) / STEP_SECONDS);
+  return { startsNeeded: trials, secondsNeeded };
 }

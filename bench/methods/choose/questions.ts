@@ -7,23 +7,23 @@ import { formatBytes } from "../../../reports/text/format.ts";
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
 import { TRACE } from "../../../workloads/patterns/trace.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { type Traffic, trafficOf } from "../../plan/traffic.ts";
-import { CACHE_SHARE } from "../../run/memory-limits.ts";
-import { type StoreAddressFlags, storeIn } from "../../run/store-address.ts";
+import { buildTraffic, type Traffic } from "../../plan/traffic.ts";
+import { CACHE_MEMORY_FRACTION } from "../../run/memory-limits.ts";
+import { getStoreAddressFlags, type StoreAddressFlags } from "../../run/store-address.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkEngineFile, parseSettings, parseVariant } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseBytes, parseCount, parseNumber, parseTimeIn } from "../../spec/numbers.ts";
 import { readTrace } from "../../system/trace-file.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
-import { readTrialSettings, workloadConfig } from "./config.ts";
-import { type Sized, scaledTo } from "./limits.ts";
-import { parseWishes } from "./requirements.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import { describeWorkloadConfig, readTrialSettings } from "./config.ts";
+import { type SizedQuestion, scaleQuestion } from "./limits.ts";
+import { parseRequirements } from "./requirements.ts";
 import { CHOOSE_FIELDS, type ChooseSpec } from "./spec.ts";
 import type { ComparedEngine, SideBySideOptions } from "./trials.ts";
 
 /** Fields that apply to all questions, and are not expanded even if they contain commas. */
-const SHARED: ReadonlySet<string> = new Set([
+const UNEXPANDED_FIELDS: ReadonlySet<string> = new Set([
   "engines",
   "setting",
   "memory",
@@ -39,7 +39,7 @@ const SHARED: ReadonlySet<string> = new Set([
 /** The fields that distinguish a question from the others, with their values as specified. */
 type Factors = Readonly<Record<string, string>>;
 
-export interface Question extends Asked {
+export interface Question extends QuestionSettings {
   readonly factors: Factors;
 }
 
@@ -47,17 +47,17 @@ export interface Question extends Asked {
 export function listQuestions(given: Spec, dataParent: string): Question[] {
   const complete = CHOOSE_FIELDS.withDefaults<ChooseSpec>(given);
   return combineFlags(complete, isList).map(({ flags: spec, differing: factors }) => {
-    const asked = { ...readQuestion(spec, dataParent), factors };
-    checkTry(spec, asked);
+    const question = { ...readQuestion(spec, dataParent), factors };
+    checkTryOptions(spec, question);
     const { scaleTo } = spec;
     return scaleTo === undefined
-      ? asked
-      : scaledTo(asked, parseBytes("--scale-to", scaleTo, { min: 1 }));
+      ? question
+      : scaleQuestion(question, parseBytes("--scale-to", scaleTo, { min: 1 }));
   });
 }
 
 /** Throws UsageError if the spec combines `--try` with options that it does not support. */
-function checkTry(spec: ChooseSpec, { engines, servers, bounds }: Asked): void {
+function checkTryOptions(spec: ChooseSpec, { engines, servers, bounds }: QuestionSettings): void {
   if (spec.try === undefined) {
     if (spec.profiles !== undefined) throw new UsageError("--profiles requires --try");
     return;
@@ -74,10 +74,10 @@ function checkTry(spec: ChooseSpec, { engines, servers, bounds }: Asked): void {
 function isList(name: string, text: string): boolean {
   // 0,99 is a single exponent with a decimal comma, not a list.
   const isExponent = name === "skew" && /^\d+,\d+$/.test(text);
-  return !SHARED.has(name) && !isExponent;
+  return !UNEXPANDED_FIELDS.has(name) && !isExponent;
 }
 
-export interface Asked extends Sized {
+export interface QuestionSettings extends SizedQuestion {
   readonly traffic: Traffic;
   /** Notes on how the trace was interpreted; empty without a trace. */
   readonly notes: readonly string[];
@@ -91,7 +91,7 @@ export interface Asked extends Sized {
   readonly hasGrowth: boolean | undefined;
 }
 
-function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
+function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
   const [store] = spec.store;
   const part = CHOOSE_FIELDS.readSettings(
     { ...spec, store },
@@ -103,38 +103,43 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
   const [first, ...others] = part.memory ?? [];
   const memory = first === undefined ? [] : [first, ...others.toSorted((a, b) => b - a)];
   const bounds = memory.map((memoryBytes) => {
-    return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_SHARE) };
+    return { memoryBytes, cacheBytes: given ?? Math.floor(memoryBytes * CACHE_MEMORY_FRACTION) };
   });
-  const { workload: own, ...how } = readTrialSettings(part);
+  const { workload: baseWorkload, ...trialSettings } = readTrialSettings(part);
   const { traffic, dataBytes, workload, notes } =
-    spec.trace === undefined ? readMix(spec) : readTraceTraffic(spec, spec.trace, how.load.clients);
-  if ((how.load.cores ?? 1) > 1 && Number(workload.properties.deleteproportion ?? 0) > 0) {
+    spec.trace === undefined
+      ? readMix(spec)
+      : readTraceTraffic(spec, spec.trace, trialSettings.load.clients);
+  if (
+    (trialSettings.load.cores ?? 1) > 1 &&
+    Number(workload.properties.deleteproportion ?? 0) > 0
+  ) {
     throw new UsageError(
       "--deletes is not supported with several threads, which would " +
         "delete the same records; remove --cores",
     );
   }
   const { need = "none" } = spec;
-  const wishes = need === "none" ? [] : parseWishes(need);
-  if ("wrong" in wishes) throw new UsageError(`--need: ${wishes.wrong}`);
+  const requirements = need === "none" ? [] : parseRequirements(need);
+  if ("error" in requirements) throw new UsageError(`--need: ${requirements.error}`);
   return {
     traffic,
-    workload: { ...own, ...workload },
+    workload: { ...baseWorkload, ...workload },
     dataBytes,
     bounds,
-    wishes,
+    wishes: requirements,
     notes,
-    compressionRatio: own.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
+    compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
       durability: part.durability[0]!,
-      ...how,
+      ...trialSettings,
       seed: part.seed,
       cacheBytes: bounds[0]?.cacheBytes ?? given ?? CACHE_BYTES,
     },
-    servers: spec.store.map((address) => ({ ...storeIn(part), store: address })),
+    servers: spec.store.map((address) => ({ ...getStoreAddressFlags(part), store: address })),
     engines: readEngines(spec).map((engine) => {
-      const isBeyond = bounds.some(({ memoryBytes }) => memoryBytes < dataBytes);
-      return isBeyond ? withoutReadAhead(engine) : engine;
+      const exceedsMemory = bounds.some(({ memoryBytes }) => memoryBytes < dataBytes);
+      return exceedsMemory ? withoutReadAhead(engine) : engine;
     }),
     seconds: parseTimeIn("s", "--seconds", spec.seconds, { min: 1, max: 7 * 86_400 }),
     dataParent,
@@ -144,7 +149,7 @@ function readQuestion(spec: ChooseSpec, dataParent: string): Asked {
 
 function hasGrowth({ growth, trace }: ChooseSpec): boolean | undefined {
   if (growth === undefined) return trace === undefined ? undefined : false;
-  if (oneOf("--growth", growth, ["on", "off"]) === "off") return false;
+  if (parseChoice("--growth", growth, ["on", "off"]) === "off") return false;
   if (trace === undefined) return true;
   throw new UsageError("a trace has a fixed data size; remove --growth or --trace");
 }
@@ -152,25 +157,25 @@ function hasGrowth({ growth, trace }: ChooseSpec): boolean | undefined {
 /** The default cache size without `--memory`, the same as in the other commands. */
 const CACHE_BYTES = 32 * 2 ** 20;
 
-type AskedTraffic = Pick<Asked, "traffic" | "dataBytes" | "workload" | "notes">;
+type TrafficSettings = Pick<QuestionSettings, "traffic" | "dataBytes" | "workload" | "notes">;
 
-const STANDARD = { key: "16", data: "256MB" };
+const DEFAULT_SIZES = { key: "16", data: "256MB" };
 
 /** Returns the defaults that depend on other fields, to be recorded in the result. */
 export function deriveDefaults(spec: ChooseSpec) {
   const { trace, like, memory } = spec;
-  const isMixed = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
+  const hasExplicitMix = KINDS.some((kind) => spec[kind] !== undefined) || like !== undefined;
   return {
     ...(memory === undefined && { cache: String(CACHE_BYTES) }),
-    ...(trace === undefined && STANDARD),
-    ...(trace === undefined && !isMixed && { reads: "50%", updates: "50%" }),
+    ...(trace === undefined && DEFAULT_SIZES),
+    ...(trace === undefined && !hasExplicitMix && { reads: "50%", updates: "50%" }),
   };
 }
 
-function readMix(spec: ChooseSpec): AskedTraffic {
-  const { key, data } = { ...STANDARD, ...spec };
-  const traffic = trafficOf({
-    percent: readShares(spec),
+function readMix(spec: ChooseSpec): TrafficSettings {
+  const { key, data } = { ...DEFAULT_SIZES, ...spec };
+  const traffic = buildTraffic({
+    percent: readPercentages(spec),
     ...(spec.like === undefined ? {} : { like: spec.like }),
     ...(spec.scanLength === undefined
       ? {}
@@ -192,16 +197,16 @@ function readMix(spec: ChooseSpec): AskedTraffic {
 }
 
 /** Reads the traffic from a trace file, which determines the operations, keys and sizes. */
-function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): AskedTraffic {
+function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): TrafficSettings {
   const { like, scanLength, skew, key, data } = spec;
-  const others = { ...readShares(spec), like, "scan-length": scanLength, skew, key, data };
+  const others = { ...readPercentages(spec), like, "scan-length": scanLength, skew, key, data };
   const unused = Object.entries(others).find(([, value]) => value !== undefined);
   if (unused !== undefined) {
     throw new UsageError(`--trace defines the operations and records; remove --${unused[0]}`);
   }
   const trace = readTrace(file);
   const { kinds, notes } = trace;
-  const records = trace.keysToLoad(clients).length;
+  const records = trace.listKeysToLoad(clients).length;
   const valueBytes = parseBytes("--value", spec.value, { min: 1, max: LOGGED_VALUE_BYTES_MAX });
   const dataBytes = trace.countValueBytes(valueBytes);
   const isWriting = kinds.some(
@@ -218,19 +223,19 @@ function readTraceTraffic(spec: ChooseSpec, file: string, clients: number): Aske
 
 const KINDS = ["reads", "updates", "inserts", "scans", "deletes"] as const;
 
-function readShares(spec: ChooseSpec) {
+function readPercentages(spec: ChooseSpec) {
   const given = KINDS.filter((kind) => spec[kind] !== undefined);
-  return Object.fromEntries(given.map((kind) => [kind, parseShare(`--${kind}`, spec[kind]!)]));
+  return Object.fromEntries(given.map((kind) => [kind, parsePercentage(`--${kind}`, spec[kind]!)]));
 }
 
-function parseShare(flag: string, text: string): number {
-  const share = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
-  if (share > 0 && share < 1 && !text.includes("%")) {
+function parsePercentage(flag: string, text: string): number {
+  const percent = parseNumber(flag, text.trim().replace(/\s*%$/, ""), { min: 0, max: 100 });
+  if (percent > 0 && percent < 1 && !text.includes("%")) {
     throw new UsageError(
-      `${flag} ${text} would be less than one percent; did you mean ${100 * share}%?`,
+      `${flag} ${text} would be less than one percent; did you mean ${100 * percent}%?`,
     );
   }
-  return share;
+  return percent;
 }
 
 function parseSkew(text: string): number | "latest" {
@@ -262,24 +267,31 @@ function readEngines(spec: ChooseSpec): ComparedEngine[] {
   });
 }
 
-export function formatTitle({ traffic, dataBytes, workload }: Asked): string {
+export function formatTitle({ traffic, dataBytes, workload }: QuestionSettings): string {
   const { valueBytes } = workload;
   return `${traffic.text}, ${formatBytes(dataBytes)} in values of ${formatBytes(valueBytes)}`;
 }
 
 /** Returns the user's settings, for display in the report. */
-export function describeConfig({ traffic, workload, run, dataBytes, bounds, wishes }: Asked) {
+export function describeConfig({
+  traffic,
+  workload,
+  run,
+  dataBytes,
+  bounds,
+  wishes: requirements,
+}: QuestionSettings) {
   const [bound] = bounds;
   // The load model is omitted because the rows already record it.
   const { load, ...others } = run;
-  const { offer: _, ...asked } = load;
+  const { offer: _, ...loadSettings } = load;
   return {
     traffic: traffic.text,
     dataBytes,
-    ...workloadConfig(workload),
+    ...describeWorkloadConfig(workload),
     ...others,
-    ...asked,
+    ...loadSettings,
     ...(bound === undefined ? {} : { memoryBytes: bound.memoryBytes }),
-    ...(wishes.length === 0 ? {} : { needs: wishes.map(({ text }) => text) }),
+    ...(requirements.length === 0 ? {} : { needs: requirements.map(({ text }) => text) }),
   };
 }

@@ -22,25 +22,25 @@ import {
   readSamples,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
-import { hasLogarithms, sampleVariance } from "../../../reports/analysis/noise.ts";
+import { areAllPositive, computeSampleVariance } from "../../../reports/analysis/noise.ts";
 import { geometricMean } from "../../../reports/analysis/ranking.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
-import type { JudgedWish } from "../../../reports/model/choice.ts";
+import type { EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { parseStatement } from "../claims/statement.ts";
 import { parseMetricValue } from "../claims/values.ts";
-import { toStartsNeeded } from "./ordering.ts";
-import { rateOf } from "./trial-metrics.ts";
+import { toTrialsNeeded } from "./ordering.ts";
+import { getSettledRate } from "./trial-metrics.ts";
 
-export interface Wish {
+export interface Requirement {
   /** The limit as the user wrote it. */
   readonly text: string;
   readonly growsWithData: boolean;
   /**
    * @param rows one row per trial of an engine
-   * @param startSeconds how much of `--seconds` one more round of trials takes, if known
+   * @param roundSeconds how much of `--seconds` one more round of trials takes, if known
    */
-  judge(rows: readonly Row[], startSeconds?: number): JudgedWish;
+  evaluate(rows: readonly Row[], roundSeconds?: number): EvaluatedRequirement;
 }
 
 interface LimitedMetric extends Metric {
@@ -49,34 +49,36 @@ interface LimitedMetric extends Metric {
 }
 
 /** Parses a list of requirements, or returns an error message for the first invalid one. */
-export function parseWishes(text: string): readonly Wish[] | { readonly wrong: string } {
-  const wishes: Wish[] = [];
+export function parseRequirements(
+  text: string,
+): readonly Requirement[] | { readonly error: string } {
+  const requirements: Requirement[] = [];
   // No metric name starts with a digit, so a comma before a digit is part of a number.
   for (const part of text.split(/,(?!\d)/).map((each) => each.trim())) {
-    const wish = parseWish(part);
-    if (typeof wish === "string") {
+    const requirement = parseRequirement(part);
+    if (typeof requirement === "string") {
       const examples = 'examples: "read p99 < 1 ms", "memory < 500 MB"';
-      return { wrong: `invalid limit "${part}": ${wish}; ${examples}` };
+      return { error: `invalid limit "${part}": ${requirement}; ${examples}` };
     }
-    wishes.push(wish);
+    requirements.push(requirement);
   }
-  return wishes;
+  return requirements;
 }
 
 /** Parses one requirement, or returns the reason why it is invalid. */
-function parseWish(text: string): Wish | string {
+function parseRequirement(text: string): Requirement | string {
   const { subject = "", limit: compared, equals, within } = parseStatement(text) ?? {};
-  const isNone = equals !== undefined && /^0\s*%?$/.test(equals);
-  const asked = isNone ? ({ sign: "<", bound: equals } as const) : compared;
+  const isZero = equals !== undefined && /^0\s*%?$/.test(equals);
+  const condition = isZero ? ({ sign: "<", bound: equals } as const) : compared;
   const metric = findLimitedMetric(subject);
   if (metric === undefined) {
     const names = METRICS.flatMap(({ name, computedBy }) => (computedBy ? [] : [name]));
     const known = ["operations", "read p99", "write p99", "cpu", "memory", "disk", ...names];
     return `unknown metric; expected one of ${known.join(", ")} or stats.NAME`;
   }
-  if (asked === undefined || within !== undefined)
+  if (condition === undefined || within !== undefined)
     return "expected <, <=, > or >= followed by one value, or = 0";
-  const bound = asked.bound.replace(/\s+/g, "");
+  const bound = condition.bound.replace(/\s+/g, "");
   const limit = parseMetricValue(bound, { name: subject, unit: metric.unit });
   if (typeof limit === "string") return limit;
   // A bare number such as 100 is unlikely to mean bytes.
@@ -85,8 +87,11 @@ function parseWish(text: string): Wish | string {
   return {
     text,
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
-    judge: (rows, startSeconds) => {
-      return { wish: text, ...checkLimit(rows, { metric, sign: asked.sign, limit, startSeconds }) };
+    evaluate: (rows, roundSeconds) => {
+      return {
+        wish: text,
+        ...checkLimit(rows, { metric, sign: condition.sign, limit, roundSeconds }),
+      };
     },
   };
 }
@@ -99,7 +104,7 @@ const P99_KINDS = new Map<string, "reads" | "writes">([
 /** Finds a metric by name. In `--need`, short names refer to the columns of the answer's table. */
 function findLimitedMetric(subject: string): LimitedMetric | undefined {
   const name = subject.toLowerCase().replace(/\s+/g, " ");
-  if (OPS_PER_SEC.aliases.includes(name)) return { ...SETTLED_OPS_PER_SEC, read: rateOf };
+  if (OPS_PER_SEC.aliases.includes(name)) return { ...SETTLED_OPS_PER_SEC, read: getSettledRate };
   const kind = P99_KINDS.get(name.replace(" ", ""));
   const metric = findMetric(kind ? name.replace(" ", "") : subject);
   if (kind !== undefined) return { ...metric!, readShown: (rows) => mergeP99(rows, kind) };
@@ -113,17 +118,17 @@ interface Limit {
   readonly metric: LimitedMetric;
   readonly sign: "<" | ">";
   readonly limit: number;
-  readonly startSeconds: number | undefined;
+  readonly roundSeconds: number | undefined;
 }
 
-function checkLimit(rows: readonly Row[], asked: Limit): Omit<JudgedWish, "wish"> {
-  const { metric, sign, limit, startSeconds } = asked;
+function checkLimit(rows: readonly Row[], options: Limit): Omit<EvaluatedRequirement, "wish"> {
+  const { metric, sign, limit, roundSeconds } = options;
   const problem = findProblem(rows, metric);
   if (problem !== undefined) {
-    const hint =
+    const advice =
       "; use `disk` or `deviceWriteAmplification`, which are measured after compactions finish";
     const isBehind = problem.kind === "compactions behind";
-    return { verdict: "undecided", problem: `${problem.reason}${isBehind ? hint : ""}` };
+    return { verdict: "undecided", problem: `${problem.reason}${isBehind ? advice : ""}` };
   }
   const samples = readSamples(rows, metric);
   if (samples.size < 2) return { verdict: "undecided" };
@@ -134,25 +139,25 @@ function checkLimit(rows: readonly Row[], asked: Limit): Omit<JudgedWish, "wish"
   // violates it.
   const shown = metric.readShown?.(rows) ?? low;
   const ends = [Math.min(low, shown), Math.max(high, shown)] as const;
-  const kept = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
+  const endsWithinLimit = ends.filter((end) => (sign === "<" ? end <= limit : end >= limit)).length;
   // For compatibility, `interval` gives the reopen time in milliseconds, like `reopenMs`.
   const scale = metric === REOPEN ? 1e6 : 1;
-  const isNear = kept === 1 && low <= limit && limit <= high;
+  const isNear = endsWithinLimit === 1 && low <= limit && limit <= high;
   return {
-    verdict: (["broken", "undecided", "kept"] as const)[kept]!,
+    verdict: (["broken", "undecided", "kept"] as const)[endsWithinLimit]!,
     interval: [ends[0] / scale, ends[1] / scale],
     range: [...new Set(ends.map((end) => formatMetric(metric.unit, end)))].join(" to "),
-    ...(isNear && toStartsNeeded(countStartsNeeded([...samples.values()], limit), startSeconds)),
+    ...(isNear && toTrialsNeeded(countTrialsNeeded([...samples.values()], limit), roundSeconds)),
   };
 }
 
-function countStartsNeeded(values: readonly number[], limit: number): number | undefined {
-  if (!hasLogarithms([...values, limit])) return undefined;
+function countTrialsNeeded(values: readonly number[], limit: number): number | undefined {
+  if (!areAllPositive([...values, limit])) return undefined;
   const ratio = geometricMean(values) / limit;
   return countRunsNeeded({
     ratio: Math.max(ratio, 1 / ratio),
     // The limit is a constant, so the difference has half the variance of a two-engine comparison.
-    deviation: Math.sqrt(sampleVariance(values.map(Math.log)).variance / 2),
+    deviation: Math.sqrt(computeSampleVariance(values.map(Math.log)).variance / 2),
     errorRate: DEFAULT_ERROR_RATE,
     runsMin: values.length + 1,
   });

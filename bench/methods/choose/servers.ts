@@ -2,22 +2,22 @@
 // persist across all trials, and are removed at the end.
 
 import type { Durability } from "../../../engines/engine.ts";
-import { isStarted, type StartedServers } from "../../run/started-servers.ts";
+import { isLocalStoreName, type StartedServers } from "../../run/started-servers.ts";
 import {
-  clearAdvice,
-  connectOnce,
-  otherLevel,
+  connectSingleClient,
+  describeDurabilityMismatch,
+  describeWriteLocation,
+  formatClearAdvice,
   type StoreAddressFlags,
-  writesAt,
 } from "../../run/store-address.ts";
-import { clearSpace, newSpace } from "../../stores/served/served-store.ts";
+import { clearSpace, createSpaceName } from "../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
 import type { WarningSink } from "../../system/usage.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
-import type { Installed } from "./installed.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
+import type { InstalledEngines } from "./installed.ts";
 import type { ComparedEngine } from "./trials.ts";
 
-interface AskedServers {
+interface ServerRequest {
   readonly servers: readonly StoreAddressFlags[];
   readonly run: { readonly durability: Durability };
 }
@@ -27,30 +27,30 @@ interface AskedServers {
  * own namespace for the records. Rejects with UsageError, or with StoreError if a server is
  * unreachable or does not support the consistency levels.
  */
-export async function reachServers(
+export async function connectServers(
   context: WarningSink,
-  { servers, run: { durability } }: AskedServers,
+  { servers, run: { durability } }: ServerRequest,
   started: StartedServers,
-): Promise<Installed> {
+): Promise<InstalledEngines> {
   const found: ComparedEngine[] = [];
   const skipped: { engine: string; reason: string }[] = [];
   for (const { store = "", ...levels } of servers) {
-    const address = await started.addressOf(store, durability);
-    const space = newSpace();
-    const { store: opened, module } = await connectOnce(address, levels, space);
+    const address = await started.resolveAddress(store, durability);
+    const space = createSpaceName();
+    const { store: opened, module } = await connectSingleClient(address, levels, space);
     await opened.close();
-    const place = withoutPasswords(address);
-    for (const warning of opened.warnings ?? []) context.warn(`${place}: ${warning}`);
+    const displayAddress = redactPasswords(address);
+    for (const warning of opened.warnings ?? []) context.warn(`${displayAddress}: ${warning}`);
     const { supports, name: engine } = module;
     const number = found.filter((each) => each.engine === engine).length + 1;
     const name = number === 1 ? engine : `${engine}#${number}`;
-    const reason = otherLevel(supports, durability);
+    const reason = describeDurabilityMismatch(supports, durability);
     if (reason === undefined) {
-      context.warn(writesAt(place, space));
+      context.warn(describeWriteLocation(displayAddress, space));
       const server = { store: { address, replicas: 0, ...levels, space }, supports };
       found.push({ name, engine, settings: {}, server });
     } else {
-      context.warn(`skipping ${place}: ${reason}`);
+      context.warn(`skipping ${displayAddress}: ${reason}`);
       skipped.push({ engine, reason });
     }
   }
@@ -58,10 +58,10 @@ export async function reachServers(
 }
 
 /** Names the servers for a dry run, without contacting them. Rejects if an address is malformed. */
-export async function nameServers({ servers }: AskedServers): Promise<string[]> {
+export async function listServerNames({ servers }: ServerRequest): Promise<string[]> {
   const addresses = servers.map(({ store = "" }) => store);
-  for (const address of addresses) if (!isStarted(address)) await parseStoreAddress(address);
-  return addresses.map((address) => withoutPasswords(address));
+  for (const address of addresses) if (!isLocalStoreName(address)) await parseStoreAddress(address);
+  return addresses.map((address) => redactPasswords(address));
 }
 
 /** Removes the benchmark's records from the external databases. */
@@ -72,14 +72,14 @@ export async function clearServers(
   for (const { server } of engines) {
     if (server === undefined) continue;
     const { address = "", space = "", ...levels } = server.store;
-    const place = withoutPasswords(address);
+    const displayAddress = redactPasswords(address);
     try {
-      const { store } = await connectOnce(address, levels, space);
-      await clearSpace(store, { space, place }).finally(() => store.close());
+      const { store } = await connectSingleClient(address, levels, space);
+      await clearSpace(store, { space, endpoint: displayAddress }).finally(() => store.close());
     } catch (error) {
-      const hint = clearAdvice(context, address, space);
+      const advice = formatClearAdvice(context, address, space);
       context.warn(
-        `cannot remove the records from ${place}: ${hint} (${(error as Error).message})`,
+        `cannot remove the records from ${displayAddress}: ${advice} (${(error as Error).message})`,
       );
     }
   }

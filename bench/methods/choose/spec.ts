@@ -2,10 +2,10 @@
 // this file, so it keeps its imports to a minimum.
 
 import { DEFAULT_COMPRESSION_RATIO } from "../../../workloads/buffers.ts";
-import { type Field, SpecFields, type TakenSettings, WITH_CODE } from "../../spec/fields.ts";
+import { type AcceptedSettings, type Field, SpecFields, WITH_CODE } from "../../spec/fields.ts";
 
 /** The workload and load settings that `choose` and `start` share, excluding sizes and lengths. */
-export const SIDE_BY_SIDE: TakenSettings = {
+export const SIDE_BY_SIDE_SETTINGS: AcceptedSettings = {
   workload: {},
   "workload.records": false,
   "workload.value": false,
@@ -66,12 +66,12 @@ const OWN_FIELDS: readonly Field[] = [
 ];
 
 export const CHOOSE_FIELDS = new SpecFields("choose", OWN_FIELDS, {
-  ...SIDE_BY_SIDE,
+  ...SIDE_BY_SIDE_SETTINGS,
   seed: {},
   durability: {},
   store: {},
-  "workload.compressionRatio": { otherwise: String(DEFAULT_COMPRESSION_RATIO) },
-  cache: { otherwise: "a quarter of --memory, or 32MiB" },
+  "workload.compressionRatio": { defaultDescription: String(DEFAULT_COMPRESSION_RATIO) },
+  cache: { defaultDescription: "a quarter of --memory, or 32MiB" },
   "load.clients": { default: "1" },
   memory: { isList: true },
 });

@@ -6,11 +6,15 @@
 //    trend that the trials have in common.
 //  - Size on disk and compaction debt are checked across trials, since they outlive a process.
 
-import { succeededOf } from "../../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../../reports/analysis/latencies.ts";
 import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
 import type { Interval, Row } from "../../../reports/model/result.ts";
 import { sum } from "../../agents/merge-generators.ts";
-import { isEnough, isWhole, stillChanging } from "../../measure/levels.ts";
+import {
+  findUnsteadyMetrics,
+  hasEnoughValues,
+  isCompleteInterval,
+} from "../../measure/steady-state.ts";
 import type { TrialSample } from "./trials.ts";
 
 interface Steadiness {
@@ -20,22 +24,22 @@ interface Steadiness {
   readonly hasEnoughData: boolean;
 }
 
-export function steadinessOfStarts(starts: readonly TrialSample[], workload: string): Steadiness {
-  const rows = starts.map((start) => start.rows.get(workload)!);
-  const course = (read: (interval: Interval) => number | undefined) =>
-    commonCourse(rows.map(({ intervals }) => intervals.filter(isWhole).map(read)));
-  const rates = course((each) => succeededOf(each) / each.durationMs);
-  const changing = stillChanging([
+export function checkTrialSteadiness(trials: readonly TrialSample[], workload: string): Steadiness {
+  const rows = trials.map((trial) => trial.rows.get(workload)!);
+  const computeTrend = (read: (interval: Interval) => number | undefined) =>
+    computeCommonTrend(rows.map(({ intervals }) => intervals.filter(isCompleteInterval).map(read)));
+  const rates = computeTrend((interval) => countSucceeded(interval) / interval.durationMs);
+  const changing = findUnsteadyMetrics([
     { name: "rate", values: rates },
-    { name: "p99 latency", values: course(({ latencyNs }) => latencyNs?.p99) },
+    { name: "p99 latency", values: computeTrend(({ latencyNs }) => latencyNs?.p99) },
     { name: "size on disk", values: rows.flatMap((row) => DISK_BYTES.read(row) ?? []) },
-    { name: "compaction debt", values: rows.map(debtBytesOf) },
+    { name: "compaction debt", values: rows.map(getCompactionDebtBytes) },
   ]);
-  return { changing, hasEnoughData: isEnough(rates) };
+  return { changing, hasEnoughData: hasEnoughValues(rates) };
 }
 
 /** Returns the bytes that still had to be compacted after the last operation. */
-function debtBytesOf({ samples = [] }: Row): number {
+function getCompactionDebtBytes({ samples = [] }: Row): number {
   return samples.at(-1)?.stats.compactionDebtBytes ?? 0;
 }
 
@@ -43,15 +47,15 @@ function debtBytesOf({ samples = [] }: Row): number {
  * Averages the trials' series by index, after normalising each series to its own mean. Returns an
  * empty list if a value is missing.
  */
-function commonCourse(starts: readonly (readonly (number | undefined)[])[]): number[] {
-  const length = Math.min(...starts.map((values) => values.length));
-  const relative = starts.map((values) => {
+function computeCommonTrend(trials: readonly (readonly (number | undefined)[])[]): number[] {
+  const length = Math.min(...trials.map((values) => values.length));
+  const relative = trials.map((values) => {
     const known = values.slice(0, length).filter((value) => value !== undefined);
     return known.length < length ? [] : known.map((value) => (value * length) / sum(known));
   });
   if (relative.some((values) => values.length === 0)) return [];
   return Array.from(
     { length },
-    (_, i) => sum(relative.map((values) => values[i]!)) / starts.length,
+    (_, i) => sum(relative.map((values) => values[i]!)) / trials.length,
   );
 }

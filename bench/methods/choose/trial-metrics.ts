@@ -6,6 +6,6 @@ import type { Row } from "../../../reports/model/result.ts";
  * Returns the throughput including the time for pending compactions. A server's compactions cannot
  * be awaited, so its plain throughput is used.
  */
-export function rateOf({ settled, opsPerSec }: Row): number {
+export function getSettledRate({ settled, opsPerSec }: Row): number {
   return settled?.opsPerSec ?? opsPerSec;
 }

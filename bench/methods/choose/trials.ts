@@ -18,27 +18,27 @@ import type { Row } from "../../../reports/model/result.ts";
 import { scaleCosts } from "../../measure/costs.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import {
-  countOf,
+  countRowOperations,
   InvalidRowError,
   type Settling,
-  WRITES,
+  WRITE_OPERATION_NAMES,
   withSettling,
 } from "../../measure/result.ts";
 import type {
   PlannedLoad,
   PlannedRun,
-  PlannedStart,
   PlannedStore,
+  PlannedTrial,
   RecordChanges,
   RunWorkload,
 } from "../../plan/planned-run.ts";
 import type { HostContext } from "../../run/context.ts";
-import { sizeOf } from "../../run/data-files.ts";
+import { measureDiskUsage } from "../../run/data-files.ts";
 import {
-  type ExecuteStart,
   type RunObserver,
-  type StoreAccount,
-  withoutPlan,
+  type StoreActivity,
+  stripPlanFields,
+  type TrialExecutor,
 } from "../../run/execute-run.ts";
 import { createExecutor } from "../../run/executor.ts";
 import type { KeptStore } from "../../run/kept-stores.ts";
@@ -49,8 +49,8 @@ import {
   stopAfter,
   type Trial,
 } from "../../run/scheduler.ts";
-import { groupFor } from "../../run/worker/trial-process.ts";
-import { loadMeasured } from "../../stores/measured-engine.ts";
+import { createMemoryGroup } from "../../run/worker/trial-process.ts";
+import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
 import { estimateTrialMs, type TrialShape, toEstimatedRuns } from "./estimate.ts";
 
@@ -120,7 +120,7 @@ export interface EngineRecord {
  * Schedules all trials of a round together, regardless of data size, because engines are comparable
  * only if they run during the same period.
  */
-const TOGETHER: Demand = { group: "round", bytes: 0 };
+const SAME_ROUND_DEMAND: Demand = { group: "round", bytes: 0 };
 
 interface EngineTrial extends Trial {
   readonly record: EngineRecord;
@@ -137,7 +137,7 @@ interface Labels {
 export class SideBySide {
   readonly records: readonly EngineRecord[];
   readonly #options: SideBySideOptions;
-  readonly #execute: ExecuteStart;
+  readonly #execute: TrialExecutor;
   #rounds = 0;
   #memory: Pick<TrialSettings, "memoryBytes" | "cacheBytes">;
 
@@ -148,9 +148,9 @@ export class SideBySide {
     this.records = options.engines.map((engine) => ({
       engine,
       starts: [],
-      group: engine.server ? undefined : groupFor(memoryBytes, engine.kept),
+      group: engine.server ? undefined : createMemoryGroup(memoryBytes, engine.kept),
     }));
-    const findGroup = ({ kept }: PlannedStart) => {
+    const findGroup = ({ kept }: PlannedTrial) => {
       return this.records.find((record) => this.#findFolder(record) === kept?.dir)?.group;
     };
     this.#execute = createExecutor(session, { dataParent: dir, seed, findGroup });
@@ -162,10 +162,10 @@ export class SideBySide {
     for (const [i, record] of this.records.entries()) {
       const { name, kept } = record.engine;
       record.changes = kept?.changes;
-      if (kept?.isWorn === true) continue;
-      const which = `${i + 1} of ${this.records.length}: ${name}`;
-      const running = `warming up ${which}`;
-      const loading = kept?.changes === undefined ? `loading ${which}` : running;
+      if (kept?.isPreconditioned === true) continue;
+      const position = `${i + 1} of ${this.records.length}: ${name}`;
+      const running = `warming up ${position}`;
+      const loading = kept?.changes === undefined ? `loading ${position}` : running;
       trials.push(await this.#createTrial(record, { loading, running }));
     }
     await this.#options.scheduler.run({ planRound: () => trials });
@@ -180,7 +180,7 @@ export class SideBySide {
    * Runs rounds under a different memory limit, skipping servers, which have no limit. Returns the
    * samples of the engines that completed all of these rounds, without adding them to the records.
    */
-  async runUnder(
+  async runWithMemoryLimit(
     memory: { readonly memoryBytes: number; readonly cacheBytes: number },
     rounds: number,
   ): Promise<ReadonlyMap<string, readonly TrialSample[]>> {
@@ -217,7 +217,7 @@ export class SideBySide {
           record.changes ??= { inserted: 0, deleted: 0 };
           const label = `trial ${this.#rounds}: ${record.engine.name}`;
           const trial = await this.#createTrial(record, { loading: label, running: label });
-          return Object.assign(trial, { demand: TOGETHER });
+          return Object.assign(trial, { demand: SAME_ROUND_DEMAND });
         });
         return Promise.all(trials);
       },
@@ -249,26 +249,29 @@ export class SideBySide {
   /** An error excludes only its own engine from the rest of the comparison. */
   async *#executeTrial(
     trial: EngineTrial,
-    planned: PlannedStart,
+    planned: PlannedTrial,
     observer: RunObserver,
   ): AsyncGenerator<Row, void, undefined> {
     const { record } = trial;
     const rows: Row[] = [];
-    let account: StoreAccount | undefined;
-    const onKept = (reported: StoreAccount) => {
+    let account: StoreActivity | undefined;
+    const onKept = (reported: StoreActivity) => {
       account = reported;
     };
     try {
-      for await (const measured of this.#execute(planned, { ...observer, onKept })) {
+      for await (const measured of this.#execute(planned, {
+        ...observer,
+        onStoreActivity: onKept,
+      })) {
         if (measured.invalid) throw new InvalidRowError(measured);
-        const row = { ...withoutPlan(measured), engine: record.engine.name };
+        const row = { ...stripPlanFields(measured), engine: record.engine.name };
         rows.push(row);
         yield row;
       }
       const { inserted, deleted } = account!;
       record.changes = { inserted, deleted };
       // The folder size includes files that an engine does not count in its own statistics.
-      const diskBytes = record.engine.server ? undefined : sizeOf(planned.kept!.dir);
+      const diskBytes = record.engine.server ? undefined : measureDiskUsage(planned.kept!.dir);
       trial.sample = toSample(rows, account!, diskBytes);
     } catch (error) {
       if (!observer.signal.aborted) record.failure = (error as Error).message;
@@ -277,9 +280,9 @@ export class SideBySide {
 
   #findFolder(record: EngineRecord): string {
     const { name, kept } = record.engine;
-    const plain = name.replaceAll(/[^\w.-]+/g, "_");
+    const sanitized = name.replaceAll(/[^\w.-]+/g, "_");
     // A name that includes settings can exceed the maximum length of a file name.
-    const folder = plain.length > 200 ? `${this.records.indexOf(record)}` : plain;
+    const folder = sanitized.length > 200 ? `${this.records.indexOf(record)}` : sanitized;
     return kept?.dir ?? path.join(this.#options.dir, folder);
   }
 }
@@ -290,7 +293,7 @@ export function listRemaining(records: readonly EngineRecord[]): EngineRecord[] 
 }
 
 async function findCapabilities({ engine, server }: ComparedEngine): Promise<Capabilities> {
-  return (server ?? (await loadMeasured(engine))).supports;
+  return (server ?? (await loadMeasuredEngine(engine))).supports;
 }
 
 /** Plans one run for each workload that the engine supports. Round 0 is the warm-up. */
@@ -303,11 +306,11 @@ async function planTrialRuns(
   const { engine, settings: engineSettings, server } = compared;
   const supports = await findCapabilities(compared);
   const isCold = settings.cold === true && supports.persistent;
-  const possible = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
-  return possible.map(({ needsScan: _, ...workload }, index) => {
+  const supported = workloads.filter(({ needsScan }) => needsScan !== true || supports.scan);
+  return supported.map(({ needsScan: _, ...workload }, index) => {
     // The first of several workloads gets a longer warm-up, because it would otherwise bear the
     // cost of warming up the code for the rest.
-    const extraSeconds = index === 0 && possible.length > 1 ? shape.seconds : 0;
+    const extraSeconds = index === 0 && supported.length > 1 ? shape.seconds : 0;
     return {
       target: server === undefined ? "engine" : "store",
       engine,
@@ -366,7 +369,7 @@ function labelPhases(
 
 function toSample(
   rows: readonly Row[],
-  account: StoreAccount,
+  account: StoreActivity,
   diskBytes: number | undefined,
 ): TrialSample {
   const complete = rows.map((row) => {
@@ -374,25 +377,31 @@ function toSample(
       reopenMs: account.openMs,
       stats: { ...row.stats, diskBytes },
     };
-    return [row.benchmark, { ...withPart(row, account), ...files }] as const;
+    return [row.benchmark, { ...addDeferredWork(row, account), ...files }] as const;
   });
   return { rows: new Map(complete) };
 }
 
 /** Returns the rows for a result, ordered by engine, then by the given workloads, then by trial. */
-export function resultRows(records: readonly EngineRecord[], workloads: readonly string[]): Row[] {
+export function listResultRows(
+  records: readonly EngineRecord[],
+  workloads: readonly string[],
+): Row[] {
   return records.flatMap(({ starts }) =>
     workloads.flatMap((name) => starts.flatMap(({ rows }) => rows.get(name) ?? [])),
   );
 }
 
 /** Charges a row with its share of the deferred work done at the end of the trial. */
-function withPart(row: Row, { settling, writes, leftBytes }: StoreAccount): Row {
-  const part = writes === 0 ? 0 : countOf(row, WRITES) / writes;
-  return withSettling(row, settling && scaled(settling, part), leftBytes);
+function addDeferredWork(row: Row, { settling, writes, leftBytes }: StoreActivity): Row {
+  const fraction = writes === 0 ? 0 : countRowOperations(row, WRITE_OPERATION_NAMES) / writes;
+  return withSettling(row, settling && scaleSettling(settling, fraction), leftBytes);
 }
 
-function scaled({ syncNs, compactionNs, costs, ...settling }: Settling, part: number): Settling {
-  const times = { syncNs: syncNs * part, compactionNs: compactionNs * part };
-  return { ...settling, ...times, costs: scaleCosts(costs, part) };
+function scaleSettling(
+  { syncNs, compactionNs, costs, ...settling }: Settling,
+  fraction: number,
+): Settling {
+  const times = { syncNs: syncNs * fraction, compactionNs: compactionNs * fraction };
+  return { ...settling, ...times, costs: scaleCosts(costs, fraction) };
 }

@@ -4,10 +4,10 @@
 import { declaredProfiles } from "../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../engines/engine.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
-import { loadMeasured, settingsWithin } from "../../stores/measured-engine.ts";
+import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
-import type { Answered, Prepared } from "./answers.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
+import type { AnsweredQuestion, PreparedQuestion } from "./answers.ts";
 import {
   estimateComparisonMs,
   estimateLoadMs,
@@ -16,51 +16,58 @@ import {
   ROUNDS_MIN,
   type TrialShape,
 } from "./estimate.ts";
-import { keptEngines } from "./kept-engines.ts";
+import { assignKeptStores } from "./kept-engines.ts";
 import { chooseShape } from "./measure.ts";
 import type { ChooseSpec } from "./spec.ts";
-import { resultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
-import { PROFILES_SHARE, PROOF_ROUNDS_MAX, PROOF_ROUNDS_MIN, tune } from "./tuning.ts";
+import { listResultRows, SideBySide, type SideBySideOptions } from "./trials.ts";
+import { PROOF_ROUNDS_MAX, PROOF_ROUNDS_MIN, SCREENING_TIME_FRACTION, tune } from "./tuning.ts";
 
 const PROFILES_MAX = 8;
 
 /** Returns the requested profiles that change a setting. Throws UsageError if there are none. */
 export async function findProfiles(
-  { engines: [base], run: { cacheBytes } }: Prepared,
+  { engines: [base], run: { cacheBytes } }: PreparedQuestion,
   spec: ChooseSpec,
 ): Promise<EngineProfile[]> {
   const { engine, name, settings } = base!;
-  const module = await loadMeasured(engine);
+  const module = await loadMeasuredEngine(engine);
   const declared = declaredProfiles(module, cacheBytes);
   if (declared.length === 0 || !module.supports.persistent) {
-    const hint = `compare settings manually, such as --engines "${engine},${engine} NAME=VALUE"`;
-    throw new UsageError(`--try: engine ${engine} declares no profiles; ${hint}`);
+    const advice = `compare settings manually, such as --engines "${engine},${engine} NAME=VALUE"`;
+    throw new UsageError(`--try: engine ${engine} declares no profiles; ${advice}`);
   }
   const names = declared.map((each) => each.name);
-  const asked = spec.profiles === undefined ? names : parseList("--profiles", spec.profiles);
-  for (const each of asked) oneOf("profile", each, names);
-  const now = { ...module.defaults?.(cacheBytes), ...settingsWithin(engine, cacheBytes, settings) };
-  const seen = new Set([JSON.stringify(now)]);
+  const requested = spec.profiles === undefined ? names : parseList("--profiles", spec.profiles);
+  for (const each of requested) parseChoice("profile", each, names);
+  const current = {
+    ...module.defaults?.(cacheBytes),
+    ...fitSettingsToCache(engine, cacheBytes, settings),
+  };
+  const seen = new Set([JSON.stringify(current)]);
   const profiles = declared.filter((profile) => {
-    const changed = JSON.stringify({ ...now, ...profile.settings });
-    return asked.includes(profile.name) && !seen.has(changed) && seen.add(changed);
+    const changed = JSON.stringify({ ...current, ...profile.settings });
+    return requested.includes(profile.name) && !seen.has(changed) && seen.add(changed);
   });
   if (profiles.length === 0) {
-    throw new UsageError(`--try: ${name} already has the settings of ${asked.join(", ")}`);
+    throw new UsageError(`--try: ${name} already has the settings of ${requested.join(", ")}`);
   }
   if (profiles.length <= PROFILES_MAX) return profiles;
-  const why = `with ${profiles.length} profiles, the winner would be determined by noise`;
-  throw new UsageError(`--try: ${why}; select at most ${PROFILES_MAX} with --profiles`);
+  const reason = `with ${profiles.length} profiles, the winner would be determined by noise`;
+  throw new UsageError(`--try: ${reason}; select at most ${PROFILES_MAX} with --profiles`);
 }
 
 /** A shorter trial would mostly measure JIT and cache warm-up, in which profiles hardly differ. */
-const START_SECONDS_MIN = 1;
+const TRIAL_SECONDS_MIN = 1;
 
-export function chooseTuningShape({ traffic, seconds, profiles = [] }: Prepared): TrialShape {
-  const starts = ROUNDS_MIN * (1 + profiles.length);
+export function chooseTuningShape({
+  traffic,
+  seconds,
+  profiles = [],
+}: PreparedQuestion): TrialShape {
+  const trials = ROUNDS_MIN * (1 + profiles.length);
   return chooseShape(
     traffic.isWriting,
-    Math.max(START_SECONDS_MIN, (PROFILES_SHARE * seconds) / starts),
+    Math.max(TRIAL_SECONDS_MIN, (SCREENING_TIME_FRACTION * seconds) / trials),
   );
 }
 
@@ -69,26 +76,32 @@ const SETTLING_MS = 1500;
 
 /** Estimates the duration of both stages. `settlingMs` is added to each trial. */
 export function estimateTuningMs(
-  question: Prepared,
+  question: PreparedQuestion,
   proofRounds = PROOF_ROUNDS_MIN,
   settlingMs = 0,
 ): number {
   const { seconds, workload, profiles = [] } = question;
   const loadMs = estimateLoadMs(workload);
   const trialMs = estimateTrialMs(chooseTuningShape(question)) + settlingMs;
-  const estimateStageMs = (engines: number, share: number, roundsMin: number) => {
-    return estimateComparisonMs({ engines, loadMs, trialMs, seconds: share * seconds, roundsMin });
+  const estimateStageMs = (engines: number, fraction: number, roundsMin: number) => {
+    return estimateComparisonMs({
+      engines,
+      loadMs,
+      trialMs,
+      seconds: fraction * seconds,
+      roundsMin,
+    });
   };
-  const profilesMs = estimateStageMs(1 + profiles.length, PROFILES_SHARE, ROUNDS_MIN);
-  return profilesMs + estimateStageMs(2, 1 - PROFILES_SHARE, proofRounds);
+  const profilesMs = estimateStageMs(1 + profiles.length, SCREENING_TIME_FRACTION, ROUNDS_MIN);
+  return profilesMs + estimateStageMs(2, 1 - SCREENING_TIME_FRACTION, proofRounds);
 }
 
 /**
  * Formats the expected duration as a range, because the length of the confirmation stage depends on
  * the noise, which is not known yet.
  */
-export function formatTuningPlan(questions: readonly Prepared[]): string {
-  const [least, most] = [ROUNDS_MIN, PROOF_ROUNDS_MAX].map((proofRounds) => {
+export function formatTuningPlan(questions: readonly PreparedQuestion[]): string {
+  const [shortest, longest] = [ROUNDS_MIN, PROOF_ROUNDS_MAX].map((proofRounds) => {
     const totalMs = questions.reduce((sum, question) => {
       const settlingMs = question.traffic.isWriting ? SETTLING_MS : 0;
       return sum + estimateTuningMs(question, proofRounds, settlingMs);
@@ -96,18 +109,19 @@ export function formatTuningPlan(questions: readonly Prepared[]): string {
     return formatTime(totalMs);
   });
   const { length } = questions[0]!.profiles!;
-  const each = questions.length === 1 ? "" : `${questions.length} configurations x `;
-  const what = `${each}${length === 1 ? "1 profile" : `${length} profiles`} and a confirmation run`;
-  return `${what}: about ${least} including loading, up to ${most} on a noisy machine`;
+  const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
+  const subject =
+    `${prefix}${length === 1 ? "1 profile" : `${length} profiles`} ` + "and a confirmation run";
+  return `${subject}: about ${shortest} including loading, up to ${longest} on a noisy machine`;
 }
 
 /** Resolves to undefined if the run was interrupted before an answer was possible. */
 export async function answerByTuning(
-  asked: Prepared,
+  question: PreparedQuestion,
   options: Omit<SideBySideOptions, "dir">,
   stores: KeptStores | undefined,
-): Promise<Answered | undefined> {
-  const { engines, profiles = [], workload, wishes, seconds, dataParent } = asked;
+): Promise<AnsweredQuestion | undefined> {
+  const { engines, profiles = [], workload, wishes, seconds, dataParent } = question;
   const { session } = options;
   const tuning = await tune({
     base: engines[0]!,
@@ -117,16 +131,19 @@ export async function answerByTuning(
     seconds,
     signal: session.signal,
     async withStores(stage, candidates, use) {
-      const from = stage === "proof" ? undefined : stores;
-      const filled = await keptEngines(session, from, { ...asked, engines: candidates });
+      const keptStores = stage === "proof" ? undefined : stores;
+      const withStores = await assignKeptStores(session, keptStores, {
+        ...question,
+        engines: candidates,
+      });
       const dataDir = new DataDir(dataParent);
-      const run = new SideBySide({ ...options, engines: filled, dir: dataDir.path, stage });
+      const run = new SideBySide({ ...options, engines: withStores, dir: dataDir.path, stage });
       try {
         return await use(run);
       } finally {
         run.close();
         dataDir.close();
-        for (const { kept } of filled) if (kept !== undefined) stores?.release(kept);
+        for (const { kept } of withStores) if (kept !== undefined) stores?.release(kept);
       }
     },
   });
@@ -136,6 +153,6 @@ export async function answerByTuning(
     );
     return undefined;
   }
-  const rows = resultRows(tuning.tried.records, [workload.name]);
-  return { asked, choice: tuning.tried.choice, rows, tuning };
+  const rows = listResultRows(tuning.tried.records, [workload.name]);
+  return { asked: question, choice: tuning.tried.choice, rows, tuning };
 }

@@ -20,29 +20,29 @@ import {
 } from "../../../reports/analysis/compare.ts";
 import { DISK_BYTES } from "../../../reports/analysis/metrics.ts";
 import { poolNoise } from "../../../reports/analysis/noise.ts";
-import type { Choice, ChoiceRow, StartsNeeded } from "../../../reports/model/choice.ts";
-import { compactionLeftText, formatBytes } from "../../../reports/text/format.ts";
-import { engineSettingText } from "../../system/quantity.ts";
-import { choiceOf, samplesOf } from "./choice.ts";
+import type { Choice, ChoiceRow, TrialsNeeded } from "../../../reports/model/choice.ts";
+import { describePendingCompaction, formatBytes } from "../../../reports/text/format.ts";
+import { formatEngineSetting } from "../../system/quantity.ts";
+import { buildChoice, collectRateSamples } from "./choice.ts";
 import { ROUNDS_MIN } from "./estimate.ts";
-import { type MeasureOptions, measure, type Rounds } from "./measure.ts";
-import { type Lead, toLead, toStartsNeeded } from "./ordering.ts";
-import type { Wish } from "./requirements.ts";
+import { type MeasureOptions, measureUntilDecided, type Rounds } from "./measure.ts";
+import { type Lead, toLead, toTrialsNeeded } from "./ordering.ts";
+import type { Requirement } from "./requirements.ts";
 import type { ComparedEngine, EngineRecord } from "./trials.ts";
 
 type Settings = EngineOptions["settings"];
 
 /** Half the error rate of `choose`, since more trials cannot average out load-to-load variation. */
-const ERROR = 0.005;
+const TUNING_ERROR_RATE = 0.005;
 /** The proof runs enough trials to detect a speed-up of this factor, up to PROOF_ROUNDS_MAX. */
-export const FOUND_FROM = 1.15;
+export const DETECTABLE_GAIN = 1.15;
 export const PROOF_ROUNDS_MAX = 24;
 /** Fewer trials cannot estimate the noise of two stores. A clear lead ends the proof halfway. */
 export const PROOF_ROUNDS_MIN = 8;
-/** Statistical power: the probability that a proof detects a true gain of `FOUND_FROM`. */
+/** Statistical power: the probability that a proof detects a true gain of `DETECTABLE_GAIN`. */
 const PROOF_POWER = 0.95;
 /** The fraction of the time spent on screening the profiles; the rest is for the proof. */
-export const PROFILES_SHARE = 2 / 3;
+export const SCREENING_TIME_FRACTION = 2 / 3;
 
 type Stage = "profiles" | "proof";
 
@@ -52,7 +52,7 @@ export interface TuningTask extends Pick<MeasureOptions, "seconds"> {
   readonly base: ComparedEngine;
   readonly profiles: readonly EngineProfile[];
   readonly workload: string;
-  readonly wishes: readonly Wish[];
+  readonly wishes: readonly Requirement[];
   /** Calls `use` with stores for these engines, then removes them. A proof gets fresh stores. */
   withStores<T>(
     stage: Stage,
@@ -62,7 +62,7 @@ export interface TuningTask extends Pick<MeasureOptions, "seconds"> {
 }
 
 /** The rate of a candidate divided by that of the defaults. */
-interface Gain extends Lead, StartsNeeded {
+interface Gain extends Lead, TrialsNeeded {
   readonly verdict: Verdict;
 }
 
@@ -77,7 +77,7 @@ export interface Candidate extends ChoiceRow {
 }
 
 /** The trials and results of one stage. */
-export interface Round {
+export interface StageResult {
   readonly records: readonly EngineRecord[];
   readonly choice: Choice;
   /** The candidates, with the defaults first. */
@@ -89,7 +89,7 @@ export interface Round {
 export interface Noise {
   /** The standard deviation of the logarithm of a rate, without drift; 0.05 is about 5 %. */
   readonly deviation: number;
-  /** The time budget needed to detect a gain of `FOUND_FROM` at this noise level. */
+  /** The time budget needed to detect a gain of `DETECTABLE_GAIN` at this noise level. */
   readonly secondsNeeded: number;
 }
 
@@ -102,9 +102,9 @@ export interface Tuning {
    * - `not-compared`: no profile could be measured.
    */
   readonly verdict: "better" | "as-good" | "not-proved" | "failed" | "not-compared";
-  readonly tried: Round;
+  readonly tried: StageResult;
   /** The defaults and one challenger; absent if no profile advanced, or after an interrupt. */
-  readonly proof?: Round;
+  readonly proof?: StageResult;
 }
 
 type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
@@ -116,18 +116,18 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   const entries = profiles.map(({ name, why, settings }) => {
     return { profiles: [name], why, settings: { ...base.settings, ...settings } };
   });
-  const plan = { seconds: PROFILES_SHARE * seconds, roundsMin: ROUNDS_MIN };
-  const tried = await measureRound(task, "profiles", [defaults, ...entries], plan);
+  const plan = { seconds: SCREENING_TIME_FRACTION * seconds, roundsMin: ROUNDS_MIN };
+  const tried = await measureStage(task, "profiles", [defaults, ...entries], plan);
   if (tried === undefined) return undefined;
   if (signal.aborted) return { verdict: "not-proved", tried };
   if (tried.candidates[0]!.failure !== undefined) return { verdict: "failed", tried };
   if (tried.noise === undefined) return { verdict: "not-compared", tried };
-  const winners = winnersOf(tried.candidates, profiles);
+  const winners = selectWinners(tried.candidates, profiles);
   if (winners.length === 0) return { verdict: "as-good", tried };
-  const roundsMin = countProofStarts(tried.noise.deviation, PROOF_ROUNDS_MIN, PROOF_ROUNDS_MAX);
-  const again = { seconds: seconds - plan.seconds, roundsMin };
+  const roundsMin = countProofTrials(tried.noise.deviation, PROOF_ROUNDS_MIN, PROOF_ROUNDS_MAX);
+  const proofPlan = { seconds: seconds - plan.seconds, roundsMin };
   const prove = (chosen: readonly Candidate[]) => {
-    return measureRound(task, "proof", [defaults, combine(chosen, task)], again);
+    return measureStage(task, "proof", [defaults, combine(chosen, task)], proofPlan);
   };
   let proof = await prove(winners);
   // Settings that work on their own may conflict when combined.
@@ -135,11 +135,16 @@ export async function tune(task: TuningTask): Promise<Tuning | undefined> {
     proof = await prove(winners.slice(0, 1));
   }
   if (proof === undefined || signal.aborted) return { verdict: "not-proved", tried };
-  return { verdict: verdictOf(proof), tried, proof };
+  return { verdict: decideVerdict(proof), tried, proof };
 }
 
-function countProofStarts(deviation: number, runsMin: number, runsMax: number): number {
-  const planned = { ratio: FOUND_FROM, deviation, errorRate: ERROR, power: PROOF_POWER };
+function countProofTrials(deviation: number, runsMin: number, runsMax: number): number {
+  const planned = {
+    ratio: DETECTABLE_GAIN,
+    deviation,
+    errorRate: TUNING_ERROR_RATE,
+    power: PROOF_POWER,
+  };
   return countRunsNeeded({ ...planned, runsMin, runsMax });
 }
 
@@ -154,7 +159,7 @@ export function findOutcome(tuning: Tuning): Outcome {
   if (tuning.verdict !== "as-good") return tuning.verdict;
   const gains = listLatestGains(tuning);
   if (gains.length === 0) return "no-candidate";
-  return gains.some(mayCount) ? "inconclusive" : "no-gain";
+  return gains.some(mayExceedMargin) ? "inconclusive" : "no-gain";
 }
 
 /**
@@ -168,11 +173,11 @@ export function listLatestGains({ tried, proof }: Tuning): Gain[] {
 }
 
 /** Whether the interval includes a gain beyond the margin. */
-export function mayCount({ ciPercent }: Lead): boolean {
+export function mayExceedMargin({ ciPercent }: Lead): boolean {
   return ciPercent[1] > 100 * DEFAULT_MARGIN;
 }
 
-function verdictOf({ candidates: [defaults, challenger] }: Round): Tuning["verdict"] {
+function decideVerdict({ candidates: [defaults, challenger] }: StageResult): Tuning["verdict"] {
   if (defaults!.failure !== undefined) return "failed";
   const isBetter = isUsable(challenger!) && (hasWon(challenger!) || !isUsable(defaults!));
   return isBetter ? "better" : "as-good";
@@ -189,26 +194,29 @@ export function hasWon({ gain }: Candidate): boolean {
 }
 
 /** Selects the profiles that advance to the proof, fastest first (step 2). */
-function winnersOf(
+function selectWinners(
   [defaults, ...others]: readonly Candidate[],
   profiles: readonly EngineProfile[],
 ): Candidate[] {
   const usable = others.filter((each) => isUsable(each) && each.gain !== undefined);
   const [fastest, ...rest] = usable.sort((a, b) => b.gain!.ratio - a.gain!.ratio);
   if (fastest === undefined) return [];
-  const mayWin = fastest.gain!.ratio > 1 && mayCount(fastest.gain!);
+  const mayWin = fastest.gain!.ratio > 1 && mayExceedMargin(fastest.gain!);
   if (!mayWin && isUsable(defaults!)) return [];
   const winners = [fastest];
   for (const each of rest.filter(hasWon)) {
-    const taken = changesOf(winners, profiles);
-    if (Object.keys(changesOf([each], profiles)).every((name) => !(name in taken))) {
+    const taken = mergeProfileSettings(winners, profiles);
+    if (Object.keys(mergeProfileSettings([each], profiles)).every((name) => !(name in taken))) {
       winners.push(each);
     }
   }
   return winners;
 }
 
-function changesOf(candidates: readonly Candidate[], profiles: readonly EngineProfile[]): Settings {
+function mergeProfileSettings(
+  candidates: readonly Candidate[],
+  profiles: readonly EngineProfile[],
+): Settings {
   const names = candidates.flatMap((each) => each.profiles);
   const chosen = names.map((name) => profiles.find((profile) => profile.name === name)!);
   return Object.assign({}, ...chosen.map(({ settings }) => settings));
@@ -217,54 +225,58 @@ function changesOf(candidates: readonly Candidate[], profiles: readonly EnginePr
 function combine(winners: readonly Candidate[], { base, profiles }: TuningTask): Entry {
   return {
     profiles: winners.flatMap((each) => each.profiles),
-    settings: { ...base.settings, ...changesOf(winners, profiles) },
+    settings: { ...base.settings, ...mergeProfileSettings(winners, profiles) },
     why: winners.map(({ why }) => why).join("; "),
   };
 }
 
 /** Formats settings as command-line assignments: `blockBytes=16KiB`. */
-export function settingWords(settings: Settings): string[] {
+export function formatSettingArgs(settings: Settings): string[] {
   return Object.entries(settings).map(
-    ([name, value]) => `${name}=${engineSettingText(name, value)}`,
+    ([name, value]) => `${name}=${formatEngineSetting(name, value)}`,
   );
 }
 
-async function measureRound(
+async function measureStage(
   task: TuningTask,
   stage: Stage,
   entries: readonly Entry[],
   plan: Pick<MeasureOptions, "seconds" | "roundsMin">,
-): Promise<Round | undefined> {
+): Promise<StageResult | undefined> {
   const { engine } = task.base;
   const engines = entries.map(({ settings }) => {
-    return { name: [engine, ...settingWords(settings)].join(" "), engine, settings };
+    return { name: [engine, ...formatSettingArgs(settings)].join(" "), engine, settings };
   });
-  const { records, errorShare, startSeconds } = await task.withStores(stage, engines, (run) => {
-    return measure(run, {
+  const { records, errorFraction, roundSeconds } = await task.withStores(stage, engines, (run) => {
+    return measureUntilDecided(run, {
       ...plan,
-      isDecided: (all, share) => roundOf(task, entries, all, share).candidates.every(isDecided),
+      isDecided: (all, errorFraction) =>
+        evaluateStage(task, entries, all, errorFraction).candidates.every(isDecided),
     });
   });
-  const left = records.filter(({ failure }) => failure === undefined);
-  if (left.some(({ starts }) => starts.length < 2)) return undefined;
-  const samples = samplesOf(records, task.workload);
-  const timeShare = stage === "profiles" ? PROFILES_SHARE : 1 - PROFILES_SHARE;
-  const round = roundOf(task, entries, records, errorShare, startSeconds / timeShare);
-  if (samples.size < 2) return round;
-  const deviation = Math.sqrt(poolNoise(samples.values()).ofDifference.variance / 2);
-  return { ...round, noise: noiseOf(deviation, startSeconds, samples.size) };
+  const remaining = records.filter(({ failure }) => failure === undefined);
+  if (remaining.some(({ starts }) => starts.length < 2)) return undefined;
+  const samples = collectRateSamples(records, task.workload);
+  const timeFraction = stage === "profiles" ? SCREENING_TIME_FRACTION : 1 - SCREENING_TIME_FRACTION;
+  const result = evaluateStage(task, entries, records, errorFraction, roundSeconds / timeFraction);
+  if (samples.size < 2) return result;
+  const deviation = Math.sqrt(poolNoise(samples.values()).pairedDifference.variance / 2);
+  return { ...result, noise: buildNoiseEstimate(deviation, roundSeconds, samples.size) };
 }
 
 /** At this standard error, a profile with a 15 % gain ranks first of eight 19 times out of 20. */
 const STANDARD_ERROR_MAX = 0.04;
 /** A machine that needs more trials than this is too noisy for tuning. */
-const STARTS_MAX = 1000;
+const TRIALS_MAX = 1000;
 
-function noiseOf(deviation: number, startSeconds: number, stores: number): Noise {
-  const profilesSeconds = Math.ceil((deviation / STANDARD_ERROR_MAX) ** 2) * startSeconds;
+function buildNoiseEstimate(deviation: number, roundSeconds: number, stores: number): Noise {
+  const profilesSeconds = Math.ceil((deviation / STANDARD_ERROR_MAX) ** 2) * roundSeconds;
   const proofSeconds =
-    (countProofStarts(deviation, ROUNDS_MIN, STARTS_MAX) * 2 * startSeconds) / stores;
-  const seconds = Math.max(profilesSeconds / PROFILES_SHARE, proofSeconds / (1 - PROFILES_SHARE));
+    (countProofTrials(deviation, ROUNDS_MIN, TRIALS_MAX) * 2 * roundSeconds) / stores;
+  const seconds = Math.max(
+    profilesSeconds / SCREENING_TIME_FRACTION,
+    proofSeconds / (1 - SCREENING_TIME_FRACTION),
+  );
   return { deviation, secondsNeeded: 60 * Math.ceil(seconds / 60) };
 }
 
@@ -274,28 +286,31 @@ function isDecided({ gain, wishes = [] }: Candidate): boolean {
   return sides.size < 2 && wishes.every(({ verdict }) => verdict !== "undecided");
 }
 
-/** @param startSeconds how much of `--seconds` one more round of this stage takes */
-function roundOf(
+/** @param roundSeconds how much of `--seconds` one more round of this stage takes */
+function evaluateStage(
   { workload, wishes }: TuningTask,
   entries: readonly Entry[],
   records: readonly EngineRecord[],
-  errorShare: number,
-  startSeconds = 0,
-): Round {
-  const choice = choiceOf(records, { workload, wishes, errorShare, startSeconds });
-  const samples = samplesOf(records, workload);
+  errorFraction: number,
+  roundSeconds = 0,
+): StageResult {
+  const choice = buildChoice(records, { workload, wishes, errorFraction, roundSeconds });
+  const samples = collectRateSamples(records, workload);
   const rows = records.map(({ engine }) => choice.rows.find((row) => row.engine === engine.name)!);
   const defaults = rows[0]!;
-  const errorRate = (ERROR * errorShare) / (rows.length - 1);
+  const errorRate = (TUNING_ERROR_RATE * errorFraction) / (rows.length - 1);
   const options = { errorRate, noise: poolNoise(samples.values()) };
   const measureGain = (engine: string): Gain => {
     const comparison = compare(samples.get(engine)!, samples.get(defaults.engine)!, options);
     const { verdict, runsNeeded } = comparison;
-    return { ...toLead(comparison), verdict, ...toStartsNeeded(runsNeeded, startSeconds) };
+    return { ...toLead(comparison), verdict, ...toTrialsNeeded(runsNeeded, roundSeconds) };
   };
   const candidates = rows.map((row, i) => {
     const isCompared = i > 0 && samples.has(row.engine) && samples.has(defaults.engine);
-    const failure = row.failure ?? whyUnfair(row, defaults) ?? whyGrowing(records[i]!, records[0]!);
+    const failure =
+      row.failure ??
+      findUnfairAdvantage(row, defaults) ??
+      findUnboundedGrowth(records[i]!, records[0]!);
     return {
       ...entries[i]!,
       ...row,
@@ -307,31 +322,33 @@ function roundOf(
 }
 
 /** Disqualifies a candidate that defers work or runs at a different durability. */
-function whyUnfair(row: ChoiceRow, defaults: ChoiceRow): string | undefined {
+function findUnfairAdvantage(row: ChoiceRow, defaults: ChoiceRow): string | undefined {
   const { compactionLeftBytes = 0, durability } = row;
   if (compactionLeftBytes > (defaults.compactionLeftBytes ?? 0)) {
-    return `it defers work: ${compactionLeftText(compactionLeftBytes)}`;
+    return `it defers work: ${describePendingCompaction(compactionLeftBytes)}`;
   }
   if (durability === defaults.durability || defaults.failure !== undefined) return undefined;
   return "it runs at a different durability than the defaults";
 }
 
 /** Growth beyond that of the defaults is significant above this fraction of their size. */
-const GROWN_SHARE = 1 / 4;
+const EXCESS_GROWTH_FRACTION = 1 / 4;
 
 /**
  * Disqualifies a candidate whose files keep growing. A store that may use more space has no
  * compaction debt until it has filled that space, and is misleadingly fast until then.
  */
-function whyGrowing(record: EngineRecord, defaults: EngineRecord): string | undefined {
-  const sizesOf = ({ starts }: EngineRecord) => {
+function findUnboundedGrowth(record: EngineRecord, defaults: EngineRecord): string | undefined {
+  const listDiskSizes = ({ starts }: EngineRecord) => {
     return starts.flatMap(({ rows }) => [...rows.values()].map((row) => DISK_BYTES.read(row) ?? 0));
   };
-  const [sizes, usual] = [sizesOf(record), sizesOf(defaults)];
-  const grown = (each: readonly number[]) => (each.at(-1) ?? 0) - (each[0] ?? 0);
+  const [sizes, baselineSizes] = [listDiskSizes(record), listDiskSizes(defaults)];
+  const computeGrowth = (series: readonly number[]) => (series.at(-1) ?? 0) - (series[0] ?? 0);
   const isRising = sizes.every((bytes, i) => i === 0 || bytes > sizes[i - 1]!);
-  const isMuch = grown(sizes) - grown(usual) > GROWN_SHARE * (usual.at(-1) ?? Number.NaN);
-  if (!isRising || !isMuch) return undefined;
-  const from = `from ${formatBytes(sizes[0])} to ${formatBytes(sizes.at(-1))}`;
-  return `it defers work: its files grew in every trial, ${from}; increase --seconds to decide`;
+  const isExcessive =
+    computeGrowth(sizes) - computeGrowth(baselineSizes) >
+    EXCESS_GROWTH_FRACTION * (baselineSizes.at(-1) ?? Number.NaN);
+  if (!isRising || !isExcessive) return undefined;
+  const range = `from ${formatBytes(sizes[0])} to ${formatBytes(sizes.at(-1))}`;
+  return `it defers work: its files grew in every trial, ${range}; increase --seconds to decide`;
 }

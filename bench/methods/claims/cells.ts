@@ -2,7 +2,7 @@
 // claim, such as `lsm` or `r=1`, pick a subset of the cells.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { unknownName } from "../../../workloads/nearest.ts";
+import { describeUnknownName } from "../../../workloads/nearest.ts";
 import { BYTE_UNITS, parseQuantity, TIME_UNITS } from "../../system/quantity.ts";
 
 type Value = string | number;
@@ -15,7 +15,7 @@ export interface Cell {
 }
 
 /** Maps setting names in experiment files to the names of the same settings in results. */
-const IN_RESULTS: Readonly<Record<string, string>> = {
+const RESULT_SETTING_NAMES: Readonly<Record<string, string>> = {
   value: "valueBytes",
   cache: "cacheBytes",
   memory: "memoryBytes",
@@ -33,9 +33,9 @@ interface Planned {
 }
 
 /** @param planned planned runs that may not have a row yet; empty by default */
-export function cellsOf(rows: readonly Row[], planned: readonly Planned[] = []): Cell[] {
+export function groupIntoCells(rows: readonly Row[], planned: readonly Planned[] = []): Cell[] {
   const cells = new Map<string, { settings: Map<string, Value>; rows: Row[] }>();
-  const cellWith = (given: Readonly<Record<string, Value>>) => {
+  const getOrCreateCell = (given: Readonly<Record<string, Value>>) => {
     const settings = new Map(Object.entries(given));
     const key = JSON.stringify([...settings]);
     const cell = cells.get(key) ?? { settings, rows: [] };
@@ -43,9 +43,9 @@ export function cellsOf(rows: readonly Row[], planned: readonly Planned[] = []):
     return cell;
   };
   for (const { engine, as = engine, workload, factors } of planned) {
-    cellWith({ engine: as, workload: workload.name, ...factors });
+    getOrCreateCell({ engine: as, workload: workload.name, ...factors });
   }
-  for (const row of rows) cellWith(settingsOf(row, planned.length > 0)).rows.push(row);
+  for (const row of rows) getOrCreateCell(getRowSettings(row, planned.length > 0)).rows.push(row);
   return [...cells.values()];
 }
 
@@ -63,15 +63,15 @@ export function sortCells(cells: readonly Cell[]): Cell[] {
 }
 
 /** @param isPlanned whether the row comes from a plan, whose factors list the settings that vary */
-function settingsOf(row: Row, isPlanned: boolean): Readonly<Record<string, Value>> {
+function getRowSettings(row: Row, isPlanned: boolean): Readonly<Record<string, Value>> {
   const { benchmark: workload, factors, cluster, cores, target } = row;
   // Experiment rows append settings to the engine name. Strip them; the factors already have them.
-  const isOfExperiment = factors !== undefined || target !== undefined;
-  const engine = isOfExperiment ? row.engine.split(" ")[0]! : row.engine;
+  const isFromExperiment = factors !== undefined || target !== undefined;
+  const engine = isFromExperiment ? row.engine.split(" ")[0]! : row.engine;
   if (factors !== undefined || isPlanned) return { engine, workload, ...factors };
   const { nodes, r, w, level, readLevel, writeLevel } = cluster ?? {};
-  const told = Object.entries({ nodes, r, w, level, readLevel, writeLevel, cores });
-  const settings = told.filter((each): each is [string, Value] => Boolean(each[1]));
+  const candidates = Object.entries({ nodes, r, w, level, readLevel, writeLevel, cores });
+  const settings = candidates.filter((each): each is [string, Value] => Boolean(each[1]));
   return { engine, workload, ...Object.fromEntries(settings) };
 }
 
@@ -81,101 +81,108 @@ export interface Selector {
 }
 
 /** Parses a selector. Returns an error message if it matches no setting or is ambiguous. */
-export function selectorOf(word: string, cells: readonly Cell[]): Selector | string {
-  const [given, text] = /^([^=]+)=(.+)$/.exec(word)?.slice(1) ?? [];
-  return given === undefined ? bySetting(word, cells) : byName(given, text!, cells);
+export function parseSelector(token: string, cells: readonly Cell[]): Selector | string {
+  const [given, text] = /^([^=]+)=(.+)$/.exec(token)?.slice(1) ?? [];
+  return given === undefined
+    ? resolveBareValue(token, cells)
+    : resolveNamedValue(given, text!, cells);
 }
 
 /** Resolves a bare value, such as `lsm` or `workloada`, to the setting that has this value. */
-function bySetting(word: string, cells: readonly Cell[]): Selector | string {
+function resolveBareValue(token: string, cells: readonly Cell[]): Selector | string {
   const found = new Map<string, Value>();
   for (const { settings } of cells) {
-    for (const [name, value] of settings) if (isSame(value, word)) found.set(name, value);
+    for (const [name, value] of settings) if (matchesValue(value, token)) found.set(name, value);
   }
-  const [one, ...others] = found;
-  if (one === undefined) {
-    const words = new Set(cells.flatMap(({ settings }) => [...settings.values()].map(String)));
-    return unknownName(
+  const [match, ...others] = found;
+  if (match === undefined) {
+    const knownValues = new Set(
+      cells.flatMap(({ settings }) => [...settings.values()].map(String)),
+    );
+    return describeUnknownName(
       "selector",
-      word,
-      [...words].filter((each) => Number.isNaN(Number(each))),
+      token,
+      [...knownValues].filter((each) => Number.isNaN(Number(each))),
     );
   }
-  if (others.length === 0) return { name: one[0], value: one[1] };
-  const all = [...found.keys()].map((name) => `${name}=${word}`);
-  return `"${word}" is ambiguous; use ${all.join(" or ")}`;
+  if (others.length === 0) return { name: match[0], value: match[1] };
+  const all = [...found.keys()].map((name) => `${name}=${token}`);
+  return `"${token}" is ambiguous; use ${all.join(" or ")}`;
 }
 
-function byName(given: string, text: string, cells: readonly Cell[]): Selector | string {
-  const name = settingOf(given, cells);
-  if (typeof name !== "string") return name.wrong;
+function resolveNamedValue(given: string, text: string, cells: readonly Cell[]): Selector | string {
+  const name = resolveSettingName(given, cells);
+  if (typeof name !== "string") return name.error;
   const values = new Set(cells.flatMap(({ settings }) => settings.get(name) ?? []));
-  const value = [...values].find((each) => isSame(each, text));
+  const value = [...values].find((each) => matchesValue(each, text));
   if (value !== undefined) return { name, value };
-  return unknownName(`value of ${given}`, text, [...values].map(String).sort());
+  return describeUnknownName(`value of ${given}`, text, [...values].map(String).sort());
 }
 
 /** Resolves a setting name in a claim to the name of a varying setting in the results. */
-export function settingOf(
+export function resolveSettingName(
   given: string,
   cells: readonly Cell[],
-): string | { readonly wrong: string } {
+): string | { readonly error: string } {
   const names = [...new Set(cells.flatMap(({ settings }) => [...settings.keys()]))];
   // Try the name as written first, because `choose` names its factors after its flags.
-  const wanted = names.includes(given) ? given : (IN_RESULTS[given] ?? given);
+  const wanted = names.includes(given) ? given : (RESULT_SETTING_NAMES[given] ?? given);
   if (names.includes(wanted)) return wanted;
   // Engine-specific settings are prefixed with the engine name: lsm.tiered.
-  const [one, ...others] = names.filter((name) => name.endsWith(`.${wanted}`));
-  if (one === undefined) return { wrong: unknownName("setting", given, names) };
-  if (others.length === 0) return one;
-  return { wrong: `"${given}" is ambiguous; use ${[one, ...others].join(" or ")}` };
+  const [match, ...others] = names.filter((name) => name.endsWith(`.${wanted}`));
+  if (match === undefined) return { error: describeUnknownName("setting", given, names) };
+  if (others.length === 0) return match;
+  return { error: `"${given}" is ambiguous; use ${[match, ...others].join(" or ")}` };
 }
 
 /** Whether text in a claim denotes this value: 1KiB matches 1024, and `a_b` matches `a b`. */
-function isSame(value: Value, text: string): boolean {
-  const plain = (word: string) => word.toLowerCase().replaceAll(" ", "_");
-  if (plain(String(value)) === plain(text)) return true;
+function matchesValue(value: Value, text: string): boolean {
+  const normalize = (token: string) => token.toLowerCase().replaceAll(" ", "_");
+  if (normalize(String(value)) === normalize(text)) return true;
   const number = Number(value);
   if (Number.isNaN(number)) return false;
   return [BYTE_UNITS, TIME_UNITS].some((units) => parseQuantity(text, units) === number);
 }
 
-export function isIn({ settings }: Cell, selectors: readonly Selector[]): boolean {
+export function matchesSelectors({ settings }: Cell, selectors: readonly Selector[]): boolean {
   return selectors.every(({ name, value }) => settings.get(name) === value);
 }
 
 /** Whether two cells are equal except for the named settings, ignoring those that only one has. */
-export function isBeside(one: Cell, other: Cell, names: ReadonlySet<string>): boolean {
-  return [...one.settings].every(([name, value]) => {
-    const its = other.settings.get(name);
-    return names.has(name) || its === undefined || its === value;
+export function differsOnlyIn(cell: Cell, other: Cell, names: ReadonlySet<string>): boolean {
+  return [...cell.settings].every(([name, value]) => {
+    const otherValue = other.settings.get(name);
+    return names.has(name) || otherValue === undefined || otherValue === value;
   });
 }
 
 /** Whether a setting is the engine itself or engine-specific, such as `lsm.tiered`. */
-export function isOfEngine(name: string): boolean {
+export function isEngineSetting(name: string): boolean {
   return name === "engine" || name.includes(".");
 }
 
 /** Labels a cell with the varying settings that the claim does not name: `lsm, valueBytes 1024`. */
-export function labelOf(
+export function formatCellLabel(
   { settings }: Cell,
   named: ReadonlySet<string>,
   all: readonly Cell[],
 ): string {
-  return textOf(settings, (name, value) => {
+  return formatSettings(settings, (name, value) => {
     return !named.has(name) && all.some((other) => (other.settings.get(name) ?? value) !== value);
   });
 }
 
 /** Formats the settings in which the first cell differs from the second. */
-export function differenceOf(one: Cell, { settings }: Cell): string {
-  return textOf(one.settings, (name, value) => settings.get(name) !== value);
+export function formatCellDifference(cell: Cell, { settings }: Cell): string {
+  return formatSettings(cell.settings, (name, value) => settings.get(name) !== value);
 }
 
-function textOf(settings: Cell["settings"], isTold: (name: string, value: Value) => boolean) {
+function formatSettings(
+  settings: Cell["settings"],
+  isIncluded: (name: string, value: Value) => boolean,
+) {
   return [...settings]
-    .filter(([name, value]) => isTold(name, value))
+    .filter(([name, value]) => isIncluded(name, value))
     .map(([name, value]) => (name === "engine" || name === "workload" ? value : `${name} ${value}`))
     .join(", ");
 }

@@ -4,13 +4,13 @@
 import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
 import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
-import { spread } from "../../../reports/analysis/groups.ts";
-import { type Counted, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
+import { computeSpread } from "../../../reports/analysis/groups.ts";
+import { type EventCount, type Metric, readSamples } from "../../../reports/analysis/metrics.ts";
 import { type Noise, poolNoise, type Samples } from "../../../reports/analysis/noise.ts";
 import { findProblem } from "../../../reports/analysis/validity.ts";
 import { type ClaimCase, type ClaimVerdict, UNBOUNDED } from "../../../reports/model/claims.ts";
 import { formatCount } from "../../../reports/text/format.ts";
-import { wilson } from "../../staleness/confidence.ts";
+import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import type { Cell } from "./cells.ts";
 import type { Check, Region } from "./checks.ts";
 
@@ -23,7 +23,7 @@ export const NOT_PREDICTED = "no prediction is available";
 
 export const NO_METRIC = "a run did not record ";
 
-export function undecided(reason: string): Outcome {
+export function createUndecided(reason: string): Outcome {
   return { verdict: "undecided", reason, slack: Number.NEGATIVE_INFINITY };
 }
 
@@ -34,7 +34,7 @@ interface Estimate {
   readonly note?: string;
 }
 
-export class Checker {
+export class ClaimChecker {
   readonly #cells: readonly Cell[];
   readonly #errorRate: number;
   readonly #noises = new Map<string, Noise>();
@@ -47,17 +47,17 @@ export class Checker {
 
   evaluate(check: Check): Outcome {
     const { cell, metric, other, region, allowed = region } = check;
-    if (Number.isNaN(region.low) || Number.isNaN(region.high)) return undecided(NOT_PREDICTED);
+    if (Number.isNaN(region.low) || Number.isNaN(region.high))
+      return createUndecided(NOT_PREDICTED);
     const obstacle =
       findObstacle(cell, metric) ?? (other && findObstacle(other.cell, other.metric));
-    if (obstacle !== undefined) return undecided(obstacle);
+    if (obstacle !== undefined) return createUndecided(obstacle);
     const values = [check, ...(other ? [other] : [])].flatMap(readValues);
     // Only an engine's own statistics can be negative.
     const hasNegative = values.some((value) => value < 0);
-    if (other === undefined && !hasNegative && isAboutZero(region))
-      return this.#evaluateZero(check);
+    if (other === undefined && !hasNegative && isZeroTest(region)) return this.#evaluateZero(check);
     if (other !== undefined && hasNegative)
-      return undecided("cannot compute a ratio of negative values");
+      return createUndecided("cannot compute a ratio of negative values");
     if (other !== undefined && values.length > 2 && values.every((value) => value === 0)) {
       // Zero is any multiple of zero, so the two sides are at the bound.
       const verdict = allowed.isOpen ? "fails" : "holds";
@@ -69,7 +69,7 @@ export class Checker {
     if (interval === undefined) {
       const unit = isSimulated(cell) ? "seed" : "run";
       const reason = `a single ${unit} cannot show the noise; add repeats`;
-      return { ...undecided(reason), ...(Number.isFinite(measured) && { measured }) };
+      return { ...createUndecided(reason), ...(Number.isFinite(measured) && { measured }) };
     }
     const verdict = decide(interval, region, allowed);
     const notes = [
@@ -93,16 +93,16 @@ export class Checker {
   #evaluateZero({ cell, metric, region }: Check): Outcome {
     const values = readValues({ cell, metric });
     const counted = countAll(cell, metric);
-    const isShare = counted !== undefined && metric.unit === "share";
-    const measured = isShare
+    const isFraction = counted !== undefined && metric.unit === "share";
+    const measured = isFraction
       ? counted.count / counted.total
       : (counted?.count ?? Math.max(...values));
     const verdict = decide([measured, measured], region, region);
     const slack = Number.isFinite(region.high) ? -measured : measured;
     if (counted === undefined) return { verdict, measured, interval: [measured, measured], slack };
     const { count, total } = counted;
-    const [low, high] = wilson(count, total, quantileOfNormal(this.#errorRate));
-    const interval: [number, number] = isShare ? [low, high] : [low * total, high * total];
+    const [low, high] = computeWilsonInterval(count, total, quantileOfNormal(this.#errorRate));
+    const interval: [number, number] = isFraction ? [low, high] : [low * total, high * total];
     const seed = hasOneSeed(cell) ? " with this seed" : "";
     const reason = `${count === 0 ? "none" : formatCount(count)} of ${formatCount(total)}${seed}`;
     return { verdict, measured, interval, reason, slack };
@@ -116,24 +116,27 @@ export class Checker {
       const runs = cell.rows.map((row) => metric.count!(row)!);
       const { count, total } = countAll(cell, metric)!;
       const [measured, z] = [count / total, quantileOfNormal(this.#errorRate)];
-      const ofOperations = wilson(count, total, z);
+      const operationInterval = computeWilsonInterval(count, total, z);
       // Treat operations as independent samples only if the runs agree with each other as closely
       // as independence predicts. Otherwise, also include the interval between runs.
       const isDispersed = runs.some((run) => {
-        const [low, high] = wilson(run.count, run.total, z);
+        const [low, high] = computeWilsonInterval(run.count, run.total, z);
         return measured < low || measured > high;
       });
-      const ends = [...ofOperations, ...(isDispersed ? estimateInterval(samples, options) : [])];
+      const ends = [
+        ...operationInterval,
+        ...(isDispersed ? estimateInterval(samples, options) : []),
+      ];
       return { measured, interval: [Math.min(...ends), Math.min(1, Math.max(...ends))], ...note };
     }
-    const { median, max } = spread([...samples.values()])!;
+    const { median, max } = computeSpread([...samples.values()])!;
     // A limit on errors or lost writes applies to each run, as in the regression gate. Other claims
     // use the median, as the report's tables do.
-    const isLimitOfEvents = metric.count !== undefined && !Number.isFinite(region.low);
-    const measured = isLimitOfEvents ? max : median;
+    const isEventLimit = metric.count !== undefined && !Number.isFinite(region.low);
+    const measured = isEventLimit ? max : median;
     if (hasOneSeed(cell)) return { measured, interval: [measured, measured], ...note };
     const [low, high] = estimateInterval(samples, options);
-    if (isLimitOfEvents) {
+    if (isEventLimit) {
       return { measured, interval: [max, Math.max(high, max)], note: "in the worst run" };
     }
     if (samples.size < 2) return { measured };
@@ -164,7 +167,7 @@ export class Checker {
       [...(base ?? samples)].map(([repeat, value]) => [repeat, base ? value * bound : bound]),
     );
     const pooled = this.#poolNoise(metric, other ? [cell, other.cell] : [cell]);
-    const noise = other ? pooled : { ...pooled, ofDifference: pooled.ofValue };
+    const noise = other ? pooled : { ...pooled, pairedDifference: pooled.singleRun };
     const options = { errorRate: this.#errorRate, margin: 0, noise };
     return describeRunsNeeded([compare(samples, bounds, options)]);
   }
@@ -193,11 +196,11 @@ function findObstacle({ rows }: Cell, metric: Metric): string | undefined {
 }
 
 /** Tolerance for rounding errors from logarithms, so that a ratio can equal its bound. */
-const ROUNDING = 1e-12;
+const ROUNDING_TOLERANCE = 1e-12;
 
 function decide([low, high]: Interval, region: Region, allowed: Region): ClaimVerdict {
   const isBelow = (value: number, end: number, orEqual: boolean) => {
-    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING;
+    const isEqual = value === end || Math.abs(value / end - 1) < ROUNDING_TOLERANCE;
     return isEqual ? orEqual : value < end;
   };
   const isOutside =
@@ -218,7 +221,7 @@ function measureSlack([low, high]: Interval, region: Region): number {
 }
 
 /** Whether the check is `= 0` or `> 0`. */
-function isAboutZero({ low, high }: Region): boolean {
+function isZeroTest({ low, high }: Region): boolean {
   return (
     (high === 0 && (low === 0 || !Number.isFinite(low))) || (low === 0 && !Number.isFinite(high))
   );
@@ -228,7 +231,7 @@ function readValues({ cell, metric }: Pick<Check, "cell" | "metric">): number[] 
   return [...readSamples(cell.rows, metric).values()];
 }
 
-function countAll({ rows }: Cell, metric: Metric): Counted | undefined {
+function countAll({ rows }: Cell, metric: Metric): EventCount | undefined {
   if (metric.count === undefined) return undefined;
   const runs = rows.map((row) => metric.count!(row)!);
   return {

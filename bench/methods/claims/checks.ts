@@ -5,8 +5,15 @@
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
-import { type Cell, differenceOf, isBeside, isIn, isOfEngine, labelOf } from "./cells.ts";
-import type { Claim, Comparing, Extreme } from "./claim.ts";
+import {
+  type Cell,
+  differsOnlyIn,
+  formatCellDifference,
+  formatCellLabel,
+  isEngineSetting,
+  matchesSelectors,
+} from "./cells.ts";
+import type { Claim, ComparisonTest, Extreme } from "./claim.ts";
 
 /** A range of values. One end may be infinite. */
 export interface Region {
@@ -45,27 +52,28 @@ function above(low: number, isOpen = true): Region {
 }
 
 export function listCases({ selectors, metric, test }: Claim, cells: readonly Cell[]): Case[] {
-  const chosen = cells.filter((cell) => isIn(cell, selectors));
+  const chosen = cells.filter((cell) => matchesSelectors(cell, selectors));
   const named = new Set(selectors.map(({ name }) => name));
   if (!("along" in test)) {
     return chosen.map((cell) => ({
-      setting: labelOf(cell, named, cells),
+      setting: formatCellLabel(cell, named, cells),
       checks: listChecks(cell, metric, test, cells),
     }));
   }
   const { along: setting, kind } = test;
   const others = new Set([setting]);
-  const lines = new Map<Cell, Cell[]>();
+  const seriesByFirstCell = new Map<Cell, Cell[]>();
   for (const cell of chosen) {
-    const first = [...lines.keys()].find((other) => isBeside(cell, other, others)) ?? cell;
-    lines.set(first, [...(lines.get(first) ?? []), cell]);
+    const first =
+      [...seriesByFirstCell.keys()].find((other) => differsOnlyIn(cell, other, others)) ?? cell;
+    seriesByFirstCell.set(first, [...(seriesByFirstCell.get(first) ?? []), cell]);
   }
-  const at = ({ settings }: Cell) => Number(settings.get(setting));
+  const getPosition = ({ settings }: Cell) => Number(settings.get(setting));
   const sign = kind === "falls" ? 1 : -1;
-  return [...lines.values()].map((line) => ({
-    setting: labelOf(line[0]!, new Set([...named, setting]), cells),
+  return [...seriesByFirstCell.values()].map((series) => ({
+    setting: formatCellLabel(series[0]!, new Set([...named, setting]), cells),
     checks: listFallingChecks(
-      line.sort((a, b) => sign * (at(a) - at(b))),
+      series.sort((a, b) => sign * (getPosition(a) - getPosition(b))),
       metric,
     ),
   }));
@@ -74,23 +82,23 @@ export function listCases({ selectors, metric, test }: Claim, cells: readonly Ce
 /**
  * Checks that the last value is below the first, and that no step rises by more than the margin.
  */
-function listFallingChecks(line: readonly Cell[], metric: Metric): Check[] {
+function listFallingChecks(series: readonly Cell[], metric: Metric): Check[] {
   const ratio = (cell: Cell, before: Cell) => {
     return { cell, metric, other: { cell: before, metric } };
   };
-  const steps = line.slice(1).map((cell, i) => ({
-    ...ratio(cell, line[i]!),
+  const steps = series.slice(1).map((cell, i) => ({
+    ...ratio(cell, series[i]!),
     region: below(1 + DEFAULT_MARGIN),
     allowed: below(1, false),
   }));
-  if (line.length < 2) return [];
-  return [{ ...ratio(line.at(-1)!, line[0]!), region: below(1) }, ...steps];
+  if (series.length < 2) return [];
+  return [{ ...ratio(series.at(-1)!, series[0]!), region: below(1) }, ...steps];
 }
 
 function listChecks(
   cell: Cell,
   metric: Metric,
-  test: Comparing | Extreme,
+  test: ComparisonTest | Extreme,
   cells: readonly Cell[],
 ): Check[] {
   if ("over" in test) {
@@ -102,7 +110,7 @@ function listChecks(
       metric,
       region,
       other: { cell: other, metric },
-      with: differenceOf(other, cell),
+      with: formatCellDifference(other, cell),
     }));
   }
   const { bound } = test;
@@ -111,17 +119,17 @@ function listChecks(
     return [{ cell, metric, region: findRegion(test, value) }];
   }
   const names = new Set(bound.selectors.map(({ name }) => name));
-  const meant = cells.filter((other) => {
+  const candidates = cells.filter((other) => {
     const isOther = other !== cell || bound.metric !== metric;
-    return isOther && isIn(other, bound.selectors);
+    return isOther && matchesSelectors(other, bound.selectors);
   });
-  const others = findPartners(cell, meant, names);
+  const others = findPartners(cell, candidates, names);
   return others.map((other) => ({
     cell,
     metric,
     region: findRegion(test, bound.factor),
     other: { cell: other, metric: bound.metric },
-    ...(others.length > 1 && { with: differenceOf(other, cell) }),
+    ...(others.length > 1 && { with: formatCellDifference(other, cell) }),
   }));
 }
 
@@ -130,13 +138,16 @@ function listChecks(
  * engine-specific settings count as part of the engine's name, so they may differ too.
  */
 function findPartners(cell: Cell, others: readonly Cell[], names: ReadonlySet<string>): Cell[] {
-  const engineOf = ({ settings }: Cell) => settings.get("engine");
-  const withOwn = new Set([...names, ...[...cell.settings.keys()].filter(isOfEngine)]);
-  return [...Map.groupBy(others, engineOf)].flatMap(([engine, group]) => {
-    const equal = group.filter((other) => isBeside(cell, other, names));
-    const isSame = !names.has("engine") || engine === engineOf(cell);
+  const getEngine = ({ settings }: Cell) => settings.get("engine");
+  const withEngineSettings = new Set([
+    ...names,
+    ...[...cell.settings.keys()].filter(isEngineSetting),
+  ]);
+  return [...Map.groupBy(others, getEngine)].flatMap(([engine, group]) => {
+    const equal = group.filter((other) => differsOnlyIn(cell, other, names));
+    const isSame = !names.has("engine") || engine === getEngine(cell);
     if (equal.length > 0 || isSame) return equal;
-    return group.filter((other) => isBeside(cell, other, withOwn));
+    return group.filter((other) => differsOnlyIn(cell, other, withEngineSettings));
   });
 }
 
@@ -146,9 +157,9 @@ function predictMean({ rows }: Cell, { predict }: Metric): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-function findRegion(test: Comparing, centre: number): Region {
+function findRegion(test: ComparisonTest, centre: number): Region {
   if (!("tolerance" in test)) return (test.kind === "below" ? below : above)(centre, test.isStrict);
   const { kind, value } = test.tolerance;
-  const reach = kind === "percent" ? value * centre : value;
-  return { low: centre - reach, high: centre + reach, isOpen: false };
+  const halfWidth = kind === "percent" ? value * centre : value;
+  return { low: centre - halfWidth, high: centre + halfWidth, isOpen: false };
 }

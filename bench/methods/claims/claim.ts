@@ -7,10 +7,16 @@
 // statement.ts defines `test`. The metric comes last because `memory` is both an engine and a
 // metric. The right-hand side inherits every setting that it does not name from the left.
 
-import { computationOf } from "../../../reports/analysis/computed.ts";
+import { findComputation } from "../../../reports/analysis/computed.ts";
 import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
-import { quoted, unknownName } from "../../../workloads/nearest.ts";
-import { type Cell, isIn, type Selector, selectorOf, settingOf } from "./cells.ts";
+import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
+import {
+  type Cell,
+  matchesSelectors,
+  parseSelector,
+  resolveSettingName,
+  type Selector,
+} from "./cells.ts";
 import { parseStatement, type Statement } from "./statement.ts";
 import { parseMetricValue } from "./values.ts";
 
@@ -43,11 +49,11 @@ export interface Extreme {
   readonly over: string;
 }
 
-export type Comparing =
+export type ComparisonTest =
   | { readonly kind: "below" | "above"; readonly bound: Bound; readonly isStrict: boolean }
   | { readonly kind: "within"; readonly bound: Bound; readonly tolerance: Tolerance };
 
-export type Test = Comparing | Extreme | Trend;
+export type Test = ComparisonTest | Extreme | Trend;
 
 export interface Claim {
   readonly selectors: readonly Selector[];
@@ -66,17 +72,18 @@ const EXAMPLES =
 /** Throws ClaimError if the claim is malformed or refers to something that no cell has. */
 export function parseClaim(text: string, cells: readonly Cell[]): Claim {
   const statement = parseStatement(text);
-  if (statement === undefined) throw new ClaimError(`invalid claim ${quoted(text)}; ${EXAMPLES}`);
+  if (statement === undefined)
+    throw new ClaimError(`invalid claim ${quoteInput(text)}; ${EXAMPLES}`);
   const { subject, ...test } = statement;
   if (Object.keys(test).length === 0) {
-    throw new ClaimError(`${quoted(subject)} has no comparison; ${EXAMPLES}`);
+    throw new ClaimError(`${quoteInput(subject)} has no comparison; ${EXAMPLES}`);
   }
-  const words = subject.split(/\s+/);
-  const metric = parseMetric(words.pop()!);
-  const selectors = words.map((word) => selected(word, cells));
-  const chosen = cells.filter((cell) => isIn(cell, selectors));
+  const tokens = subject.split(/\s+/);
+  const metric = parseMetric(tokens.pop()!);
+  const selectors = tokens.map((token) => requireSelector(token, cells));
+  const chosen = cells.filter((cell) => matchesSelectors(cell, selectors));
   if (chosen.length === 0)
-    throw new ClaimError(`no run matches the combination of ${words.join(" and ")}`);
+    throw new ClaimError(`no run matches the combination of ${tokens.join(" and ")}`);
   for (const cell of chosen) checkHasMetric(cell, metric);
   const parsed = parseTest(statement, metric, cells, selectors);
   if (parsed.kind !== "below" || !parsed.isStrict || !isZero(parsed.bound)) {
@@ -95,7 +102,7 @@ function parseMetric(name: string): Metric {
   const metric = findMetric(name);
   if (metric !== undefined) return metric;
   throw new ClaimError(
-    `${unknownName(
+    `${describeUnknownName(
       "metric",
       name,
       METRICS.map((each) => each.name),
@@ -106,7 +113,7 @@ function parseMetric(name: string): Metric {
 /** Throws ClaimError if the cell's runs cannot produce the metric. */
 function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void {
   const workload = settings.get("workload");
-  const computation = computationOf(settings.get("engine"), workload);
+  const computation = findComputation(settings.get("engine"), workload);
   if (computation === undefined) {
     if (computedBy === undefined) return;
     throw new ClaimError(
@@ -120,8 +127,8 @@ function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void 
   );
 }
 
-function selected(word: string, cells: readonly Cell[]): Selector {
-  const selector = selectorOf(word, cells);
+function requireSelector(token: string, cells: readonly Cell[]): Selector {
+  const selector = parseSelector(token, cells);
   if (typeof selector === "string") throw new ClaimError(selector);
   return selector;
 }
@@ -133,13 +140,13 @@ function parseTest(
   selectors: readonly Selector[],
 ): Test {
   const findSetting = (given: string) => {
-    const setting = settingOf(given, cells);
-    if (typeof setting !== "string") throw new ClaimError(setting.wrong);
+    const setting = resolveSettingName(given, cells);
+    if (typeof setting !== "string") throw new ClaimError(setting.error);
     return setting;
   };
   if (trend !== undefined) {
     const setting = findSetting(trend.setting);
-    const chosen = cells.filter((cell) => isIn(cell, selectors));
+    const chosen = cells.filter((cell) => matchesSelectors(cell, selectors));
     const values = new Set(chosen.flatMap((cell) => cell.settings.get(setting) ?? []));
     if (values.size > 1 && [...values].every((value) => Number.isFinite(Number(value)))) {
       return { kind: trend.direction, along: setting };
@@ -170,20 +177,20 @@ function parseTest(
     }
     throw new ClaimError(`runs are compared by ratio; use \`within N %\` of ${within.of}`);
   }
-  throw new ClaimError(`${quoted(subject)} has a tolerance but no "of" value; ${EXAMPLES}`);
+  throw new ClaimError(`${quoteInput(subject)} has a tolerance but no "of" value; ${EXAMPLES}`);
 }
 
 /** The units of countable quantities, which can be exactly zero. */
 const COUNTED_UNITS: readonly Metric["unit"][] = ["count", "share", "bytes"];
 
-function parseEquality(text: string, metric: Metric): Comparing {
+function parseEquality(text: string, metric: Metric): ComparisonTest {
   if (COUNTED_UNITS.includes(metric.unit) && parseMetricValue(text, metric) === 0) {
     const bound = { kind: "number", value: 0 } as const;
     return { kind: "within", bound, tolerance: { kind: "absolute", value: 0 } };
   }
-  const fix = `use \`${metric.name} within 5 % of ${text}\``;
+  const advice = `use \`${metric.name} within 5 % of ${text}\``;
   throw new ClaimError(
-    `measurements cannot establish equality, except \`= 0\` for a count; ${fix}`,
+    `measurements cannot establish equality, except \`= 0\` for a count; ${advice}`,
   );
 }
 
@@ -196,15 +203,16 @@ function parseBound(text: string, metric: Metric, cells: readonly Cell[]): Bound
   const [, times, rest] = /^([\d._]+)\s*x\s+(.+)$/i.exec(text) ?? [];
   const value = times === undefined ? parseNumber(text, metric) : undefined;
   if (value !== undefined) return { kind: "number", value };
-  const words = (rest ?? text).split(/\s+/);
+  const tokens = (rest ?? text).split(/\s+/);
   // Selectors take precedence, because `memory` more often means the engine than the metric.
-  const last = typeof selectorOf(words.at(-1)!, cells) === "string" && findMetric(words.at(-1)!);
-  if (last) words.pop();
+  const last =
+    typeof parseSelector(tokens.at(-1)!, cells) === "string" && findMetric(tokens.at(-1)!);
+  if (last) tokens.pop();
   const other = last || metric;
   if (other.unit !== metric.unit) {
     throw new ClaimError(`${metric.name} and ${other.name} have different units`);
   }
-  const selectors = words.map((word) => selected(word, cells));
+  const selectors = tokens.map((token) => requireSelector(token, cells));
   return { kind: "cells", factor: Number(times ?? 1), selectors, metric: other };
 }
 
@@ -213,10 +221,10 @@ function parseNumber(text: string, metric: Metric): number | undefined {
   if (!/^[\d.]/.test(text)) return undefined;
   const value = parseMetricValue(text, metric);
   if (typeof value === "number") return value;
-  const hint = value.includes("is not a valid value")
+  const advice = value.includes("is not a valid value")
     ? "; for a ratio, append x, such as 1.5x"
     : "";
-  throw new ClaimError(`${value}${hint}`);
+  throw new ClaimError(`${value}${advice}`);
 }
 
 function parseTolerance(text: string, metric: Metric): Tolerance {

@@ -15,22 +15,26 @@ import {
 } from "../../../reports/analysis/agreement.ts";
 import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import {
+  buildComparisonSets,
   type ComparisonSet,
-  comparisonSets,
-  conditionsKey,
+  computeSpread,
+  getConditionsKey,
+  listReportSubjects,
   measuresHarness,
-  spread,
-  subjectsOf,
 } from "../../../reports/analysis/groups.ts";
 import { findMetric, readSamples } from "../../../reports/analysis/metrics.ts";
-import { RANKING_RUNS_MIN, setVerdict, unrankable } from "../../../reports/analysis/verdict.ts";
+import {
+  computeSetVerdict,
+  findExclusionReason,
+  RANKING_RUNS_MIN,
+} from "../../../reports/analysis/verdict.ts";
 import type { Agreement, RepeatedSet } from "../../../reports/model/agreement.ts";
-import type { JudgedClaim } from "../../../reports/model/claims.ts";
+import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatNames } from "../../../reports/text/format.ts";
-import { survivalText } from "../../../reports/text/survival.ts";
-import { type Cell, cellsOf } from "./cells.ts";
-import { type GivenClaim, judgeClaims } from "./judge.ts";
+import { describeFaultSurvival } from "../../../reports/text/survival.ts";
+import { type Cell, groupIntoCells } from "./cells.ts";
+import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";
 
 /** A metric or entry that was not compared. */
 interface Omission {
@@ -39,44 +43,52 @@ interface Omission {
 }
 
 /** Measured metrics that are the same on any machine. */
-const BY_VALUE = ["writeAmplification", "spaceAmplification", "staleReads"];
+const MACHINE_INDEPENDENT_METRICS = ["writeAmplification", "spaceAmplification", "staleReads"];
 
 /** Smaller fractions would be formatted as 0.00 %. */
-const WRITTEN_FROM = 1e-4;
+const PRINTABLE_MIN = 1e-4;
 
 /** Step 1. Returns the derived claims that hold for the original rows; the rest are omissions. */
 export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitted: Omission[] } {
-  const cells = cellsOf(rows);
-  const all = cells.flatMap((cell) => claimValues(cell, cells));
-  const judged = judgeClaims(
+  const cells = groupIntoCells(rows);
+  const all = cells.flatMap((cell) => deriveValueClaims(cell, cells));
+  const evaluated = evaluateClaims(
     all.map(({ given }) => given),
     cells,
   );
-  const omitted = judged.flatMap(({ verdict, measured, reason }, i) => {
+  const omitted = evaluated.flatMap(({ verdict, measured, reason }, i) => {
     // A reason that accompanies a measured value contains numbers, so it could not be grouped with
     // others. Use a generic reason instead.
-    const why = measured === undefined && reason !== undefined ? reason : "the runs vary too much";
-    return verdict === "holds" ? [] : [{ name: all[i]!.name, reason: `in the original: ${why}` }];
+    const explanation =
+      measured === undefined && reason !== undefined ? reason : "the runs vary too much";
+    return verdict === "holds"
+      ? []
+      : [{ name: all[i]!.name, reason: `in the original: ${explanation}` }];
   });
-  const given = all.filter((_, i) => judged[i]!.verdict === "holds").map(({ given }) => given);
+  const given = all.filter((_, i) => evaluated[i]!.verdict === "holds").map(({ given }) => given);
   return { given, omitted };
 }
 
-function claimValues(cell: Cell, cells: readonly Cell[]): { name: string; given: GivenClaim }[] {
+function deriveValueClaims(
+  cell: Cell,
+  cells: readonly Cell[],
+): { name: string; given: GivenClaim }[] {
   return Object.keys(cell.rows[0]!.figures ?? {})
-    .concat(BY_VALUE)
+    .concat(MACHINE_INDEPENDENT_METRICS)
     .flatMap((metricName) => {
       const metric = findMetric(metricName);
-      const value = metric && spread(cell.rows.map(metric.read))?.median;
+      const value = metric && computeSpread(cell.rows.map(metric.read))?.median;
       if (value === undefined) return [];
-      const isShare = metric!.unit === "share";
-      const text = isShare ? `${(100 * value).toFixed(2)} %` : String(Number(value.toPrecision(4)));
+      const isFraction = metric!.unit === "share";
+      const text = isFraction
+        ? `${(100 * value).toFixed(2)} %`
+        : String(Number(value.toPrecision(4)));
       const test =
         metricName === "staleReads"
           ? `within 2 points of ${text}`
-          : value >= WRITTEN_FROM
+          : value >= PRINTABLE_MIN
             ? `within 10 % of ${text}`
-            : `< ${isShare ? "0.01 %" : "0.1"}`;
+            : `< ${isFraction ? "0.01 %" : "0.1"}`;
       const name = [...listSelectors(cell, cells), metricName].join(" ");
       return [{ name, given: { claim: `${name} ${test}`, published: text } }];
     });
@@ -97,9 +109,9 @@ export function findAgreement(
   others: readonly Omission[] = [],
 ): Agreement {
   const [before, now] = [original, { ...original, rows: [...rows] }].map((result) => {
-    return comparisonSets([result], subjectsOf([result], [""]));
+    return buildComparisonSets([result], listReportSubjects([result], [""]));
   }) as [ComparisonSet[], ComparisonSet[]];
-  const getKey = ({ groups }: ComparisonSet) => conditionsKey(groups[0]!.rows[0]!);
+  const getKey = ({ groups }: ComparisonSet) => getConditionsKey(groups[0]!.rows[0]!);
   const byConditions = new Map(now.map((set) => [getKey(set), set]));
   const matched = before
     .filter(({ groups }) => groups.length > 1)
@@ -125,21 +137,21 @@ function matchEntries(
   now: ComparisonSet | undefined,
 ): { set?: RepeatedSet; omitted: Omission[] } {
   const [first, second] = [readRuns(before), now && readRuns(now)];
-  const isRanked = [...(second?.entries.values() ?? [])].some((it) => typeof it !== "string");
+  const isRanked = [...(second?.entries.values() ?? [])].some((entry) => typeof entry !== "string");
   const hasOtherMetric = isRanked && second!.metric !== first.metric;
   const omitted: Omission[] = [];
   const names = new Set([...first.entries.keys(), ...(second?.entries.keys() ?? [])]);
   const entries = [...names].flatMap((name) => {
-    const then = first.entries.get(name) ?? "missing";
-    const today = hasOtherMetric
+    const originalRuns = first.entries.get(name) ?? "missing";
+    const currentRuns = hasOtherMetric
       ? `ranked by ${second!.metric} instead of ${first.metric}`
       : (second?.entries.get(name) ?? "missing");
     const omit = (reason: string) => omitted.push({ name: `${name} in ${before.title}`, reason });
-    if (typeof then === "string") omit(`in the original: ${then}`);
-    else if (typeof today === "string") omit(`now: ${today}`);
-    if (typeof then === "string" && typeof today === "string") return [];
-    const runs = typeof then === "string" ? {} : { before: then };
-    return [{ name, ...runs, ...(typeof today !== "string" && { now: today }) }];
+    if (typeof originalRuns === "string") omit(`in the original: ${originalRuns}`);
+    else if (typeof currentRuns === "string") omit(`now: ${currentRuns}`);
+    if (typeof originalRuns === "string" && typeof currentRuns === "string") return [];
+    const runs = typeof originalRuns === "string" ? {} : { before: originalRuns };
+    return [{ name, ...runs, ...(typeof currentRuns !== "string" && { now: currentRuns }) }];
   });
   if (!entries.some((entry) => entry.before !== undefined)) return { omitted };
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
@@ -147,9 +159,9 @@ function matchEntries(
 
 /** Returns, for each entry, its runs if the report ranks it, or else the reason why not. */
 function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Runs | string> } {
-  const { places, metric } = setVerdict(set);
+  const { places, metric } = computeSetVerdict(set);
   const ranked = new Set(places.flat().map(({ group }) => group));
-  const hasFaults = survivalText(set) !== undefined;
+  const hasFaults = describeFaultSurvival(set) !== undefined;
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const entries = groups.map((group): [string, Runs | string] => {
     const { subject, rows } = group;
@@ -158,8 +170,12 @@ function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Ru
       return [subject.name, runs.map(([run, value]) => [run, roundValue(value)])];
     }
     if (hasFaults) return [subject.name, "runs with faults are not ranked"];
-    const few = rows.length < RANKING_RUNS_MIN ? `fewer than ${RANKING_RUNS_MIN} runs` : undefined;
-    return [subject.name, unrankable(group, metric) ?? few ?? "the report has no ranking"];
+    const tooFewRuns =
+      rows.length < RANKING_RUNS_MIN ? `fewer than ${RANKING_RUNS_MIN} runs` : undefined;
+    return [
+      subject.name,
+      findExclusionReason(group, metric) ?? tooFewRuns ?? "the report has no ranking",
+    ];
   });
   return { metric: metric.name, entries: new Map(entries) };
 }
@@ -170,17 +186,17 @@ const REASONS_MAX = 10;
 function groupOmissions(omitted: readonly Omission[]): Agreement["notCompared"] {
   const groups = [...Map.groupBy(omitted, ({ reason }) => reason)];
   groups.sort((a, b) => b[1].length - a[1].length);
-  const rest = groups.splice(REASONS_MAX).flatMap(([, some]) => some);
+  const rest = groups.splice(REASONS_MAX).flatMap(([, omissions]) => omissions);
   if (rest.length > 0) groups.push(["other reasons", rest]);
-  return groups.map(([reason, some]) => {
-    return { reason, names: formatNames(some.map(({ name }) => name)) };
+  return groups.map(([reason, omissions]) => {
+    return { reason, names: formatNames(omissions.map(({ name }) => name)) };
   });
 }
 
 /** Summarises all pairwise comparisons as one claim. Speeds never affect the exit code. */
-export function claimAgreement(agreement: Agreement, source: string): JudgedClaim[] {
+export function claimAgreement(agreement: Agreement, source: string): EvaluatedClaim[] {
   if (agreement.outcome === undefined) return [];
   const verdict = CLAIM_VERDICT_BY_OUTCOME[agreement.outcome];
-  const about = { claim: AGREEMENT_CLAIM, source, holds: "here", method: METHOD_VERSION } as const;
-  return [{ ...about, verdict, unit: "times", reason: formatCounts(agreement) }];
+  const fields = { claim: AGREEMENT_CLAIM, source, holds: "here", method: METHOD_VERSION } as const;
+  return [{ ...fields, verdict, unit: "times", reason: formatCounts(agreement) }];
 }

@@ -32,18 +32,18 @@ const COMPARED =
 /** Returns undefined if the text does not match the grammar. */
 export function parseStatement(text: string): Statement | undefined {
   const given = text.trim();
-  const [, rising, direction, along] = TREND.exec(given) ?? [];
-  if (rising !== undefined) {
+  const [, trendSubject, direction, along] = TREND.exec(given) ?? [];
+  if (trendSubject !== undefined) {
     const trend = { direction: direction!.toLowerCase() as "rises" | "falls", setting: along! };
-    return { subject: rising, trend };
+    return { subject: trendSubject, trend };
   }
-  const [, best, which, over] = EXTREME.exec(given) ?? [];
-  if (best !== undefined) {
+  const [, extremeSubject, which, over] = EXTREME.exec(given) ?? [];
+  if (extremeSubject !== undefined) {
     const extreme = { which: which!.toLowerCase() as "highest" | "lowest", setting: over! };
-    return { subject: best, extreme };
+    return { subject: extremeSubject, extreme };
   }
-  const [, equal, equals] = /\swithin\s/i.test(given) ? [] : (EQUAL.exec(given) ?? []);
-  if (equal !== undefined) return { subject: equal, equals: equals! };
+  const [, equalitySubject, equals] = /\swithin\s/i.test(given) ? [] : (EQUAL.exec(given) ?? []);
+  if (equalitySubject !== undefined) return { subject: equalitySubject, equals: equals! };
   const [, subject, sign, bound, tolerance, of] = COMPARED.exec(given) ?? [];
   if (subject === undefined) return undefined;
   return {

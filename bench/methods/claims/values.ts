@@ -4,7 +4,7 @@ import type { MetricUnit } from "../../../reports/analysis/metrics.ts";
 import {
   BYTE_UNITS,
   COUNT_UNITS,
-  explainSigns,
+  explainSeparators,
   parseAmount,
   parseQuantity,
   type Units,
@@ -35,6 +35,8 @@ export function parseMetricValue(
   const value = unit === "ns" ? parseQuantity(plain, UNITS.ns) : parseAmount(plain, UNITS[unit]);
   if (!Number.isNaN(value)) return isPercent ? value / 100 : value;
   const known = unit === "share" ? "%" : Object.keys(UNITS[unit]).filter(Boolean).join(", ");
-  const signs = explainSigns(plain, UNITS[unit], false);
-  return signs ?? `${text} is not a valid value for ${name}; the supported units are ${known}`;
+  const separatorError = explainSeparators(plain, UNITS[unit], false);
+  return (
+    separatorError ?? `${text} is not a valid value for ${name}; the supported units are ${known}`
+  );
 }

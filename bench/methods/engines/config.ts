@@ -1,10 +1,15 @@
 // Builds the `config` field of an `engines` result: all settings, including their defaults.
 
 import { measureCompression } from "../../../workloads/compression.ts";
-import { clusterConfig, compressionConfig, inCommon, oneOrAll } from "../../run/config.ts";
+import {
+  buildClusterConfig,
+  buildCompressionConfig,
+  mergeConfigs,
+  unwrapSingle,
+} from "../../run/config.ts";
 import {
   type ComparedStore,
-  exampleOf,
+  getSampleWorkload,
   planSuite,
   type Suite,
   type SuiteSettings,
@@ -26,32 +31,32 @@ export function describeConfig(
   stores: readonly ComparedStore[],
 ): Record<string, unknown> {
   const [settings] = asked as readonly [SuiteSettings];
-  const sample = exampleOf(settings, planSuite(suite, settings, 1).runs[0]!);
+  const sample = getSampleWorkload(settings, planSuite(suite, settings, 1).runs[0]!);
   const { benchmarks, workload } = settings;
   // A trace defines its own records, regardless of the flags.
   const own = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
   const { warmup } = part.workload[0]!;
   const engineSettings = part.engine.flatMap(({ name, own }) => {
-    const lists = Object.entries(own).map(([setting, values]) => [setting, oneOrAll(values)]);
+    const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
     return lists.length === 0 ? [] : [[name, Object.fromEntries(lists)]];
   });
   return {
     suite: suite.name,
     engines: part.engine.map(({ name }) => name),
     repeat: part.repeat,
-    ...inCommon(asked.map(describeSettings)),
+    ...mergeConfigs(asked.map(describeSettings)),
     ...(workload.trace !== undefined && benchmarks.length === 1 && own),
     warmupOperations: settings.cold
       ? "none: the store is cold"
       : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,
     engineSettings: Object.fromEntries(engineSettings),
-    ...clusterConfig(stores),
-    compression: compressionConfig(measureCompression(sample)),
+    ...buildClusterConfig(stores),
+    compression: buildCompressionConfig(measureCompression(sample)),
   };
 }
 
 /** Fields to omit, because the rows have them or the configuration uses another name for them. */
-const ELSEWHERE: ReadonlySet<string> = new Set([
+const OMITTED_FIELDS: ReadonlySet<string> = new Set([
   ...["target", "engine", "engineSettings", "cluster", "store", "cores", "factors", "faults"],
   ...["name", "warmupOperations", "conditions"],
 ]);
@@ -62,7 +67,7 @@ function describeSettings({
   ...settings
 }: SuiteSettings): Record<string, unknown> {
   const { seconds: maxSeconds = "none", properties, ...sizes } = workload;
-  const named = Object.keys(properties).length === 0 ? {} : { properties };
-  const all = { ...sizes, ...settings, ...named, maxSeconds, loop: offer };
-  return Object.fromEntries(Object.entries(all).filter(([name]) => !ELSEWHERE.has(name)));
+  const propertiesField = Object.keys(properties).length === 0 ? {} : { properties };
+  const all = { ...sizes, ...settings, ...propertiesField, maxSeconds, loop: offer };
+  return Object.fromEntries(Object.entries(all).filter(([name]) => !OMITTED_FIELDS.has(name)));
 }

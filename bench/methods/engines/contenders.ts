@@ -9,30 +9,30 @@ import { EngineError } from "../../../engines/errors.ts";
 import { engineNames } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
-import { cannotShare, canShare } from "../../agents/generators.ts";
-import { openOnce } from "../../measure/store.ts";
+import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
+import { probeEngine as openOnce } from "../../measure/store.ts";
 import type { Timer } from "../../measure/timer.ts";
 import {
-  coldLimit,
-  demandsOf,
-  durabilityLimit,
-  generatorLimit,
-  sizeLimit,
+  findColdStartProblem,
+  findDurabilityProblem,
+  findGeneratorProblem,
+  findSizeProblem,
+  listSizeRequirements,
 } from "../../plan/engine-limits.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { type ExecuteStart, withoutPlan } from "../../run/execute-run.ts";
+import { stripPlanFields, type TrialExecutor } from "../../run/execute-run.ts";
 import {
   type ComparedStore,
-  exampleOf,
-  lackOf,
+  type ExternalStore,
+  findMissingCapability,
+  getSampleWorkload,
   planSuite,
-  type StoreBeside,
   type Suite,
   type SuiteSettings,
 } from "../../run/suite.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
-import { clusterLabel } from "../../stores/measured-cluster.ts";
-import { loadMeasured } from "../../stores/measured-engine.ts";
+import { formatClusterLabel } from "../../stores/measured-cluster.ts";
+import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { withSettings } from "../../targets/run-target.ts";
 
 interface LoadOptions {
@@ -40,10 +40,10 @@ interface LoadOptions {
   /** One entry per combination of store and settings, in row order. */
   readonly asked: readonly SuiteSettings[];
   /** The stores that are not ringbench engines. */
-  readonly others: readonly StoreBeside[];
+  readonly others: readonly ExternalStore[];
   /** The parent of the temporary folders for data. */
   readonly dataParent: string;
-  readonly execute: ExecuteStart;
+  readonly execute: TrialExecutor;
   readonly timer: Timer;
 }
 
@@ -71,60 +71,65 @@ export async function loadContenders(
     if (skipped.some((each) => each.engine === engine && each.reason === reason)) return;
     skipped.push({ engine, reason, isAbsent });
   };
-  const unfit: { readonly engine: string; readonly reason: string }[] = [];
-  const refused = new Map<string, EngineError>();
+  const unsupported: { readonly engine: string; readonly reason: string }[] = [];
+  const rejected = new Map<string, EngineError>();
   for (const settings of asked) {
     const other = others.find(({ name, isServed = false }) => {
       return name === settings.engine && isServed === (settings.target === "store");
     });
     if (other !== undefined) {
-      const reason = other.lackOf(settings);
+      const reason = other.findUnsupportedReason(settings);
       if (reason === undefined)
         contenders.push({ store: other, settings, isProgram: !other.isServed });
       else skip(other.name, reason);
       continue;
     }
     const { engine, cluster } = settings;
-    const label = cluster === undefined ? engine : clusterLabel(engine, cluster);
+    const label = cluster === undefined ? engine : formatClusterLabel(engine, cluster);
     try {
       const { store, supports } = await loadStore(settings, options);
       const { runs } = planSuite(suite, settings, 1);
-      const demands = runs.flatMap((run) => demandsOf(run.workload, exampleOf(settings, run)));
-      const limit = coldLimit(settings, supports) ?? sizeLimit(supports, demands)?.reason;
+      const sizeRequirements = runs.flatMap((run) =>
+        listSizeRequirements(run.workload, getSampleWorkload(settings, run)),
+      );
+      const limit =
+        findColdStartProblem(settings, supports) ??
+        findSizeProblem(supports, sizeRequirements)?.reason;
       // These problems only skip this configuration; the engine may work with other settings.
-      const lack = generatorLimit(settings) ?? durabilityLimit(settings.durability, supports);
-      if (limit !== undefined) unfit.push({ engine: label, reason: limit });
-      else if (lack !== undefined) skip(label, lack);
+      const problem =
+        findGeneratorProblem(settings) ?? findDurabilityProblem(settings.durability, supports);
+      if (limit !== undefined) unsupported.push({ engine: label, reason: limit });
+      else if (problem !== undefined) skip(label, problem);
       else {
         if (cluster === undefined) await probeEngine(settings, options);
         contenders.push({ store, settings, isProgram: false });
       }
     } catch (error) {
-      if (isLeftOut(error, settings))
+      if (isSkippable(error, settings))
         skip(label, error.message, error.code === "ENGINE_UNAVAILABLE");
       else if (error instanceof EngineError && error.code === "ENGINE_OPTION")
-        refused.set(engine, error);
+        rejected.set(engine, error);
       else throw error;
     }
   }
-  for (const [engine, error] of refused) {
+  for (const [engine, error] of rejected) {
     // Rejected settings are an error only if no other configuration of the engine works.
     if (!contenders.some(({ settings }) => settings.engine === engine)) throw error;
     skip(engine, error.message);
   }
-  const [first] = unfit;
+  const [first] = unsupported;
   if (first !== undefined && contenders.length + skipped.length === 0) {
     throw new EngineError("ENGINE_UNSUPPORTED", `engine ${first.engine}: ${first.reason}`);
   }
-  for (const { engine, reason } of unfit) skip(engine, reason);
-  return { contenders: withNames(contenders, asked), skipped };
+  for (const { engine, reason } of unsupported) skip(engine, reason);
+  return { contenders: disambiguateNames(contenders, asked), skipped };
 }
 
 /**
  * Whether an engine is skipped instead of failing the comparison: its package is not installed, or
  * it cannot be used in a cluster. A user's module that fails to load is an error.
  */
-function isLeftOut(error: unknown, { engine, cluster }: SuiteSettings): error is EngineError {
+function isSkippable(error: unknown, { engine, cluster }: SuiteSettings): error is EngineError {
   if (!(error instanceof EngineError)) return false;
   if (error.code === "ENGINE_UNSUPPORTED") return cluster !== undefined;
   return error.code === "ENGINE_UNAVAILABLE" && engineNames().includes(engine);
@@ -134,8 +139,8 @@ async function loadStore(
   { engine: name, cores = 1, cluster }: SuiteSettings,
   options: LoadOptions,
 ) {
-  const engine = await loadMeasured(name);
-  if (cores > 1 && !canShare(engine)) throw cannotShare(name);
+  const engine = await loadMeasuredEngine(name);
+  if (cores > 1 && !supportsThreads(engine)) throw createSingleThreadError(name);
   const { supports } = engine;
   if (cluster === undefined) {
     return {
@@ -143,8 +148,8 @@ async function loadStore(
       store: { name: engine.name, execute: createSuiteExecutor(engine, options) },
     };
   }
-  const { clusterModule } = await import("../../stores/in-process-cluster.ts");
-  const module = clusterModule(engine, cluster, options.timer);
+  const { createClusterModule } = await import("../../stores/in-process-cluster.ts");
+  const module = createClusterModule(engine, cluster, options.timer);
   const execute = createSuiteExecutor(module, options);
   return {
     supports: module.supports,
@@ -158,55 +163,69 @@ export function createSuiteExecutor(
   { suite, execute }: Pick<LoadOptions, "suite" | "execute">,
 ): ComparedStore["execute"] {
   return async function* (settings, { run: repeat, dataDir: _, ...observer }) {
-    const leftOut = new Set<string>();
-    const leaveOut = (benchmark: string, why: string) => {
-      if (leftOut.has(benchmark)) return;
-      observer.progress.leftOut(`skipping ${name} ${benchmark}: ${why}`);
-      leftOut.add(benchmark);
+    const skippedBenchmarks = new Set<string>();
+    const skipBenchmark = (benchmark: string, reason: string) => {
+      if (skippedBenchmarks.has(benchmark)) return;
+      observer.progress.reportSkipped(`skipping ${name} ${benchmark}: ${reason}`);
+      skippedBenchmarks.add(benchmark);
     };
     const { runs, rehearsal = [] } = planSuite(suite, settings, repeat);
     for (const run of runs) {
-      const lacking = lackOf(run, exampleOf(settings, run), supports);
-      if (lacking !== undefined) leaveOut(run.workload.name, lacking);
+      const unsupportedReason = findMissingCapability(
+        run,
+        getSampleWorkload(settings, run),
+        supports,
+      );
+      if (unsupportedReason !== undefined) skipBenchmark(run.workload.name, unsupportedReason);
     }
-    const isIn = ({ workload }: PlannedRun) => !leftOut.has(workload.name);
-    for (let left = runs.filter(isIn); left.length > 0; left = left.filter(isIn)) {
+    const isIncluded = ({ workload }: PlannedRun) => !skippedBenchmarks.has(workload.name);
+    for (
+      let remaining = runs.filter(isIncluded);
+      remaining.length > 0;
+      remaining = remaining.filter(isIncluded)
+    ) {
       try {
-        const trial = { runs: left, rehearsal: rehearsal.filter(isIn) };
+        const trial = { runs: remaining, rehearsal: rehearsal.filter(isIncluded) };
         for await (const row of execute(trial, observer)) {
-          const [run] = left;
-          left = left.slice(1);
+          const [run] = remaining;
+          remaining = remaining.slice(1);
           // An interrupted run may have no metrics.
           if (row.operations > 0 || !row.partial)
-            yield suiteRow(row, run!, exampleOf(settings, run!));
+            yield toSuiteRow(row, run!, getSampleWorkload(settings, run!));
         }
         return;
       } catch (error) {
         const { code, message } = error as Error & { readonly code?: string };
-        const [next] = left;
-        const kinds = next === undefined ? [] : exampleOf(settings, next).kinds;
+        const [next] = remaining;
+        const kinds = next === undefined ? [] : getSampleWorkload(settings, next).kinds;
         // Some stores report that they do not support scans only when the first scan is attempted.
         if (!kinds.includes(OperationKind.scan) || code !== "STORE_UNSUPPORTED") throw error;
-        leaveOut(next!.workload.name, message);
+        skipBenchmark(next!.workload.name, message);
       }
     }
   };
 }
 
 /** Builds a suite's row, without the fields that the result's configuration already has. */
-function suiteRow(row: Row, { workload }: PlannedRun, example: Workload): Row {
+function toSuiteRow(row: Row, { workload }: PlannedRun, example: Workload): Row {
   // Named workloads may define their own sizes.
   const { recordCount: records, recordBytesMax: valueBytes } = example;
-  return { ...withoutPlan(row), ...(workload.dbBench === undefined && { records, valueBytes }) };
+  return {
+    ...stripPlanFields(row),
+    ...(workload.dbBench === undefined && { records, valueBytes }),
+  };
 }
 
 /**
  * Names each contender after its module. Appends the requested name if two modules have the same
  * name, and the settings if one engine was requested with several configurations.
  */
-function withNames(all: readonly Contender[], asked: readonly SuiteSettings[]): Contender[] {
-  return all.map((each) => {
-    const { store, settings } = each;
+function disambiguateNames(
+  all: readonly Contender[],
+  asked: readonly SuiteSettings[],
+): Contender[] {
+  return all.map((contender) => {
+    const { store, settings } = contender;
     const { engine, engineSettings } = settings;
     const isShared = all.some((other) => {
       return other.store.name === store.name && other.settings.engine !== engine;
@@ -214,9 +233,9 @@ function withNames(all: readonly Contender[], asked: readonly SuiteSettings[]): 
     const isVaried = asked.some((other) => {
       return other.engine === engine && !isDeepStrictEqual(other.engineSettings, engineSettings);
     });
-    const own = isShared && engine !== store.name ? `${store.name} (${engine})` : store.name;
-    const name = isVaried ? withSettings(own, engineSettings) : own;
-    return name === store.name ? each : { ...each, store: { ...store, name } };
+    const baseName = isShared && engine !== store.name ? `${store.name} (${engine})` : store.name;
+    const name = isVaried ? withSettings(baseName, engineSettings) : baseName;
+    return name === store.name ? contender : { ...contender, store: { ...store, name } };
   });
 }
 

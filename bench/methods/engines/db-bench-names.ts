@@ -11,10 +11,10 @@ export function isInteger(text: string | undefined): boolean {
 }
 
 /**
- * Suggests a `mix` run. It sets skew=0, because db_bench draws keys uniformly, whereas `mix`
- * defaults to a Zipf distribution.
+ * Suggests a `suggestMix` run. It sets skew=0, because db_bench draws keys uniformly, whereas
+ * `suggestMix` defaults to a Zipf distribution.
  */
-function mix(...properties: readonly string[]): string {
+function suggestMix(...properties: readonly string[]): string {
   const flags = [...properties, "skew=0"].map((property) => `--property ${property}`);
   return `use --suite patterns --benchmarks mix ${flags.join(" ")}`;
 }
@@ -25,8 +25,8 @@ const NO_EQUIVALENT = "ringbench has no equivalent";
 const DB_BENCH_BENCHMARKS: ReadonlyMap<string, string> = new Map(
   Object.entries({
     // The default of --readwritepercent is 90.
-    readrandomwriterandom: mix("readproportion=0.9", "updateproportion=0.1"),
-    "updaterandom xorupdaterandom": mix(
+    readrandomwriterandom: suggestMix("readproportion=0.9", "updateproportion=0.1"),
+    "updaterandom xorupdaterandom": suggestMix(
       ...["readmodifywriteproportion=1", "readproportion=0", "updateproportion=0"],
     ),
     timeseries: "use --suite patterns --benchmarks time-series",

@@ -6,7 +6,7 @@ import path from "node:path";
 import { ioError } from "../../../engines/errors.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
 import type { FaultResult } from "../../../reports/model/fault-result.ts";
-import { faultPage } from "../../../reports/page/fault-page.ts";
+import { renderFaultPage } from "../../../reports/page/fault-page.ts";
 
 /** The name of the result file in the report folder. */
 export const FAULTS_FILE = "faults.json";
@@ -17,7 +17,7 @@ export function saveFaults(out: string, result: FaultResult, save = saveFile) {
   try {
     fs.mkdirSync(out, { recursive: true });
     save(paths.results[0]!, `${JSON.stringify(result)}\n`);
-    save(paths.html, faultPage(result));
+    save(paths.html, renderFaultPage(result));
     return paths;
   } catch (error) {
     throw ioError(error, `cannot write the report to --out ${out}`);

@@ -11,14 +11,14 @@ import { FAULT_NAMES, type FaultName } from "../../../reports/model/fault-kinds.
 import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
 import { formatCommand, formatCount } from "../../../reports/text/format.ts";
 import { captureEnvironment } from "../../doctor/environment.ts";
-import { LIMITS } from "../../fault-suite/engine-child.ts";
-import { hurtEngine, type TriedEngine } from "../../fault-suite/suite.ts";
+import { FAULT_SUITE_LIMITS } from "../../fault-suite/engine-child.ts";
+import { type FaultSuiteEngine, runFaultSuiteOnEngine } from "../../fault-suite/suite.ts";
 import { parseSettings } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { checkDataFolder } from "../../system/folders.ts";
-import { oneOf, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
+import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
 import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
 
 const MAX_MS = 300_000;
@@ -47,7 +47,7 @@ export function planFaults(given: Spec): FaultPlan {
   }
   const names = listEngines(spec);
   const named = spec.benchmarks && parseList("--benchmarks", spec.benchmarks);
-  const faults = named ? named.map((name) => oneOf("fault", name, FAULT_NAMES)) : FAULT_NAMES;
+  const faults = named ? named.map((name) => parseChoice("fault", name, FAULT_NAMES)) : FAULT_NAMES;
   const only = spec.case === undefined ? undefined : parseCount("--case", spec.case, { min: 0 });
   if (only !== undefined && (names.length > 1 || faults.length > 1)) {
     throw new UsageError(
@@ -79,9 +79,9 @@ function checkDurability(durability: Durability): Durability {
 async function loadEngines(
   { names, durability, settings }: FaultPlan,
   skipped: FaultResult["skipped"],
-): Promise<TriedEngine[]> {
+): Promise<FaultSuiteEngine[]> {
   const engineSettings = parseSettings(settings, names);
-  const engines: TriedEngine[] = [];
+  const engines: FaultSuiteEngine[] = [];
   for (const specifier of names) {
     const module = await loadEngine(specifier);
     const skip = (reason: string) => skipped.push({ engine: module.name, reason });
@@ -94,8 +94,8 @@ async function loadEngines(
     }
   }
   return engines.map((engine) => {
-    const isAlone = engines.filter(({ name }) => name === engine.name).length === 1;
-    return isAlone ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
+    const hasUniqueName = engines.filter(({ name }) => name === engine.name).length === 1;
+    return hasUniqueName ? engine : { ...engine, name: `${engine.name} (${engine.specifier})` };
   });
 }
 
@@ -157,8 +157,8 @@ function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
   throw new UsageError(`--case must be from 0 to ${possible - 1}, got ${only}: ${count}`);
 }
 
-interface Injection {
-  readonly engines: readonly TriedEngine[];
+interface InjectionOptions {
+  readonly engines: readonly FaultSuiteEngine[];
   /** Receives the engines for which a store cannot be created. */
   readonly skipped: FaultResult["skipped"];
   readonly dir: string;
@@ -170,12 +170,12 @@ interface Injection {
 async function injectFaults(
   context: FaultContext,
   plan: FaultPlan,
-  { engines, skipped, dir }: Injection,
+  { engines, skipped, dir }: InjectionOptions,
 ): Promise<FaultRow[]> {
   const { faults, only, durability, seconds, seed, settings } = plan;
   const { clock, signal } = context;
-  const atOnce = Math.min(os.availableParallelism(), engines.length);
-  const batches = Math.ceil(engines.length / atOnce);
+  const concurrency = Math.min(os.availableParallelism(), engines.length);
+  const batches = Math.ceil(engines.length / concurrency);
   context.onBegin(engines.length * faults.length);
   const options = {
     durability,
@@ -184,36 +184,38 @@ async function injectFaults(
     dir,
     signal,
     clock,
-    limits: LIMITS,
-    secondsEach: seconds / batches / faults.length,
+    limits: FAULT_SUITE_LIMITS,
+    secondsPerFault: seconds / batches / faults.length,
     ...(only === undefined ? {} : { only }),
-    commandOf: (engine: string, fault: FaultName, n: number) => {
-      const its = settings.filter((text) => parseSettings([text], plan.names).has(engine));
-      const what = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
-      const how = ["--durability", durability, "--seed", `${seed}`];
-      const set = its.flatMap((text) => ["--setting", text]);
-      const args = ["engines", "--suite", "faults", ...what, ...how, ...set];
+    formatReproCommand: (engine: string, fault: FaultName, n: number) => {
+      const engineSettings = settings.filter((text) =>
+        parseSettings([text], plan.names).has(engine),
+      );
+      const caseArgs = ["--engines", engine, "--benchmarks", fault, "--case", `${n}`];
+      const runArgs = ["--durability", durability, "--seed", `${seed}`];
+      const settingArgs = engineSettings.flatMap((text) => ["--setting", text]);
+      const args = ["engines", "--suite", "faults", ...caseArgs, ...runArgs, ...settingArgs];
       return `${context.program} ${formatCommand(args)}`;
     },
   };
-  const rows = new Map<TriedEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
+  const rows = new Map<FaultSuiteEngine, FaultRow[]>(engines.map((engine) => [engine, []]));
   // Rows are collected as they arrive, because an engine may fail permanently partway through.
-  const onRow = (of: TriedEngine, row: FaultRow): void => {
-    rows.get(of)!.push(row);
+  const onRow = (engine: FaultSuiteEngine, row: FaultRow): void => {
+    rows.get(engine)!.push(row);
     context.onRow(row);
   };
-  const next = engines.values();
+  const pendingEngines = engines.values();
   const work = async (): Promise<void> => {
-    for (const engine of next) {
+    for (const engine of pendingEngines) {
       try {
-        await hurtEngine(engine, { ...options, onRow: (row) => onRow(engine, row) });
+        await runFaultSuiteOnEngine(engine, { ...options, onRow: (row) => onRow(engine, row) });
       } catch (error) {
-        const isAbsent = error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE";
-        const reason = isAbsent ? "not installed" : (error as Error).message;
+        const isUnavailable = error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE";
+        const reason = isUnavailable ? "not installed" : (error as Error).message;
         skipped.push({ engine: engine.name, reason });
       }
     }
   };
-  await Promise.all(Array.from({ length: atOnce }, work));
+  await Promise.all(Array.from({ length: concurrency }, work));
   return [...rows.values()].flat();
 }

@@ -3,22 +3,22 @@
 import fs from "node:fs";
 import type { Row } from "../../../reports/model/result.ts";
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
-import type { Program } from "../../db-bench/program.ts";
-import { latencyBuckets } from "../../measure/latency-buckets.ts";
+import type { BenchmarkProgram } from "../../db-bench/program.ts";
+import { getLatencyBuckets } from "../../measure/latency-buckets.ts";
 import { hashCode } from "../../plan/user-modules.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
 import { dbBenchSuite } from "../../run/db-bench-suite.ts";
 import { createExecutor, createRunExecutor } from "../../run/executor.ts";
-import { dataFolder, openKeptStores } from "../../run/kept-folder.ts";
-import { checkLimits } from "../../run/memory-limits.ts";
+import { openKeptStores, resolveDataFolder } from "../../run/kept-folder.ts";
+import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import { StartedServers } from "../../run/started-servers.ts";
-import { storeIn } from "../../run/store-address.ts";
-import { type SuiteSettings, suiteRuns } from "../../run/suite.ts";
-import { checkCores, warnOfCores } from "../../spec/engine-list.ts";
+import { getStoreAddressFlags } from "../../run/store-address.ts";
+import { listSuiteRuns, type SuiteSettings } from "../../run/suite.ts";
+import { checkCores, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
-import type { AskedSettings } from "../../spec/table.ts";
+import type { CommandSettings } from "../../spec/table.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { describeConfig } from "./config.ts";
@@ -26,7 +26,7 @@ import { type Contender, loadContenders } from "./contenders.ts";
 import { findNativeStores } from "./native-stores.ts";
 import { describePlan } from "./plan-text.ts";
 import { connectServedStores } from "./served-stores.ts";
-import { ENGINES_FIELDS, parseQuestion, type SuiteQuestion } from "./spec.ts";
+import { ENGINES_FIELDS, parseSuiteRequest, type SuiteRequest } from "./spec.ts";
 import { compareEngines, planRounds } from "./trials.ts";
 
 export interface EnginesOptions {
@@ -46,10 +46,10 @@ export async function prepareEngines(
   options: EnginesOptions,
   session: Session,
 ): Promise<Benchmark<EnginesDetails>> {
-  const question = parseQuestion(spec);
-  const { suite, common } = question;
+  const request = parseSuiteRequest(spec);
+  const { suite, common } = request;
   const { part, asked, contenders, skipped, programs, dataParent } = await openStores(
-    question,
+    request,
     options,
     session,
   );
@@ -65,7 +65,7 @@ export async function prepareEngines(
     dataParent,
     spec: recorded,
     engines,
-    withCode: question.spec.withCode,
+    withCode: request.spec.withCode,
     plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
     journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
     describe: (scheduler) => describePlan(rounds, scheduler),
@@ -74,7 +74,7 @@ export async function prepareEngines(
       const { failed, rows, ...outcome } = await compareEngines(comparison, scheduler);
       if (outcome.partial && session.out !== undefined) {
         const isKept = rounds.flat().map(({ key }) => scheduler.isDone(key));
-        session.warn(describeKept(isKept));
+        session.warn(describeSavedTrials(isKept));
       }
       const stores = contenders.map(({ store }) => store);
       const allSkipped = [...skipped, ...failed];
@@ -85,7 +85,7 @@ export async function prepareEngines(
         seed: common.seed,
         config: describeConfig({ suite, asked, part }, stores),
         skipped: allSkipped,
-        rows: question.spec.histogram ? rows.map(addBuckets) : rows,
+        rows: request.spec.histogram ? rows.map(addBuckets) : rows,
         warnings: [...stores.flatMap(({ warnings }) => warnings ?? []), ...listWarnings(rows)],
         details: {
           isAllAbsent: allSkipped.length > 0 && allSkipped.every(({ isAbsent }) => isAbsent),
@@ -99,44 +99,54 @@ export async function prepareEngines(
  * Acquires the resources for the trials (except in a dry run), and determines which stores can take
  * part.
  */
-async function openStores(question: SuiteQuestion, options: EnginesOptions, session: Session) {
-  const { spec, suite, clusters, common } = question;
+async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
+  const { spec, suite, clusters, common } = request;
   const { isDryRun, timer } = session;
-  if (options.keep !== undefined) checkCanBeKept(question);
-  const { clients, cores = [1] } = question.part.load[0]!;
+  if (options.keep !== undefined) checkCanBeKept(request);
+  const { clients, cores = [1] } = request.part.load[0]!;
   const generators = checkCores(cores, Math.max(...clients), "--clients");
   await session.allowMemoryLimits(
-    question.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
+    request.part.memory?.map((memoryBytes) => ({ memoryBytes })) ?? [],
   );
   const stores = isDryRun ? undefined : openKeptStores(session, options.keep);
   const dataParent = chooseDataParent(options, session);
   if (!isDryRun) checkResumableFolder(session.out);
-  if (spec.cold) checkCanBeCold(dataParent);
-  const native = findNativeStores(spec, question.part.engine);
-  const part = isDryRun ? question.part : await startDatabase(question.part, dataParent, session);
+  if (spec.cold) checkColdCacheSupport(dataParent);
+  const native = findNativeStores(spec, request.part.engine);
+  const part = isDryRun ? request.part : await startDatabase(request.part, dataParent, session);
   const execute = createExecutor(session, { dataParent, seed: common.seed, stores });
-  const served = await connectServedStores(session, storeIn(part), { suite, execute });
-  const others = [...native.stores, ...served];
-  const asked = suiteRuns(part, clusters, others).map((run) => ({ ...run, ...common }));
-  if (!isDryRun) await checkLimits(asked, createRunExecutor(session, { dataParent }));
-  warnOfCores(session, generators);
-  const loaded = await loadContenders({ suite, asked, others, dataParent, execute, timer });
+  const served = await connectServedStores(session, getStoreAddressFlags(part), { suite, execute });
+  const externalStores = [...native.stores, ...served];
+  const asked = listSuiteRuns(part, clusters, externalStores).map((run) => ({ ...run, ...common }));
+  if (!isDryRun) await checkMemoryLimits(asked, createRunExecutor(session, { dataParent }));
+  warnIfTooFewCores(session, generators);
+  const loaded = await loadContenders({
+    suite,
+    asked,
+    others: externalStores,
+    dataParent,
+    execute,
+    timer,
+  });
   const skipped = [...loaded.skipped, ...native.skipped];
   const { contenders } = loaded;
   return { part, asked, contenders, skipped, programs: native.programs, dataParent };
 }
 
 /** Throws UsageError if the first benchmark loads no records. */
-function checkCanBeKept({ suite, common: { benchmarks } }: SuiteQuestion): void {
+function checkCanBeKept({ suite, common: { benchmarks } }: SuiteRequest): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
-  const what = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
-  throw new UsageError(`${what}; list another benchmark first in --benchmarks, or remove --keep`);
+  const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
+  throw new UsageError(
+    `${problem}; list another benchmark first in --benchmarks, or remove --keep`,
+  );
 }
 
 function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): string {
-  if (keep !== undefined) return dataFolder(session, { keep, ...(dir !== undefined && { dir }) });
-  const isBesideReport = dir === undefined && session.out !== undefined;
-  return checkDataFolder(session, isBesideReport ? "--out" : "--dir", dir ?? session.out);
+  if (keep !== undefined)
+    return resolveDataFolder(session, { keep, ...(dir !== undefined && { dir }) });
+  const usesOutputFolder = dir === undefined && session.out !== undefined;
+  return checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? session.out);
 }
 
 /**
@@ -144,20 +154,20 @@ function chooseDataParent({ dir, keep }: EnginesOptions, session: Session): stri
  * settings with the address filled in.
  */
 async function startDatabase(
-  part: AskedSettings,
+  part: CommandSettings,
   dataParent: string,
   session: Session,
-): Promise<AskedSettings> {
+): Promise<CommandSettings> {
   const [store] = part.store ?? [];
   if (store?.address === undefined) return part;
   const servers = new StartedServers(session, dataParent);
   session.defer(() => servers.close());
-  const address = await servers.addressOf(store.address, part.durability[0]!);
+  const address = await servers.resolveAddress(store.address, part.durability[0]!);
   return { ...part, store: [{ ...store, address }] };
 }
 
 /** Returns the defaults that depend on other fields. */
-function deriveDefaults({ workload: [workload] }: AskedSettings) {
+function deriveDefaults({ workload: [workload] }: CommandSettings) {
   const { name: benchmarks, records, operations, value } = workload!;
   const isSingle = operations === undefined && records.length === 1;
   return {
@@ -172,8 +182,8 @@ function deriveDefaults({ workload: [workload] }: AskedSettings) {
  * to them. The journal already does this for engine code. Traces and programs are too large to hash
  * on every invocation, so their size and modification time are used.
  */
-function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Program[]) {
-  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ words }) => words)].flat();
+function identifyInputs(asked: readonly SuiteSettings[], programs: readonly BenchmarkProgram[]) {
+  const paths = [asked[0]!.workload.trace ?? [], ...programs.map(({ argv }) => argv)].flat();
   return {
     adapters: hashCode(asked.filter(({ target }) => target === "store")),
     programs: programs.map(({ name, version }) => `${name} ${version}`),
@@ -189,21 +199,24 @@ function identifyInputs(asked: readonly SuiteSettings[], programs: readonly Prog
  *
  * @param isKept for each trial, whether it is saved in the journal
  */
-function describeKept(isKept: readonly boolean[]): string {
+function describeSavedTrials(isKept: readonly boolean[]): string {
   const kept = isKept.filter(Boolean).length;
   if (kept === 0) return "no store has finished all benchmarks, so there is nothing to resume";
   const trials = `${kept} of ${isKept.length} trials (all benchmarks on one store)`;
-  const others = "the remaining trials restart from their first benchmark when the run is resumed";
-  return `${trials} ${kept === 1 ? "is" : "are"} saved; ${others}`;
+  const remainder =
+    "the remaining trials restart from their first benchmark when the run is resumed";
+  return `${trials} ${kept === 1 ? "is" : "are"} saved; ${remainder}`;
 }
 
 /** Lists engines by the names that the user gave, and other stores by the names in their rows. */
-function listNames(part: AskedSettings, contenders: readonly Contender[]): string[] {
-  const others = contenders.filter(
+function listNames(part: CommandSettings, contenders: readonly Contender[]): string[] {
+  const externalStores = contenders.filter(
     ({ store, isProgram }) => isProgram || store.cluster !== undefined,
   );
   return [
-    ...new Set([...part.engine, ...others.map(({ store }) => store)].map(({ name }) => name)),
+    ...new Set(
+      [...part.engine, ...externalStores.map(({ store }) => store)].map(({ name }) => name),
+    ),
   ];
 }
 
@@ -218,6 +231,6 @@ function listWarnings(rows: readonly Row[]): string[] {
 }
 
 function addBuckets(row: Row): Row {
-  const buckets = latencyBuckets(row);
+  const buckets = getLatencyBuckets(row);
   return buckets.length === 0 ? row : { ...row, latencyBuckets: buckets };
 }

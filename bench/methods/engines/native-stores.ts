@@ -3,9 +3,14 @@
 
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { dbBenchCacheBytes, findDbBench, findRival, type Program } from "../../db-bench/program.ts";
+import {
+  type BenchmarkProgram,
+  findDbBench,
+  findRival,
+  readDbBenchCacheBytes,
+} from "../../db-bench/program.ts";
 import { DbBenchStore } from "../../db-bench/store.ts";
-import type { StoreBeside } from "../../run/suite.ts";
+import type { ExternalStore } from "../../run/suite.ts";
 import type { SkippedEngine } from "../../spec/engine-list.ts";
 import { parseBytes } from "../../spec/numbers.ts";
 import { parseList, UsageError } from "../../system/usage.ts";
@@ -19,17 +24,17 @@ export interface NativeSpec {
 
 interface NativeStores {
   /** One store for each `--rival` program, and one for each cache size of db_bench. */
-  readonly stores: readonly StoreBeside[];
+  readonly stores: readonly ExternalStore[];
   /** Skipped stores with the reason. */
   readonly skipped: readonly SkippedEngine[];
-  readonly programs: readonly Program[];
+  readonly programs: readonly BenchmarkProgram[];
 }
 
 const NAME = "db_bench";
-const NOT_THERE = "db_bench is not on the PATH (Debian package: rocksdb-tools)";
-const NO_SIZE = "db_bench does not report its default cache size";
+const NOT_ON_PATH = "db_bench is not on the PATH (Debian package: rocksdb-tools)";
+const UNKNOWN_CACHE_SIZE = "db_bench does not report its default cache size";
 
-export function wantsDbBench(spec: NativeSpec): boolean {
+export function isDbBenchRequested(spec: NativeSpec): boolean {
   return spec.dbBench === true || spec.dbBenchCache !== undefined;
 }
 
@@ -43,23 +48,26 @@ export function findNativeStores(
   spec: NativeSpec,
   engines: readonly { readonly name: string }[],
 ): NativeStores {
-  const asked = [...(wantsDbBench(spec) ? ["--db-bench"] : []), ...spec.rival.map(() => "--rival")];
-  if (asked.length > 0 && spec.suite !== NAME) {
-    throw new UsageError(`${asked[0]} requires --suite ${NAME}`);
+  const givenFlags = [
+    ...(isDbBenchRequested(spec) ? ["--db-bench"] : []),
+    ...spec.rival.map(() => "--rival"),
+  ];
+  if (givenFlags.length > 0 && spec.suite !== NAME) {
+    throw new UsageError(`${givenFlags[0]} requires --suite ${NAME}`);
   }
-  const own = wantsDbBench(spec)
+  const dbBench = isDbBenchRequested(spec)
     ? findDbBenchStores(spec)
     : { stores: [], skipped: [], programs: [] };
-  const taken = [NAME, ...[...engines, ...own.stores].map(({ name }) => name)];
+  const taken = [NAME, ...[...engines, ...dbBench.stores].map(({ name }) => name)];
   const rivals = spec.rival.map((command) => {
     const program = findRival(command);
     if (typeof program === "string") throw new UsageError(`--rival "${command}" ${program}`);
     return program;
   });
   return {
-    stores: [...own.stores, ...nameRivals(rivals, taken)],
-    skipped: own.skipped,
-    programs: [...own.programs, ...rivals],
+    stores: [...dbBench.stores, ...nameRivals(rivals, taken)],
+    skipped: dbBench.skipped,
+    programs: [...dbBench.programs, ...rivals],
   };
 }
 
@@ -68,16 +76,20 @@ function findDbBenchStores(spec: NativeSpec): NativeStores {
   const named = [...new Set(caches)].map((cache) => parseCache(cache));
   const program = findDbBench();
   if (program === undefined) {
-    const skipped = named.map(({ name }) => ({ engine: name, reason: NOT_THERE, isAbsent: true }));
+    const skipped = named.map(({ name }) => ({
+      engine: name,
+      reason: NOT_ON_PATH,
+      isAbsent: true,
+    }));
     return { stores: [], skipped, programs: [] };
   }
-  const stores: StoreBeside[] = [];
+  const stores: ExternalStore[] = [];
   const skipped: SkippedEngine[] = [];
   for (const { name, bytes } of named) {
     const cacheBytes = bytes?.();
     const isKnown = bytes === undefined || cacheBytes !== undefined;
     if (isKnown) stores.push(new DbBenchStore({ name, program, cacheBytes }));
-    else skipped.push({ engine: name, reason: NO_SIZE, isAbsent: false });
+    else skipped.push({ engine: name, reason: UNKNOWN_CACHE_SIZE, isAbsent: false });
   }
   return { stores, skipped, programs: [program] };
 }
@@ -91,7 +103,7 @@ interface NamedCache {
 
 function parseCache(cache: string): NamedCache {
   if (cache === "same") return { name: NAME };
-  if (cache === "default") return { name: `${NAME}-default`, bytes: dbBenchCacheBytes };
+  if (cache === "default") return { name: `${NAME}-default`, bytes: readDbBenchCacheBytes };
   const given = parseBytes("--db-bench-cache", cache, { min: 0 });
   return { name: `${NAME}-${cache}`, bytes: () => given };
 }
@@ -99,7 +111,10 @@ function parseCache(cache: string): NamedCache {
 // Rivals
 
 /** @param taken the names of the other stores; a rival whose name is taken gets a numeric suffix */
-function nameRivals(programs: readonly Program[], taken: readonly string[]): StoreBeside[] {
+function nameRivals(
+  programs: readonly BenchmarkProgram[],
+  taken: readonly string[],
+): ExternalStore[] {
   const names = new Set(taken);
   return programs.map((program) => {
     let name = program.name;
@@ -120,10 +135,10 @@ export function withReadsAfterWrites(
 ): readonly string[] {
   if (rival.length === 0 || suite !== NAME) return benchmarks;
   return benchmarks.flatMap((name, i, all) => {
-    const before = i === 0 ? undefined : findDbBenchmark(all[i - 1]!);
+    const previous = i === 0 ? undefined : findDbBenchmark(all[i - 1]!);
     const isWriting =
-      before?.kind === OperationKind.insert || before?.kind === OperationKind.update;
-    const isAfterWrites = isWriting && before.shape !== "compaction";
+      previous?.kind === OperationKind.insert || previous?.kind === OperationKind.update;
+    const isAfterWrites = isWriting && previous.shape !== "compaction";
     return name === "readrandom" && isAfterWrites ? ["readafterwrites", name] : [name];
   });
 }

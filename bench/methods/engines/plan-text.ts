@@ -1,7 +1,7 @@
 // Describes the plan of `engines`. The description is printed before measuring, and by a dry run.
 
 import { formatCount, formatRoughly } from "../../../reports/text/format.ts";
-import { factorsText } from "../../plan/plan-text.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { PlannedTrial } from "./trials.ts";
@@ -14,19 +14,21 @@ export async function describePlan(
 ): Promise<PlanDescription> {
   const all = rounds.flat();
   if (all.length === 0) return { estimatedMs: 0, runs: 0, summary: [], details: [] };
-  const left = all.filter(({ key }) => !scheduler.isDone(key));
-  const estimatedMs = await scheduler.estimateMs(left.flatMap(({ runs }) => runs));
+  const remaining = all.filter(({ key }) => !scheduler.isDone(key));
+  const estimatedMs = await scheduler.estimateMs(remaining.flatMap(({ runs }) => runs));
   const { benchmarks } = all[0]!.contender.settings;
   const times = rounds.length === 1 ? "once" : `${formatCount(rounds.length)} times, interleaved`;
-  const doneRuns = countRuns(all) - countRuns(left);
+  const doneRuns = countRuns(all) - countRuns(remaining);
   const done = `${formatCount(doneRuns)} of them ${doneRuns === 1 ? "is" : "are"} already done`;
   const hidden = all.length - TRIALS_SHOWN;
   return {
     estimatedMs,
-    runs: countRuns(left),
+    runs: countRuns(remaining),
     summary: [
-      `${count(countRuns(all), "run")}: ${count(benchmarks.length, "benchmark")} on ` +
-        `${count(rounds[0]!.length, "store")}, ${times}${formatEstimate(left, estimatedMs)}`,
+      `${formatCountWithNoun(countRuns(all), "run")}: ` +
+        `${formatCountWithNoun(benchmarks.length, "benchmark")} on ` +
+        `${formatCountWithNoun(rounds[0]!.length, "store")}, ` +
+        `${times}${formatEstimate(remaining, estimatedMs)}`,
       ...(doneRuns === 0 ? [] : [done]),
     ],
     details: [
@@ -40,9 +42,9 @@ export async function describePlan(
   };
 }
 
-function formatEstimate(left: readonly PlannedTrial[], estimatedMs: number): string {
+function formatEstimate(remaining: readonly PlannedTrial[], estimatedMs: number): string {
   if (estimatedMs === 0) return "";
-  const programs = left.flatMap(({ contender }) =>
+  const programs = remaining.flatMap(({ contender }) =>
     contender.isProgram ? contender.store.name : [],
   );
   const unknown =
@@ -52,7 +54,7 @@ function formatEstimate(left: readonly PlannedTrial[], estimatedMs: number): str
 
 function formatTrial({ contender: { store, settings }, repeat }: PlannedTrial): string {
   const { engine: _, ...factors } = settings.factors ?? {};
-  return [store.name, factorsText(factors), `run ${repeat}`]
+  return [store.name, formatFactors(factors), `run ${repeat}`]
     .filter((part) => part !== "")
     .join(", ");
 }
@@ -61,6 +63,6 @@ function countRuns(trials: readonly PlannedTrial[]): number {
   return trials.reduce((sum, { planned }) => sum + planned.length, 0);
 }
 
-function count(number: number, noun: string): string {
+function formatCountWithNoun(number: number, noun: string): string {
   return `${formatCount(number)} ${noun}${number === 1 ? "" : "s"}`;
 }

@@ -1,17 +1,17 @@
 // Adds the database given by `--store` to the comparison of engines.
 
 import type { Session } from "../../run/benchmark.ts";
-import { isStarted } from "../../run/started-servers.ts";
+import { isLocalStoreName } from "../../run/started-servers.ts";
 import {
-  connectOnce,
-  otherLevel,
+  connectSingleClient,
+  describeDurabilityMismatch,
+  describeWriteLocation,
   type StoreAddressFlags,
-  writesAt,
 } from "../../run/store-address.ts";
-import type { StoreBeside } from "../../run/suite.ts";
-import { newSpace } from "../../stores/served/served-store.ts";
+import type { ExternalStore } from "../../run/suite.ts";
+import { createSpaceName } from "../../stores/served/served-store.ts";
 import { parseStoreAddress } from "../../stores/served/store-kinds.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
 import { createSuiteExecutor } from "./contenders.ts";
 
 /**
@@ -23,25 +23,26 @@ export async function connectServedStores(
   session: Session,
   flags: StoreAddressFlags,
   options: Parameters<typeof createSuiteExecutor>[1],
-): Promise<StoreBeside[]> {
+): Promise<ExternalStore[]> {
   const { store: address } = flags;
   if (address === undefined) return [];
   if (session.isDryRun) {
-    const name = isStarted(address) ? address : (await parseStoreAddress(address)).kind.name;
-    return [{ name, isServed: true, async *execute() {}, lackOf: () => undefined }];
+    const name = isLocalStoreName(address) ? address : (await parseStoreAddress(address)).kind.name;
+    return [{ name, isServed: true, async *execute() {}, findUnsupportedReason: () => undefined }];
   }
-  const { store, module } = await connectOnce(address, flags, newSpace());
+  const { store, module } = await connectSingleClient(address, flags, createSpaceName());
   await store.close();
-  session.warn(writesAt(withoutPasswords(address), "run-..."));
+  session.warn(describeWriteLocation(redactPasswords(address), "run-..."));
   const { name, supports, cluster } = module;
-  const lackOf: StoreBeside["lackOf"] = ({ durability }) => otherLevel(supports, durability);
+  const findMissingCapability: ExternalStore["findUnsupportedReason"] = ({ durability }) =>
+    describeDurabilityMismatch(supports, durability);
   return [
     {
       name,
       isServed: true,
       cluster: cluster!,
       execute: createSuiteExecutor(module, options),
-      lackOf,
+      findUnsupportedReason: findMissingCapability,
     },
   ];
 }

@@ -8,18 +8,18 @@ import { SUITES } from "../../run/suites.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
 import { parseEngines, parseSettingLists } from "../../spec/engine-list.ts";
 import {
+  type AcceptedSettings,
   type Field,
   type Spec,
   SpecFields,
-  type TakenSettings,
   WITH_CODE,
 } from "../../spec/fields.ts";
 import { parseRate } from "../../spec/numbers.ts";
-import type { AskedSettings } from "../../spec/table.ts";
+import type { CommandSettings } from "../../spec/table.ts";
 import type { MeasuredCluster } from "../../stores/measured-cluster.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import { COUNT_FLAGS, explainDbBenchBenchmarks, isInteger } from "./db-bench-names.ts";
-import { type NativeSpec, wantsDbBench, withReadsAfterWrites } from "./native-stores.ts";
+import { isDbBenchRequested, type NativeSpec, withReadsAfterWrites } from "./native-stores.ts";
 
 const SUITE_NAMES = SUITES.map(({ name }) => name);
 /**
@@ -68,7 +68,7 @@ export const DETAIL_FIELDS: readonly Field[] = [
 ];
 
 const LIST = { isList: true } as const;
-const SETTINGS: TakenSettings = {
+const SETTINGS: AcceptedSettings = {
   seed: {},
   repeat: {},
   store: {},
@@ -78,10 +78,10 @@ const SETTINGS: TakenSettings = {
   workload: LIST,
   load: LIST,
   "workload.records": { default: "1000000" },
-  "workload.operations": { otherwise: "the number of records" },
+  "workload.operations": { defaultDescription: "the number of records" },
   // A file name may contain a comma.
   "workload.trace": { isList: false },
-  "workload.value": { otherwise: "1000, or 100 in suite db_bench" },
+  "workload.value": { defaultDescription: "1000, or 100 in suite db_bench" },
   "load.clients": { default: "1" },
 };
 
@@ -119,11 +119,11 @@ export interface EnginesSpec extends NativeSpec, ClusterSpec {
   readonly withCode?: true;
 }
 
-export interface SuiteQuestion {
+export interface SuiteRequest {
   readonly spec: EnginesSpec;
   readonly suite: Suite;
   /** The settings, in the form of one part of an experiment file. */
-  readonly part: AskedSettings;
+  readonly part: CommandSettings;
   /** Each cluster is measured with every engine, in addition to the standalone engine. */
   readonly clusters: readonly MeasuredCluster[];
   /** The values that all stores and settings share. */
@@ -131,11 +131,11 @@ export interface SuiteQuestion {
 }
 
 /** Throws UsageError, and ClusterError CLUSTER_SETTINGS for an impossible cluster. */
-export function parseQuestion(given: Spec): SuiteQuestion {
+export function parseSuiteRequest(given: Spec): SuiteRequest {
   const spec = ENGINES_FIELDS.withDefaults<EnginesSpec>(given);
   if (spec.case !== undefined) throw new UsageError("--case requires --suite faults");
-  const suite = SUITES[SUITE_NAMES.indexOf(oneOf("suite", spec.suite, SUITE_NAMES))]!;
-  const isEntireSuite = wantsDbBench(spec) || given.suite !== undefined;
+  const suite = SUITES[SUITE_NAMES.indexOf(parseChoice("suite", spec.suite, SUITE_NAMES))]!;
+  const isEntireSuite = isDbBenchRequested(spec) || given.suite !== undefined;
   const named =
     spec.benchmarks === undefined
       ? listDefaultBenchmarks(spec.trace, suite, isEntireSuite ? suite.benchmarks : suite.defaults)
@@ -156,7 +156,7 @@ export function parseQuestion(given: Spec): SuiteQuestion {
   checkUnused(spec, suite, named);
   const common = {
     benchmarks: withReadsAfterWrites(spec, named),
-    latency: oneOf("value of --latency", spec.latency, ["on", "off"]) === "on",
+    latency: parseChoice("value of --latency", spec.latency, ["on", "off"]) === "on",
     seed: part.seed,
     ...(spec.writeRate !== undefined && {
       writerOpsPerSec: parseRate("--write-rate", spec.writeRate, { min: 0.001 }),
@@ -174,21 +174,22 @@ export function listEngines({ engines }: EnginesSpec): readonly string[] {
 
 /** Throws UsageError for a flag that would have no effect. */
 function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly string[]): void {
-  const others = {
+  const externalStoreFlags = {
     store: spec.store,
     "db-bench": spec.dbBench,
     "db-bench-cache": spec.dbBenchCache,
     rival: spec.rival[0],
   };
-  const refuse = (flag: "cold" | "memory", why: string, beside: object) => {
-    const other = Object.entries(beside).find(([, given]) => given !== undefined);
+  const refuse = (flag: "cold" | "memory", qualifier: string, conflictingFlags: object) => {
+    const other = Object.entries(conflictingFlags).find(([, given]) => given !== undefined);
     if (spec[flag] === undefined || other === undefined) return;
     throw new UsageError(
-      `--${flag} is supported only for engines${why}; remove either --${other[0]} or --${flag}`,
+      `--${flag} is supported only for engines${qualifier}; remove ` +
+        `either --${other[0]} or --${flag}`,
     );
   };
-  refuse("cold", " and --nodes clusters", others);
-  refuse("memory", " that run standalone", { ...others, nodes: spec.nodes });
+  refuse("cold", " and --nodes clusters", externalStoreFlags);
+  refuse("memory", " that run standalone", { ...externalStoreFlags, nodes: spec.nodes });
   for (const flag of ["nodes", "store"] as const) {
     if (spec[flag] === undefined || suite !== dbBenchSuite) continue;
     throw new UsageError(`--${flag} requires suite ycsb or patterns; add --suite ycsb`);
@@ -200,9 +201,9 @@ function checkUnused(spec: EnginesSpec, suite: Suite, benchmarks: readonly strin
     throw new UsageError("--histogram requires latencies, which --latency off does not record");
   }
   if (spec.writeRate !== undefined && !benchmarks.includes(CONCURRENT_WRITER)) {
-    const hint = "add it to --benchmarks, or remove --write-rate";
+    const advice = "add it to --benchmarks, or remove --write-rate";
     throw new UsageError(
-      `--write-rate applies only to ${CONCURRENT_WRITER}, which is not in this run; ${hint}`,
+      `--write-rate applies only to ${CONCURRENT_WRITER}, which is not in this run; ${advice}`,
     );
   }
 }
@@ -216,16 +217,18 @@ function parseBenchmarks(list: string, suite: Suite): string[] {
 
 /** Throws UsageError for db_bench's `--reads=N` or `--writes=N`, which the parser accepts. */
 function checkCountFields(spec: EnginesSpec): void {
-  const name = COUNT_FLAGS.find((each) => isInteger(spec[each]));
+  const name = COUNT_FLAGS.find((flag) => isInteger(spec[flag]));
   if (name === undefined || spec.store !== undefined) return;
-  const what = `in ringbench, --${name} sets the consistency level of a --store`;
-  throw new UsageError(`${what}; in a command from db_bench, replace --${name} with --operations`);
+  const problem = `in ringbench, --${name} sets the consistency level of a --store`;
+  throw new UsageError(
+    `${problem}; in a command from db_bench, replace --${name} with --operations`,
+  );
 }
 
 function checkBenchmark(name: string, suite: Suite): string {
-  const other = SUITES.find((each) => each.benchmarks.includes(name));
+  const other = SUITES.find((candidate) => candidate.benchmarks.includes(name));
   if (other === undefined || suite.benchmarks.includes(name))
-    return oneOf("benchmark", name, suite.benchmarks);
+    return parseChoice("benchmark", name, suite.benchmarks);
   throw new UsageError(`benchmark ${name} belongs to --suite ${other.name}, not to ${suite.name}`);
 }
 
@@ -236,9 +239,9 @@ function checkBenchmark(name: string, suite: Suite): string {
 function listDefaultBenchmarks(
   file: string | undefined,
   suite: Suite,
-  unnamed: readonly string[],
+  defaults: readonly string[],
 ): readonly string[] {
-  if (file === undefined) return unnamed.filter((name) => name !== TRACE.name);
+  if (file === undefined) return defaults.filter((name) => name !== TRACE.name);
   if (suite.benchmarks.includes(TRACE.name)) return [TRACE.name];
   throw new UsageError("--trace requires suite patterns; add --suite patterns");
 }

@@ -12,7 +12,7 @@
 //     benchmark gets a new name (`readrandom#2`), since its rows would otherwise look like repeats.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { withFactors } from "../../plan/plan-text.ts";
+import { withFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
 import {
@@ -99,8 +99,8 @@ export async function compareEngines(
     .run({
       rule: stopAfter(rounds.length),
       planRound: (round) => {
-        const left = rounds[round]!.filter(({ contender }) => !failures.has(contender));
-        return left.map((trial) => createTrial(trial, dataDir, failures));
+        const remaining = rounds[round]!.filter(({ contender }) => !failures.has(contender));
+        return remaining.map((trial) => createTrial(trial, dataDir, failures));
       },
     })
     .finally(() => dataDir.close());
@@ -108,22 +108,23 @@ export async function compareEngines(
   // Rows can only be checked against each other, for example by the number of keys found, among
   // stores that ran the same workload.
   const byWorkload = Map.groupBy(contenders, ({ settings }) => JSON.stringify(settings.workload));
-  const rows = [...byWorkload.values()].flatMap((rivals) => {
-    const marked = rivals.flatMap((contender) => {
+  const rows = [...byWorkload.values()].flatMap((group) => {
+    const marked = group.flatMap((contender) => {
       const measured = byContender.get(contender)?.flatMap(({ rows }) => rows) ?? [];
-      return failures.has(contender) ? markSurvivors(measured, rounds.length) : measured;
+      return failures.has(contender) ? markIncomparable(measured, rounds.length) : measured;
     });
     return suite.mark?.(marked) ?? marked;
   });
   const [failure = fatal] = failures.values();
-  const isShort = results.filter(({ isComplete }) => isComplete).length < rounds.flat().length;
+  const hasMissingTrials =
+    results.filter(({ isComplete }) => isComplete).length < rounds.flat().length;
   const stores = contenders.map(({ store }) => store);
   return {
     rows: sortRows(rows, stores, numberRepeated(contenders[0]?.settings.benchmarks ?? [])),
     failed: [...failures].map(([{ store }, { message }]) => {
       return { engine: store.name, reason: message, isAbsent: false };
     }),
-    partial: isShort || failure !== undefined || rows.some((row) => row.partial),
+    partial: hasMissingTrials || failure !== undefined || rows.some((row) => row.partial),
     ...(failure !== undefined && { failure }),
   };
 }
@@ -145,7 +146,7 @@ function createTrial(
         yield* nameRows(rows, store.name, settings);
       } catch (error) {
         failures.set(contender, error as Error);
-        progress.leftOut(
+        progress.reportSkipped(
           `skipping the remaining trials of ${store.name}: ${(error as Error).message}`,
         );
         throw error;
@@ -158,7 +159,7 @@ function createTrial(
  * Marks the rows of a store that failed partway as incomparable, because the runs that it did
  * finish have survivorship bias.
  */
-function markSurvivors(rows: readonly Row[], repeat: number): Row[] {
+function markIncomparable(rows: readonly Row[], repeat: number): Row[] {
   return rows.map((row) => {
     const runs = rows.filter(({ benchmark }) => benchmark === row.benchmark).length;
     if (runs === repeat) return row;

@@ -1,19 +1,23 @@
 // Validates the claims of an experiment file against its plan before anything runs, and evaluates
 // them against the measured rows afterwards.
 
-import type { JudgedClaim } from "../../../reports/model/claims.ts";
+import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ExperimentRun } from "../../plan/plan.ts";
 import { ExperimentError } from "../../spec/experiment-error.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { claims } from "../../spec/file.ts";
-import { Source } from "../../spec/yaml-source.ts";
-import { cellsOf } from "../claims/cells.ts";
-import { judgeAll, mistakeIn, updateClaims } from "../claims/evaluate.ts";
-import { findUndecidable, judgeClaims, repeatsText } from "../claims/judge.ts";
+import { YamlSource } from "../../spec/yaml-source.ts";
+import { groupIntoCells } from "../claims/cells.ts";
+import {
+  describeRepeatsNeeded,
+  evaluateClaims,
+  findUndecidable,
+} from "../claims/evaluate-claims.ts";
+import { evaluateValidClaims, findClaimError, updateClaims } from "../claims/reevaluate.ts";
 
 /** An engine that the experiment file names but that is not installed on this machine. */
-interface Absent {
+interface MissingEngine {
   readonly engine: string;
   readonly reason: string;
 }
@@ -39,20 +43,23 @@ export function nameEngines(
 export function checkClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
-  absent: readonly Absent[],
+  absent: readonly MissingEngine[],
 ): string | undefined {
   const { claims = [] } = experiment;
-  const cells = cellsOf([], runs);
-  const present = claims.filter(({ given }) => !lackOf(given.claim, experiment, absent));
-  const mistakes = present.flatMap(({ given, position }) => {
-    const message = mistakeIn(given.claim, cells) ?? loneEngineMistake(given.claim, runs);
+  const cells = groupIntoCells([], runs);
+  const checkable = claims.filter(
+    ({ given }) => !findMissingEngineReason(given.claim, experiment, absent),
+  );
+  const problems = checkable.flatMap(({ given, position }) => {
+    const message =
+      findClaimError(given.claim, cells) ?? checkClusterOnlyMetrics(given.claim, runs);
     return message === undefined ? [] : [{ position, message }];
   });
-  if (mistakes.length > 0) throw new ExperimentError(mistakes);
+  if (problems.length > 0) throw new ExperimentError(problems);
   // A simulation is deterministic, so it needs no repeats.
-  if (present.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
-  return repeatsText(
-    present.map(({ given }) => given),
+  if (checkable.length === 0 || runs.every(({ target }) => target === "sim")) return undefined;
+  return describeRepeatsNeeded(
+    checkable.map(({ given }) => given),
     cells,
   );
 }
@@ -61,49 +68,54 @@ export function checkClaims(
  * Returns a warning for each claim that is certain to stay undecided. Such a claim is not rejected,
  * because the experiments stored in earlier results must remain runnable.
  */
-export function warnOfClaims(
+export function listClaimWarnings(
   { claims = [] }: Experiment,
   runs: readonly ExperimentRun[],
 ): string[] {
-  const cells = cellsOf([], runs);
+  const cells = groupIntoCells([], runs);
   const hasOneSeed = runs.every(({ target, repeat }) => target === "sim" && repeat === 1);
   return claims.flatMap(({ given: { claim } }) => {
-    const reason = mistakeIn(claim, cells) ? undefined : findUndecidable(claim, cells, hasOneSeed);
+    const reason = findClaimError(claim, cells)
+      ? undefined
+      : findUndecidable(claim, cells, hasOneSeed);
     return reason === undefined ? [] : [`the claim "${claim}" will be undecided: ${reason}`];
   });
 }
 
-function loneEngineMistake(claim: string, runs: readonly ExperimentRun[]): string | undefined {
-  const [figure] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
-  if (figure === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
+function checkClusterOnlyMetrics(
+  claim: string,
+  runs: readonly ExperimentRun[],
+): string | undefined {
+  const [metric] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
+  if (metric === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
   return (
-    `a standalone engine has no ${figure}; measure a cluster, ` + "for example with `target: sim`"
+    `a standalone engine has no ${metric}; measure a cluster, ` + "for example with `target: sim`"
   );
 }
 
-interface Beside {
-  readonly absent: readonly Absent[];
+interface EvaluationOptions {
+  readonly absent: readonly MissingEngine[];
   /** The earlier result that this experiment reruns. */
   readonly earlier?: Result | undefined;
 }
 
-export function judgeExperiment(
+export function evaluateExperimentClaims(
   experiment: Experiment,
   runs: readonly ExperimentRun[],
   rows: readonly Row[],
-  { absent, earlier }: Beside,
-): JudgedClaim[] {
-  const given = (experiment.claims ?? []).map((each) => each.given);
-  const judged = judgeAll(given, cellsOf(rows, runs), (claim) => {
-    return lackOf(claim, experiment, absent);
+  { absent, earlier }: EvaluationOptions,
+): EvaluatedClaim[] {
+  const given = (experiment.claims ?? []).map((entry) => entry.given);
+  const evaluated = evaluateValidClaims(given, groupIntoCells(rows, runs), (claim) => {
+    return findMissingEngineReason(claim, experiment, absent);
   });
   // The earlier claims are re-evaluated first. Otherwise a stricter evaluation method could make a
   // rerun with identical rows disagree with the original.
   const original = earlier && updateClaims(earlier);
-  const before = new Map(original?.claims?.map(({ claim, verdict }) => [claim, verdict]));
-  return judged.map((each) => {
-    const verdict = before.get(each.claim);
-    return verdict === undefined ? each : { ...each, before: verdict };
+  const earlierVerdicts = new Map(original?.claims?.map(({ claim, verdict }) => [claim, verdict]));
+  return evaluated.map((entry) => {
+    const verdict = earlierVerdicts.get(entry.claim);
+    return verdict === undefined ? entry : { ...entry, before: verdict };
   });
 }
 
@@ -111,37 +123,37 @@ export function judgeExperiment(
  * Evaluates the claims of an experiment file against existing rows. Throws ExperimentError if the
  * file has no claims, or if a claim does not match the rows.
  */
-export function judgeByRows(text: string, rows: readonly Row[]): JudgedClaim[] {
-  const source = new Source(text);
+export function evaluateClaimsAgainstRows(text: string, rows: readonly Row[]): EvaluatedClaim[] {
+  const source = new YamlSource(text);
   const given = claims.safeParse((source.data as { claims?: unknown } | null)?.claims);
-  const wrongAt = (message: string, ...path: (string | number)[]) => {
-    return new ExperimentError([{ position: source.positionOf(path), message }]);
+  const createError = (message: string, ...path: (string | number)[]) => {
+    return new ExperimentError([{ position: source.findPosition(path), message }]);
   };
   if (!given.success)
-    throw wrongAt(
+    throw createError(
       "missing `claims`; add a list of claims as described in docs/claims.md",
       "claims",
     );
-  const cells = cellsOf(rows);
+  const cells = groupIntoCells(rows);
   for (const [i, { claim }] of given.data.entries()) {
-    const message = mistakeIn(claim, cells);
-    if (message !== undefined) throw wrongAt(message, "claims", i);
+    const message = findClaimError(claim, cells);
+    if (message !== undefined) throw createError(message, "claims", i);
   }
-  return judgeClaims(given.data, cells);
+  return evaluateClaims(given.data, cells);
 }
 
 /**
  * If the claim names an engine that is not installed, returns the reason. Otherwise returns
  * undefined.
  */
-function lackOf(
+function findMissingEngineReason(
   claim: string,
   { parts }: Experiment,
-  absent: readonly Absent[],
+  absent: readonly MissingEngine[],
 ): string | undefined {
-  const words = claim.split(/[\s=]+/);
+  const tokens = claim.split(/[\s=]+/);
   const named = parts
     .flatMap(({ settings }) => settings.engine)
-    .filter(({ name, as }) => words.includes(name) || (as !== undefined && words.includes(as)));
+    .filter(({ name, as }) => tokens.includes(name) || (as !== undefined && tokens.includes(as)));
   return absent.find(({ engine }) => named.some(({ name }) => name === engine))?.reason;
 }

@@ -5,11 +5,11 @@ import path from "node:path";
 import { parseAnyResult } from "../../../reports/model/published.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { formatCommand } from "../../../reports/text/format.ts";
-import { codeOf } from "../../plan/user-code.ts";
+import { listUserCode } from "../../plan/user-code.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
 
 /** A result that includes its experiment, read from a result file or folder. */
 export interface EarlierResult extends Result {
@@ -21,7 +21,7 @@ export interface EarlierResult extends Result {
  * preset name. Throws UsageError for a result of another command, and ReportError for a corrupt
  * result.
  */
-export function earlierResult(given: string): EarlierResult | undefined {
+export function readEarlierResult(given: string): EarlierResult | undefined {
   const file = path.extname(given) === ".json" ? given : path.join(given, "result.json");
   if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;
   const text = readInput(file);
@@ -37,19 +37,23 @@ export function earlierResult(given: string): EarlierResult | undefined {
   if (!isNamedResult && !/^\s*\{\s*"schemaVersion"/.test(text)) return undefined;
   const result = parseAnyResult(text, file);
   if (result.experiment !== undefined) return result as EarlierResult;
-  const cure =
+  const advice =
     "rerun that command, and compare the two results with `ringbench report A B --out DIR`";
   throw new UsageError(
     `${file} contains no experiment, because it was produced by ` +
-      `${formatCommand(result.command)}; ${cure}`,
+      `${formatCommand(result.command)}; ${advice}`,
   );
 }
 
 /** Lists the user code and the network addresses that an experiment refers to. */
-export function namedIn({ parts }: Experiment): Record<"code" | "addresses", string[]> {
+export function listCodeAndAddresses({
+  parts,
+}: Experiment): Record<"code" | "addresses", string[]> {
   const settings = parts.map((part) => part.settings);
   return {
-    code: settings.flatMap(({ engine }) => engine.flatMap(({ name, own }) => codeOf(name, own))),
+    code: settings.flatMap(({ engine }) =>
+      engine.flatMap(({ name, own }) => listUserCode(name, own)),
+    ),
     addresses: settings.flatMap(({ store = [], addresses = [] }) => {
       return [...store.flatMap(({ address }) => address ?? []), ...addresses];
     }),
@@ -73,9 +77,9 @@ export function refuseCode(code: readonly string[]): void {
  */
 export function refuseAddresses(file: string, addresses: readonly string[]): void {
   if (addresses.length === 0) return;
-  const what = `${file} measured ${withoutPasswords(addresses.join(", "))}`;
-  const cure = "use --store with the address of your database, or rerun the original command";
+  const problem = `${file} measured ${redactPasswords(addresses.join(", "))}`;
+  const advice = "use --store with the address of your database, or rerun the original command";
   throw new UsageError(
-    `${what}, but ringbench does not connect to addresses stored in a result; ${cure}`,
+    `${problem}, but ringbench does not connect to addresses stored in a result; ${advice}`,
   );
 }

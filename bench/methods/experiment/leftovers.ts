@@ -6,7 +6,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import type { HostContext } from "../../run/context.ts";
 import { Journal } from "../../run/journal.ts";
-import { leftoverDataDirs } from "../../system/data-dir.ts";
+import { findLeftoverDataDirs } from "../../system/data-dir.ts";
 
 /**
  * Cleans up after killed experiments in this folder and its siblings: deletes their data, and kills
@@ -14,12 +14,12 @@ import { leftoverDataDirs } from "../../system/data-dir.ts";
  * and is skipped, even if that run's process is not visible to this one.
  */
 export async function removeDeadRuns(context: HostContext, out: string): Promise<void> {
-  for (const data of leftoverDataDirs(path.dirname(path.resolve(out)))) {
-    const home = path.dirname(data);
-    if (!Journal.isIn(nodeFileSystem, home)) continue;
+  for (const data of findLeftoverDataDirs(path.dirname(path.resolve(out)))) {
+    const runDir = path.dirname(data);
+    if (!Journal.isIn(nodeFileSystem, runDir)) continue;
     const name = path.relative("", data);
     try {
-      const lock = nodeFileSystem.lockSync(home);
+      const lock = nodeFileSystem.lockSync(runDir);
       try {
         await removeData(context, data);
       } finally {
@@ -37,11 +37,12 @@ export async function removeDeadRuns(context: HostContext, out: string): Promise
 }
 
 async function removeData(context: HostContext, data: string): Promise<void> {
-  const inside = fs.readdirSync(data).map((name) => path.join(data, name));
+  const subdirs = fs.readdirSync(data).map((name) => path.join(data, name));
   // Imported lazily: loading gRPC takes longer than starting an experiment, and most experiments
   // have no cluster to stop.
   const { isCluster, stopAll } = await import("../../stores/process-cluster.ts");
-  const sleep = (ms: number) => new Promise<void>((end) => void context.timer.after(ms * 1e6, end));
-  for (const dir of inside.filter(isCluster)) await stopAll(dir, sleep, "SIGKILL");
+  const sleep = (ms: number) =>
+    new Promise<void>((resolve) => void context.timer.after(ms * 1e6, resolve));
+  for (const dir of subdirs.filter(isCluster)) await stopAll(dir, sleep, "SIGKILL");
   fs.rmSync(data, { recursive: true, force: true });
 }

@@ -4,27 +4,27 @@
 import fs from "node:fs";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { formatCommand } from "../../../reports/text/format.ts";
+import { formatPlanDetails, formatPlanSummary, listFaultCommands } from "../../plan/format-plan.ts";
 import { type ExperimentPlan, type ExperimentRun, planRuns } from "../../plan/plan.ts";
-import { commandsIn, planDetails, planSummary } from "../../plan/plan-text.ts";
-import { writtenExperiment } from "../../plan/written-experiment.ts";
+import { buildRecordedExperiment } from "../../plan/recorded-experiment.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
 import type { ExecuteRun } from "../../run/execute-run.ts";
 import type { LoadSource } from "../../run/execute-trial.ts";
 import { createRunExecutor } from "../../run/executor.ts";
 import { Journal } from "../../run/journal.ts";
 import { openKeptStores } from "../../run/kept-folder.ts";
-import { checkLimits } from "../../run/memory-limits.ts";
+import { checkMemoryLimits } from "../../run/memory-limits.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
-import { warnOfCores } from "../../spec/engine-list.ts";
+import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
-import { engineAbilities, inFile } from "../../spec/experiment-input.ts";
-import { hasEffect } from "../../spec/idle.ts";
-import { modelOf } from "../../spec/latency-model.ts";
+import { loadEngineCapabilities, withFileContext } from "../../spec/experiment-input.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { hasEffect } from "../../spec/unused-settings.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { commandWithoutPasswords } from "../../system/without-passwords.ts";
-import { checkClaims, judgeExperiment, nameEngines, warnOfClaims } from "./claims.ts";
+import { redactCommand } from "../../system/without-passwords.ts";
+import { checkClaims, evaluateExperimentClaims, listClaimWarnings, nameEngines } from "./claims.ts";
 import { removeDeadRuns } from "./leftovers.ts";
 import { measureExperiment } from "./trials.ts";
 
@@ -67,8 +67,8 @@ export async function prepareExperiment(
   const { out, earlier, isDryRun } = session;
   const { keep, dir } = options;
   if (out !== undefined && !isDryRun) await removeDeadRuns(session, out);
-  const isBesideReport = dir === undefined && out !== undefined;
-  const dataParent = checkDataFolder(session, isBesideReport ? "--out" : "--dir", dir ?? out);
+  const usesOutputFolder = dir === undefined && out !== undefined;
+  const dataParent = checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? out);
   const { plan, named, absent, repeats } = await planExperiment(
     experiment,
     options,
@@ -79,29 +79,29 @@ export async function prepareExperiment(
   const { execute, source } = await openExecutor(plan, { ...options, dataParent, seed }, session);
   return {
     dataParent: keep ?? dataParent,
-    spec: writtenExperiment(experiment, plan.runs),
+    spec: buildRecordedExperiment(experiment, plan.runs),
     engines: plan.runs,
     withCode: options.withCode,
     plan,
     journal: { runs: plan.runs },
     async describe(scheduler) {
-      const left = plan.runs.filter(({ index }) => !scheduler.isDone(index));
-      const estimatedMs = await scheduler.estimateMs(left);
-      const cores = left.map((run) => run.cores ?? 1);
+      const remaining = plan.runs.filter(({ index }) => !scheduler.isDone(index));
+      const estimatedMs = await scheduler.estimateMs(remaining);
+      const cores = remaining.map((run) => run.cores ?? 1);
       // Agents use their own cores, so the local core count does not limit them.
-      if (!isDryRun && source.agents === undefined) warnOfCores(session, cores);
+      if (!isDryRun && source.agents === undefined) warnIfTooFewCores(session, cores);
       const claims = repeats === undefined ? [] : [`claims: ${repeats}`];
       return {
         estimatedMs,
         // A rate search takes an unknown number of attempts.
-        runs: left.some(({ search }) => search !== undefined) ? undefined : left.length,
-        summary: planSummary(plan, left, estimatedMs),
-        details: [...planDetails(plan, experiment.title), ...claims],
+        runs: remaining.some(({ search }) => search !== undefined) ? undefined : remaining.length,
+        summary: formatPlanSummary(plan, remaining, estimatedMs),
+        details: [...formatPlanDetails(plan, experiment.title), ...claims],
       };
     },
     async measure(scheduler) {
-      const left = plan.runs.filter(({ index }) => !scheduler.isDone(index));
-      const observed = (await options.observe?.(execute, left.length, title)) ?? execute;
+      const remaining = plan.runs.filter(({ index }) => !scheduler.isDone(index));
+      const observed = (await options.observe?.(execute, remaining.length, title)) ?? execute;
       const { runs, ...outcome } = await measureExperiment(plan, scheduler, observed);
       return {
         ...outcome,
@@ -110,7 +110,7 @@ export async function prepareExperiment(
         seed,
         config: describeConfig(experiment, plan),
         skipped: absent,
-        claims: judgeExperiment(experiment, named, outcome.rows, { absent, earlier }),
+        claims: evaluateExperimentClaims(experiment, named, outcome.rows, { absent, earlier }),
         details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
       };
     },
@@ -124,19 +124,23 @@ async function planExperiment(
   { warn }: Session,
   dataParent: string,
 ) {
-  const { abilities, names, absent } = await engineAbilities(file, experiment, dataParent);
+  const { capabilities, names, absent } = await loadEngineCapabilities(
+    file,
+    experiment,
+    dataParent,
+  );
   for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
-  const plan = await inFile(file, () => planRuns(experiment, abilities, dataParent));
+  const plan = await withFileContext(file, () => planRuns(experiment, capabilities, dataParent));
   const named = nameEngines(plan.runs, names);
-  const repeats = await inFile(file, () => checkClaims(experiment, named, absent));
-  for (const warning of warnOfClaims(experiment, named)) warn(warning);
+  const repeats = await withFileContext(file, () => checkClaims(experiment, named, absent));
+  for (const warning of listClaimWarnings(experiment, named)) warn(warning);
   for (const { cluster } of plan.runs) checkLatency(file, cluster?.latency);
   for (const { store } of plan.runs) {
     if (store === undefined) continue;
     const { checkStore } = await import("../../targets/store-target.ts");
     await checkStore(store);
   }
-  if (plan.runs.some(({ cold }) => cold)) checkCanBeCold(keep ?? dataParent);
+  if (plan.runs.some(({ cold }) => cold)) checkColdCacheSupport(keep ?? dataParent);
   if (keep !== undefined && !plan.runs.some(({ target }) => target === "engine")) {
     const experimentName = file ?? "the experiment";
     throw new UsageError(
@@ -154,13 +158,13 @@ async function openExecutor(
 ): Promise<{ readonly execute: ExecuteRun; readonly source: LoadSource }> {
   const { dataParent, seed, allowCommands = false } = options;
   const { out } = session;
-  const plain = createRunExecutor(session, { dataParent });
-  if (session.isDryRun) return { execute: plain, source: {} };
+  const basicExecutor = createRunExecutor(session, { dataParent });
+  if (session.isDryRun) return { execute: basicExecutor, source: {} };
   if (!allowCommands) refuseCommands(options.file, plan);
   checkResumableFolder(out);
   await session.allowMemoryLimits(plan.runs);
-  await checkLimits(plan.runs, plain);
-  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) await tryStores(session, plan);
+  await checkMemoryLimits(plan.runs, basicExecutor);
+  if (out === undefined || !Journal.isIn(nodeFileSystem, out)) await probeStores(session, plan);
   const stores = openKeptStores(session, options.keep);
   const source = { ...(await options.connect?.(plan)), allowsCommands: allowCommands };
   session.defer(() => source.agents?.close());
@@ -171,21 +175,22 @@ async function openExecutor(
  * Checks each database and reports where the runs will write. Rejects with StoreError if a database
  * cannot be measured.
  */
-async function tryStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
+async function probeStores({ warn }: Session, { runs }: ExperimentPlan): Promise<void> {
   if (!runs.some(({ store }) => store?.address !== undefined)) return;
   const target = await import("../../targets/store-target.ts");
-  const { writesAt } = await import("../../run/store-address.ts");
-  for (const place of await target.tryStores(runs)) warn(writesAt(place, "run-..."));
+  const { describeWriteLocation } = await import("../../run/store-address.ts");
+  for (const location of await target.probeStores(runs))
+    warn(describeWriteLocation(location, "run-..."));
 }
 
 /** Throws UsageError if the plan runs external commands. */
 function refuseCommands(file: string | undefined, { runs }: ExperimentPlan): void {
-  const commands = commandsIn(runs).map(({ words }) => {
-    return `\`${formatCommand(commandWithoutPasswords(words))}\``;
+  const commands = listFaultCommands(runs).map(({ args }) => {
+    return `\`${formatCommand(redactCommand(args))}\``;
   });
   if (commands.length === 0) return;
-  const what = `${file ?? "the experiment"} would run ${[...new Set(commands)].join(", ")}`;
-  throw new UsageError(`${what}; use --allow-commands if you trust it`);
+  const problem = `${file ?? "the experiment"} would run ${[...new Set(commands)].join(", ")}`;
+  throw new UsageError(`${problem}; use --allow-commands if you trust it`);
 }
 
 /**
@@ -194,12 +199,12 @@ function refuseCommands(file: string | undefined, { runs }: ExperimentPlan): voi
  */
 function checkLatency(file: string | undefined, latency: string | undefined): void {
   try {
-    modelOf(latency);
+    loadLatencyModel(latency);
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    const hint = fs.existsSync(latency!) ? "" : "; the path is relative to the working directory";
-    const place = file === undefined ? "cluster.latency" : `${file}: cluster.latency`;
-    throw new UsageError(`${place}: ${error.message}${hint}`);
+    const advice = fs.existsSync(latency!) ? "" : "; the path is relative to the working directory";
+    const location = file === undefined ? "cluster.latency" : `${file}: cluster.latency`;
+    throw new UsageError(`${location}: ${error.message}${advice}`);
   }
 }
 
@@ -209,10 +214,10 @@ function describeConfig(
 ): Record<string, unknown> {
   const described = parts.map(({ settings, targets }) => {
     const isComputed = targets.every((target) => target === "computed");
-    const known = Object.entries(settings).filter(([name]) => {
+    const relevant = Object.entries(settings).filter(([name]) => {
       return !isComputed || hasEffect(name, "computed");
     });
-    return { ...Object.fromEntries(known), target: targets };
+    return { ...Object.fromEntries(relevant), target: targets };
   });
   return {
     ...(described.length === 1 ? described[0] : { parts: described }),

@@ -9,12 +9,12 @@ import type { Result } from "../../../reports/model/result.ts";
 import {
   asSpecifier,
   combineHashes,
-  modulePath,
   readModule,
+  toModulePath,
   type UserModule,
 } from "../../plan/user-modules.ts";
 import { makeFolders } from "../../system/data-dir.ts";
-import { sha256Of } from "../../system/package-info.ts";
+import { computeSha256 } from "../../system/package-info.ts";
 import { UsageError } from "../../system/usage.ts";
 
 export interface CodeOptions {
@@ -34,7 +34,12 @@ export interface CodeOptions {
  */
 export function restoreCode<T extends Result>(result: T, { isAllowed, out, show }: CodeOptions): T {
   const { modules = [] } = result;
-  const texts = new Map(modules.map((each) => [each, each.code ?? findHere(each, modules)]));
+  const texts = new Map(
+    modules.map((userModule) => [
+      userModule,
+      userModule.code ?? readLocalCode(userModule, modules),
+    ]),
+  );
   if (!isAllowed) {
     for (const [{ path: file }, code] of texts) show(`// ${file}\n${code ?? "(binary)"}\n`);
     return result;
@@ -45,30 +50,34 @@ export function restoreCode<T extends Result>(result: T, { isAllowed, out, show 
     return code !== undefined && (!imported.has(file) || experiment.includes(file));
   });
   return entries.reduce((renamed, entry) => {
-    const copy = writeCopy([entry, ...importedBy(entry, modules)], out);
+    const copy = writeCopy([entry, ...listImportedModules(entry, modules)], out);
     return renameModule(renamed, entry.path, copy);
   }, result);
 }
 
-function importedBy({ imports = [] }: UserModule, modules: readonly UserModule[]): UserModule[] {
-  return modules.filter((each) => imports.includes(each.path));
+function listImportedModules(
+  { imports = [] }: UserModule,
+  modules: readonly UserModule[],
+): UserModule[] {
+  return modules.filter((userModule) => imports.includes(userModule.path));
 }
 
 /**
  * Returns the text of a local file that the result refers to but does not embed, or undefined for a
  * binary file.
  */
-function findHere({ path: file, sha256 }: UserModule, modules: readonly UserModule[]) {
+function readLocalCode({ path: file, sha256 }: UserModule, modules: readonly UserModule[]) {
   // If the importer is behind a symbolic link, the file can only be resolved through that importer.
   const importer = modules.find(({ imports }) => imports?.includes(file));
-  const behindLink = () => importer && readModule(importer.path).find(({ path }) => path === file);
-  const here = readModule(file)[0] ?? behindLink();
-  if (here?.sha256 === sha256) return here.code;
-  const what =
-    here === undefined
+  const findViaImporter = () =>
+    importer && readModule(importer.path).find(({ path }) => path === file);
+  const local = readModule(file)[0] ?? findViaImporter();
+  if (local?.sha256 === sha256) return local.code;
+  const problem =
+    local === undefined
       ? "does not exist on this machine"
       : "has different contents on this machine";
-  throw new UsageError(`the result requires ${file} (SHA-256 ${sha256}), which ${what}`);
+  throw new UsageError(`the result requires ${file} (SHA-256 ${sha256}), which ${problem}`);
 }
 
 /**
@@ -89,14 +98,16 @@ function renameModule<T>(document: T, from: string, to: string): T {
  */
 function writeCopy(files: readonly UserModule[], out: string): string {
   // The hashes in the result are untrusted text, so they are recomputed before use in a path.
-  const hashes = files.map(({ code, sha256 }) => ({ sha256: sha256Of(code ?? sha256) }));
+  const hashes = files.map(({ code, sha256 }) => ({ sha256: computeSha256(code ?? sha256) }));
   const dir = path.join(out, "code", combineHashes(hashes).slice(0, 8));
   // Removed first, because an existing symbolic link could redirect writes outside the folder.
   fs.rmSync(dir, { recursive: true, force: true });
-  const copies = layOut(files.map((each) => modulePath(each.path))).map((to) => path.join(dir, to));
+  const copies = toRelativePaths(files.map((userModule) => toModulePath(userModule.path))).map(
+    (to) => path.join(dir, to),
+  );
   for (const [i, { path: file, code }] of files.entries()) {
     makeFolders(path.dirname(copies[i]!));
-    saveFile(copies[i]!, code ?? fs.readFileSync(modulePath(file)));
+    saveFile(copies[i]!, code ?? fs.readFileSync(toModulePath(file)));
   }
   // An absolute path would put the user's home folder into the new result.
   return asSpecifier(copies[0]!);
@@ -106,7 +117,7 @@ function writeCopy(files: readonly UserModule[], out: string): string {
  * Returns the paths relative to the files' closest common parent folder, so that none contains
  * `..`.
  */
-function layOut(files: readonly string[]): string[] {
+function toRelativePaths(files: readonly string[]): string[] {
   // The names of the parent folders on the original machine are unknown and irrelevant, so `_`
   // stands in for them.
   const depth = Math.max(...files.map((file) => file.split("../").length));

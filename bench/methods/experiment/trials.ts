@@ -4,11 +4,11 @@
 
 import type { Row } from "../../../reports/model/result.ts";
 import { findRate } from "../../plan/find-rate.ts";
+import { withFactors } from "../../plan/format-plan.ts";
 import type { ExperimentPlan, ExperimentRun } from "../../plan/plan.ts";
-import { withFactors } from "../../plan/plan-text.ts";
 import type { ExecuteRun, RunObserver } from "../../run/execute-run.ts";
 import { estimateDemand, type Scheduler, type Trial } from "../../run/scheduler.ts";
-import { emptyRow } from "../../targets/empty-row.ts";
+import { createEmptyRow } from "../../targets/empty-row.ts";
 
 interface ExperimentOutcome {
   /** The rows in their planned order (before shuffling), in which repeats are adjacent. */
@@ -32,22 +32,22 @@ export async function measureExperiment(
     .flatMap(({ trial, rows }) => rows.map((row) => ({ run: trial.run, row })))
     .sort((a, b) => a.run.index - b.run.index);
   const rows = measured.map(({ row }) => row);
-  const isShort = rows.length < runs.length || failure !== undefined;
+  const isIncomplete = rows.length < runs.length || failure !== undefined;
   return {
     rows,
     runs: measured.map(({ run }) => run),
-    partial: isShort || rows.some((row) => row.partial),
+    partial: isIncomplete || rows.some((row) => row.partial),
     ...(failure !== undefined && { failure }),
   };
 }
 
 function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: ExperimentRun } {
-  const isAlone = run.target !== "engine" || run.search !== undefined;
+  const runsExclusively = run.target !== "engine" || run.search !== undefined;
   return {
     run,
     runs: [run],
     key: run.index,
-    demand: isAlone ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
+    demand: runsExclusively ? undefined : estimateDemand(run, `repeat ${run.repeat}`),
     async *execute(observer) {
       const progress = withFactors(observer.progress, run);
       const row = await executeRun(run, execute, { ...observer, progress });
@@ -83,7 +83,7 @@ async function executeRun(
     return label(await findRate(search, runAt));
   } catch (error) {
     if (observer.signal.aborted) return undefined;
-    return label({ ...emptyRow(run), failure: formatError(error) });
+    return label({ ...createEmptyRow(run), failure: formatError(error) });
   }
 }
 

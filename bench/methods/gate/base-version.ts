@@ -10,7 +10,7 @@
 
 import { GateError } from "./gate-error.ts";
 import { checkPullRequestTarget, readMergeGroupBase } from "./github-event.ts";
-import { cloneCure, commitOf, git, isFolder, readParents, tryGit } from "./versions.ts";
+import { getCloneAdvice, git, isFolder, readParents, resolveCommit, tryGit } from "./versions.ts";
 
 export interface BaseVersion {
   /** A folder, a commit id or any other git revision. */
@@ -39,10 +39,10 @@ interface BaseOptions {
  * @throws GateError GATE_VERSION if the version does not exist, is missing from a shallow clone or
  *         cannot be determined, and if head is not the pull request that triggered the job.
  */
-export function baseOf({ given, head, env }: BaseOptions): BaseVersion | undefined {
+export function findBaseVersion({ given, head, env }: BaseOptions): BaseVersion | undefined {
   checkPullRequestTarget(head, env);
   if (!/^(?:0{40}|0{64})?$/.test(given)) {
-    if (!isFolder(given)) commitOf(given, "base");
+    if (!isFolder(given)) resolveCommit(given, "base");
     return { version: given, reason: "given by --base" };
   }
   const { tip, dir } = findTip(head);
@@ -51,54 +51,62 @@ export function baseOf({ given, head, env }: BaseOptions): BaseVersion | undefin
   // The event's `base.sha` is not used: the target may have advanced since then, in which case the
   // merge also contains other people's changes.
   if (tip === env.GITHUB_SHA && /^refs\/pull\/\d+\/merge$/.test(env.GITHUB_REF ?? "")) {
-    return commitBefore(tip, dir, "the commit that GitHub merged the pull request into");
+    return findParentCommit(tip, dir, "the commit that GitHub merged the pull request into");
   }
   // The default branch would be the wrong base: it does not contain the requests ahead in the
   // queue, and it may not be the queue's target.
   if (tip === env.GITHUB_SHA && env.GITHUB_EVENT_NAME === "merge_group") {
     return requireCommit(readMergeGroupBase(env), "the parent of the merge group");
   }
-  const branch = defaultBranch(env.GITHUB_BASE_REF);
+  const branch = findDefaultBranch(env.GITHUB_BASE_REF);
   // The repository of head may be a clone of a fork, so the default branch is always resolved in
   // the current repository.
-  const words = ["merge-base", tip, git("rev-parse", branch)];
-  const left = tryGit(...words) ?? tryGit("-C", dir, ...words);
+  const args = ["merge-base", tip, git("rev-parse", branch)];
+  const mergeBase = tryGit(...args) ?? tryGit("-C", dir, ...args);
   const name = git("rev-parse", "--abbrev-ref", branch);
-  if (left === undefined) {
+  if (mergeBase === undefined) {
     if (tryGit("cat-file", "-e", tip) === undefined) {
-      const cure = `fetch it (\`git fetch ${head} HEAD\`, from a full clone), or use --base`;
-      throw unknownBase(
+      const advice = `fetch it (\`git fetch ${head} HEAD\`, from a full clone), or use --base`;
+      throw createUnknownBaseError(
         `the head commit ${tip.slice(0, 10)} is missing from this repository`,
-        cure,
+        advice,
       );
     }
-    throw unknownBase(`head and ${name} have no commit in common`);
+    throw createUnknownBaseError(`head and ${name} have no commit in common`);
   }
   // Files that a CI job modifies in its checkout, such as a lock file, are not the change under
   // test.
-  if (left === tip && tip !== env.GITHUB_SHA && isFolder(head) && isChanged(head)) {
+  if (
+    mergeBase === tip &&
+    tip !== env.GITHUB_SHA &&
+    isFolder(head) &&
+    hasUncommittedChanges(head)
+  ) {
     return { version: tip, reason: `the last commit on ${name}, as there are uncommitted changes` };
   }
-  if (left === tip) return commitBefore(tip, dir, `the parent of head, because head is on ${name}`);
-  return { version: left, reason: `the merge base of head and ${name}` };
+  if (mergeBase === tip)
+    return findParentCommit(tip, dir, `the parent of head, because head is on ${name}`);
+  return { version: mergeBase, reason: `the merge base of head and ${name}` };
 }
 
 /** Returns the head commit, and a folder whose repository contains it. */
 function findTip(head: string): { readonly tip: string; readonly dir: string } {
-  if (!isFolder(head)) return { tip: commitOf(head, "head"), dir: "." };
-  const here = commitOf("HEAD", "base");
-  const own = tryGit("-C", head, "rev-parse", "--verify", "--quiet", "HEAD");
+  if (!isFolder(head)) return { tip: resolveCommit(head, "head"), dir: "." };
+  const currentCommit = resolveCommit("HEAD", "base");
+  const folderCommit = tryGit("-C", head, "rev-parse", "--verify", "--quiet", "HEAD");
   // A folder outside any repository is assumed to be a build of the current checkout.
-  return own === undefined ? { tip: here, dir: "." } : { tip: own, dir: head };
+  return folderCommit === undefined
+    ? { tip: currentCommit, dir: "." }
+    : { tip: folderCommit, dir: head };
 }
 
 /** Whether any tracked file differs from the last commit. */
-function isChanged(folder: string): boolean {
+function hasUncommittedChanges(folder: string): boolean {
   return git("-C", folder, "status", "--porcelain", "--untracked-files=no") !== "";
 }
 
 /** @throws GateError GATE_VERSION if the parent commit is missing from a shallow clone. */
-function commitBefore(commit: string, dir: string, reason: string): BaseVersion | undefined {
+function findParentCommit(commit: string, dir: string, reason: string): BaseVersion | undefined {
   const [version] = readParents(commit, dir);
   return version === undefined ? undefined : requireCommit(version, reason);
 }
@@ -106,7 +114,9 @@ function commitBefore(commit: string, dir: string, reason: string): BaseVersion 
 /** @throws GateError GATE_VERSION if the commit is missing from the clone. */
 function requireCommit(version: string, reason: string): BaseVersion {
   if (tryGit("cat-file", "-e", version) !== undefined) return { version, reason };
-  throw unknownBase(`${version.slice(0, 10)}, ${reason}, is missing from this repository`);
+  throw createUnknownBaseError(
+    `${version.slice(0, 10)}, ${reason}, is missing from this repository`,
+  );
 }
 
 /**
@@ -114,23 +124,25 @@ function requireCommit(version: string, reason: string): BaseVersion {
  *
  * @param target the name of that branch, if a GitHub job provides it
  */
-function defaultBranch(target: string | undefined): string {
+function findDefaultBranch(target: string | undefined): string {
   const remotes = git("remote").split("\n").filter(Boolean);
-  const others = remotes.filter((name) => name !== "origin");
+  const otherRemotes = remotes.filter((name) => name !== "origin");
   const names = target ? [target, "HEAD", "main", "master"] : ["HEAD", "main", "master"];
-  const known = [
-    ...["origin", ...others].flatMap((remote) => names.map((name) => `remotes/${remote}/${name}`)),
+  const candidates = [
+    ...["origin", ...otherRemotes].flatMap((remote) =>
+      names.map((name) => `remotes/${remote}/${name}`),
+    ),
     ...["heads/main", "heads/master"],
   ].map((name) => `refs/${name}`);
-  const found = known.find((name) => tryGit("rev-parse", "--verify", "--quiet", name));
+  const found = candidates.find((name) => tryGit("rev-parse", "--verify", "--quiet", name));
   if (found !== undefined) return found;
   const [only, ...more] = git("for-each-ref", "--format=%(refname)", "refs/heads").split("\n");
   if (only && more.length === 0 && remotes.length === 0) return only;
-  throw unknownBase("no default branch (such as main or master) was found");
+  throw createUnknownBaseError("no default branch (such as main or master) was found");
 }
 
-function unknownBase(what: string, ownCure?: string): GateError {
-  const byName = "use --base, for example --base FETCH_HEAD after `git fetch origin BRANCH`";
-  const cure = ownCure ?? cloneCure() ?? byName;
-  return new GateError("GATE_VERSION", `cannot determine the base version: ${what}; ${cure}`);
+function createUnknownBaseError(problem: string, specificAdvice?: string): GateError {
+  const defaultAdvice = "use --base, for example --base FETCH_HEAD after `git fetch origin BRANCH`";
+  const advice = specificAdvice ?? getCloneAdvice() ?? defaultAdvice;
+  return new GateError("GATE_VERSION", `cannot determine the base version: ${problem}; ${advice}`);
 }

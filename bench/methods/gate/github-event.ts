@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import { GateError } from "./gate-error.ts";
-import { commitOf, isFolder, readParents, tryGit } from "./versions.ts";
+import { isFolder, readParents, resolveCommit, tryGit } from "./versions.ts";
 
 interface Payload {
   readonly pull_request?: { readonly head?: { readonly sha?: string } };
@@ -21,13 +21,13 @@ interface Payload {
  */
 export function checkPullRequestTarget(head: string, env: NodeJS.ProcessEnv): void {
   if (env.GITHUB_EVENT_NAME !== "pull_request_target") return;
-  const wanted = readCommit(env, (payload) => payload.pull_request?.head?.sha);
+  const requestCommit = readCommit(env, (payload) => payload.pull_request?.head?.sha);
   const dir = isFolder(head) ? head : ".";
-  const tip = isFolder(head) ? tryGit("-C", dir, "rev-parse", "HEAD") : commitOf(head, "head");
-  if (tip !== undefined && isRequest(dir, tip, wanted, env)) return;
+  const tip = isFolder(head) ? tryGit("-C", dir, "rev-parse", "HEAD") : resolveCommit(head, "head");
+  if (tip !== undefined && isPullRequestCommit(dir, tip, requestCommit, env)) return;
   throw new GateError(
     "GATE_VERSION",
-    `head is neither the last commit of the pull request (${wanted.slice(0, 10)}) nor a ` +
+    `head is neither the last commit of the pull request (${requestCommit.slice(0, 10)}) nor a ` +
       "merge of it, because pull_request_target checks out the default branch; run the gate on " +
       "the pull_request event, which also hides your secrets from code in forks",
   );
@@ -42,15 +42,20 @@ export function readMergeGroupBase(env: NodeJS.ProcessEnv): string {
  * Whether `tip` is the pull request's commit or a merge of it. An ancestry check is not enough,
  * because the default branch may contain the request and have advanced since.
  */
-function isRequest(dir: string, tip: string, wanted: string, env: NodeJS.ProcessEnv): boolean {
-  if (tip === wanted) return true;
+function isPullRequestCommit(
+  dir: string,
+  tip: string,
+  requestCommit: string,
+  env: NodeJS.ProcessEnv,
+): boolean {
+  if (tip === requestCommit) return true;
   // In a shallow checkout, the merge commit still lists its parents even though they were not
   // fetched.
   const [first, ...merged] = readParents(tip, dir);
-  if (merged.includes(wanted)) return true;
+  if (merged.includes(requestCommit)) return true;
   // A job may merge the target branch into the request. On the default branch, however, a merge on
   // top of the request belongs to a different change.
-  return first === wanted && merged.length > 0 && tip !== env.GITHUB_SHA;
+  return first === requestCommit && merged.length > 0 && tip !== env.GITHUB_SHA;
 }
 
 function readCommit(

@@ -32,32 +32,33 @@ export interface NewEngineOptions {
  *
  * @throws GateError GATE_RUN if base was not or cannot be built
  */
-export async function wordsOfBase(
-  words: readonly string[],
+export async function getBaseArgs(
+  args: readonly string[],
   options: NewEngineOptions,
 ): Promise<readonly string[] | undefined> {
   const { base, head, buildBase } = options;
-  const [before, after] = [trackedFiles(base), trackedFiles(head)];
+  const [baseFiles, headFiles] = [listTrackedFiles(base), listTrackedFiles(head)];
   const hasSource = (files: readonly string[], name: string) =>
-    files.some((file) => isSourceOf(file, name));
+    files.some((file) => isSourceFile(file, name));
   // git lists no files outside of a repository.
-  const old = without(words, (name) => {
-    return before.length > 0 && hasSource(after, name) && !hasSource(before, name);
+  const baseArgs = removeNames(args, (name) => {
+    return baseFiles.length > 0 && hasSource(headFiles, name) && !hasSource(baseFiles, name);
   });
-  if (old === undefined) return undefined;
+  if (baseArgs === undefined) return undefined;
   await buildBase();
   const added = new Set<string>();
-  for (const name of measured(old)) if (await isNew(name, after, options)) added.add(name);
-  return without(old, (name) => added.has(name));
+  for (const name of listMeasuredNames(baseArgs))
+    if (await isNew(name, headFiles, options)) added.add(name);
+  return removeNames(baseArgs, (name) => added.has(name));
 }
 
 /**
  * Returns the engines of an `engines` command that are not built in, or the experiment file of a
  * `run` command.
  */
-function measured(words: readonly string[]): readonly string[] {
-  if (words[0] === "run") return words.slice(1).filter((word) => /\.[a-z]\w*$/i.test(word));
-  const list = words[engineList(words)] ?? "";
+function listMeasuredNames(args: readonly string[]): readonly string[] {
+  if (args[0] === "run") return args.slice(1).filter((arg) => /\.[a-z]\w*$/i.test(arg));
+  const list = args[findEngineListIndex(args)] ?? "";
   const names = list.replace("--engines=", "").split(",");
   return names.map((name) => name.trim()).filter((name) => !engineNames().includes(name));
 }
@@ -66,23 +67,23 @@ function measured(words: readonly string[]): readonly string[] {
  * Returns the index of the argument that holds the list in `--engines a,b` or `--engines=a,b`, or
  * -1 if there is none.
  */
-function engineList(words: readonly string[]): number {
-  const at = words.findIndex((word) => /^--engines(?:=|$)/.test(word));
-  return words[at] === "--engines" ? at + 1 : at;
+function findEngineListIndex(args: readonly string[]): number {
+  const index = args.findIndex((arg) => /^--engines(?:=|$)/.test(arg));
+  return args[index] === "--engines" ? index + 1 : index;
 }
 
-function without(
-  words: readonly string[],
-  isGone: (name: string) => boolean,
+function removeNames(
+  args: readonly string[],
+  shouldRemove: (name: string) => boolean,
 ): readonly string[] | undefined {
-  const gone = new Set(measured(words).filter(isGone));
-  if (gone.size === 0) return words;
-  if (words[0] === "run") return undefined;
-  const at = engineList(words);
-  const flag = words[at]!.startsWith("--engines=") ? "--engines=" : "";
-  const names = words[at]!.slice(flag.length).split(",");
-  const left = names.filter((name) => !gone.has(name.trim()));
-  return left.length === 0 ? undefined : words.with(at, `${flag}${left.join(",")}`);
+  const removed = new Set(listMeasuredNames(args).filter(shouldRemove));
+  if (removed.size === 0) return args;
+  if (args[0] === "run") return undefined;
+  const index = findEngineListIndex(args);
+  const flag = args[index]!.startsWith("--engines=") ? "--engines=" : "";
+  const names = args[index]!.slice(flag.length).split(",");
+  const remaining = names.filter((name) => !removed.has(name.trim()));
+  return remaining.length === 0 ? undefined : args.with(index, `${flag}${remaining.join(",")}`);
 }
 
 async function isNew(
@@ -90,24 +91,25 @@ async function isNew(
   sources: readonly string[],
   { base, head, signal }: NewEngineOptions,
 ): Promise<boolean> {
-  const [there, here] = [base, head].map((dir) => path.resolve(dir, name));
-  const isFile = fs.existsSync(here!);
+  const [basePath, headPath] = [base, head].map((dir) => path.resolve(dir, name));
+  const isFile = fs.existsSync(headPath!);
   const isExperiment = isFile && !SOURCE.test(name);
-  if (isExperiment && fs.existsSync(there!)) return false;
+  if (isExperiment && fs.existsSync(basePath!)) return false;
   if (!isExperiment) {
     if (await isKnown(name, base, signal)) return false;
     // A name that is unknown in both versions is a typo, which the first run reports.
     if (!(await isKnown(name, head, signal))) return false;
-    if (!isFile || fs.existsSync(there!)) return true;
+    if (!isFile || fs.existsSync(basePath!)) return true;
   }
-  const isWritten = /ts$/.test(name) || sources.includes(path.relative(head, here!));
-  const origins = sources.filter((file) => isSourceOf(file, name));
-  const isOld = origins.some((file) => fs.existsSync(path.join(base, file)));
-  if (isWritten || (origins.length > 0 && !isOld)) return true;
-  const cure = "commit the file, or use --build with a command that generates it in both versions";
+  const isHandWritten = /ts$/.test(name) || sources.includes(path.relative(head, headPath!));
+  const origins = sources.filter((file) => isSourceFile(file, name));
+  const hasSourceInBase = origins.some((file) => fs.existsSync(path.join(base, file)));
+  if (isHandWritten || (origins.length > 0 && !hasSourceInBase)) return true;
+  const advice =
+    "commit the file, or use --build with a command that generates it in both versions";
   throw new GateError(
     "GATE_RUN",
-    `after the build, ${name} exists in head but not in base; ${cure}`,
+    `after the build, ${name} exists in head but not in base; ${advice}`,
   );
 }
 
@@ -118,13 +120,13 @@ async function isKnown(name: string, dir: string, signal: AbortSignal): Promise<
 }
 
 /** Compares file names without folders: `src/mine.ts` is the source of `dist/mine.js`. */
-function isSourceOf(file: string, name: string): boolean {
+function isSourceFile(file: string, name: string): boolean {
   if (!SOURCE.test(file) && path.extname(file) !== path.extname(name)) return false;
   return path.parse(file).name === path.parse(name).name;
 }
 
 /** Tracked files below a folder, relative to it; empty without git. */
-function trackedFiles(dir: string): readonly string[] {
+function listTrackedFiles(dir: string): readonly string[] {
   const { stdout } = spawnSync("git", ["ls-files", "-z"], { cwd: dir, encoding: "utf8" });
   return (stdout ?? "").split("\0").filter((file) => file !== "");
 }

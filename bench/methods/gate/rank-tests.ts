@@ -2,7 +2,7 @@
 // correction for multiple tests.
 
 import assert from "node:assert";
-import { normalBelow } from "../../../reports/analysis/distributions.ts";
+import { normalCdf } from "../../../reports/analysis/distributions.ts";
 
 /** Largest number of values per side for the exact test. */
 const EXACT_MAX = 50;
@@ -35,12 +35,12 @@ interface RankSum {
  */
 export function mannWhitney(a: readonly number[], b: readonly number[]): RankSum {
   assert(a.length > 0 && b.length > 0, "both samples must be non-empty");
-  const groups = tieGroups(a, b);
-  const u = uOf(groups);
+  const groups = groupTies(a, b);
+  const u = computeU(groups);
   const isExact = Math.max(a.length, b.length) <= EXACT_MAX;
   const [less, greater] = isExact
-    ? exactTails(groups, a.length, b.length, u)
-    : normalTails(groups, a.length, b.length, u);
+    ? computeExactTails(groups, a.length, b.length, u)
+    : computeNormalTails(groups, a.length, b.length, u);
   return { u, less, greater, twoSided: Math.min(1, 2 * Math.min(less, greater)) };
 }
 
@@ -48,17 +48,17 @@ export function mannWhitney(a: readonly number[], b: readonly number[]): RankSum
  * Returns the critical value of U without ties: the largest k for which P(U < k) <= `tail`, or 0 if
  * there is none. A confidence interval excludes k pairwise differences at each end.
  */
-function pairsBeyond(sizeA: number, sizeB: number, tail: number): number {
+function findCriticalU(sizeA: number, sizeB: number, tail: number): number {
   if (Math.max(sizeA, sizeB) > EXACT_MAX) {
-    const { mean, deviation } = normalLaw([], sizeA, sizeB);
+    const { mean, deviation } = computeNormalApproximation([], sizeA, sizeB);
     let pairs = Math.floor(mean);
-    while (pairs > 0 && normalBelow((pairs - 0.5 - mean) / deviation) > tail) pairs--;
+    while (pairs > 0 && normalCdf((pairs - 0.5 - mean) / deviation) > tail) pairs--;
     return pairs;
   }
-  const law = untiedLaw(sizeA, sizeB);
-  let below = law[0]!;
+  const distribution = getUntiedDistribution(sizeA, sizeB);
+  let below = distribution[0]!;
   let pairs = 0;
-  while (below <= tail) below += law[++pairs]!;
+  while (below <= tail) below += distribution[++pairs]!;
   return pairs;
 }
 
@@ -66,7 +66,7 @@ function pairsBeyond(sizeA: number, sizeB: number, tail: number): number {
  * Returns the lowest possible two-sided p for these sample sizes, which occurs when the samples do
  * not overlap.
  */
-export function lowestP(sizeA: number, sizeB: number): number {
+export function computeLowestP(sizeA: number, sizeB: number): number {
   let ways = 1;
   for (let i = 1; i <= sizeA; i++) ways *= (sizeB + i) / i;
   return Math.min(1, 2 / ways);
@@ -79,20 +79,20 @@ interface TieGroup {
 }
 
 /** Groups of equal values in ascending order. */
-function tieGroups(a: readonly number[], b: readonly number[]): TieGroup[] {
+function groupTies(a: readonly number[], b: readonly number[]): TieGroup[] {
   const counts = new Map<number, { inA: number; inB: number }>();
-  const groupOf = (value: number) => {
+  const getGroup = (value: number) => {
     const found = counts.get(value) ?? { inA: 0, inB: 0 };
     counts.set(value, found);
     return found;
   };
-  for (const value of a) groupOf(value).inA++;
-  for (const value of b) groupOf(value).inB++;
+  for (const value of a) getGroup(value).inA++;
+  for (const value of b) getGroup(value).inB++;
   return [...counts].sort(([x], [y]) => x - y).map(([, group]) => group);
 }
 
 /** Computes U (step 1 of `mannWhitney`). */
-function uOf(groups: readonly TieGroup[]): number {
+function computeU(groups: readonly TieGroup[]): number {
   let u = 0;
   let belowInB = 0;
   for (const { inA, inB } of groups) {
@@ -102,33 +102,35 @@ function uOf(groups: readonly TieGroup[]): number {
   return u;
 }
 
-function exactTails(
+function computeExactTails(
   groups: readonly TieGroup[],
   sizeA: number,
   sizeB: number,
   u: number,
 ): [less: number, greater: number] {
   const sizes = groups.map(({ inA, inB }) => inA + inB);
-  const isTied = sizes.some((size) => size > 1);
-  const law = isTied ? lawOf(sizes, sizeA, sizeB, 2) : untiedLaw(sizeA, sizeB);
-  const at = isTied ? 2 * u : u;
+  const hasTies = sizes.some((size) => size > 1);
+  const distribution = hasTies
+    ? computeUDistribution(sizes, sizeA, sizeB, 2)
+    : getUntiedDistribution(sizeA, sizeB);
+  const index = hasTies ? 2 * u : u;
   const sum = (from: number, to: number) =>
-    law.subarray(from, to).reduce((chance, each) => chance + each, 0);
+    distribution.subarray(from, to).reduce((probability, term) => probability + term, 0);
   // Each tail is summed directly, because computing it as 1 minus the other tail would lose small
   // values to rounding.
-  return [Math.min(1, sum(0, at + 1)), Math.min(1, sum(at, law.length))];
+  return [Math.min(1, sum(0, index + 1)), Math.min(1, sum(index, distribution.length))];
 }
 
-const untiedLaws = new Map<string, Float64Array>();
+const untiedDistributions = new Map<string, Float64Array>();
 
-function untiedLaw(sizeA: number, sizeB: number): Float64Array {
+function getUntiedDistribution(sizeA: number, sizeB: number): Float64Array {
   const key = `${sizeA} ${sizeB}`;
-  let law = untiedLaws.get(key);
-  if (law === undefined) {
-    law = lawOf(new Array(sizeA + sizeB).fill(1), sizeA, sizeB, 1);
-    untiedLaws.set(key, law);
+  let distribution = untiedDistributions.get(key);
+  if (distribution === undefined) {
+    distribution = computeUDistribution(new Array(sizeA + sizeB).fill(1), sizeA, sizeB, 1);
+    untiedDistributions.set(key, distribution);
   }
-  return law;
+  return distribution;
 }
 
 /**
@@ -138,63 +140,68 @@ function untiedLaw(sizeA: number, sizeB: number): Float64Array {
  * @param sizes the sizes of the groups of equal values, in ascending order of value
  * @param steps array slots per unit of U: 2 with ties, otherwise 1
  */
-function lawOf(sizes: readonly number[], sizeA: number, sizeB: number, steps: 1 | 2): Float64Array {
+function computeUDistribution(
+  sizes: readonly number[],
+  sizeA: number,
+  sizeB: number,
+  steps: 1 | 2,
+): Float64Array {
   const width = steps * sizeA * sizeB + 1;
   // ways[k][v] is the number of partitions so far with k values in the first sample and `steps` * U
   // = v.
-  let ways = emptyWays(sizeA, width);
+  let ways = createCountTable(sizeA, width);
   ways[0]![0] = 1;
-  let dealt = 0;
+  let assigned = 0;
   for (const size of sizes) {
-    const next = emptyWays(sizeA, width);
-    for (let had = Math.max(0, dealt - sizeB); had <= Math.min(sizeA, dealt); had++) {
-      const inB = dealt - had;
-      const highest = steps * had * inB;
-      const from = ways[had]!;
+    const next = createCountTable(sizeA, width);
+    for (let inA = Math.max(0, assigned - sizeB); inA <= Math.min(sizeA, assigned); inA++) {
+      const inB = assigned - inA;
+      const highest = steps * inA * inB;
+      const from = ways[inA]!;
       let choices = 1;
-      for (let taken = 0; taken <= size && had + taken <= sizeA; taken++) {
-        const left = size - taken;
-        if (inB + left <= sizeB) {
-          const gain = steps * taken * (inB + left / 2);
-          const to = next[had + taken]!;
+      for (let taken = 0; taken <= size && inA + taken <= sizeA; taken++) {
+        const remaining = size - taken;
+        if (inB + remaining <= sizeB) {
+          const gain = steps * taken * (inB + remaining / 2);
+          const to = next[inA + taken]!;
           for (let v = 0; v <= highest; v++) to[v + gain]! += choices * from[v]!;
         }
-        choices *= left / (taken + 1);
+        choices *= remaining / (taken + 1);
       }
     }
     ways = next;
-    dealt += size;
+    assigned += size;
   }
   const counts = ways[sizeA]!;
-  const all = counts.reduce((sum, count) => sum + count, 0);
-  return counts.map((count) => count / all);
+  const total = counts.reduce((sum, count) => sum + count, 0);
+  return counts.map((count) => count / total);
 }
 
-function emptyWays(sizeA: number, width: number): Float64Array[] {
+function createCountTable(sizeA: number, width: number): Float64Array[] {
   return Array.from({ length: sizeA + 1 }, () => new Float64Array(width));
 }
 
 /** Approximates both tails with the normal distribution (step 3 of `mannWhitney`). */
-function normalTails(
+function computeNormalTails(
   groups: readonly TieGroup[],
   sizeA: number,
   sizeB: number,
   u: number,
 ): [less: number, greater: number] {
   const sizes = groups.map(({ inA, inB }) => inA + inB);
-  const { mean, deviation } = normalLaw(sizes, sizeA, sizeB);
+  const { mean, deviation } = computeNormalApproximation(sizes, sizeA, sizeB);
   if (deviation === 0) return [1, 1];
-  return [normalBelow((u + 0.5 - mean) / deviation), normalBelow(-(u - 0.5 - mean) / deviation)];
+  return [normalCdf((u + 0.5 - mean) / deviation), normalCdf(-(u - 0.5 - mean) / deviation)];
 }
 
-function normalLaw(
+function computeNormalApproximation(
   sizes: readonly number[],
   sizeA: number,
   sizeB: number,
 ): { mean: number; deviation: number } {
-  const all = sizeA + sizeB;
+  const total = sizeA + sizeB;
   const ties = sizes.reduce((sum, size) => sum + size ** 3 - size, 0);
-  const variance = ((sizeA * sizeB) / 12) * (all + 1 - ties / (all * (all - 1)));
+  const variance = ((sizeA * sizeB) / 12) * (total + 1 - ties / (total * (total - 1)));
   return { mean: (sizeA * sizeB) / 2, deviation: Math.sqrt(variance) };
 }
 
@@ -218,12 +225,14 @@ export function signedRank(ratios: readonly number[]): number {
   if (logs.length === 0) return 1;
   const sizes = logs.map(Math.abs).sort((a, b) => a - b);
   // Ranks are doubled so that the average ranks of ties are integers.
-  const rankOf = (size: number) => sizes.indexOf(size) + sizes.lastIndexOf(size) + 2;
-  const law = signedRankLaw(sizes.map(rankOf));
-  const above = logs.reduce((sum, log) => sum + (log > 0 ? rankOf(log) : 0), 0);
+  const getRank = (size: number) => sizes.indexOf(size) + sizes.lastIndexOf(size) + 2;
+  const distribution = computeSignedRankDistribution(sizes.map(getRank));
+  const above = logs.reduce((sum, log) => sum + (log > 0 ? getRank(log) : 0), 0);
   // The distribution is symmetric, so both tails can be summed from the lower end.
-  const thinner = Math.min(above, law.length - 1 - above);
-  const tail = law.subarray(0, thinner + 1).reduce((sum, chance) => sum + chance, 0);
+  const smallerSum = Math.min(above, distribution.length - 1 - above);
+  const tail = distribution
+    .subarray(0, smallerSum + 1)
+    .reduce((sum, probability) => sum + probability, 0);
   return Math.min(1, 2 * tail);
 }
 
@@ -232,18 +241,18 @@ export function signedRank(ratios: readonly number[]): number {
  *
  * @param error the total error probability of both ends of the interval
  */
-export function pairedShift(ratios: readonly number[], error: number): Shift {
+export function computePairedShift(ratios: readonly number[], error: number): Shift {
   const logs = ratios.map(Math.log);
   const means = logs.flatMap((a, i) => logs.slice(i).map((b) => (a + b) / 2));
   means.sort((a, b) => a - b);
   const middle = means.length >> 1;
   const upper = means[middle]!;
   const median = means.length % 2 === 1 ? upper : (upper + means[middle - 1]!) / 2;
-  const law = signedRankLaw(logs.map((_, i) => i + 1));
-  let beyond = 0;
-  for (let below = law[0]!; below <= error / 2; below += law[++beyond]!);
-  const [low, high] = [means[beyond - 1], means[means.length - beyond]];
-  const interval = beyond === 0 ? undefined : ([Math.exp(low!), Math.exp(high!)] as const);
+  const distribution = computeSignedRankDistribution(logs.map((_, i) => i + 1));
+  let trimmed = 0;
+  for (let below = distribution[0]!; below <= error / 2; below += distribution[++trimmed]!);
+  const [low, high] = [means[trimmed - 1], means[means.length - trimmed]];
+  const interval = trimmed === 0 ? undefined : ([Math.exp(low!), Math.exp(high!)] as const);
   return { ratio: Math.exp(median), interval };
 }
 
@@ -251,7 +260,7 @@ export function pairedShift(ratios: readonly number[], error: number): Shift {
  * Returns the lowest possible two-sided p for this many pairs, which occurs when all differences
  * have the same sign.
  */
-export function lowestPairedP(pairs: number): number {
+export function computeLowestPairedP(pairs: number): number {
   return Math.min(1, 2 ** (1 - pairs));
 }
 
@@ -259,17 +268,17 @@ export function lowestPairedP(pairs: number): number {
  * Returns the probabilities of the rank sums 0, 1, 2, ... when each rank is included with
  * probability 1/2.
  */
-function signedRankLaw(ranks: readonly number[]): Float64Array {
-  const law = new Float64Array(ranks.reduce((sum, rank) => sum + rank, 0) + 1);
-  law[0] = 1;
+function computeSignedRankDistribution(ranks: readonly number[]): Float64Array {
+  const distribution = new Float64Array(ranks.reduce((sum, rank) => sum + rank, 0) + 1);
+  distribution[0] = 1;
   let highest = 0;
   for (const rank of ranks) {
     highest += rank;
     for (let sum = highest; sum >= 0; sum--) {
-      law[sum] = (law[sum]! + (sum >= rank ? law[sum - rank]! : 0)) / 2;
+      distribution[sum] = (distribution[sum]! + (sum >= rank ? distribution[sum - rank]! : 0)) / 2;
     }
   }
-  return law;
+  return distribution;
 }
 
 export interface Shift {
@@ -294,18 +303,22 @@ export interface Shift {
  * @param base positive values, like `head`; neither sample may be empty @param error the total
  * error probability of both ends: 0.05 for a 95 % interval
  */
-export function shiftOf(base: readonly number[], head: readonly number[], error: number): Shift {
+export function computeUnpairedShift(
+  base: readonly number[],
+  head: readonly number[],
+  error: number,
+): Shift {
   const ratios = new Float64Array(base.length * head.length);
-  let at = 0;
-  for (const after of head) for (const before of base) ratios[at++] = after / before;
+  let index = 0;
+  for (const after of head) for (const before of base) ratios[index++] = after / before;
   ratios.sort();
   const middle = ratios.length >> 1;
   const upper = ratios[middle]!;
   // The geometric mean gives the same result whichever side is called base.
   const ratio = ratios.length % 2 === 1 ? upper : Math.sqrt(upper * ratios[middle - 1]!);
-  const beyond = pairsBeyond(base.length, head.length, error / 2);
+  const trimmed = findCriticalU(base.length, head.length, error / 2);
   const interval =
-    beyond === 0 ? undefined : ([ratios[beyond - 1]!, ratios[ratios.length - beyond]!] as const);
+    trimmed === 0 ? undefined : ([ratios[trimmed - 1]!, ratios[ratios.length - trimmed]!] as const);
   return { ratio, interval };
 }
 
@@ -316,12 +329,12 @@ export function shiftOf(base: readonly number[], head: readonly number[], error:
  *
  * Returns the adjusted values, 0 to 1, in the given order.
  */
-export function holm(ps: readonly number[]): number[] {
-  const order = ps.map((_, index) => index).sort((a, b) => ps[a]! - ps[b]!);
-  const adjusted = new Array<number>(ps.length);
+export function adjustHolm(pValues: readonly number[]): number[] {
+  const order = pValues.map((_, index) => index).sort((a, b) => pValues[a]! - pValues[b]!);
+  const adjusted = new Array<number>(pValues.length);
   let highest = 0;
   order.forEach((index, rank) => {
-    highest = Math.max(highest, Math.min(1, (ps.length - rank) * ps[index]!));
+    highest = Math.max(highest, Math.min(1, (pValues.length - rank) * pValues[index]!));
     adjusted[index] = highest;
   });
   return adjusted;

@@ -8,7 +8,7 @@
 
 import { DatabaseSync } from "node:sqlite";
 import { GateError } from "./gate-error.ts";
-import { findStoredMetric, isSpeed, type RunSet } from "./run-set.ts";
+import { findStoredMetric, isSpeedMetric, type RunSet } from "./run-set.ts";
 
 /** The application id in the SQLite header: "ring" in ASCII. */
 const APPLICATION_ID = 0x72696e67;
@@ -61,17 +61,17 @@ export interface StoredMetric {
   readonly conditions: string;
   /** The store and benchmark, such as `hashlog readrandom`. */
   readonly subject: string;
-  /** Stored in the column `figure`. */
-  readonly figure: string;
+  /** Stored in the column `metricName`. */
+  readonly metricName: string;
   readonly runs: readonly number[];
 }
 
 /** Creates the file if necessary. Returns the number of new results (I1). */
 export function addToHistory(file: string, sets: readonly RunSet[]): number {
   return withDatabase(file, { readOnly: false }, (database) => {
-    return transaction(database, () => {
-      if (pragma(database, "schema_version") === 0) database.exec(TABLES);
-      check(file, database);
+    return runInTransaction(database, () => {
+      if (readPragma(database, "schema_version") === 0) database.exec(TABLES);
+      checkHistoryFile(file, database);
       database.exec(`CREATE TABLE IF NOT EXISTS ${OTHER_METRICS} ${METRIC_COLUMNS}`);
       return sets.filter((set) => insert(database, set)).length;
     });
@@ -81,21 +81,21 @@ export function addToHistory(file: string, sets: readonly RunSet[]): number {
 /** Returns all metrics, ordered by the start time of their result, then by their position in it. */
 export function readHistory(file: string): StoredMetric[] {
   return withDatabase(file, { readOnly: true }, (database) => {
-    check(file, database);
-    const hasOthers = pragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
-    const others = hasOthers ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
+    checkHistoryFile(file, database);
+    const hasOtherMetrics = readPragma(database, `table_list(${OTHER_METRICS})`) !== undefined;
+    const unionClause = hasOtherMetrics ? `UNION ALL SELECT * FROM ${OTHER_METRICS}` : "";
     const select = `
       SELECT started_at AS startedAt, commit_id AS "commit", machine, configuration, conditions,
         subject, figure AS metricName, runs
-      FROM (SELECT * FROM metrics ${others}) JOIN results ON results.id = result
+      FROM (SELECT * FROM metrics ${unionClause}) JOIN results ON results.id = result
       ORDER BY started_at, results.id, position`;
     const rows = database.prepare(select).all() as unknown as (Omit<StoredMetric, "runs"> & {
       readonly runs: string;
     })[];
-    const figures = [...new Set(rows.map(({ figure }) => figure))];
-    const known = new Set(figures.filter(findStoredMetric));
+    const metricNames = [...new Set(rows.map(({ metricName }) => metricName))];
+    const known = new Set(metricNames.filter(findStoredMetric));
     return rows
-      .filter(({ figure }) => known.has(figure))
+      .filter(({ metricName }) => known.has(metricName))
       .map((row) => ({ ...row, runs: JSON.parse(row.runs) as number[] }));
   });
 }
@@ -108,49 +108,55 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
       `INSERT OR IGNORE INTO results (started_at, commit_id, machine, configuration)
         VALUES (?, ?, ?, ?)`,
     )
-    .run(startedAt, commit, sortedJson(machine), sortedJson(configuration));
+    .run(startedAt, commit, toSortedJson(machine), toSortedJson(configuration));
   if (Number(changes) === 0) return false;
-  const [speed, others] = ["metrics", OTHER_METRICS].map((table) => {
+  const [insertSpeed, insertOther] = ["metrics", OTHER_METRICS].map((table) => {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
   });
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
-  for (const [position, { of, figure, conditions, values, failed }] of metrics.entries()) {
+  for (const [position, { of, metricName, conditions, values, failed }] of metrics.entries()) {
     // The extra condition separates these results from those of older versions, which include
     // failed operations in the throughput.
-    const more = failed === "left out" ? ["failed operations left out"] : [];
-    const texts = [JSON.stringify([...conditions, ...more]), JSON.stringify(values)];
-    (isSpeed(figure) ? speed : others)!.run(lastInsertRowid, position, of, figure, ...texts);
+    const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
+    const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
+    (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
+      lastInsertRowid,
+      position,
+      of,
+      metricName,
+      ...texts,
+    );
   }
   return true;
 }
 
 /** Throws GateError when the file is damaged or not a history (I2). */
-function check(file: string, database: DatabaseSync): void {
-  if (pragma(database, "application_id") !== APPLICATION_ID) throw foreign(file);
-  const version = pragma(database, "user_version");
+function checkHistoryFile(file: string, database: DatabaseSync): void {
+  if (readPragma(database, "application_id") !== APPLICATION_ID) throw createNotHistoryError(file);
+  const version = readPragma(database, "user_version");
   if (version !== FORMAT_VERSION) {
-    const what =
+    const problem =
       `${file} has format version ${version}, but this version of ` +
       `ringbench reads ${FORMAT_VERSION}`;
     throw new GateError(
       "GATE_HISTORY_FOREIGN",
-      `${what}; use the version of ringbench that wrote the file`,
+      `${problem}; use the version of ringbench that wrote the file`,
     );
   }
-  if (pragma(database, "quick_check") !== "ok") throw damaged(file);
+  if (readPragma(database, "quick_check") !== "ok") throw createDamagedError(file);
 }
 
-function pragma(database: DatabaseSync, name: string): unknown {
+function readPragma(database: DatabaseSync, name: string): unknown {
   return Object.values(database.prepare(`PRAGMA ${name}`).get() ?? {})[0];
 }
 
 /** Locks out other writers before the first read (I3). */
-function transaction<T>(database: DatabaseSync, work: () => T): T {
+function runInTransaction<T>(database: DatabaseSync, work: () => T): T {
   database.exec("BEGIN IMMEDIATE");
   try {
-    const done = work();
+    const result = work();
     database.exec("COMMIT");
-    return done;
+    return result;
   } catch (error) {
     if (database.isTransaction) database.exec("ROLLBACK");
     throw error;
@@ -174,31 +180,31 @@ function withDatabase<T>(
     if (errcode === undefined) throw error;
     // The low byte is the primary result code; the upper bytes only add detail.
     const code = errcode & 0xff;
-    if (code === SQLITE_NOT_A_DATABASE) throw foreign(file);
-    if (code === SQLITE_CORRUPT) throw damaged(file);
+    if (code === SQLITE_NOT_A_DATABASE) throw createNotHistoryError(file);
+    if (code === SQLITE_CORRUPT) throw createDamagedError(file);
     const isBusy = code === SQLITE_BUSY;
-    const cure = isBusy
+    const advice = isBusy
       ? "another process has locked the file, so try again"
       : "check the file's permissions and the disk";
-    throw new GateError("GATE_HISTORY_FAILED", `cannot use ${file}: ${message}; ${cure}`);
+    throw new GateError("GATE_HISTORY_FAILED", `cannot use ${file}: ${message}; ${advice}`);
   } finally {
     database?.close();
   }
 }
 
-function foreign(file: string): GateError {
-  const what = `${file} is not a ringbench history and was left unchanged`;
-  return new GateError("GATE_HISTORY_FOREIGN", `${what}; use a different file`);
+function createNotHistoryError(file: string): GateError {
+  const problem = `${file} is not a ringbench history and was left unchanged`;
+  return new GateError("GATE_HISTORY_FOREIGN", `${problem}; use a different file`);
 }
 
-function damaged(file: string): GateError {
-  const what = `${file} is damaged and was left unchanged`;
-  const cure = "restore it from a backup, or start a new file and add the results again";
-  return new GateError("GATE_HISTORY_FAILED", `${what}; ${cure}`);
+function createDamagedError(file: string): GateError {
+  const problem = `${file} is damaged and was left unchanged`;
+  const advice = "restore it from a backup, or start a new file and add the results again";
+  return new GateError("GATE_HISTORY_FAILED", `${problem}; ${advice}`);
 }
 
 /** Serialises a record with sorted keys, so that equal records produce equal strings. */
-function sortedJson(record: Readonly<Record<string, string>>): string {
+function toSortedJson(record: Readonly<Record<string, string>>): string {
   const entries = Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
   return JSON.stringify(Object.fromEntries(entries));
 }

@@ -3,11 +3,11 @@
 // A run set is read from a result or from a baseline file, which stores only this data.
 
 import {
-  comparisonSets,
-  conditionsOf,
+  buildComparisonSets,
+  computeSpread,
   type Group,
-  spread,
-  subjectsOf,
+  listReportSubjects,
+  listRowConditions,
 } from "../../../reports/analysis/groups.ts";
 import { isAllFailed, NOT_FOUND } from "../../../reports/analysis/latencies.ts";
 import {
@@ -28,11 +28,11 @@ import {
   SPEED_METRICS,
 } from "../../../reports/model/baseline.ts";
 import { ReportError } from "../../../reports/model/document.ts";
-import { resumeTimes } from "../../../reports/model/published.ts";
+import { listResumeTimes } from "../../../reports/model/published.ts";
 import type { Environment, Result, Row } from "../../../reports/model/result.ts";
 import { ABSENT } from "../../../reports/text/format.ts";
-import { quoted } from "../../../workloads/nearest.ts";
-import { COUNT_UNITS, explainSigns } from "../../system/quantity.ts";
+import { quoteInput } from "../../../workloads/nearest.ts";
+import { COUNT_UNITS, explainSeparators } from "../../system/quantity.ts";
 import { parseStatement } from "../claims/statement.ts";
 import { parseMetricValue } from "../claims/values.ts";
 
@@ -60,7 +60,7 @@ export interface MetricRuns {
   /** The subject of the measurement, meaning its store and benchmark: `hashlog readrandom`. */
   readonly of: string;
   /** The metric's name in `METRICS`, such as `p99`. */
-  readonly figure: string;
+  readonly metricName: string;
   readonly unit: MetricUnit;
   /** Conditions of the measurement, as text. */
   readonly conditions: readonly string[];
@@ -82,7 +82,7 @@ const SPEED_BY_LOOP = {
   open: ["p99", "p50", "opsPerSec", "mean", "p95", "p999", "max"],
 } as const;
 
-export function isSpeed(name: string): boolean {
+export function isSpeedMetric(name: string): boolean {
   return (SPEED_BY_LOOP.closed as readonly string[]).includes(name);
 }
 
@@ -108,11 +108,16 @@ export const FOUND_READS: Metric = {
 const FOUND_DIFFERENCE_MAX = 0.2;
 
 /** Explains why versions with these values of `FOUND_READS` are not comparable, if they are not. */
-export function describeOtherWork(before?: number, after?: number): string | undefined {
+export function describeWorkDifference(before?: number, after?: number): string | undefined {
   if (before === undefined || after === undefined) return undefined;
   if (Math.abs(after - before) <= FOUND_DIFFERENCE_MAX) return undefined;
-  const [was, is] = [before, after].map((share) => Math.round(100 * share));
-  return `not comparable: ${is} % of the reads found their record, compared with ${was} % before`;
+  const [beforePercent, afterPercent] = [before, after].map((fraction) =>
+    Math.round(100 * fraction),
+  );
+  return (
+    `not comparable: ${afterPercent} % of the reads found their record, compared with ` +
+    `${beforePercent} % before`
+  );
 }
 
 /**
@@ -124,14 +129,14 @@ export function findStoredMetric(name: string): Metric | undefined {
 }
 
 /** Returns the definition of a metric of a set. */
-export function getMetric({ figure }: Pick<MetricRuns, "figure">): Metric {
-  return findStoredMetric(figure)!;
+export function getMetric({ metricName }: Pick<MetricRuns, "metricName">): Metric {
+  return findStoredMetric(metricName)!;
 }
 
 /** Lists the speed metrics by importance, then the rest of `METRICS`, then `extraNames`. */
-function listMetrics(isOpenLoop: boolean, others: readonly string[]): Metric[] {
+function listMetrics(isOpenLoop: boolean, extraNames: readonly string[]): Metric[] {
   const speed = SPEED_BY_LOOP[isOpenLoop ? "open" : "closed"];
-  const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...others.toSorted()]);
+  const names = new Set([...speed, ...METRICS.map(({ name }) => name), ...extraNames.toSorted()]);
   return [...names].flatMap((name) => findStoredMetric(name) ?? []);
 }
 
@@ -150,7 +155,7 @@ export function isWorse({ better }: Metric, before: number, after: number): bool
   return better === "higher" ? after < before : after > before;
 }
 
-export function formatFigure(unit: MetricUnit, value: number | undefined): string {
+export function formatGateValue(unit: MetricUnit, value: number | undefined): string {
   return value === undefined ? ABSENT : formatMetric(unit, value);
 }
 
@@ -158,29 +163,29 @@ export function formatFigure(unit: MetricUnit, value: number | undefined): strin
  * Returns the median. For counts such as errors it returns the worst run, which a median would
  * hide.
  */
-export function summarizeRuns(runs: Pick<MetricRuns, "figure" | "values">): number | undefined {
-  return spread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
+export function summarizeRuns(runs: Pick<MetricRuns, "metricName" | "values">): number | undefined {
+  return computeSpread(runs.values)?.[getMetric(runs).count === undefined ? "median" : "max"];
 }
 
 /** Extracts all metrics of a result by store and benchmark, the most important first. */
-export function runSetOf(result: Result): RunSet {
+export function toRunSet(result: Result): RunSet {
   const { environment, title } = result;
   // The resume time is used so that a history does not treat a resumed result as a duplicate of the
   // interrupted one.
-  const startedAt = resumeTimes(result).at(-1) ?? result.startedAt;
-  const subjects = subjectsOf([result], [""]);
-  const sets = comparisonSets([result], subjects);
+  const startedAt = listResumeTimes(result).at(-1) ?? result.startedAt;
+  const subjects = listReportSubjects([result], [""]);
+  const sets = buildComparisonSets([result], subjects);
   const metrics = sets.flatMap((set) =>
     set.groups.flatMap((group) => {
       const name = `${group.subject.name} ${set.title}`;
       const stats = group.rows.flatMap((row) => Object.keys(row.stats));
-      const others = [FOUND_READS.name, ...stats.map((each) => `stats.${each}`)];
-      return readGroup(name, listMetrics(group.rows[0]!.loop.kind === "open", others), group);
+      const extraNames = [FOUND_READS.name, ...stats.map((statName) => `stats.${statName}`)];
+      return readGroup(name, listMetrics(group.rows[0]!.loop.kind === "open", extraNames), group);
     }),
   );
   const commit = environment.gitCommit === undefined ? {} : { commit: environment.gitCommit };
-  const machine = machineOf(environment);
-  const configuration = configurationOf(result);
+  const machine = describeMachine(environment);
+  const configuration = describeConfiguration(result);
   const gate = result.config.gate as readonly string[] | undefined;
   const leftOut = result.rows.flatMap((row) => {
     const problem = findExclusion(row, OPS_PER_SEC);
@@ -189,8 +194,8 @@ export function runSetOf(result: Result): RunSet {
     const run = problem.kind === "failed" ? "" : `run ${row.run}: `;
     return `${row.engine} ${row.benchmark}, ${run}${problem.reason}`;
   });
-  const facts = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
-  return { ...facts, leftOut, metrics };
+  const metadata = { title, startedAt, ...commit, machine, configuration, ...(gate && { gate }) };
+  return { ...metadata, leftOut, metrics };
 }
 
 /**
@@ -203,35 +208,40 @@ export function mergeRuns(sets: readonly RunSet[]): RunSet {
   const metrics = [...Map.groupBy(known, ({ name }) => name).values()].map((all): MetricRuns => {
     const values = all.flatMap((runs) => summarizeRuns(runs) ?? []);
     const { problem } = all.find((runs) => runs.problem !== undefined) ?? {};
-    const failed = failedIn(all.map(({ failed = "none" }) => failed));
+    const failed = combineFailureCounting(all.map(({ failed = "none" }) => failed));
     return { ...all[0]!, values, ...failed, ...(problem && { problem }) };
   });
   return { ...sets[0]!, leftOut: sets.flatMap(({ leftOut }) => leftOut), metrics };
 }
 
-function readGroup(of: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
+function readGroup(subject: string, metrics: readonly Metric[], group: Group): MetricRuns[] {
   const { rows } = group;
   // Saved baselines and histories include the cache size for every row, even where reports omit it.
-  const all = [...conditionsOf(rows[0]!, rows[0]!.cacheBytes), operationsText(group)];
+  const all = [...listRowConditions(rows[0]!, rows[0]!.cacheBytes), formatOperations(group)];
   const conditions = all.filter((text) => text !== "");
-  const timed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
-  const shared = { of, conditions, ...failedIn(timed.map(failedOf)) };
+  const rowsWithSpeed = rows.filter((row) => findExclusion(row, OPS_PER_SEC) === undefined);
+  const shared = {
+    of: subject,
+    conditions,
+    ...combineFailureCounting(rowsWithSpeed.map(getFailureCounting)),
+  };
   return metrics.flatMap((metric) => {
     // A benchmark that failed stays in the set, without values, so that it cannot pass unnoticed.
-    const isRequired = metric === OPS_PER_SEC || (isSpeed(metric.name) && rows.some(isAllFailed));
+    const isRequired =
+      metric === OPS_PER_SEC || (isSpeedMetric(metric.name) && rows.some(isAllFailed));
     if (!isRequired && rows.every((row) => metric.read(row) === undefined)) return [];
     const usable = rows.filter((row) => findExclusion(row, metric) === undefined);
     const values = usable.flatMap((row) => metric.read(row) ?? []).filter(Number.isFinite);
-    const [problem] = timed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
-    return { ...shared, ...nameRuns(of, metric), values, ...(problem && { problem }) };
+    const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
+    return { ...shared, ...nameRuns(subject, metric), values, ...(problem && { problem }) };
   });
 }
 
-function nameRuns(of: string, { name, unit }: Metric) {
-  return { name: `${of} ${name}`, of, figure: name, unit };
+function nameRuns(subject: string, { name, unit }: Metric) {
+  return { name: `${subject} ${name}`, of: subject, metricName: name, unit };
 }
 
-function failedOf({ errors, succeeded }: Row): FailedOperations {
+function getFailureCounting({ errors, succeeded }: Row): FailedOperations {
   if (errors === 0) return "none";
   return succeeded === undefined ? "counted" : "left out";
 }
@@ -239,8 +249,8 @@ function failedOf({ errors, succeeded }: Row): FailedOperations {
 /**
  * Combines how several runs count failed operations. The latest entry of `FAILED_OPERATIONS` wins.
  */
-function failedIn(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
-  const failed = FAILED_OPERATIONS.findLast((each) => all.includes(each)) ?? "none";
+function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
+  const failed = FAILED_OPERATIONS.findLast((counting) => all.includes(counting)) ?? "none";
   return failed === "none" ? {} : { failed };
 }
 
@@ -258,36 +268,36 @@ function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
  * Formats the requested number of operations. It is one of the conditions, because warm-up effects
  * weigh more in short runs.
  */
-function operationsText({ rows }: Group): string {
-  const asked = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
-  return asked.size === 1 ? `${[...asked][0]} operations` : "";
+function formatOperations({ rows }: Group): string {
+  const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));
+  return requested.size === 1 ? `${[...requested][0]} operations` : "";
 }
 
-function configurationOf({ config }: Result): Record<string, string> {
-  const told = [
-    ...CONFIGURATION.map((name) => [name, textOf(config[name])] as const),
-    ["workload properties", textOf(propertiesOf(config))] as const,
+function describeConfiguration({ config }: Result): Record<string, string> {
+  const entries = [
+    ...CONFIGURATION.map((name) => [name, stringifyValue(config[name])] as const),
+    ["workload properties", stringifyValue(getWorkloadProperties(config))] as const,
   ];
-  return Object.fromEntries(told.filter(([, text]) => !UNSET.has(text)));
+  return Object.fromEntries(entries.filter(([, text]) => !UNSET.has(text)));
 }
 
 /** Returns the properties of all workloads of an experiment, by 1-based workload number. */
-function propertiesOf(config: Result["config"]): Record<string, unknown> {
+function getWorkloadProperties(config: Result["config"]): Record<string, unknown> {
   const parts = [config, ...((config.parts as Result["config"][] | undefined) ?? [])];
   const workloads = parts.flatMap(({ workload }) => (workload as Result["config"][]) ?? []);
-  const given = workloads.map(({ properties }, place) => [place + 1, properties ?? {}] as const);
+  const given = workloads.map(({ properties }, index) => [index + 1, properties ?? {}] as const);
   return Object.fromEntries(given.filter(([, properties]) => Object.keys(properties!).length > 0));
 }
 
 /** The string forms of values that are unset or at their default. */
 const UNSET: ReadonlySet<string> = new Set(["", "none", "{}", "true"]);
 
-function textOf(value: unknown): string {
+function stringifyValue(value: unknown): string {
   if (value === undefined) return "";
   return typeof value === "string" ? value : JSON.stringify(value);
 }
 
-function machineOf(environment: Environment): Record<string, string> {
+function describeMachine(environment: Environment): Record<string, string> {
   const { cpuModel, cores, memoryBytes, platform, fileSystem, node } = environment;
   return {
     CPU: cpuModel,
@@ -314,24 +324,26 @@ export function isBaseline(value: unknown): boolean {
  * is small enough to commit. Fields may be added to the format; any other change requires a new
  * version. In each group, `figures` holds the speed metrics and `metrics` holds the rest.
  */
-export function baselineText({ metrics, ...facts }: RunSet): string {
+export function formatBaseline({ metrics, ...metadata }: RunSet): string {
   const groups = Object.entries(Object.groupBy(metrics, ({ of }) => of)).map(([of, group]) => {
     const [{ conditions, failed = "none" }] = group as [MetricRuns];
-    const list = (wantsSpeed: boolean) => {
-      const those = group!.filter(({ figure }) => isSpeed(figure) === wantsSpeed);
-      return Object.fromEntries(those.map((runs) => [runs.figure, roundValues(runs)]));
+    const list = (isSpeedGroup: boolean) => {
+      const selected = group!.filter(
+        ({ metricName }) => isSpeedMetric(metricName) === isSpeedGroup,
+      );
+      return Object.fromEntries(selected.map((runs) => [runs.metricName, roundValues(runs)]));
     };
     return { of, conditions, failed, figures: list(true), metrics: list(false) };
   });
-  const head = {
+  const header = {
     kind: BASELINE_KIND,
     baselineVersion: BASELINE_VERSION,
-    ...facts,
+    ...metadata,
     latencyUnit: "ns",
   };
   const lines = groups.map((group) => `    ${JSON.stringify(group)}`);
-  const opened = JSON.stringify(head, null, 2).slice(0, -2);
-  return `${opened},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
+  const headerText = JSON.stringify(header, null, 2).slice(0, -2);
+  return `${headerText},\n  "groups": [\n${lines.join(",\n")}\n  ]\n}\n`;
 }
 
 /**
@@ -345,7 +357,15 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     const field = issue!.path.join(".");
     throw new ReportError("REPORT_SCHEMA", `${file}: ${field}: ${issue!.message}`, field);
   }
-  const { kind: _, baselineVersion: __, latencyUnit, groups, commit, gate, ...facts } = parsed.data;
+  const {
+    kind: _,
+    baselineVersion: __,
+    latencyUnit,
+    groups,
+    commit,
+    gate,
+    ...metadata
+  } = parsed.data;
   if (latencyUnit !== "ns") {
     const message =
       `${file}: latencies must be in ns, got ` + `${latencyUnit}; create the baseline again`;
@@ -359,11 +379,11 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
-      return [{ ...nameRuns(of, metric), conditions, values, ...failedIn([failed]) }];
+      return [{ ...nameRuns(of, metric), conditions, values, ...combineFailureCounting([failed]) }];
     });
   });
   return {
-    ...facts,
+    ...metadata,
     ...(commit === undefined ? {} : { commit }),
     ...(gate === undefined ? {} : { gate }),
     metrics,
@@ -376,11 +396,11 @@ function roundValues({ unit, values }: MetricRuns): readonly number[] {
   return values.map((value) => Number(value.toPrecision(DIGITS)));
 }
 
-export interface Wanted {
+export interface MetricRequest {
   /** The original text. */
   readonly text: string;
   /** The metric name and parts of the store and benchmark names, in any order. Each is optional. */
-  readonly words: readonly string[];
+  readonly tokens: readonly string[];
   readonly limit?: Limit;
   /** The smallest change that matters, as a fraction above 0. */
   readonly minChange?: number;
@@ -399,18 +419,18 @@ export interface Limit {
 }
 
 /** Finds the token that names a metric. Speed metrics take precedence, and the last match wins. */
-export function findMetricWord(
-  words: readonly string[],
+export function findMetricToken(
+  tokens: readonly string[],
 ): { readonly index: number; readonly metric: Metric } | undefined {
-  const named = words.flatMap((word, index) => {
-    const metric = findMetric(word);
+  const named = tokens.flatMap((token, index) => {
+    const metric = findMetric(token);
     return metric === undefined ? [] : { index, metric };
   });
-  return named.findLast(({ index }) => isSpeed(words[index]!)) ?? named.at(-1);
+  return named.findLast(({ index }) => isSpeedMetric(tokens[index]!)) ?? named.at(-1);
 }
 
 /** Matches the tail of a number that was split at its comma as if it were a list: `000`, `5 ms`. */
-const REST = /^\d+\s*[a-zµμ]{0,2}$/i;
+const NUMBER_TAIL = /^\d+\s*[a-zµμ]{0,2}$/i;
 /** Matches `NAME = 0`. A token such as `level=0` may also be part of a benchmark name. */
 const EQUALS_ZERO = /^(.*?([^\s<>=]+))\s*=\s*0\s*%?$/;
 
@@ -418,52 +438,52 @@ const EQUALS_ZERO = /^(.*?([^\s<>=]+))\s*=\s*0\s*%?$/;
  * Parses a metric to gate: `p99`, `readrandom p99`, with an absolute limit `p99 < 5 ms`, with its
  * own allowed change `p99 within 10 %`, or both. Returns undefined for any other text.
  */
-export function parseWanted(text: string): Wanted | undefined {
-  const wanted = parseOrExplain(text);
-  return typeof wanted === "string" ? undefined : wanted;
+export function parseMetricRequest(text: string): MetricRequest | undefined {
+  const request = parseOrExplain(text);
+  return typeof request === "string" ? undefined : request;
 }
 
-/** Explains why `parseWanted` rejects a text. */
-export function explainMetric(text: string): string {
+/** Explains why `parseMetricRequest` rejects a text. */
+export function explainInvalidMetric(text: string): string {
   return String(parseOrExplain(text));
 }
 
-function parseOrExplain(given: string): Wanted | string {
+function parseOrExplain(given: string): MetricRequest | string {
   const text = given.trim();
-  const refuse = (why = "") => {
+  const reject = (why = "") => {
     const examples = "p99, readrandom p50, p99 < 5 ms, opsPerSec > 50k, memory within 10 %";
-    return `invalid metric ${quoted(given)}${why && `: ${why}`}; examples: ${examples}`;
+    return `invalid metric ${quoteInput(given)}${why && `: ${why}`}; examples: ${examples}`;
   };
-  if (REST.test(text)) return refuse("commas separate metrics, so write 10,000 as 10000");
+  if (NUMBER_TAIL.test(text)) return reject("commas separate metrics, so write 10,000 as 10000");
   const [, zero, last = ""] = EQUALS_ZERO.exec(text) ?? [];
   const isZero = findMetric(last)?.count !== undefined;
   if (!isZero && /\s=|=\s/.test(text.replace(/[<>]=/g, "<"))) {
-    return refuse("= is allowed only in errors = 0, lostWrites = 0 and staleReads = 0");
+    return reject("= is allowed only in errors = 0, lostWrites = 0 and staleReads = 0");
   }
   const statement = parseStatement(isZero ? `${zero} <= 0` : text);
-  if (statement === undefined) return refuse();
-  const { subject, limit: asked, within, ...others } = statement;
+  if (statement === undefined) return reject();
+  const { subject, limit: givenLimit, within, ...otherClauses } = statement;
   // Trends and references to other runs are valid only in claims; a gate compares two results.
-  if (Object.keys(others).length > 0 || within?.of !== undefined) return refuse();
-  const minChange = within && percentOf(within.tolerance);
-  if ((minChange !== undefined && !(minChange > 0)) || subject.includes("%")) return refuse();
+  if (Object.keys(otherClauses).length > 0 || within?.of !== undefined) return reject();
+  const minChange = within && parsePercentage(within.tolerance);
+  if ((minChange !== undefined && !(minChange > 0)) || subject.includes("%")) return reject();
   // Accepts the common spelling p99.9 for p999.
-  const words = subject.split(/\s+/).map((word) => word.replace(/^p(\d\d)\.(\d+)$/, "p$1$2"));
-  const wanted = { text, words, ...(minChange !== undefined && { minChange }) };
-  if (asked === undefined) return wanted;
-  const named = findMetricWord(words);
-  const speed = findMetric(asked.sign === "<" ? "p99" : "opsPerSec")!;
-  const limit = parseLimit(asked, named?.metric ?? speed);
-  if (typeof limit !== "string") return { ...wanted, limit };
+  const tokens = subject.split(/\s+/).map((token) => token.replace(/^p(\d\d)\.(\d+)$/, "p$1$2"));
+  const request = { text, tokens, ...(minChange !== undefined && { minChange }) };
+  if (givenLimit === undefined) return request;
+  const named = findMetricToken(tokens);
+  const speed = findMetric(givenLimit.sign === "<" ? "p99" : "opsPerSec")!;
+  const limit = parseLimit(givenLimit, named?.metric ?? speed);
+  if (typeof limit !== "string") return { ...request, limit };
   // An alias such as `memory` may be the name of a store, with a limit on its speed.
-  const isAlias = named !== undefined && words[named.index] !== named.metric.name;
-  const onSpeed = isAlias ? parseLimit(asked, speed) : limit;
-  if (typeof onSpeed !== "string") return { ...wanted, limit: onSpeed, hasNoMetric: true };
-  return explainSigns(asked.bound, COUNT_UNITS, false) ?? refuse(limit);
+  const isAlias = named !== undefined && tokens[named.index] !== named.metric.name;
+  const speedLimit = isAlias ? parseLimit(givenLimit, speed) : limit;
+  if (typeof speedLimit !== "string") return { ...request, limit: speedLimit, hasNoMetric: true };
+  return explainSeparators(givenLimit.bound, COUNT_UNITS, false) ?? reject(limit);
 }
 
 /** Parses a percentage into a fraction. Returns NaN if the text is not a percentage. */
-function percentOf(text: string): number {
+function parsePercentage(text: string): number {
   const [, number = "NaN"] = /^([\d.]+)\s*%$/.exec(text) ?? [];
   return Number(number) / 100;
 }

@@ -5,12 +5,12 @@ import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metr
 import { GateError } from "./gate-error.ts";
 import {
   FOUND_READS,
-  findMetricWord,
-  isSpeed,
+  findMetricToken,
+  isSpeedMetric,
   type Limit,
+  type MetricRequest,
   type MetricRuns,
   type RunSet,
-  type Wanted,
 } from "./run-set.ts";
 
 export interface MetricPair {
@@ -25,9 +25,9 @@ export interface MetricPair {
    * Whether the metric was also requested without `within`, so that the general `minChange` applies
    * too.
    */
-  readonly isAlsoPlain?: true;
+  readonly usesGeneralMinChange?: true;
   /** Whether the user requested the metric by name. */
-  readonly isWanted?: true;
+  readonly isRequested?: true;
   /** Whether head is compared only with the limit, not with base. */
   readonly isLimitOnly?: true;
   /** Whether the store or benchmark is missing from base, which therefore has no runs. */
@@ -45,11 +45,11 @@ export interface MetricPair {
  * The maximum number of default metrics. Each additional metric makes changes in the other metrics
  * harder to detect.
  */
-const GATED_MAX = 5;
+const MAX_DEFAULT_METRICS = 5;
 /** The maximum number of default metrics per store and benchmark. */
-const FIGURES_MAX = 3;
+const MAX_METRICS_PER_SUBJECT = 3;
 
-interface Choice {
+interface MetricSelection {
   readonly pairs: readonly MetricPair[];
   /** Notes on what is not gated and on how ambiguous names were interpreted, one per line. */
   readonly notes: readonly string[];
@@ -65,22 +65,26 @@ interface Choice {
  *        benchmarks), plus the settled rate of each benchmark that writes
  * @param allowNew whether stores and benchmarks that exist only in head are gated too
  */
-export function choose(
+export function selectGateMetrics(
   base: RunSet,
   head: RunSet,
-  wanted?: readonly Wanted[],
+  wanted?: readonly MetricRequest[],
   allowNew = false,
-): Choice {
-  const [before, after] = [listSubjects(base), listSubjects(head)];
-  const both = before.filter((of) => after.includes(of));
-  const fresh = allowNew ? after.filter((of) => !before.includes(of)) : [];
-  const common = [...both, ...fresh];
+): MetricSelection {
+  const [baseSubjects, headSubjects] = [listSubjects(base), listSubjects(head)];
+  const sharedSubjects = baseSubjects.filter((subject) => headSubjects.includes(subject));
+  const newSubjects = allowNew
+    ? headSubjects.filter((subject) => !baseSubjects.includes(subject))
+    : [];
+  const eligible = [...sharedSubjects, ...newSubjects];
   const { pairs, notes } =
     wanted === undefined
-      ? chooseDefaults(base, head, both, fresh)
-      : chooseWanted(base, head, common, wanted);
-  const ungated = common.filter((of) => !pairs.some((pair) => pair.base.of === of));
-  const unpaired = [...before, ...after].filter((of) => !common.includes(of));
+      ? selectDefaults(base, head, sharedSubjects, newSubjects)
+      : selectRequested(base, head, eligible, wanted);
+  const ungated = eligible.filter((subject) => !pairs.some((pair) => pair.base.of === subject));
+  const unpaired = [...baseSubjects, ...headSubjects].filter(
+    (subject) => !eligible.includes(subject),
+  );
   return {
     pairs,
     notes: [
@@ -94,21 +98,28 @@ export function choose(
 }
 
 function listSubjects({ metrics }: RunSet): string[] {
-  return [...new Set(metrics.map(({ of }) => of))];
+  return [...new Set(metrics.map(({ of: subject }) => subject))];
 }
 
-function findRuns({ metrics }: RunSet, of: string, figure: string): MetricRuns | undefined {
-  return metrics.find((runs) => runs.of === of && runs.figure === figure);
+function findRuns(
+  { metrics }: RunSet,
+  subject: string,
+  metricName: string,
+): MetricRuns | undefined {
+  return metrics.find((runs) => runs.of === subject && runs.metricName === metricName);
 }
 
 /** Returns undefined unless both sides have the metric. */
 export function findPair(
   baseSet: RunSet,
   headSet: RunSet,
-  of: string,
-  figure: string,
+  subject: string,
+  metricName: string,
 ): MetricPair | undefined {
-  const [base, head] = [findRuns(baseSet, of, figure), findRuns(headSet, of, figure)];
+  const [base, head] = [
+    findRuns(baseSet, subject, metricName),
+    findRuns(headSet, subject, metricName),
+  ];
   return base && head && { name: base.name, base, head };
 }
 
@@ -116,49 +127,61 @@ export function findPair(
  * Pairs all metrics of a store and benchmark. If a metric is missing on one side, that side gets an
  * entry with no runs.
  */
-function pairMetrics(base: RunSet, head: RunSet, of: string): MetricPair[] {
-  const isNew = !base.metrics.some((runs) => runs.of === of);
-  const all = [...base.metrics, ...head.metrics].filter((runs) => runs.of === of);
+function pairMetrics(base: RunSet, head: RunSet, subject: string): MetricPair[] {
+  const isNew = !base.metrics.some((runs) => runs.of === subject);
+  const all = [...base.metrics, ...head.metrics].filter((runs) => runs.of === subject);
   return [...Map.groupBy(all, ({ name }) => name).values()].map(([runs]) => {
-    const { name, figure } = runs!;
-    const take = (set: RunSet) => findRuns(set, of, figure) ?? { ...runs!, values: [] };
-    return { name, base: take(base), head: take(head), ...(isNew && { isNew }) };
+    const { name, metricName } = runs!;
+    const getRuns = (set: RunSet) => findRuns(set, subject, metricName) ?? { ...runs!, values: [] };
+    return { name, base: getRuns(base), head: getRuns(head), ...(isNew && { isNew }) };
   });
 }
 
-function chooseDefaults(
+function selectDefaults(
   base: RunSet,
   head: RunSet,
-  both: readonly string[],
-  fresh: readonly string[],
-): Choice {
-  const listSpeed = (of: string) => {
-    return pairMetrics(base, head, of).filter(({ isNew, base: { figure } }) => {
-      return isSpeed(figure) && (isNew || findPair(base, head, of, figure) !== undefined);
+  sharedSubjects: readonly string[],
+  newSubjects: readonly string[],
+): MetricSelection {
+  const listSpeed = (subject: string) => {
+    return pairMetrics(base, head, subject).filter(({ isNew, base: { metricName } }) => {
+      return (
+        isSpeedMetric(metricName) &&
+        (isNew || findPair(base, head, subject, metricName) !== undefined)
+      );
     });
   };
-  const pairs = [both, fresh].flatMap((subjects) => takeFirst(subjects.map(listSpeed)));
+  const pairs = [sharedSubjects, newSubjects].flatMap((subjects) =>
+    takeFirst(subjects.map(listSpeed)),
+  );
   const notes: string[] = [];
   const settled = SETTLED_OPS_PER_SEC.name;
-  for (const of of both.filter((each) => pairs.some((pair) => pair.base.of === each))) {
+  for (const subject of sharedSubjects.filter((candidate) =>
+    pairs.some((pair) => pair.base.of === candidate),
+  )) {
     // Without writes, the settled rate (which includes compactions) equals the plain rate.
-    const writes = [base, head].some((set) => {
-      const [own, rate] = [findRuns(set, of, settled), findRuns(set, of, OPS_PER_SEC.name)];
-      return own !== undefined && !isDeepStrictEqual(own.values, rate?.values);
+    const hasWrites = [base, head].some((set) => {
+      const [settledRuns, rate] = [
+        findRuns(set, subject, settled),
+        findRuns(set, subject, OPS_PER_SEC.name),
+      ];
+      return settledRuns !== undefined && !isDeepStrictEqual(settledRuns.values, rate?.values);
     });
-    if (!writes) continue;
-    const gap = describeGap("base", base, of, settled) ?? describeGap("head", head, of, settled);
-    if (gap === undefined) pairs.push({ ...findPair(base, head, of, settled)!, isAdded: true });
-    else notes.push(`postponed compactions would go unnoticed in ${of}: ${gap}`);
+    if (!hasWrites) continue;
+    const gap =
+      describeGap("base", base, subject, settled) ?? describeGap("head", head, subject, settled);
+    if (gap === undefined)
+      pairs.push({ ...findPair(base, head, subject, settled)!, isAdded: true });
+    else notes.push(`postponed compactions would go unnoticed in ${subject}: ${gap}`);
   }
   return { pairs, notes };
 }
 
 function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
-  const pairs = groups.flatMap((group) => group[0] ?? []).slice(0, GATED_MAX);
-  for (let figure = 1; figure < FIGURES_MAX; figure++) {
-    const next = groups.flatMap((group) => group[figure] ?? []);
-    if (pairs.length + next.length > GATED_MAX) break;
+  const pairs = groups.flatMap((group) => group[0] ?? []).slice(0, MAX_DEFAULT_METRICS);
+  for (let rank = 1; rank < MAX_METRICS_PER_SUBJECT; rank++) {
+    const next = groups.flatMap((group) => group[rank] ?? []);
+    if (pairs.length + next.length > MAX_DEFAULT_METRICS) break;
     pairs.push(...next);
   }
   return pairs;
@@ -168,37 +191,48 @@ function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
  * Describes the runs that are missing a metric. Returns undefined if every run with a usable speed
  * has it.
  */
-function describeGap(side: string, set: RunSet, of: string, figure: string): string | undefined {
-  const runs = findRuns(set, of, figure);
+function describeGap(
+  side: string,
+  set: RunSet,
+  subject: string,
+  metricName: string,
+): string | undefined {
+  const runs = findRuns(set, subject, metricName);
   if (runs === undefined) {
-    return `${side} has no ${figure}; if it was measured with an earlier release, measure it again`;
+    return (
+      `${side} has no ${metricName}; if it was measured with an ` +
+      "earlier release, measure it again"
+    );
   }
-  if (isSpeed(figure)) return undefined;
-  const total = findRuns(set, of, OPS_PER_SEC.name)?.values.length ?? 0;
+  if (isSpeedMetric(metricName)) return undefined;
+  const total = findRuns(set, subject, OPS_PER_SEC.name)?.values.length ?? 0;
   if (runs.values.length >= total) return undefined;
-  const which = `${total - runs.values.length} of ${total} runs of ${side}`;
-  return `no usable ${figure} in ${which}${runs.problem === undefined ? "" : `: ${runs.problem}`}`;
+  const affectedRuns = `${total - runs.values.length} of ${total} runs of ${side}`;
+  return (
+    `no usable ${metricName} in ` +
+    `${affectedRuns}${runs.problem === undefined ? "" : `: ${runs.problem}`}`
+  );
 }
 
-function chooseWanted(
+function selectRequested(
   base: RunSet,
   head: RunSet,
   subjects: readonly string[],
-  wanted: readonly Wanted[],
-): Choice {
-  const all = subjects.flatMap((of) => pairMetrics(base, head, of));
-  const selectors = wanted.map((each) => resolveWanted(each, subjects));
+  wanted: readonly MetricRequest[],
+): MetricSelection {
+  const all = subjects.flatMap((subject) => pairMetrics(base, head, subject));
+  const selectors = wanted.map((request) => resolveMetricRequest(request, subjects));
   const unknown = selectors.find(({ matches }) => !all.some((pair) => matches(pair.head)));
   if (unknown !== undefined) throw new GateError("GATE_METRIC", describeUnknown(unknown, head));
   const pairs = all.flatMap((pair) => {
-    const said = selectors.filter(({ matches }) => matches(pair.head));
-    if (said.length === 0) return [];
-    const merged = mergeRequests(pair, said);
-    const { of, figure } = pair.head;
+    const requests = selectors.filter(({ matches }) => matches(pair.head));
+    if (requests.length === 0) return [];
+    const merged = mergeRequests(pair, requests);
+    const { of: subject, metricName } = pair.head;
     const needsBase = !(merged.isNew || merged.isLimitOnly);
     const gap =
-      describeGap("head", head, of, figure) ??
-      (needsBase ? describeGap("base", base, of, figure) : undefined);
+      describeGap("head", head, subject, metricName) ??
+      (needsBase ? describeGap("base", base, subject, metricName) : undefined);
     return { ...merged, ...(gap && { gap }) };
   });
   return { pairs, notes: selectors.flatMap(({ note }) => note ?? []) };
@@ -207,36 +241,42 @@ function chooseWanted(
 /**
  * Merges several requests for one metric. All must hold, so the strictest limit and change apply.
  */
-function mergeRequests(pair: MetricPair, said: readonly Wanted[]): MetricPair {
+function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): MetricPair {
   const rank = ({ side, value }: Limit) => (side === "below" ? value : -value);
-  const limits = said.flatMap((each) => each.limit ?? []).toSorted((a, b) => rank(a) - rank(b));
-  const [minChange] = said.flatMap((each) => each.minChange ?? []).toSorted((a, b) => a - b);
-  const isLimitOnly = said.every((each) => each.limit && each.minChange === undefined);
-  const isAlsoPlain = said.some((each) => (each.limit ?? each.minChange) === undefined);
+  const limits = requests
+    .flatMap((request) => request.limit ?? [])
+    .toSorted((a, b) => rank(a) - rank(b));
+  const [minChange] = requests
+    .flatMap((request) => request.minChange ?? [])
+    .toSorted((a, b) => a - b);
+  const isLimitOnly = requests.every((request) => request.limit && request.minChange === undefined);
+  const usesGeneralMinChange = requests.some(
+    (request) => (request.limit ?? request.minChange) === undefined,
+  );
   return {
     ...pair,
     limits,
-    isWanted: true,
-    ...(isAlsoPlain && minChange !== undefined && { isAlsoPlain }),
+    isRequested: true,
+    ...(usesGeneralMinChange && minChange !== undefined && { usesGeneralMinChange }),
     ...(minChange === undefined ? {} : { minChange }),
     ...(isLimitOnly ? { isLimitOnly } : {}),
   };
 }
 
-function describeUnknown({ text }: Wanted, set: RunSet): string {
+function describeUnknown({ text }: MetricRequest, set: RunSet): string {
   const [reason = "the result has no runs"] = set.leftOut;
   if (set.metrics.length === 0) return `no usable run for "${text}": ${reason}`;
-  const metrics = listNames(set.metrics.map(({ figure }) => figure));
+  const metrics = formatMetricNames(set.metrics.map(({ metricName }) => metricName));
   return `no metric matches "${text}"; available: ${metrics} for ${listSubjects(set).join(", ")}`;
 }
 
 /** Lists, for a message, the stored metrics that users can name. */
-export function listNames(figures: readonly string[]): string {
-  return [...new Set(figures)].filter((name) => name !== FOUND_READS.name).join(", ");
+export function formatMetricNames(metricNames: readonly string[]): string {
+  return [...new Set(metricNames)].filter((name) => name !== FOUND_READS.name).join(", ");
 }
 
-interface Selector extends Wanted {
-  matches(runs: Pick<MetricRuns, "of" | "figure">): boolean;
+interface Selector extends MetricRequest {
+  matches(runs: Pick<MetricRuns, "of" | "metricName">): boolean;
   /** Explains how a token was interpreted if it names both a metric and a store or benchmark. */
   readonly note: string | undefined;
 }
@@ -248,32 +288,32 @@ interface Selector extends Wanted {
  *
  * @param subjects the names of all stores and benchmarks, such as `lsm readrandom`
  */
-export function resolveWanted(wanted: Wanted, subjects: readonly string[]): Selector {
-  const { text, words, limit, minChange, hasNoMetric } = wanted;
-  const named = findMetricWord(words);
-  const word = named && words[named.index]!;
+export function resolveMetricRequest(wanted: MetricRequest, subjects: readonly string[]): Selector {
+  const { text, tokens, limit, minChange, hasNoMetric } = wanted;
+  const named = findMetricToken(tokens);
+  const token = named && tokens[named.index]!;
   const isAmbiguous =
-    word !== undefined &&
-    !isSpeed(word) &&
-    words.indexOf(word) === named?.index &&
-    subjects.some((of) => of.split(" ").includes(word));
-  const isTested = limit !== undefined || (minChange !== undefined && words.at(-1) === word);
+    token !== undefined &&
+    !isSpeedMetric(token) &&
+    tokens.indexOf(token) === named?.index &&
+    subjects.some((subject) => subject.split(" ").includes(token));
+  const isTested = limit !== undefined || (minChange !== undefined && tokens.at(-1) === token);
   const metric = hasNoMetric || (isAmbiguous && !isTested) ? undefined : named?.metric;
-  const names = metric === undefined ? words : words.toSpliced(named!.index, 1);
-  const isSelected = (figure: string) => {
-    if (metric !== undefined) return figure === metric.name;
-    const side = figure === OPS_PER_SEC.name ? "above" : "below";
-    return isSpeed(figure) && (limit?.side ?? side) === side;
+  const names = metric === undefined ? tokens : tokens.toSpliced(named!.index, 1);
+  const isSelected = (metricName: string) => {
+    if (metric !== undefined) return metricName === metric.name;
+    const side = metricName === OPS_PER_SEC.name ? "above" : "below";
+    return isSpeedMetric(metricName) && (limit?.side ?? side) === side;
   };
-  const reading =
+  const interpretation =
     metric === undefined
       ? `a store or a benchmark; for the metric, write ${named?.metric.name}`
-      : `the metric ${metric.name}; for the store or benchmark, add a metric: ${word} p99`;
+      : `the metric ${metric.name}; for the store or benchmark, add a metric: ${token} p99`;
   return {
     ...wanted,
-    matches: ({ of, figure }) => {
-      return isSelected(figure) && names.every((name) => of.split(" ").includes(name));
+    matches: ({ of: subject, metricName }) => {
+      return isSelected(metricName) && names.every((name) => subject.split(" ").includes(name));
     },
-    note: isAmbiguous ? `in "${text}", ${word} was read as ${reading}` : undefined,
+    note: isAmbiguous ? `in "${text}", ${token} was read as ${interpretation}` : undefined,
   };
 }

@@ -10,29 +10,29 @@ import {
   OPS_PER_SEC,
   SETTLED_OPS_PER_SEC,
 } from "../../../reports/analysis/metrics.ts";
-import type { FigureTrend } from "../../../reports/index.ts";
+import type { MetricTrend } from "../../../reports/index.ts";
 import type { TrendDocument, TrendVerdict } from "../../../reports/model/gate.ts";
 import { formatCount, formatInstant } from "../../../reports/text/format.ts";
-import { oneLine } from "../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../reports/text/plain-text.ts";
 import {
   analyzeSeries,
   type ChangePoint,
   type ChangePointSettings,
-  likelyPlaces,
+  estimateChangeRange,
 } from "../../measure/change-points.ts";
 import { GateError } from "./gate-error.ts";
 import type { StoredMetric } from "./run-history.ts";
 import {
-  describeOtherWork,
+  describeWorkDifference,
   FOUND_READS,
-  formatFigure,
+  formatGateValue,
   getMetric,
-  isSpeed,
+  isSpeedMetric,
   isWorse,
+  type MetricRequest,
   summarizeRuns,
-  type Wanted,
 } from "./run-set.ts";
-import { listNames, resolveWanted } from "./selection.ts";
+import { formatMetricNames, resolveMetricRequest } from "./selection.ts";
 
 /** With fewer results, a change of 20 % is not detectable at a noise of 5 %. */
 const RESULTS_MIN = 10;
@@ -82,7 +82,7 @@ interface TrendOptions {
    * The requested metrics. If undefined, the first metric of each store and benchmark is used, plus
    * the settled rate of benchmarks that write.
    */
-  readonly wanted?: readonly Wanted[];
+  readonly wanted?: readonly MetricRequest[];
 }
 
 /** The results of one store and benchmark under constant conditions, by metric. */
@@ -93,31 +93,35 @@ type Series = ReadonlyMap<string, readonly StoredMetric[]>;
  *
  * @throws GateError GATE_METRIC when no result has a requested metric
  */
-export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
+export function findTrends(metrics: readonly StoredMetric[], options: TrendOptions): Trend[] {
   const newest = metrics.at(-1);
   if (newest === undefined) return [];
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];
-  const selectors = options.wanted?.map((each) => resolveWanted(each, subjects));
+  const selectors = options.wanted?.map((request) => resolveMetricRequest(request, subjects));
   const unknown = selectors?.find(({ matches }) => {
-    return !metrics.some(({ subject, figure }) => matches({ of: subject, figure }));
+    return !metrics.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
   if (unknown !== undefined) {
-    const has = `${listNames(metrics.map(({ figure }) => figure))} for ${subjects.join(", ")}`;
-    const message = `no metric in the history matches "${unknown.text}"; available: ${has}`;
+    const available =
+      `${formatMetricNames(metrics.map(({ metricName }) => metricName))} for ` +
+      `${subjects.join(", ")}`;
+    const message = `no metric in the history matches "${unknown.text}"; available: ${available}`;
     throw new GateError("GATE_METRIC", message);
   }
-  const like = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
+  const bySetup = Map.groupBy(metrics, ({ subject, conditions, machine, configuration }) => {
     return JSON.stringify([subject, conditions, machine, configuration]);
   });
-  const trends = [...like.values()].flatMap((all) => {
-    const series = Map.groupBy(all, ({ figure }) => figure);
-    const analyze = (figure: string) => analyzeMetric(series, figure, newest, options);
+  const trends = [...bySetup.values()].flatMap((all) => {
+    const series = Map.groupBy(all, ({ metricName }) => metricName);
+    const analyze = (metricName: string) => analyzeMetric(series, metricName, newest, options);
     if (selectors === undefined) return listDefaults(series).map(analyze);
-    return [...series.keys()].flatMap((figure) => {
-      const said = selectors.filter(({ matches }) => matches({ of: all[0]!.subject, figure }));
-      if (said.length === 0) return [];
-      const trend = analyze(figure);
-      return { ...trend, notes: [...trend.notes, ...said.flatMap(({ note }) => note ?? [])] };
+    return [...series.keys()].flatMap((metricName) => {
+      const requests = selectors.filter(({ matches }) =>
+        matches({ of: all[0]!.subject, metricName }),
+      );
+      if (requests.length === 0) return [];
+      const trend = analyze(metricName);
+      return { ...trend, notes: [...trend.notes, ...requests.flatMap(({ note }) => note ?? [])] };
     });
   });
   return trends.sort((a, b) => Number(b.isCurrent) - Number(a.isCurrent));
@@ -126,7 +130,7 @@ export function trendsOf(metrics: readonly StoredMetric[], options: TrendOptions
 /**
  * Returns the worst verdict of the newest commit's metrics. Series that are too short are ignored.
  */
-export function overallOf(trends: readonly Trend[]): TrendVerdict {
+export function getOverallTrendVerdict(trends: readonly Trend[]): TrendVerdict {
   const verdicts = trends.filter(({ isCurrent }) => isCurrent).map(({ verdict }) => verdict);
   if (verdicts.includes("regressed")) return "regressed";
   if (trends.some(({ isBlocking }) => isBlocking)) return "insufficient";
@@ -136,11 +140,13 @@ export function overallOf(trends: readonly Trend[]): TrendVerdict {
 
 /** Lists the default metrics of a series. Results store their most important metric first. */
 function listDefaults(series: Series): string[] {
-  const first = [...series.keys()].filter(isSpeed).slice(0, 1);
+  const first = [...series.keys()].filter(isSpeedMetric).slice(0, 1);
   const rates = new Set(series.get(OPS_PER_SEC.name)?.map(({ runs }) => runs.join()));
   // Without writes, the settled rate (which includes compactions) equals the plain rate.
-  const writes = series.get(SETTLED_OPS_PER_SEC.name)?.some(({ runs }) => !rates.has(runs.join()));
-  return writes ? [...first, SETTLED_OPS_PER_SEC.name] : first;
+  const hasWrites = series
+    .get(SETTLED_OPS_PER_SEC.name)
+    ?.some(({ runs }) => !rates.has(runs.join()));
+  return hasWrites ? [...first, SETTLED_OPS_PER_SEC.name] : first;
 }
 
 /**
@@ -148,35 +154,38 @@ function listDefaults(series: Series): string[] {
  */
 function analyzeMetric(
   series: Series,
-  figure: string,
+  metricName: string,
   newest: StoredMetric,
   options: TrendOptions,
 ): Trend {
   const find = (name: string) => {
     const metrics = series.get(name);
     const isCurrent = metrics?.some((metric) => isSameCommit(metric, newest)) ?? false;
-    return metrics && trendOf(metrics, isCurrent, options);
+    return metrics && computeTrend(metrics, isCurrent, options);
   };
-  const trend = find(figure)!;
+  const trend = find(metricName)!;
   const rates = series.get(OPS_PER_SEC.name) ?? [];
   if (!rates.some((metric) => isSameCommit(metric, newest))) return trend;
-  const lacking = rates.length - trend.points.length;
-  if (lacking > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
+  const missingCount = rates.length - trend.points.length;
+  if (missingCount > 0 && (!trend.isCurrent || trend.verdict === "insufficient")) {
     const notes = [
-      `no verdict, because the metric is missing from ${lacking} of ${rates.length} results`,
+      `no verdict, because the metric is missing from ${missingCount} of ${rates.length} results`,
     ];
     return { ...trend, notes, ...(options.wanted && { isBlocking: true }) };
   }
-  const { kind } = getMetric({ figure });
+  const { kind } = getMetric({ metricName });
   if (trend.verdict !== "improved" || kind === "outcome") return trend;
-  const findShare = ({ startedAt }: TrendPoint) => {
-    const reads = series.get(FOUND_READS.name)?.find((each) => each.startedAt === startedAt);
+  const getFoundFraction = ({ startedAt }: TrendPoint) => {
+    const reads = series.get(FOUND_READS.name)?.find((stored) => stored.startedAt === startedAt);
     return reads && summarizeRuns({ ...reads, values: reads.runs });
   };
   const before = trend.changes.at(-1)!.after;
-  const otherWork = describeOtherWork(findShare(before), findShare(trend.points.at(-1)!));
-  if (otherWork !== undefined) {
-    return { ...trend, verdict: "insufficient", notes: [otherWork], isBlocking: true };
+  const workDifference = describeWorkDifference(
+    getFoundFraction(before),
+    getFoundFraction(trend.points.at(-1)!),
+  );
+  if (workDifference !== undefined) {
+    return { ...trend, verdict: "insufficient", notes: [workDifference], isBlocking: true };
   }
   if (kind === "cost" || find(OPS_PER_SEC.name)?.verdict !== "improved") return trend;
   const { verdict = "insufficient" } = find(SETTLED_OPS_PER_SEC.name) ?? {};
@@ -192,16 +201,16 @@ function isSameCommit(metric: StoredMetric, newest: StoredMetric): boolean {
   return metric.commit === newest.commit;
 }
 
-function trendOf(
+function computeTrend(
   metrics: readonly StoredMetric[],
   isCurrent: boolean,
   { settings, recent }: TrendOptions,
 ): Trend {
-  const { figure, machine, configuration, conditions } = metrics[0]!;
-  const metric = getMetric({ figure });
+  const { metricName, machine, configuration, conditions } = metrics[0]!;
+  const metric = getMetric({ metricName });
   const { unit } = metric;
   const points = metrics.map(({ startedAt, commit, runs }) => {
-    return { startedAt, commit, value: summarizeRuns({ figure, values: runs })! };
+    return { startedAt, commit, value: summarizeRuns({ metricName, values: runs })! };
   });
   const values = points.map(({ value }) => value);
   const { points: changePoints, outliers } = analyzeSeries(values, settings);
@@ -211,7 +220,7 @@ function trendOf(
       .slice(all[i - 1]?.index, all[i + 1]?.index)
       .filter((index) => !outliers.includes(index));
     const levels = indexes.map((index) => values[index]!);
-    const [first, last] = likelyPlaces(levels, indexes.indexOf(found.index));
+    const [first, last] = estimateChangeRange(levels, indexes.indexOf(found.index));
     return {
       ...found,
       isRegression,
@@ -220,10 +229,10 @@ function trendOf(
     };
   });
   const newest = changes.at(-1);
-  const isNews = newest !== undefined && newest.index >= points.length - recent;
-  const told = isNews ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
+  const isRecent = newest !== undefined && newest.index >= points.length - recent;
+  const status = isRecent ? (newest.isRegression ? "regressed" : "improved") : "unchanged";
   return {
-    name: nameOf(metrics[0]!),
+    name: formatTrendName(metrics[0]!),
     unit,
     machine,
     configuration,
@@ -233,20 +242,20 @@ function trendOf(
     outliers,
     isCurrent,
     notes: [],
-    verdict: points.length < RESULTS_MIN ? "insufficient" : told,
+    verdict: points.length < RESULTS_MIN ? "insufficient" : status,
   };
 }
 
-function nameOf({ subject, figure }: StoredMetric): string {
-  return `${subject} ${figure}`;
+function formatTrendName({ subject, metricName }: StoredMetric): string {
+  return `${subject} ${metricName}`;
 }
 
 /** Smaller p-values are not exact, so they are shown as an upper bound. */
 const P_SHOWN_MIN = 0.0001;
 
-export function trendDocument(trends: readonly Trend[]): TrendDocument {
+export function toTrendDocument(trends: readonly Trend[]): TrendDocument {
   return {
-    verdict: overallOf(trends),
+    verdict: getOverallTrendVerdict(trends),
     metrics: trends.map((trend) => ({
       name: trend.name,
       unit: trend.unit,
@@ -263,7 +272,8 @@ export function trendDocument(trends: readonly Trend[]): TrendDocument {
         startedAt: trend.points[change.index]!.startedAt,
         before: change.meanBefore,
         after: change.meanAfter,
-        changePercent: change.meanBefore === 0 ? null : Number((100 * changeOf(change)).toFixed(3)),
+        changePercent:
+          change.meanBefore === 0 ? null : Number((100 * computeRelativeChange(change)).toFixed(3)),
         p: change.p,
         verdict: change.isRegression ? "regressed" : "improved",
       })),
@@ -277,36 +287,36 @@ export function trendDocument(trends: readonly Trend[]): TrendDocument {
   };
 }
 
-export function trendText(trends: readonly Trend[]): string {
+export function formatTrends(trends: readonly Trend[]): string {
   const names = trends.map(({ name }) => name);
   const lines = trends.flatMap((trend) => {
     const { name, unit, points, changes, verdict, isCurrent } = trend;
-    const now = formatFigure(unit, points.at(-1)!.value);
-    const told = isCurrent ? verdict : "no longer measured";
-    const isOneOfMany = names.indexOf(name) !== names.lastIndexOf(name);
+    const latest = formatGateValue(unit, points.at(-1)!.value);
+    const status = isCurrent ? verdict : "no longer measured";
+    const hasDuplicateName = names.indexOf(name) !== names.lastIndexOf(name);
     return [
-      `${name}: ${told}, ${now}, ${formatCount(points.length)} results`,
-      ...(isOneOfMany ? [`  ${wayOf(trend)}`] : []),
-      ...changes.map((change) => `  ${changeText(trend, change)}`),
+      `${name}: ${status}, ${latest}, ${formatCount(points.length)} results`,
+      ...(hasDuplicateName ? [`  ${describeSetup(trend)}`] : []),
+      ...changes.map((change) => `  ${formatChange(trend, change)}`),
       ...[...describeOutliers(trend), ...trend.notes].map((line) => `  ${line}`),
     ];
   });
-  return `${[...lines, "", headline(trends)].map(oneLine).join("\n")}\n`;
+  return `${[...lines, "", formatTrendHeadline(trends)].map(toSingleLine).join("\n")}\n`;
 }
 
-export function headline(trends: readonly Trend[]): string {
-  const verdict = overallOf(trends);
+export function formatTrendHeadline(trends: readonly Trend[]): string {
+  const verdict = getOverallTrendVerdict(trends);
   const blocking = trends.find(({ isBlocking }) => isBlocking);
   if (verdict === "insufficient" && blocking) {
     return `${verdict}: ${blocking.name}: ${blocking.notes[0]}`;
   }
   if (verdict === "insufficient")
     return `${verdict}: a verdict requires at least ${RESULTS_MIN} results`;
-  const those = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
-  return `${verdict}: ${those.map(({ name }) => name).join(", ")}`;
+  const matching = trends.filter((trend) => trend.isCurrent && trend.verdict === verdict);
+  return `${verdict}: ${matching.map(({ name }) => name).join(", ")}`;
 }
 
-const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
+const CHART_UNITS: Readonly<Record<MetricUnit, MetricTrend["y"]>> = {
   "ops/s": "rate",
   ns: "nanoseconds",
   bytes: "bytes",
@@ -317,24 +327,24 @@ const CHART_UNITS: Readonly<Record<MetricUnit, FigureTrend["y"]>> = {
 };
 
 /** Converts a trend to chart data for the HTML report. */
-export function figureTrendOf(trend: Trend): FigureTrend {
+export function toTrendChart(trend: Trend): MetricTrend {
   const { name, unit, points, changes, outliers, verdict, isCurrent } = trend;
   const values = points.filter((_, i) => !outliers.includes(i)).map(({ value }) => value);
   const first =
     changes[0]?.meanBefore ?? values.reduce((sum, value) => sum + value) / values.length;
-  const told = isCurrent ? verdict : "no longer measured";
+  const status = isCurrent ? verdict : "no longer measured";
   const sentences = [
-    told,
-    ...changes.map((change) => changeText(trend, change)),
+    status,
+    ...changes.map((change) => formatChange(trend, change)),
     ...describeOutliers(trend),
     ...trend.notes,
-    wayOf(trend),
+    describeSetup(trend),
   ];
   const scale = unit === "share" ? 100 : 1;
   return {
     name,
     y: CHART_UNITS[unit],
-    points: points.map((point) => ({ commit: pointName(point), value: scale * point.value })),
+    points: points.map((point) => ({ commit: formatPoint(point), value: scale * point.value })),
     levels: [
       { from: 0, mean: scale * first },
       ...changes.map(({ index, meanAfter }) => ({ from: index, mean: scale * meanAfter })),
@@ -346,13 +356,14 @@ export function figureTrendOf(trend: Trend): FigureTrend {
 /**
  * Formats a change: `12.3 % worse between 9f8e7d6c and 1a2b3c4d: 105 k/s to 92.1 k/s, p 0.0003`.
  */
-function changeText({ unit }: Trend, change: Change): string {
+function formatChange({ unit }: Trend, change: Change): string {
   const { after, until, meanBefore, meanAfter, isRegression, p } = change;
-  const percent = meanBefore === 0 ? "" : `${Math.abs(100 * changeOf(change)).toFixed(1)} % `;
-  const figures = [meanBefore, meanAfter].map((value) => formatFigure(unit, value)).join(" to ");
-  const chance = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
-  const where = `between ${pointName(after)} and ${pointName(until)}`;
-  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${figures}, ${chance}`;
+  const percent =
+    meanBefore === 0 ? "" : `${Math.abs(100 * computeRelativeChange(change)).toFixed(1)} % `;
+  const means = [meanBefore, meanAfter].map((value) => formatGateValue(unit, value)).join(" to ");
+  const pText = p < P_SHOWN_MIN ? `p below ${P_SHOWN_MIN}` : `p ${p.toFixed(4)}`;
+  const where = `between ${formatPoint(after)} and ${formatPoint(until)}`;
+  return `${percent}${isRegression ? "worse" : "better"} ${where}: ${means}, ${pText}`;
 }
 
 /**
@@ -368,7 +379,7 @@ const OUTLIERS_SHOWN_MAX = 5;
 function describeOutliers({ unit, points, outliers }: Trend): string[] {
   if (outliers.length === 0) return [];
   const shown = outliers.slice(-OUTLIERS_SHOWN_MAX).map((index) => {
-    return `${pointName(points[index]!)} (${formatFigure(unit, points[index]!.value)})`;
+    return `${formatPoint(points[index]!)} (${formatGateValue(unit, points[index]!.value)})`;
   });
   const earlier = outliers.length - shown.length;
   const list = [...shown, ...(earlier > 0 ? [`and ${earlier} earlier`] : [])].join(", ");
@@ -376,12 +387,12 @@ function describeOutliers({ unit, points, outliers }: Trend): string[] {
 }
 
 /** The abbreviated commit, or the time of the measurement. */
-function pointName({ commit, startedAt }: TrendPoint): string {
+function formatPoint({ commit, startedAt }: TrendPoint): string {
   return commit === "" ? formatInstant(startedAt) : commit.slice(0, 8);
 }
 
 /** Machine, configuration and conditions, which distinguish trends of the same name. */
-function wayOf({ machine, configuration, conditions }: Trend): string {
+function describeSetup({ machine, configuration, conditions }: Trend): string {
   const named = Object.entries(JSON.parse(configuration) as Record<string, string>);
   return [
     ...Object.values(JSON.parse(machine) as Record<string, string>),
@@ -390,6 +401,6 @@ function wayOf({ machine, configuration, conditions }: Trend): string {
   ].join(", ");
 }
 
-function changeOf({ meanBefore, meanAfter }: Change): number {
+function computeRelativeChange({ meanBefore, meanAfter }: Change): number {
   return meanAfter / meanBefore - 1;
 }

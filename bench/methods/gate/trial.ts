@@ -23,15 +23,15 @@
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
-import { GateError } from "./gate-error.ts";
 import {
   combineVerdicts,
-  type Judgement,
-  type JudgementOptions,
-  judgeSets,
+  computeRegression,
+  evaluateRunSets,
+  type GateEvaluation,
+  type GateEvaluationOptions,
   type MetricVerdict,
-  worseBy,
-} from "./judge.ts";
+} from "./evaluation.ts";
+import { GateError } from "./gate-error.ts";
 import { getMetric, mergeRuns, type RunSet } from "./run-set.ts";
 import { type MeasuredRunOptions, measureRun } from "./versions.ts";
 
@@ -39,45 +39,49 @@ import { type MeasuredRunOptions, measureRun } from "./versions.ts";
  * The interim analyses: when each happens, as a fraction of the maximum runs, and its fraction of
  * the allowed error. The last one gets the largest fraction.
  */
-const LOOKS = [
+const INTERIM_ANALYSES = [
   { runs: 0.4, error: 0.1 },
   { runs: 0.6, error: 0.15 },
   { runs: 0.8, error: 0.25 },
   { runs: 1, error: 0.5 },
 ];
 /** A round ends early once slowdowns of this multiple of `minChange` are ruled out. */
-const CLEAR_CHANGES = 2;
+const EARLY_STOP_FACTOR = 2;
 
 export type Side = "base" | "head";
 
 /** Measures one run of each side; undefined when interrupted. */
 export type MeasurePair = (
   sides: readonly [Side, Side],
-  round: Look["round"],
+  round: InterimAnalysis["round"],
 ) => Promise<Readonly<Record<Side, RunSet>> | undefined>;
 
-interface TrialOptions extends JudgementOptions {
+interface TrialOptions extends GateEvaluationOptions {
   /** Maximum number of runs per side and round, at least 6. */
   readonly maxRuns: number;
   readonly measure: MeasurePair;
-  readonly onLook?: (look: Look) => void;
+  readonly onAnalysis?: (analysis: InterimAnalysis) => void;
 }
 
-export interface Look {
+export interface InterimAnalysis {
   /** The round number. Round 2 confirms the differences that round 1 found. */
   readonly round: 1 | 2;
   /** Number of runs per side. */
   readonly runs: number;
-  readonly judgement: Judgement;
+  readonly evaluation: GateEvaluation;
 }
 
 /** Returns a function that measures the two sides one after the other. */
-export function inTurn(measure: (side: Side) => Promise<RunSet | undefined>): MeasurePair {
+export function createSequentialMeasurer(
+  measure: (side: Side) => Promise<RunSet | undefined>,
+): MeasurePair {
   return async ([first, second]) => {
-    const one = await measure(first);
-    const other = one && (await measure(second));
-    if (one === undefined || other === undefined) return undefined;
-    return first === "base" ? { base: one, head: other } : { base: other, head: one };
+    const firstRuns = await measure(first);
+    const secondRuns = firstRuns && (await measure(second));
+    if (firstRuns === undefined || secondRuns === undefined) return undefined;
+    return first === "base"
+      ? { base: firstRuns, head: secondRuns }
+      : { base: secondRuns, head: firstRuns };
   };
 }
 
@@ -85,7 +89,7 @@ export function inTurn(measure: (side: Side) => Promise<RunSet | undefined>): Me
  * Flags that end a run by time: the number of operations is too high to be reached. They use the
  * flag names of earlier releases, because base may be such a release.
  */
-const ENDING_BY_TIME = ["--operations", "100000000", "--warmup", "1000", "--max-time", "1"];
+const TIME_LIMIT_ARGS = ["--operations", "100000000", "--warmup", "1000", "--max-time", "1"];
 
 /**
  * Returns a function that runs both versions concurrently on one core. The kernel switches between
@@ -98,20 +102,20 @@ const ENDING_BY_TIME = ["--operations", "100000000", "--warmup", "1000", "--max-
  * @param core defaults to the last core that this process may use
  * @throws GateError GATE_RUN where processes cannot be bound to a core
  */
-export function together(
+export function createConcurrentMeasurer(
   sides: Readonly<Record<Side, MeasuredRunOptions>>,
-  core = lastCore(),
+  core = findLastCore(),
 ): MeasurePair {
   if (spawnSync("taskset", ["--version"]).error !== undefined || core === undefined) {
-    const cure = "remove --together, or install util-linux (Linux only)";
+    const advice = "remove --together, or install util-linux (Linux only)";
     throw new GateError(
       "GATE_RUN",
-      `cannot pin both versions to one core, because taskset is not available; ${cure}`,
+      `cannot pin both versions to one core, because taskset is not available; ${advice}`,
     );
   }
   const measure = (side: Side) => {
-    const { words, ...options } = sides[side];
-    return measureRun({ ...options, words: endingByTime(words), core });
+    const { args, ...options } = sides[side];
+    return measureRun({ ...options, args: addTimeLimit(args), core });
   };
   return async () => {
     const [base, head] = await Promise.all([measure("base"), measure("head")]);
@@ -120,12 +124,14 @@ export function together(
 }
 
 /** Adds a time limit unless the user set the length of `engines` runs. */
-function endingByTime(words: readonly string[]): readonly string[] {
-  const isSaid = words.some((word) => /^--(?:operations|warmup|time|max-time)(?:=|$)/.test(word));
-  return words[0] !== "engines" || isSaid ? words : [...words, ...ENDING_BY_TIME];
+function addTimeLimit(args: readonly string[]): readonly string[] {
+  const hasLengthFlag = args.some((arg) =>
+    /^--(?:operations|warmup|time|max-time)(?:=|$)/.test(arg),
+  );
+  return args[0] !== "engines" || hasLengthFlag ? args : [...args, ...TIME_LIMIT_ARGS];
 }
 
-function lastCore(): number | undefined {
+function findLastCore(): number | undefined {
   try {
     const status = fs.readFileSync("/proc/self/status", "utf8");
     const core = /^Cpus_allowed_list:.*?(\d+)$/m.exec(status)?.[1];
@@ -136,20 +142,20 @@ function lastCore(): number | undefined {
 }
 
 /** Returns the combined evaluation of both rounds, or undefined if interrupted. */
-export async function runTrial(options: TrialOptions): Promise<Judgement | undefined> {
+export async function runTrial(options: TrialOptions): Promise<GateEvaluation | undefined> {
   const first = await runRound(options, 1, undefined);
   const differing = first?.metrics.filter(needsConfirmation) ?? [];
   if (first === undefined || differing.length === 0) return first;
   const second = await runRound(options, 2, new Set(differing.map(({ name }) => name)));
   if (second === undefined) return undefined;
   const metrics = first.metrics.map((metric) => {
-    const again = second.metrics.find(({ name }) => name === metric.name);
-    return again === undefined ? metric : confirmed(metric, again);
+    const retest = second.metrics.find(({ name }) => name === metric.name);
+    return retest === undefined ? metric : mergeRounds(metric, retest);
   });
-  const twice = metrics.some(needsConfirmation)
+  const confirmationNotes = metrics.some(needsConfirmation)
     ? ["differences were confirmed in a second round"]
     : [];
-  const notes = [...new Set([...first.notes, ...second.notes, ...twice])];
+  const notes = [...new Set([...first.notes, ...second.notes, ...confirmationNotes])];
   const hasLostRuns = first.hasLostRuns ?? second.hasLostRuns ?? false;
   return { ...second, metrics, notes, verdict: combineVerdicts(metrics, hasLostRuns) };
 }
@@ -157,10 +163,10 @@ export async function runTrial(options: TrialOptions): Promise<Judgement | undef
 /** @param only the names of the metrics to evaluate; undefined for all that the options request */
 async function runRound(
   options: TrialOptions,
-  round: Look["round"],
+  round: InterimAnalysis["round"],
   only: ReadonlySet<string> | undefined,
-): Promise<Judgement | undefined> {
-  const { maxRuns, measure, onLook, ...judging } = options;
+): Promise<GateEvaluation | undefined> {
+  const { maxRuns, measure, onAnalysis, ...evaluationOptions } = options;
   const roundAlpha = Math.sqrt(options.rules.alpha);
   const runs: Record<Side, RunSet[]> = { base: [], head: [] };
   for (let count = 1; ; count++) {
@@ -169,44 +175,51 @@ async function runRound(
     runs.base.push(pair.base);
     runs.head.push(pair.head);
     // The first pair is evaluated too, so that incomparable versions are reported at once.
-    const look = LOOKS.find((each) => Math.ceil(each.runs * maxRuns) === count);
-    if (count > 1 && look === undefined) continue;
+    const analysis = INTERIM_ANALYSES.find(
+      (candidate) => Math.ceil(candidate.runs * maxRuns) === count,
+    );
+    if (count > 1 && analysis === undefined) continue;
     const sides = [mergeRuns(runs.base), mergeRuns(runs.head)] as const;
-    const rules = { ...options.rules, alpha: roundAlpha * (look?.error ?? 1) };
-    const judgement = judgeSets(...sides, { ...judging, rules, ...(only && { only }) });
-    if (look === undefined) continue;
-    onLook?.({ round, runs: count, judgement });
-    if (count >= maxRuns) return judgement;
-    if (isClear(judgement)) return { ...judgement, metrics: judgement.metrics.map(cutShort) };
+    const rules = { ...options.rules, alpha: roundAlpha * (analysis?.error ?? 1) };
+    const evaluation = evaluateRunSets(...sides, {
+      ...evaluationOptions,
+      rules,
+      ...(only && { only }),
+    });
+    if (analysis === undefined) continue;
+    onAnalysis?.({ round, runs: count, evaluation });
+    if (count >= maxRuns) return evaluation;
+    if (canStopEarly(evaluation))
+      return { ...evaluation, metrics: evaluation.metrics.map(markStoppedEarly) };
   }
 }
 
-function needsConfirmation({ verdict, beyond, head }: MetricVerdict): boolean {
+function needsConfirmation({ verdict, violation, head }: MetricVerdict): boolean {
   // A count over its limit, such as a lost write, is not noise, even if the second round has none.
-  if (beyond !== undefined && getMetric(head).count !== undefined) return false;
+  if (violation !== undefined && getMetric(head).count !== undefined) return false;
   return verdict === "regressed" || verdict === "improved";
 }
 
-function isClear({ metrics, rules }: Judgement): boolean {
+function canStopEarly({ metrics, rules }: GateEvaluation): boolean {
   if (metrics.some(({ verdict }) => verdict === "regressed")) return true;
   return metrics.every((metric) => {
     if (metric.verdict === "improved" || metric.isLimitOnly || metric.isNew) return true;
     // More runs may still reveal a change, however narrow the interval of a few pairs is.
     if (metric.verdict === "insufficient") return false;
     // An unchanged metric without an interval is 0 in every run of head.
-    const worst = metric.interval?.map((end) => worseBy(metric, end)) ?? [0];
-    return Math.max(...worst) < CLEAR_CHANGES * rules.minChange;
+    const worst = metric.interval?.map((end) => computeRegression(metric, end)) ?? [0];
+    return Math.max(...worst) < EARLY_STOP_FACTOR * rules.minChange;
   });
 }
 
 /** Changes the reason of an inconclusive metric to explain that the round stopped early. */
-function cutShort(metric: MetricVerdict): MetricVerdict {
+function markStoppedEarly(metric: MetricVerdict): MetricVerdict {
   if (metric.verdict !== "insufficient" || metric.gap !== undefined) return metric;
   const { runsNeeded: _, ...rest } = metric;
   return { ...rest, reason: "stopped early: another metric regressed" };
 }
 
-function confirmed(first: MetricVerdict, second: MetricVerdict): MetricVerdict {
+function mergeRounds(first: MetricVerdict, second: MetricVerdict): MetricVerdict {
   if (second.verdict === first.verdict || second.verdict === "insufficient") return second;
   const reason =
     `${first.verdict} in the first round but not in the ` + "second, so attributed to chance";

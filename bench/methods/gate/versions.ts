@@ -5,11 +5,11 @@ import fs from "node:fs";
 import path from "node:path";
 import { parseResult } from "../../../reports/index.ts";
 import { atExit } from "../../system/at-exit.ts";
-import { childEnvironment } from "../../system/child-environment.ts";
-import { DataDir, leftoverDataDirs } from "../../system/data-dir.ts";
-import { killAtEnd } from "../../system/reaper.ts";
+import { createChildEnvironment } from "../../system/child-environment.ts";
+import { DataDir, findLeftoverDataDirs } from "../../system/data-dir.ts";
+import { killOnExit } from "../../system/reaper.ts";
 import { GateError } from "./gate-error.ts";
-import { type RunSet, runSetOf } from "./run-set.ts";
+import { type RunSet, toRunSet } from "./run-set.ts";
 
 interface CheckoutOptions {
   /** A folder, or any name of a commit that git accepts. */
@@ -23,7 +23,7 @@ interface CheckoutOptions {
 }
 
 /** Number of lines per stream that are shown when a build fails. */
-const LINES_TOLD = 20;
+const FAILURE_LINES_SHOWN = 20;
 
 /** A version to measure: an existing folder, or a commit in a temporary worktree. */
 export class Checkout {
@@ -31,8 +31,8 @@ export class Checkout {
   readonly dir: string;
   readonly #options: CheckoutOptions;
   /** The worktree; undefined for an existing folder. */
-  readonly #top: string | undefined;
-  readonly #forget: () => void = () => {};
+  readonly #worktree: string | undefined;
+  readonly #cancelExitCleanup: () => void = () => {};
 
   /** @throws GateError GATE_VERSION when the version does not exist */
   constructor(options: CheckoutOptions) {
@@ -42,13 +42,13 @@ export class Checkout {
       this.dir = path.resolve(given);
       return;
     }
-    const commit = commitOf(given, side);
+    const commit = resolveCommit(given, side);
     if (given !== commit) onStep(`${side}: ${given} is ${commit.slice(0, 10)}`);
-    this.#top = path.join(parent, side);
-    this.dir = path.join(this.#top, git("rev-parse", "--show-prefix"));
-    const top = this.#top;
-    this.#forget = atExit(() => removeWorktree(top));
-    git("worktree", "add", "--detach", "--quiet", this.#top, commit);
+    this.#worktree = path.join(parent, side);
+    this.dir = path.join(this.#worktree, git("rev-parse", "--show-prefix"));
+    const worktree = this.#worktree;
+    this.#cancelExitCleanup = atExit(() => removeWorktree(worktree));
+    git("worktree", "add", "--detach", "--quiet", this.#worktree, commit);
     // The current subfolder may not exist in that commit.
     fs.mkdirSync(this.dir, { recursive: true });
   }
@@ -59,21 +59,22 @@ export class Checkout {
    * @throws GateError GATE_RUN if the build fails
    */
   async build(command: string | undefined, signal: AbortSignal): Promise<void> {
-    const building = { ...this.#options, dir: this.dir, signal };
-    if (command !== undefined) await run("sh", ["-c", command], building);
-    else if (this.#top !== undefined) await installPackages({ ...building, dir: this.#top });
+    const context = { ...this.#options, dir: this.dir, signal };
+    if (command !== undefined) await runBuildCommand("sh", ["-c", command], context);
+    else if (this.#worktree !== undefined)
+      await installPackages({ ...context, dir: this.#worktree });
   }
 
   close(): void {
-    if (this.#top === undefined) return;
-    this.#forget();
-    removeWorktree(this.#top);
+    if (this.#worktree === undefined) return;
+    this.#cancelExitCleanup();
+    removeWorktree(this.#worktree);
   }
 }
 
 /** Removes worktrees that killed gates have left in a folder. */
 export function removeDeadWorktrees(parent: string): void {
-  const sides = leftoverDataDirs(parent).flatMap((dir) =>
+  const sides = findLeftoverDataDirs(parent).flatMap((dir) =>
     fs.readdirSync(dir).map((name) => path.join(dir, name)),
   );
   const dead = sides.filter((dir) => fs.existsSync(path.join(dir, ".git")));
@@ -89,15 +90,15 @@ function removeWorktree(dir: string): void {
 }
 
 /** Runs git and returns its trimmed output. Throws if git fails. */
-export function git(...words: string[]): string {
+export function git(...args: string[]): string {
   const stdio = ["ignore", "pipe", "pipe"] as const;
-  return execFileSync("git", words, { encoding: "utf8", stdio: [...stdio] }).trim();
+  return execFileSync("git", args, { encoding: "utf8", stdio: [...stdio] }).trim();
 }
 
 /** Like `git`, but returns undefined if git fails. */
-export function tryGit(...words: string[]): string | undefined {
+export function tryGit(...args: string[]): string | undefined {
   try {
-    return git(...words);
+    return git(...args);
   } catch {
     return undefined;
   }
@@ -116,23 +117,23 @@ export function isFolder(given: string): boolean {
 /**
  * Resolves a name to a commit id. A branch that does not exist locally is looked up in `origin`.
  */
-export function commitOf(given: string, side: string): string {
-  const words = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
+export function resolveCommit(given: string, side: string): string {
+  const args = ["rev-parse", "--verify", "--quiet", "--end-of-options"];
   for (const name of [given, `origin/${given}`]) {
-    const commit = tryGit(...words, `${name}^{commit}`);
+    const commit = tryGit(...args, `${name}^{commit}`);
     if (commit !== undefined) return commit;
   }
-  const cure = cloneCure() ?? "check the name, or run `git fetch`";
+  const advice = getCloneAdvice() ?? "check the name, or run `git fetch`";
   throw new GateError(
     "GATE_VERSION",
-    `--${side} "${given}" is neither a folder nor a commit; ${cure}`,
+    `--${side} "${given}" is neither a folder nor a commit; ${advice}`,
   );
 }
 
 /**
  * Returns advice if the clone is shallow or this is not a git repository, and undefined otherwise.
  */
-export function cloneCure(): string | undefined {
+export function getCloneAdvice(): string | undefined {
   const isShallow = tryGit("rev-parse", "--is-shallow-repository");
   if (isShallow === "false") return undefined;
   if (isShallow === undefined)
@@ -143,21 +144,23 @@ export function cloneCure(): string | undefined {
   );
 }
 
-interface Building extends Pick<CheckoutOptions, "side" | "onStep"> {
+interface BuildContext extends Pick<CheckoutOptions, "side" | "onStep"> {
   readonly dir: string;
   readonly signal: AbortSignal;
 }
 
 /** Installs the packages, or links to the installed ones if the lock files are identical. */
-async function installPackages(building: Building): Promise<void> {
-  const { dir } = building;
-  const home = git("rev-parse", "--show-toplevel");
-  const [own, here] = [dir, home].map((each) => readText(path.join(each, "package-lock.json")));
-  if (own === undefined) return;
-  const installed = path.join(home, "node_modules");
-  if (own === here && fs.existsSync(installed)) {
+async function installPackages(context: BuildContext): Promise<void> {
+  const { dir } = context;
+  const repoRoot = git("rev-parse", "--show-toplevel");
+  const [versionLock, currentLock] = [dir, repoRoot].map((root) =>
+    readText(path.join(root, "package-lock.json")),
+  );
+  if (versionLock === undefined) return;
+  const installed = path.join(repoRoot, "node_modules");
+  if (versionLock === currentLock && fs.existsSync(installed)) {
     fs.symlinkSync(installed, path.join(dir, "node_modules"), "dir");
-  } else await run("npm", ["ci", "--no-audit", "--no-fund"], building);
+  } else await runBuildCommand("npm", ["ci", "--no-audit", "--no-fund"], context);
 }
 
 function readText(file: string): string | undefined {
@@ -168,17 +171,23 @@ function readText(file: string): string | undefined {
   }
 }
 
-async function run(program: string, words: readonly string[], building: Building): Promise<void> {
-  const { dir, side, signal, onStep } = building;
-  const command = program === "sh" ? words.at(-1)! : [program, ...words].join(" ");
+async function runBuildCommand(
+  program: string,
+  args: readonly string[],
+  context: BuildContext,
+): Promise<void> {
+  const { dir, side, signal, onStep } = context;
+  const command = program === "sh" ? args.at(-1)! : [program, ...args].join(" ");
   onStep(`${side}: ${command}`);
-  const ended = await runChild(program, words, { cwd: dir, signal });
-  if (ended.code === 0 || signal.aborted) return;
+  const result = await runChild(program, args, { cwd: dir, signal });
+  if (result.code === 0 || signal.aborted) return;
   // Compilers write errors to one stream, and the tools that call them write to the other.
-  const told = [ended.out, ended.err].map((text) => text.trim().split("\n").slice(-LINES_TOLD));
-  for (const line of told.flat()) onStep(line);
-  const what = `cannot build ${side}: ${command} exited with code ${ended.code}`;
-  throw new GateError("GATE_RUN", `${what}: ${lastWords(ended)}`);
+  const tails = [result.out, result.err].map((text) =>
+    text.trim().split("\n").slice(-FAILURE_LINES_SHOWN),
+  );
+  for (const line of tails.flat()) onStep(line);
+  const problem = `cannot build ${side}: ${command} exited with code ${result.code}`;
+  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines(result)}`);
 }
 
 const MAIN = `main${path.extname(import.meta.filename)}`;
@@ -189,7 +198,7 @@ export interface MeasuredRunOptions {
   /** Main module of the ringbench to run; the default is this one. */
   readonly program?: string | undefined;
   /** Arguments of `ringbench` without `--json`, which is added. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
   /** Additional environment variables. */
   readonly env: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
@@ -204,40 +213,40 @@ export interface MeasuredRunOptions {
  * @throws GateError GATE_RUN when the run fails, or prints no result
  */
 export async function measureRun(options: MeasuredRunOptions): Promise<RunSet | undefined> {
-  const { dir, words, signal } = options;
+  const { dir, args, signal } = options;
   if (signal.aborted) return undefined;
-  if (words[0] !== "run") return measure(options, words);
+  if (args[0] !== "run") return measure(options, args);
   // Every run needs a new folder, because an experiment would otherwise resume and reuse the
   // results of a previous run.
-  const room = new DataDir(path.join(dir, "results"));
+  const tempDir = new DataDir(path.join(dir, "results"));
   try {
-    return await measure(options, [...words, "--out", room.emptyDir("report")]);
+    return await measure(options, [...args, "--out", tempDir.emptyDir("report")]);
   } finally {
-    room.close();
+    tempDir.close();
   }
 }
 
 async function measure(
   options: MeasuredRunOptions,
-  words: readonly string[],
+  args: readonly string[],
 ): Promise<RunSet | undefined> {
   const { dir, signal } = options;
-  const env = { ...childEnvironment(), ...options.env };
-  const bound = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
+  const env = { ...createChildEnvironment(), ...options.env };
+  const pinArgs = options.core === undefined ? [] : ["taskset", "-c", String(options.core)];
   const program = options.program ?? path.join(import.meta.dirname, "../../cli", MAIN);
-  const command = [...bound, process.execPath, program, ...words, "--json"];
-  const ended = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
+  const command = [...pinArgs, process.execPath, program, ...args, "--json"];
+  const result = await runChild(command[0]!, command.slice(1), { cwd: dir, env, signal });
   if (signal.aborted) return undefined;
-  if (ended.code === 0) return runSetOf(parseResult(ended.out, "the result of a run"));
-  const what = `ringbench ${words.join(" ")} exited with code ${ended.code} in ${dir}`;
-  throw new GateError("GATE_RUN", `${what}: ${lastWords({ ...ended, out: "" })}`);
+  if (result.code === 0) return toRunSet(parseResult(result.out, "the result of a run"));
+  const problem = `ringbench ${args.join(" ")} exited with code ${result.code} in ${dir}`;
+  throw new GateError("GATE_RUN", `${problem}: ${formatLastLines({ ...result, out: "" })}`);
 }
 
 /** Finds the ringbench entry point of a version: in its own source tree, or in its node_modules. */
-export function programIn(dir: string): string | undefined {
-  const own = path.join(dir, "bench/cli/main.ts");
+export function findRingbenchEntry(dir: string): string | undefined {
+  const source = path.join(dir, "bench/cli/main.ts");
   const installed = path.join(dir, "node_modules/ringbench/dist/bench/cli/main.js");
-  return [own, installed].find((file) => fs.existsSync(file));
+  return [source, installed].find((file) => fs.existsSync(file));
 }
 
 interface ChildOptions {
@@ -247,7 +256,7 @@ interface ChildOptions {
   readonly signal: AbortSignal;
 }
 
-interface Ended {
+interface ChildResult {
   /** The exit code, or -1 if the process could not be started or was killed by a signal. */
   readonly code: number;
   readonly out: string;
@@ -257,11 +266,11 @@ interface Ended {
 /** Runs a program and collects its output, until it ends or the signal aborts it. */
 export async function runChild(
   program: string,
-  words: readonly string[],
+  args: readonly string[],
   { cwd, env, signal }: ChildOptions,
-): Promise<Ended> {
+): Promise<ChildResult> {
   // A process group allows stopping the children too, which a killed shell would leave running.
-  const child = spawn(program, words, { cwd, env: env ?? process.env, detached: true });
+  const child = spawn(program, args, { cwd, env: env ?? process.env, detached: true });
   const stop = () => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGTERM");
@@ -271,7 +280,7 @@ export async function runChild(
   };
   if (signal.aborted) stop();
   signal.addEventListener("abort", stop);
-  killAtEnd(child, "group");
+  killOnExit(child, "group");
   let [out, err] = ["", ""];
   child.stdin.end();
   child.stdout.setEncoding("utf8").on("data", (text: string) => {
@@ -291,7 +300,7 @@ export async function runChild(
 }
 
 /** The last lines of both outputs, since compilers write errors to either. */
-function lastWords({ out, err }: Ended): string {
+function formatLastLines({ out, err }: ChildResult): string {
   const lines = `${out}\n${err}`.split("\n").filter((line) => line.trim() !== "");
   return lines.slice(-3).join("; ");
 }

@@ -7,20 +7,20 @@ import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isFarFromPrediction } from "../../../reports/text/quorum-warnings.ts";
-import { CENTRE } from "../../measure/centres.ts";
+import { DEFAULT_CENTRE } from "../../measure/centres.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { percentileRange } from "../../staleness/confidence.ts";
+import { computePercentileRange } from "../../staleness/confidence.ts";
 import {
-  alwaysMeet,
+  countAwaitedReplicas,
   countDurableLosses,
+  countTolerableLosses,
   type Losses,
-  lossesSurvived,
-  replicasWaitedFor,
+  quorumsAlwaysOverlap,
 } from "../../stores/measured-cluster.ts";
 
-const VOTES = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
+const MAJORITY_LEVELS = { read: { level: "QUORUM" }, write: { level: "QUORUM" } } as const;
 
-const READS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
+const READ_OPERATIONS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
 
 /** Summarizes a run on a cluster whose reads were checked. */
 export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
@@ -28,14 +28,14 @@ export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
   return {
     n: cluster!.n,
-    ...waitedFor(row, run),
+    ...computeGuarantees(row, run),
     level: cluster!.level ?? null,
     sloppy: cluster!.sloppy ?? false,
     faults: (row.faults ?? []).map(({ kind, of }) => `${kind} ${of.join("+")}`),
     fanout: cluster!.fanOut ?? "all",
     opsPerSec: row.opsPerSec,
-    readLatencyNs: summarizeLatencies(row, (operation) => READS.has(operation)),
-    writeLatencyNs: summarizeLatencies(row, (operation) => !READS.has(operation)),
+    readLatencyNs: summarizeLatencies(row, (operation) => READ_OPERATIONS.has(operation)),
+    writeLatencyNs: summarizeLatencies(row, (operation) => !READ_OPERATIONS.has(operation)),
     ...summarizeStaleReads(staleness!),
     ...summarizeCentres(row),
     ...(withLoss && { withLoss: { of: withLoss.of, ...summarizeStaleReads(withLoss) } }),
@@ -69,7 +69,7 @@ function summarizeStaleReads({
  *
  * @param rows indexed by run; undefined for a run that produced no row
  */
-export function quorumRows(
+export function summarizeQuorumRuns(
   rows: readonly (Row | undefined)[],
   runs: readonly PlannedRun[],
 ): QuorumRow[] {
@@ -84,32 +84,33 @@ export function quorumRows(
  * Computes how many replicas reads and writes wait for, and the guarantees that follow. For
  * consistency levels, it also computes the losses that requests survive.
  */
-function waitedFor(
+function computeGuarantees(
   { cluster }: Row,
-  { target, cluster: asked }: PlannedRun,
+  { target, cluster: planned }: PlannedRun,
 ): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
   const { n, conflicts, sloppy = false } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
   const isGivenByRun = target !== "remote" && cluster!.replicas === undefined;
-  const replicas = cluster!.replicas ?? (isGivenByRun ? asked!.replicas : { [CENTRE]: n });
+  const replicas =
+    cluster!.replicas ?? (isGivenByRun ? planned!.replicas : { [DEFAULT_CENTRE]: n });
   // A linearizable keyspace needs a majority for each key.
   const isLinearizable = conflicts === "linearizable";
-  const { read, write } = isLinearizable ? VOTES : asked!;
-  const waits = {
-    r: replicasWaitedFor(replicas, read, "read"),
-    w: replicasWaitedFor(replicas, write, "write"),
-    promisesFresh: alwaysMeet(replicas, { read, write, sloppy }),
+  const { read, write } = isLinearizable ? MAJORITY_LEVELS : planned!;
+  const guarantees = {
+    r: countAwaitedReplicas(replicas, read, "read"),
+    w: countAwaitedReplicas(replicas, write, "write"),
+    promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
     durableAgainst: countDurableLosses(replicas, write, sloppy),
   };
-  if (isLinearizable || read.level === undefined || write.level === undefined) return waits;
-  const readsSurvive = lossesSurvived(replicas, read, "read");
-  const writesSurvive = lossesSurvived(replicas, write, "write");
+  if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;
+  const readsSurvive = countTolerableLosses(replicas, read, "read");
+  const writesSurvive = countTolerableLosses(replicas, write, "write");
   const survives = {
     nodes: Math.min(readsSurvive.nodes, writesSurvive.nodes),
     centres: Math.min(readsSurvive.centres, writesSurvive.centres),
   };
   const levels = { readLevel: read.level, writeLevel: write.level };
-  return { ...waits, ...levels, survives, readsSurvive, writesSurvive };
+  return { ...guarantees, ...levels, survives, readsSurvive, writesSurvive };
 }
 
 function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres"> {
@@ -125,15 +126,15 @@ function summarizeCentres({ cluster, staleness }: Row): Pick<QuorumRow, "centres
 /** Merges the latencies of the selected operations. In an open loop, these are response times. */
 function summarizeLatencies(
   row: Row,
-  isMeant: (operation: string) => boolean,
+  isSelected: (operation: string) => boolean,
 ): QuorumRow["readLatencyNs"] {
   const all = new Histogram();
   for (const { operation, responseHistogram, serviceHistogram } of row.perOperation) {
     const text = responseHistogram ?? serviceHistogram;
-    if (text !== undefined && isMeant(operation)) all.add(decodeBase64(text));
+    if (text !== undefined && isSelected(operation)) all.add(decodeBase64(text));
   }
   const [p50, p99, p999] = all.valuesAtPercentiles([50, 99, 99.9]);
-  const [low, high] = all.valuesAtPercentiles(percentileRange(99, all.totalCount));
+  const [low, high] = all.valuesAtPercentiles(computePercentileRange(99, all.totalCount));
   return { p50: p50!, p99: p99!, p999: p999!, p99Interval: [low!, high!] };
 }
 
@@ -162,7 +163,10 @@ export interface QuorumRequirements {
 }
 
 /** Returns whether the requirements include surviving a loss of replicas or data centres. */
-export function namesLoss({ surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements): boolean {
+export function requiresLossTolerance({
+  surviveNodes = 0,
+  surviveCentres = 0,
+}: QuorumRequirements): boolean {
   return surviveNodes + surviveCentres > 0;
 }
 
@@ -182,7 +186,7 @@ export function getDurableLosses({ w, durableAgainst }: QuorumRow): Losses {
 }
 
 /** The operations that a shortfall applies to. `requests` means both reads and writes. */
-type Side = "reads" | "writes" | "requests";
+type RequestKind = "reads" | "writes" | "requests";
 
 /**
  * A requirement that a row is not certain to meet. `atMost` is the upper end of the confidence
@@ -207,15 +211,15 @@ export type Shortfall =
   /** `Losses` holds the largest losses that acknowledged writes do survive. */
   | ({ readonly kind: "durable" } & Losses)
   /** `of` is `requests` where reads and writes have the same level. */
-  | { readonly kind: "survive"; readonly of: Side; readonly nodes: number }
-  | { readonly kind: "surviveCentres"; readonly of: Side; readonly centres: number };
+  | { readonly kind: "survive"; readonly of: RequestKind; readonly nodes: number }
+  | { readonly kind: "surviveCentres"; readonly of: RequestKind; readonly centres: number };
 
 export interface CheckedQuorum {
   readonly row: QuorumRow;
   readonly shortfalls: readonly Shortfall[];
 }
 
-export interface Advice {
+export interface QuorumAdvice {
   /** In the order of the rows. */
   readonly checked: readonly CheckedQuorum[];
   /** Undefined if no row is certain to meet all requirements. */
@@ -234,10 +238,11 @@ export function isUndecided(
   { shortfalls }: CheckedQuorum,
   { staleness }: QuorumRequirements,
 ): boolean {
-  return shortfalls.every((each) => {
+  return shortfalls.every((shortfall) => {
     // No finite number of reads can prove that reads are never stale.
-    const canDecide = each.kind === "p99" || (each.kind === "staleness" && staleness !== 0);
-    return canDecide && each.atMost !== undefined;
+    const canDecide =
+      shortfall.kind === "p99" || (shortfall.kind === "staleness" && staleness !== 0);
+    return canDecide && shortfall.atMost !== undefined;
   });
 }
 
@@ -245,44 +250,53 @@ export function isUndecided(
  * Recommends the row with the lowest latency: the sum of the medians of a read and a write. Each
  * row is one run, whose noise is unknown, so among near ties the smallest quorum (R + W) wins.
  */
-export function advise(rows: readonly QuorumRow[], requirements: QuorumRequirements): Advice {
+export function recommendQuorum(
+  rows: readonly QuorumRow[],
+  requirements: QuorumRequirements,
+): QuorumAdvice {
   const checked = rows.map((row) => ({ row, shortfalls: findShortfalls(row, requirements) }));
-  const fitting = checked.filter(({ shortfalls }) => shortfalls.length === 0);
-  const lowestNs = Math.min(...fitting.map(({ row }) => sumLatencies(row, "p50")));
-  const [best, ...nearTies] = fitting
+  const qualifying = checked.filter(({ shortfalls }) => shortfalls.length === 0);
+  const lowestNs = Math.min(...qualifying.map(({ row }) => sumLatencies(row, "p50")));
+  const [best, ...nearTies] = qualifying
     .map(({ row }) => row)
     .filter((row) => sumLatencies(row, "p50") <= lowestNs * (1 + DEFAULT_MARGIN))
-    .sort((a, b) => a.r + a.w - (b.r + b.w) || byCost(a, b));
+    .sort((a, b) => a.r + a.w - (b.r + b.w) || compareByCost(a, b));
   if (best !== undefined) return { checked, best, nearTies, nearest: undefined };
-  const missedBy = ({ shortfalls }: CheckedQuorum) => {
-    return shortfalls.reduce((sum, each) => sum + distance(each, requirements), 0);
+  const sumShortfalls = ({ shortfalls }: CheckedQuorum) => {
+    return shortfalls.reduce((sum, shortfall) => sum + scoreShortfall(shortfall, requirements), 0);
   };
-  const spare = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
-  const [nearest] = checked.toSorted((a, b) => {
+  const countSpareNodes = ({ survives }: QuorumRow) => survives?.nodes ?? 0;
+  const [closest] = checked.toSorted((a, b) => {
     return (
       Number(isUndecided(b, requirements)) - Number(isUndecided(a, requirements)) ||
-      missedBy(a) - missedBy(b) ||
-      spare(b.row) - spare(a.row) ||
+      sumShortfalls(a) - sumShortfalls(b) ||
+      countSpareNodes(b.row) - countSpareNodes(a.row) ||
       a.row.readLatencyNs.p50 - b.row.readLatencyNs.p50
     );
   });
-  return { checked, best, nearTies, nearest };
+  return { checked, best, nearTies, nearest: closest };
 }
 
-/** Like `advise`, but considers only rows whose acknowledged writes survive the required losses. */
-export function adviseDurable(rows: readonly QuorumRow[], required: QuorumRequirements): Advice {
-  return advise(
+/**
+ * Like `recommendQuorum`, but considers only rows whose acknowledged writes survive the required
+ * losses.
+ */
+export function recommendDurableQuorum(
+  rows: readonly QuorumRow[],
+  required: QuorumRequirements,
+): QuorumAdvice {
+  return recommendQuorum(
     rows.filter((row) => isDurable(row, required)),
     required,
   );
 }
 
 /** Returns the latency of a read plus that of a write, in nanoseconds. */
-export function sumLatencies(row: QuorumRow, at: "p50" | "p99"): number {
-  return row.readLatencyNs[at] + row.writeLatencyNs[at];
+export function sumLatencies(row: QuorumRow, percentile: "p50" | "p99"): number {
+  return row.readLatencyNs[percentile] + row.writeLatencyNs[percentile];
 }
 
-function byCost(a: QuorumRow, b: QuorumRow): number {
+function compareByCost(a: QuorumRow, b: QuorumRow): number {
   return (
     sumLatencies(a, "p50") - sumLatencies(b, "p50") ||
     sumLatencies(a, "p99") - sumLatencies(b, "p99") ||
@@ -294,9 +308,12 @@ function byCost(a: QuorumRow, b: QuorumRow): number {
  * Returns the p99 limit for reads or writes: the lower of the specific and the general limit, or
  * infinity if neither is set.
  */
-export function limitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
-  const own = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
-  return Math.min(own ?? Number.POSITIVE_INFINITY, requirements.p99Ns ?? Number.POSITIVE_INFINITY);
+export function getP99LimitNs(side: "reads" | "writes", requirements: QuorumRequirements): number {
+  const specificNs = side === "reads" ? requirements.readP99Ns : requirements.writeP99Ns;
+  return Math.min(
+    specificNs ?? Number.POSITIVE_INFINITY,
+    requirements.p99Ns ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 /**
@@ -305,38 +322,40 @@ export function limitNs(side: "reads" | "writes", requirements: QuorumRequiremen
  * stale reads were seen only during a loss, or are only possible, the score is the amount by which
  * their fraction exceeds the limit.
  */
-function distance(it: Shortfall, requirements: QuorumRequirements): number {
+function scoreShortfall(shortfall: Shortfall, requirements: QuorumRequirements): number {
   const { staleness = 0, surviveNodes = 0, surviveCentres = 0 } = requirements;
-  const sides = "of" in it && it.of === "requests" ? 2 : 1;
-  switch (it.kind) {
+  const sides = "of" in shortfall && shortfall.of === "requests" ? 2 : 1;
+  switch (shortfall.kind) {
     case "durable":
       return 1;
     case "p99":
-      return 1 - limitNs(it.of, requirements) / (it.atMost ?? it.ns);
+      return 1 - getP99LimitNs(shortfall.of, requirements) / (shortfall.atMost ?? shortfall.ns);
     case "staleness": {
-      const isSeldom = it.atMost !== undefined || it.without !== undefined;
-      return isSeldom ? (it.atMost ?? it.fraction) - staleness : 1 - staleness / it.fraction;
+      const isRare = shortfall.atMost !== undefined || shortfall.without !== undefined;
+      return isRare
+        ? (shortfall.atMost ?? shortfall.fraction) - staleness
+        : 1 - staleness / shortfall.fraction;
     }
     case "survive":
-      return sides * (1 - (it.nodes + 1) / (surviveNodes + 1));
+      return sides * (1 - (shortfall.nodes + 1) / (surviveNodes + 1));
     case "surviveCentres":
-      return sides * (1 - (it.centres + 1) / (surviveCentres + 1));
+      return sides * (1 - (shortfall.centres + 1) / (surviveCentres + 1));
   }
 }
 
 function findShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   return [
-    ...slowerThan("reads", row.readLatencyNs, limitNs("reads", requirements)),
-    ...slowerThan("writes", row.writeLatencyNs, limitNs("writes", requirements)),
-    ...lossesNotSurvived(row, requirements),
+    ...findLatencyShortfalls("reads", row.readLatencyNs, getP99LimitNs("reads", requirements)),
+    ...findLatencyShortfalls("writes", row.writeLatencyNs, getP99LimitNs("writes", requirements)),
+    ...findSurvivalShortfalls(row, requirements),
     ...(requirements.durable === true && !isDurable(row, requirements)
       ? [{ kind: "durable", ...getDurableLosses(row) } as const]
       : []),
-    ...staleBeyond(row, requirements),
+    ...findStalenessShortfalls(row, requirements),
   ];
 }
 
-function slowerThan(
+function findLatencyShortfalls(
   of: "reads" | "writes",
   { p99: ns, p99Interval: [low, atMost] = [ns, ns] }: QuorumRow["readLatencyNs"],
   limit: number,
@@ -345,19 +364,19 @@ function slowerThan(
   return [{ kind: "p99", of, ns, ...(low <= limit && { atMost }) }];
 }
 
-function lossesNotSurvived(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
+function findSurvivalShortfalls(row: QuorumRow, requirements: QuorumRequirements): Shortfall[] {
   const { n, r, w, survives, readsSurvive = survives, writesSurvive = survives } = row;
   const { surviveNodes = 0, surviveCentres = 0 } = requirements;
   if (survives === undefined) {
     // In a sloppy quorum, fallback nodes replace lost replicas.
     if (row.sloppy) return [];
-    const left = [
+    const tolerated = [
       { kind: "survive", of: "reads", nodes: n - r },
       { kind: "survive", of: "writes", nodes: n - w },
     ] as const;
-    return left.filter(({ nodes }) => nodes < surviveNodes);
+    return tolerated.filter(({ nodes }) => nodes < surviveNodes);
   }
-  const sides: [Side, typeof survives][] =
+  const sides: [RequestKind, typeof survives][] =
     row.level === null
       ? [
           ["reads", readsSurvive!],
@@ -370,17 +389,17 @@ function lossesNotSurvived(row: QuorumRow, requirements: QuorumRequirements): Sh
   ]);
 }
 
-function staleBeyond(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
+function findStalenessShortfalls(row: QuorumRow, { staleness }: QuorumRequirements): Shortfall[] {
   if (staleness === undefined) return [];
   const isPromised = row.promisesFresh ?? (row.r + row.w > row.n && !row.sloppy);
-  const seen = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
-  const found = seen.flatMap((each): (Shortfall & { kind: "staleness" })[] => {
-    const fraction = each.staleReadFraction;
+  const measurements = [row, ...(row.withLoss === undefined ? [] : [row.withLoss])];
+  const found = measurements.flatMap((measurement): (Shortfall & { kind: "staleness" })[] => {
+    const fraction = measurement.staleReadFraction;
     // The measured fraction may be low by chance, so the upper end of the interval must meet the
     // limit.
-    const [low, atMost] = each.staleReadInterval;
+    const [low, atMost] = measurement.staleReadInterval;
     if ((isPromised && fraction === 0) || atMost <= staleness) return [];
-    const without = "of" in each ? { without: each.of } : {};
+    const without = "of" in measurement ? { without: measurement.of } : {};
     return [{ kind: "staleness", fraction, ...(low <= staleness && { atMost }), ...without }];
   });
   const predicted = row.predictedStaleFraction ?? 0;

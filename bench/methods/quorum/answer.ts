@@ -14,15 +14,15 @@ import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { ByCentre, Losses, MeasuredCluster } from "../../stores/measured-cluster.ts";
 import {
-  type Advice,
-  adviseDurable,
   type CheckedQuorum,
   getDurableLosses,
+  getP99LimitNs,
   isDurable,
   isUndecided,
-  limitNs,
-  namesLoss,
+  type QuorumAdvice,
   type QuorumRequirements,
+  recommendDurableQuorum,
+  requiresLossTolerance,
   type Shortfall,
   summarizeRun,
 } from "./advice.ts";
@@ -31,27 +31,31 @@ import { acceptsWrites, listDurableLevels } from "./pairs.ts";
 export const ONE_RUN_NOTE =
   "Each setting was measured once, so the run-to-run variation is unknown.";
 
-const NEAR = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
+const NEAR_TIE_TEXT = `within ${100 * DEFAULT_MARGIN} % of the lowest latency`;
 
 /** @param warnings warnings about the measurement, which are listed first in the details */
 export function composeAnswer(
-  { checked, best, nearTies, nearest }: Advice,
+  { checked, best, nearTies, nearest }: QuorumAdvice,
   requirements: QuorumRequirements,
   { replicas, latency }: Pick<MeasuredCluster, "replicas" | "latency">,
   warnings: readonly string[],
 ): Result["answer"] {
   const row = best ?? nearest?.row;
   if (row === undefined) return undefined;
-  const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
+  const centres = Object.entries(replicas).map(
+    ([dc, formatLossCount]) => `${dc} ${formatLossCount}`,
+  );
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
   // Only simulated runs have a latency model.
   const reads = latency === undefined ? "Reads take" : "In virtual time, reads take";
-  const others = checked.filter((each) => each.row !== row && each.shortfalls.length > 0);
-  const rows = checked.map((each) => each.row);
+  const rejected = checked.filter(
+    (candidate) => candidate.row !== row && candidate.shortfalls.length > 0,
+  );
+  const rows = checked.map((candidate) => candidate.row);
   return {
     text:
       best === undefined
-        ? describeNearest(nearest!, requirements)
+        ? describeClosest(nearest!, requirements)
         : describeBest(best, nearTies, requirements),
     about: [
       ...warnings,
@@ -65,8 +69,10 @@ export function composeAnswer(
       ...describeDurability(row, requirements),
       ...(isDurable(row, requirements) ? [] : [suggestDurable(rows, requirements, replicas)]),
     ],
-    others: others.map(
-      (each) => `rejected ${quorumName(each.row)}: ${describeShortfalls(each, requirements)}`,
+    others: rejected.map(
+      (candidate) =>
+        `rejected ${formatQuorumName(candidate.row)}: ` +
+        `${describeShortfalls(candidate, requirements)}`,
     ),
   };
 }
@@ -94,14 +100,14 @@ function describeRequirements(requirements: QuorumRequirements): string[] {
 }
 
 function describeDurability(row: QuorumRow, required: QuorumRequirements): string[] {
-  if (!namesLoss(required)) return [];
+  if (!requiresLossTolerance(required)) return [];
   const { surviveNodes = 0, surviveCentres = 0 } = required;
   if (isDurable(row, required)) {
     return [
       `Acknowledged writes survive the loss of ${describeLoss(surviveNodes, surviveCentres)}.`,
     ];
   }
-  const where = nameFatalLoss(getDurableLosses(row), required);
+  const where = describeFatalLoss(getDurableLosses(row), required);
   const why = `all copies of a new write may be held by ${where}`;
   return [`Acknowledged writes can be lost, because ${why}.`];
 }
@@ -112,18 +118,18 @@ function suggestDurable(
   required: QuorumRequirements,
   replicas: ByCentre,
 ): string {
-  const { best, nearest } = adviseDurable(rows, required);
+  const { best, nearest } = recommendDurableQuorum(rows, required);
   if (best !== undefined) {
     const { readLatencyNs, writeLatencyNs } = best;
     return (
-      `The cheapest setting that preserves them is ${quorumName(best)}: reads take ` +
+      `The cheapest setting that preserves them is ${formatQuorumName(best)}: reads take ` +
       `${formatLatency(readLatencyNs)}, writes ${formatLatency(writeLatencyNs)}. Add ` +
       "--durable to require it."
     );
   }
   if (nearest !== undefined) {
     const misses = describeShortfalls(nearest, required);
-    return `${quorumName(nearest.row)} preserves them, but ${misses}.`;
+    return `${formatQuorumName(nearest.row)} preserves them, but ${misses}.`;
   }
   const [level] = listDurableLevels(replicas, required);
   const cheapest = `The cheapest write level that preserves them is ${level}`;
@@ -137,20 +143,20 @@ function suggestDurable(
 }
 
 /** Describes the smallest of the required losses that can destroy all copies of a write. */
-function nameFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
+function describeFatalLoss({ nodes, centres }: Losses, required: QuorumRequirements): string {
   const { surviveNodes = 0, surviveCentres = 0 } = required;
-  const count = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
+  const formatLossCount = (n: number, noun: string) => (n === 1 ? `one ${noun}` : `${n} ${noun}s`);
   return [
-    ...(nodes < surviveNodes ? [count(nodes + 1, "replica")] : []),
-    ...(centres < surviveCentres ? [count(centres + 1, "data centre")] : []),
+    ...(nodes < surviveNodes ? [formatLossCount(nodes + 1, "replica")] : []),
+    ...(centres < surviveCentres ? [formatLossCount(centres + 1, "data centre")] : []),
   ].join(" or ");
 }
 
 function describeNearTies(best: QuorumRow, nearTies: readonly QuorumRow[]): string[] {
   if (nearTies.length === 0) return [];
-  const names = formatNames([best, ...nearTies].map(quorumName));
+  const names = formatNames([best, ...nearTies].map(formatQuorumName));
   return [
-    `Near ties, ${NEAR}: ${names}. Ties are broken by the ` +
+    `Near ties, ${NEAR_TIE_TEXT}: ${names}. Ties are broken by the ` +
       "smallest R + W, then by the lower latency.",
   ];
 }
@@ -160,28 +166,29 @@ function describeBest(
   nearTies: readonly QuorumRow[],
   requirements: QuorumRequirements,
 ): string {
-  const of = row.readLevel === undefined ? ` with N=${row.n}` : "";
-  const lead = nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR}`;
+  const replicaText = row.readLevel === undefined ? ` with N=${row.n}` : "";
+  const lead =
+    nearTies.length === 0 ? "has the lowest latency" : `is the smallest quorum ${NEAR_TIE_TEXT}`;
   const why = `Of the settings that meet all requirements, it ${lead}`;
   const risk = isDurable(row, requirements) ? "" : " It can lose acknowledged writes.";
-  return `Recommended: ${quorumName(row)}${of}. ${why}.${risk}`;
+  return `Recommended: ${formatQuorumName(row)}${replicaText}. ${why}.${risk}`;
 }
 
-function describeNearest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
-  const what = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
-  const name = quorumName(nearest.row);
+function describeClosest(nearest: CheckedQuorum, requirements: QuorumRequirements): string {
+  const settingKind = nearest.row.readLevel === undefined ? "combination of R and W" : "level";
+  const name = formatQuorumName(nearest.row);
   const misses = describeShortfalls(nearest, requirements);
   if (isUndecided(nearest, requirements)) {
     return `Undecided: ${name} may meet all requirements, but ${misses}.`;
   }
-  return `No ${what} meets all requirements. The closest is ${name}, but ${misses}.`;
+  return `No ${settingKind} meets all requirements. The closest is ${name}, but ${misses}.`;
 }
 
 function describeShortfalls(
   { shortfalls }: CheckedQuorum,
   requirements: QuorumRequirements,
 ): string {
-  return shortfalls.map((each) => describeShortfall(each, requirements)).join("; ");
+  return shortfalls.map((shortfall) => describeShortfall(shortfall, requirements)).join("; ");
 }
 
 function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
@@ -189,20 +196,25 @@ function formatLatency({ p50, p99 }: QuorumRow["readLatencyNs"]): string {
 }
 
 function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): string {
-  const hasLoss = namesLoss(requirements);
+  const hasLoss = requiresLossTolerance(requirements);
   if (row.promisesFresh === true) {
     const always = hasLoss ? ", even during such a loss" : "";
     const why = "read and write quorums overlap, so reads see every acknowledged write";
     return `Guaranteed: ${why}${always}.`;
   }
   const { withLoss } = row;
-  const seen = `${describeStaleReads(row)} while all nodes were reachable`;
-  const also =
-    withLoss === undefined ? "" : `, and ${describeStaleReads(withLoss)}${cutOff(withLoss.of)}`;
-  const untried =
+  const measured = `${describeStaleReads(row)} while all nodes were reachable`;
+  const duringLoss =
+    withLoss === undefined
+      ? ""
+      : `, and ${describeStaleReads(withLoss)}${describePartition(withLoss.of)}`;
+  const lossNote =
     hasLoss && withLoss === undefined ? ". Staleness during the loss was not measured" : "";
   const why = "read and write quorums may not overlap";
-  return `Fresh reads are not guaranteed, since ${why}. Measured: ${seen}${also}${untried}.`;
+  return (
+    `Fresh reads are not guaranteed, since ${why}. Measured: ` +
+    `${measured}${duringLoss}${lossNote}.`
+  );
 }
 
 function describeStaleReads({
@@ -215,19 +227,19 @@ function describeStaleReads({
   return `${formatPercent(staleReadFraction)} of the reads were stale (${age})`;
 }
 
-function cutOff(names: readonly string[] | undefined): string {
+function describePartition(names: readonly string[] | undefined): string {
   return names === undefined ? "" : ` with ${names.join(", ")} partitioned away`;
 }
 
 function describeSurvival({ n, r, w, readsSurvive, writesSurvive }: QuorumRow): string {
-  const text = (nodes: number, centres: number) => {
+  const describe = (nodes: number, centres: number) => {
     const lost = describeLoss(nodes, centres);
     return lost === ""
       ? "may fail when a replica is lost"
       : `still succeed after the loss of ${lost}`;
   };
-  const reads = text(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
-  const writes = text(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
+  const reads = describe(readsSurvive?.nodes ?? n - r, readsSurvive?.centres ?? 0);
+  const writes = describe(writesSurvive?.nodes ?? n - w, writesSurvive?.centres ?? 0);
   if (reads === writes) return `Reads and writes ${reads}.`;
   return `Reads ${reads}; writes ${writes}.`;
 }
@@ -246,44 +258,52 @@ function describeLoss(nodes: number, centres: number): string {
 /** Returns the warnings about the measurement of these runs. */
 export function listWarnings(runs: readonly { run: PlannedRun; row: Row }[]): string[] {
   return listQuorumWarnings(
-    runs.map(({ run, row }) => ({ name: quorumName(summarizeRun(row, run)), row })),
+    runs.map(({ run, row }) => ({ name: formatQuorumName(summarizeRun(row, run)), row })),
   );
 }
 
-export function quorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): string {
+export function formatQuorumName({ r, w, level, readLevel, writeLevel }: QuorumRow): string {
   if (level !== null) return level;
   return readLevel === undefined
     ? `R=${r} W=${w}`
     : `${readLevel} for reads and ${writeLevel} for writes`;
 }
 
-export function describeShortfall(it: Shortfall, requirements: QuorumRequirements): string {
+export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
   const { staleness = 0 } = requirements;
-  if (it.kind === "p99") {
-    const { atMost, ns } = it;
-    const [figure, wanted] = [atMost ?? ns, limitNs(it.of, requirements)].map(formatNanoseconds);
-    const limit = `${figure === wanted ? "just above" : "above"} ${wanted}`;
-    if (atMost === undefined) return `p99 of ${it.of} is ${figure}, ${limit}`;
-    return `p99 of ${it.of} may be up to ${figure}, ${limit} (increase --operations to decide)`;
+  if (shortfall.kind === "p99") {
+    const { atMost, ns } = shortfall;
+    const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
+      formatNanoseconds,
+    );
+    const limit = `${value === limitText ? "just above" : "above"} ${limitText}`;
+    if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}, ${limit}`;
+    return (
+      `p99 of ${shortfall.of} may be up to ${value}, ${limit} ` +
+      "(increase --operations to decide)"
+    );
   }
-  if (it.kind === "staleness") {
-    const { fraction, atMost, without } = it;
-    const when = it.isPredicted ? " according to the prediction" : cutOff(without);
+  if (shortfall.kind === "staleness") {
+    const { fraction, atMost, without } = shortfall;
+    const when = shortfall.isPredicted
+      ? " according to the prediction"
+      : describePartition(without);
     if (atMost === undefined) {
-      const wanted = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
-      return `${formatPercent(fraction)} of the reads are stale${when}${wanted}`;
+      const limitText = staleness === 0 ? "" : `, above ${formatPercent(staleness)}`;
+      return `${formatPercent(fraction)} of the reads are stale${when}${limitText}`;
     }
     if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
-    const share = formatPercent(atMost);
-    return `up to ${share} of the reads may be stale${when} (increase --operations to decide)`;
+    const percent = formatPercent(atMost);
+    return `up to ${percent} of the reads may be stale${when} (increase --operations to decide)`;
   }
-  if (it.kind === "durable") {
-    return `losing ${nameFatalLoss(it, requirements)} can lose acknowledged writes`;
+  if (shortfall.kind === "durable") {
+    return `losing ${describeFatalLoss(shortfall, requirements)} can lose acknowledged writes`;
   }
-  if (it.kind === "surviveCentres") {
-    const lost = it.centres === 0 ? "a data centre is" : `${it.centres + 1} data centres are`;
-    return `${it.of} can fail while ${lost} down`;
+  if (shortfall.kind === "surviveCentres") {
+    const lost =
+      shortfall.centres === 0 ? "a data centre is" : `${shortfall.centres + 1} data centres are`;
+    return `${shortfall.of} can fail while ${lost} down`;
   }
-  const lost = it.nodes === 0 ? "a replica is" : `more than ${it.nodes} replicas are`;
-  return `${it.of} fail when ${lost} lost`;
+  const lost = shortfall.nodes === 0 ? "a replica is" : `more than ${shortfall.nodes} replicas are`;
+  return `${shortfall.of} fail when ${lost} lost`;
 }

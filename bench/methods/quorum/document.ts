@@ -7,11 +7,11 @@ import type {
   QuorumSweep,
 } from "../../../reports/model/quorum.ts";
 import {
-  type Advice,
-  adviseDurable,
   isDurable,
-  namesLoss,
+  type QuorumAdvice,
   type QuorumRequirements,
+  recommendDurableQuorum,
+  requiresLossTolerance,
 } from "./advice.ts";
 import { describeShortfall } from "./answer.ts";
 import { type Findings, hasRequirements } from "./findings.ts";
@@ -35,7 +35,9 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
       ...(advice && hasRequirements(question)
         ? summarizeChoice(advice, requirements)
         : { advice: null }),
-      ...(advice && namesLoss(requirements) && summarizeDurability(advice, requirements)),
+      ...(advice &&
+        requiresLossTolerance(requirements) &&
+        summarizeDurability(advice, requirements)),
       ...(warnings.length > 0 && { warnings: [...warnings] }),
       ...(answer === undefined ? {} : { answer }),
       ...(dc === undefined
@@ -45,26 +47,26 @@ export function createDocument(answers: readonly Findings[]): QuorumDocument {
     return { ...document, factors };
   });
   const [{ factors, ...first }] = all as [(typeof all)[0]];
-  const isAlone = Object.keys(factors).length === 0;
-  return isAlone ? first : { answers: all };
+  const isSingleAnswer = Object.keys(factors).length === 0;
+  return isSingleAnswer ? first : { answers: all };
 }
 
 function summarizeChoice(
-  { best, nearest }: Advice,
+  { best, nearest }: QuorumAdvice,
   requirements: QuorumRequirements,
 ): Pick<QuorumSweep, "advice" | "nearest"> {
   if (best !== undefined) return { advice: identifyQuorum(best) };
   if (nearest === undefined) return { advice: null };
-  const misses = nearest.shortfalls.map((each) => describeShortfall(each, requirements));
+  const misses = nearest.shortfalls.map((shortfall) => describeShortfall(shortfall, requirements));
   return { advice: null, nearest: { ...identifyQuorum(nearest.row), misses } };
 }
 
 function summarizeDurability(
-  { best, checked }: Advice,
+  { best, checked }: QuorumAdvice,
   required: QuorumRequirements,
 ): Pick<QuorumSweep, "durable" | "durableAdvice"> {
   const rows = checked.map(({ row }) => row);
-  const cheapest = adviseDurable(rows, required).best;
+  const cheapest = recommendDurableQuorum(rows, required).best;
   return {
     ...(best && { durable: isDurable(best, required) }),
     durableAdvice: cheapest === undefined ? null : identifyQuorum(cheapest),

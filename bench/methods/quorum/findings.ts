@@ -1,8 +1,8 @@
 // The findings for one question (see questions.ts): its measurements, warnings and recommendation.
 
-import type { ResultFacts } from "../../measure/result.ts";
-import { factorsText } from "../../plan/plan-text.ts";
-import { type Advice, advise } from "./advice.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
+import { type QuorumAdvice, recommendQuorum } from "./advice.ts";
 import { composeAnswer, listWarnings } from "./answer.ts";
 import type { Question } from "./questions.ts";
 import type { QuorumSurvey } from "./survey.ts";
@@ -19,9 +19,9 @@ export interface Findings {
    * Undefined if the survey is partial, because a setting that was not fully measured might be the
    * best.
    */
-  readonly advice: Advice | undefined;
+  readonly advice: QuorumAdvice | undefined;
   /** Undefined if there are no requirements. */
-  readonly answer: ResultFacts["answer"];
+  readonly answer: ResultInputs["answer"];
 }
 
 export function collectFindings(
@@ -31,8 +31,8 @@ export function collectFindings(
 ): Findings {
   const { requirements, cluster } = question;
   const partial = survey.isPartial();
-  const advice = partial ? undefined : advise(survey.summarize(), requirements);
-  const warnings = partial ? [] : listWarnings(survey.runs());
+  const advice = partial ? undefined : recommendQuorum(survey.summarize(), requirements);
+  const warnings = partial ? [] : listWarnings(survey.listRuns());
   const answer =
     advice && hasRequirements(question)
       ? composeAnswer(advice, requirements, cluster, warnings)
@@ -49,5 +49,5 @@ export function hasRequirements({ requirements }: Question): boolean {
  * question. The label is part of the journal keys.
  */
 export function nameQuestion({ factors }: Question): string {
-  return factorsText(factors);
+  return formatFactors(factors);
 }

@@ -10,10 +10,10 @@
 
 import { loadEngine } from "../../../engines/registry.ts";
 import type { QuorumDocument } from "../../../reports/model/quorum.ts";
-import { SIMULATED } from "../../plan/fit.ts";
+import { SIMULATED_ENGINES } from "../../plan/compatibility.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
 import { checkResumableFolder } from "../../run/resume.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -62,7 +62,7 @@ export async function prepareQuorum(
   const isVirtual = target === "sim";
   // A simulation has no data on disk.
   const dataParent = isVirtual ? process.cwd() : checkDataFolder(session, "--dir", dir);
-  if (cold) checkCanBeCold(dataParent);
+  if (cold) checkColdCacheSupport(dataParent);
   const planned = await Promise.all(questions.map(planQuestion));
   const recorded = QUORUM_FIELDS.record(spec, {
     targets: [target],
@@ -83,9 +83,9 @@ export async function prepareQuorum(
     async measure(scheduler) {
       const answers: Findings[] = [];
       let failure: unknown;
-      for (const each of planned) {
-        if (planned.length > 1) session.warn(`measuring ${nameQuestion(each.question)}`);
-        const findings = await answerQuestion(each, scheduler, session, dataParent);
+      for (const plannedQuestion of planned) {
+        if (planned.length > 1) session.warn(`measuring ${nameQuestion(plannedQuestion.question)}`);
+        const findings = await answerQuestion(plannedQuestion, scheduler, session, dataParent);
         answers.push(findings);
         onAnswer?.(findings);
         failure = findings.survey.failure;
@@ -123,10 +123,10 @@ async function answerQuestion(
 /** Rejects with UsageError for an engine that the target cannot run. */
 async function checkEngine({ engine, target }: QuorumValues): Promise<void> {
   await loadEngine(engine);
-  if (target !== "sim" || SIMULATED.includes(engine)) return;
-  const which = SIMULATED.join(", ");
+  if (target !== "sim" || SIMULATED_ENGINES.includes(engine)) return;
+  const supported = SIMULATED_ENGINES.join(", ");
   throw new UsageError(
     `--engine ${engine} is not supported in virtual time; use one ` +
-      `of ${which}, or use --target process`,
+      `of ${supported}, or use --target process`,
   );
 }

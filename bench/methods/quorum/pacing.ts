@@ -9,7 +9,7 @@
 import type { Row, Staleness } from "../../../reports/model/result.ts";
 import { isTooShort, ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { clientCentres } from "../../stores/measured-cluster.ts";
+import { listClientCentres } from "../../stores/measured-cluster.ts";
 
 /** Operations per client during one WAN crossing, so that reads sample that entire period. */
 const OPERATIONS_PER_CROSSING = 10;
@@ -27,9 +27,9 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
   if (meanStepMs >= stepMs && !isTooShort(row)) return undefined;
   // If few operations were requested, use fewer clients, so that this run takes no longer to
   // simulate.
-  const affordable = Math.max(OPERATIONS_MIN, workload.operations) / OPERATIONS_PER_CLIENT;
-  const centres = clientCentres(run.cluster!.replicas).length;
-  const clients = Math.min(run.clients, Math.max(centres, Math.floor(affordable)));
+  const maxClients = Math.max(OPERATIONS_MIN, workload.operations) / OPERATIONS_PER_CLIENT;
+  const centres = listClientCentres(run.cluster!.replicas).length;
+  const clients = Math.min(run.clients, Math.max(centres, Math.floor(maxClients)));
   const operations = Math.max(OPERATIONS_MIN, clients * OPERATIONS_PER_CLIENT);
   const thinkMs = Math.max(stepMs, (offer.kind === "closed" && offer.thinkMs) || 0);
   return {
@@ -43,11 +43,11 @@ export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined 
 /** Returns the first run's row with the worse staleness of the two runs. */
 export function mergePacedRun(row: Row, paced: Row): Row {
   const both = [row.staleness!, paced.staleness!];
-  const worstBy = (metric: (staleness: Staleness) => number): Staleness => {
+  const findWorst = (metric: (staleness: Staleness) => number): Staleness => {
     return both.toSorted((a, b) => metric(b) - metric(a))[0]!;
   };
-  const stalest = worstBy(({ staleReads, reads }) => staleReads / Math.max(1, reads));
-  const { behindMs } = worstBy((each) => each.behindMs?.max ?? -1);
+  const stalest = findWorst(({ staleReads, reads }) => staleReads / Math.max(1, reads));
+  const { behindMs } = findWorst((staleness) => staleness.behindMs?.max ?? -1);
   // Lost updates depend on how many writes overlap, so they come from the run at the requested
   // load.
   const { lostUpdates, gone } = row.staleness!;

@@ -4,21 +4,21 @@
 //     more stale reads.
 //  2. In the grid of read and write levels, the boundary between the pairs that meet the staleness
 //     limit and those that do not is therefore a staircase, and the fastest acceptable pair is at
-//     one of its corners. `alongTheEdge` follows this boundary, and so skips every pair that waits
-//     for more replicas than another acceptable pair.
+//     one of its corners. `walkStalenessBoundary` follows this boundary, and so skips every pair
+//     that waits for more replicas than another acceptable pair.
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { Level } from "../../../cluster/replication/consistency.ts";
 import type { RunFault } from "../../plan/planned-run.ts";
 import {
   type ByCentre,
-  clientCentres,
+  computeQuorumNeedInCentre,
+  countAwaitedReplicas,
   countDurableLosses,
-  evenRing,
-  lossesSurvived,
+  countTolerableLosses,
+  listClientCentres,
   type MeasuredCluster,
-  needIn,
-  replicasWaitedFor,
+  planEvenRing,
 } from "../../stores/measured-cluster.ts";
 import { type QuorumRequirements, toleratesLosses } from "./advice.ts";
 
@@ -29,7 +29,7 @@ export type Quorum = Pick<MeasuredCluster, "read" | "write">;
  * Consistency levels, weakest first. Each local level is followed by its non-local substitutes,
  * which wait for the same nearest replicas as long as all nodes are reachable.
  */
-const STEPS: readonly (readonly [Level, ...Level[]])[] = [
+const LEVEL_TIERS: readonly (readonly [Level, ...Level[]])[] = [
   ["LOCAL_ONE", "ONE"],
   ["LOCAL_QUORUM", "TWO", "THREE"],
   ["QUORUM"],
@@ -37,21 +37,21 @@ const STEPS: readonly (readonly [Level, ...Level[]])[] = [
   ["ALL"],
 ];
 
-const IN_ORDER: readonly Level[] = ["ANY", ...STEPS.flat()];
+const LEVEL_ORDER: readonly Level[] = ["ANY", ...LEVEL_TIERS.flat()];
 
 /** Sorts levels from weakest to strongest. */
-export function inOrder(levels: readonly Level[]): Level[] {
-  return levels.toSorted((a, b) => IN_ORDER.indexOf(a) - IN_ORDER.indexOf(b));
+export function sortLevels(levels: readonly Level[]): Level[] {
+  return levels.toSorted((a, b) => LEVEL_ORDER.indexOf(a) - LEVEL_ORDER.indexOf(b));
 }
 
 /** Lists the levels at which requests still succeed after the required losses, weakest first. */
-export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
+export function listSurvivingLevels(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
   const survives = (level: Level): boolean => {
-    if (whyImpossible(replicas, level, "read") !== undefined) return false;
-    return toleratesLosses(lossesSurvived(replicas, { level }), requirements);
+    if (explainImpossibleLevel(replicas, level, "read") !== undefined) return false;
+    return toleratesLosses(countTolerableLosses(replicas, { level }), requirements);
   };
-  return STEPS.flatMap(([level, ...others]) => {
-    return survives(level) ? [level] : others.filter(survives);
+  return LEVEL_TIERS.flatMap(([level, ...substitutes]) => {
+    return survives(level) ? [level] : substitutes.filter(survives);
   });
 }
 
@@ -65,14 +65,14 @@ export function levelsThatSurvive(replicas: ByCentre, requirements: QuorumRequir
 export function listDurableLevels(
   replicas: ByCentre,
   required: QuorumRequirements,
-  candidates: readonly Level[] = STEPS.flat(),
+  candidates: readonly Level[] = LEVEL_TIERS.flat(),
 ): Level[] {
   const durable = candidates.filter((level) => {
-    if (whyImpossible(replicas, level, "write") !== undefined) return false;
+    if (explainImpossibleLevel(replicas, level, "write") !== undefined) return false;
     return toleratesLosses(countDurableLosses(replicas, { level }), required);
   });
   const available = durable.filter((level) => acceptsWrites(replicas, level, required));
-  const countCopies = (level: Level) => replicasWaitedFor(replicas, { level }, "write");
+  const countCopies = (level: Level) => countAwaitedReplicas(replicas, { level }, "write");
   const byCopies = Map.groupBy(available.length > 0 ? available : durable, countCopies);
   return [...byCopies].sort(([a], [b]) => a - b).map(([, levels]) => levels[0]!);
 }
@@ -83,17 +83,18 @@ export function acceptsWrites(
   level: Level,
   required: QuorumRequirements,
 ): boolean {
-  return toleratesLosses(lossesSurvived(replicas, { level }, "write"), required);
+  return toleratesLosses(countTolerableLosses(replicas, { level }, "write"), required);
 }
 
 /** Explains why there are too few replicas for the level. Returns undefined if there are enough. */
-export function whyImpossible(
+export function explainImpossibleLevel(
   replicas: ByCentre,
   level: Level,
   operation: "read" | "write",
 ): string | undefined {
   try {
-    for (const dc of Object.keys(replicas)) needIn(replicas, dc, { level }, operation);
+    for (const dc of Object.keys(replicas))
+      computeQuorumNeedInCentre(replicas, dc, { level }, operation);
     return undefined;
   } catch (error) {
     if (error instanceof ClusterError) return error.message;
@@ -107,7 +108,7 @@ export function whyImpossible(
  *
  * @param reads sorted weakest first, as is `writes`
  */
-export async function alongTheEdge(
+export async function walkStalenessBoundary(
   reads: readonly Level[],
   writes: readonly Level[],
   isFreshEnough: (quorum: Quorum) => boolean | Promise<boolean>,
@@ -132,9 +133,9 @@ export function planLosses(
   { surviveNodes = 0, surviveCentres = 0 }: QuorumRequirements,
   forMs: number,
 ): RunFault[][] {
-  const ids = evenRing(nodes, replicas).nodes.map(({ id }) => id);
+  const ids = planEvenRing(nodes, replicas).nodes.map(({ id }) => id);
   const losses = [
-    ...(surviveCentres > 0 ? [clientCentres(replicas).slice(-surviveCentres)] : []),
+    ...(surviveCentres > 0 ? [listClientCentres(replicas).slice(-surviveCentres)] : []),
     ...(surviveNodes > 0 ? [ids.slice(-surviveNodes)] : []),
   ];
   return losses.map((names) => {

@@ -26,25 +26,25 @@ export async function describePlan(
   scheduler: Scheduler,
 ): Promise<PlanDescription> {
   const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
-  const left = planned.flatMap(({ question, runs }) => {
+  const remaining = planned.flatMap(({ question, runs }) => {
     return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameQuestion(question))));
   });
-  const done = total - left.length;
-  const estimatedMs = await scheduler.estimateMs(left);
-  const further = [...new Set(planned.flatMap((each) => each.further))];
-  const isOpen = further.length > 0;
+  const done = total - remaining.length;
+  const estimatedMs = await scheduler.estimateMs(remaining);
+  const further = [...new Set(planned.flatMap((plan) => plan.possibleRuns))];
+  const mayAddRuns = further.length > 0;
   const settings = `${total} ${total === 1 ? "setting" : "settings"}, each measured once`;
-  const time = left.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
+  const time = remaining.length === 0 ? "" : `; about ${formatRoughly(estimatedMs)}`;
   return {
     estimatedMs,
-    runs: isOpen ? undefined : left.length,
+    runs: mayAddRuns ? undefined : remaining.length,
     summary: [
-      `${settings}${time}${isOpen ? "; more runs may follow, depending on the results" : ""}`,
+      `${settings}${time}${mayAddRuns ? "; more runs may follow, depending on the results" : ""}`,
       ...(done === 0 ? [] : [`${done} of them ${done === 1 ? "is" : "are"} already done`]),
     ],
     details: [
       ...planned.flatMap(listSettings),
-      ...(isOpen
+      ...(mayAddRuns
         ? ["runs that may follow, depending on the results:", ...further.map((text) => `  ${text}`)]
         : []),
     ],

@@ -2,15 +2,15 @@
 
 import type { QuorumPrediction } from "../../../reports/model/quorum.ts";
 import type { Spec } from "../../spec/fields.ts";
-import { modelOf } from "../../spec/latency-model.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
 import { parseCount } from "../../spec/numbers.ts";
 import {
+  computeKStalenessProbability,
   DRAWS_MAX,
-  defaultSamples,
-  missesVersions,
+  getDefaultSampleCount,
   type PredictionProgress,
   type PredictionRow,
-  predict,
+  predictStaleness,
   REPLICAS_MAX,
 } from "../../staleness/prediction.ts";
 import { completeSpec, QUORUM_FIELDS } from "./spec.ts";
@@ -37,26 +37,26 @@ export function predictQuorums(spec: Spec, options: PredictOptions): QuorumPredi
   const replicas = parseCount("--n", n, { min: 1, max: REPLICAS_MAX });
   const samples =
     options.samples === undefined
-      ? defaultSamples(replicas)
+      ? getDefaultSampleCount(replicas)
       : parseCount("--samples", options.samples, {
           min: 1000,
           max: Math.floor(DRAWS_MAX / replicas),
         });
-  const model = modelOf(latency);
+  const model = loadLatencyModel(latency);
   const onProgress = (progress: PredictionProgress) => {
     options.onProgress?.({ ...progress, samples, rows: replicas * replicas });
   };
-  const rows = predict({ model, replicas, samples, seed, onProgress });
+  const rows = predictStaleness({ model, replicas, samples, seed, onProgress });
   return {
     schemaVersion: 1,
     latency,
     description: model.description,
     seed,
     samples,
-    rows: rows.map((row) => ({ ...row, withinVersions: withinVersions(row) })),
+    rows: rows.map((row) => ({ ...row, withinVersions: computeWithinVersions(row) })),
   };
 }
 
-function withinVersions({ n, r, w }: PredictionRow): Record<string, number> {
-  return Object.fromEntries(VERSIONS.map((k) => [k, 1 - missesVersions(n, r, w, k)]));
+function computeWithinVersions({ n, r, w }: PredictionRow): Record<string, number> {
+  return Object.fromEntries(VERSIONS.map((k) => [k, 1 - computeKStalenessProbability(n, r, w, k)]));
 }

@@ -3,25 +3,25 @@
 
 import type { ConflictMode } from "../../../cluster/keyspace.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
-import { CENTRE } from "../../measure/centres.ts";
-import { type Combination, onlyCombination, onlyRun } from "../../plan/combinations.ts";
-import { distinctRuns, type Factors } from "../../plan/plan.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
+import { DEFAULT_CENTRE } from "../../measure/centres.ts";
+import { type Combination, getSingleCombination, getSingleRun } from "../../plan/combinations.ts";
+import { deduplicateRuns, type Factors } from "../../plan/plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { modelOf } from "../../spec/latency-model.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
 import {
-  parseCentres,
   parseCount,
+  parseDataCentres,
   parseDuration,
   parseNumber,
   parseTimeIn,
 } from "../../spec/numbers.ts";
 import { LATENCY_MODEL_NAMES } from "../../staleness/latency-model.ts";
-import { type MeasuredCluster, totalOf } from "../../stores/measured-cluster.ts";
-import { oneOf, parseList, UsageError } from "../../system/usage.ts";
+import { type MeasuredCluster, sumCentreCounts } from "../../stores/measured-cluster.ts";
+import { parseChoice, parseList, UsageError } from "../../system/usage.ts";
 import type { QuorumRequirements } from "./advice.ts";
-import { inOrder, type Quorum, whyImpossible } from "./pairs.ts";
+import { explainImpossibleLevel, type Quorum, sortLevels } from "./pairs.ts";
 import { QUORUM_FIELDS, type QuorumValues } from "./spec.ts";
 
 const REPLICAS_MAX = 9;
@@ -53,10 +53,10 @@ export interface Question {
 
 /** Returns one question for each combination of field values. Throws UsageError. */
 export function parseQuestions(values: QuorumValues): Question[] {
-  const all = distinctRuns(
+  const all = deduplicateRuns(
     combineFlags(values, isList).map(({ flags: values }) => {
-      const { combination, planRun } = plan(values);
-      const run = planRun(ONE_OF_EACH);
+      const { combination, planRun } = planCombination(values);
+      const run = planRun(R1_W1);
       const cluster = run.cluster!;
       const [levels, requirements] = [
         parseLevels(values, cluster),
@@ -72,30 +72,32 @@ export function parseQuestions(values: QuorumValues): Question[] {
   }));
 }
 
-const LISTS: ReadonlySet<string> = new Set(["n", "workload", "conflicts"]);
+const LIST_FIELDS: ReadonlySet<string> = new Set(["n", "workload", "conflicts"]);
 
 function isList(name: string, text: string): boolean {
   // A file name may contain a comma.
-  const isModels = () => parseList("--latency", text).every((each) => MODELS.has(each));
-  return LISTS.has(name) || QUORUM_FIELDS.isList(name) || (name === "latency" && isModels());
+  const isModelList = () => parseList("--latency", text).every((model) => MODELS.has(model));
+  return (
+    LIST_FIELDS.has(name) || QUORUM_FIELDS.isList(name) || (name === "latency" && isModelList())
+  );
 }
 
 const MODELS: ReadonlySet<string> = new Set(LATENCY_MODEL_NAMES);
 
-const ONE_OF_EACH: Quorum = { read: { count: 1 }, write: { count: 1 } };
+const R1_W1: Quorum = { read: { count: 1 }, write: { count: 1 } };
 
 /** Plans the runs of a question, whose fields have one value each. */
-function plan(
+function planCombination(
   values: QuorumValues,
 ): Pick<Question, "planRun"> & { readonly combination: Combination } {
-  const where = parseTarget(values);
+  const targetSettings = parseTarget(values);
   const part = QUORUM_FIELDS.readSettings(
     values,
     { workload: { name: values.workload } },
-    where.target,
+    targetSettings.target,
   );
-  const asked = onlyRun(part);
-  const workload = { ...asked.workload, warmupOperations: 0 };
+  const baseRun = getSingleRun(part);
+  const workload = { ...baseRun.workload, warmupOperations: 0 };
   const { seed } = part;
   if (values.dc !== undefined && values.latency === "wan") {
     throw new UsageError(
@@ -104,22 +106,22 @@ function plan(
     );
   }
   // Rejects an invalid model or workload before the first run.
-  modelOf(values.latency);
+  loadLatencyModel(values.latency);
   const { trace: _, ...sizes } = workload;
-  workloadNamed(values.workload, { ...sizes, clients: asked.clients, seed });
+  createWorkloadByName(values.workload, { ...sizes, clients: baseRun.clients, seed });
   const n = parseCount("--n", values.n, { min: 1, max: REPLICAS_MAX });
-  const nodes = values.dc === undefined ? { [CENTRE]: n } : parseCentres(values.dc);
+  const nodes = values.dc === undefined ? { [DEFAULT_CENTRE]: n } : parseDataCentres(values.dc);
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
   );
   const wanMs = values.wan === undefined ? 0 : parseDuration("--wan", values.wan, WAN_RANGE);
-  const conflicts = oneOf("value of --conflicts", values.conflicts, CONFLICTS);
+  const conflicts = parseChoice("value of --conflicts", values.conflicts, CONFLICTS);
   const planRun = (quorum: Quorum): PlannedRun => ({
-    ...asked,
+    ...baseRun,
     index: 0,
     repeat: 1,
     seed,
-    ...where,
+    ...targetSettings,
     engine: values.engine,
     workload,
     cluster: {
@@ -132,10 +134,10 @@ function plan(
       // The prediction that is shown next to the measured staleness assumes these settings.
       fanOut: "all",
       repair: "off",
-      ...(where.target === "sim" ? { latency: values.latency } : {}),
+      ...(targetSettings.target === "sim" ? { latency: values.latency } : {}),
     },
   });
-  return { planRun, combination: onlyCombination(part) };
+  return { planRun, combination: getSingleCombination(part) };
 }
 
 /** Returns undefined if R and W are replica counts. Throws UsageError for impossible levels. */
@@ -147,12 +149,12 @@ function parseLevels(
   const parse = (flag: string, text: string | undefined, operation: "read" | "write") => {
     if (text === undefined) return undefined;
     const levels = parseList(flag, text).map((name): Level => {
-      const level = oneOf(`level in ${flag}`, name.toUpperCase(), LEVELS);
-      const problem = whyImpossible(replicas, level, operation);
+      const level = parseChoice(`level in ${flag}`, name.toUpperCase(), LEVELS);
+      const problem = explainImpossibleLevel(replicas, level, operation);
       if (problem !== undefined) throw new UsageError(`${flag} ${name}: ${problem}`);
       return level;
     });
-    return inOrder([...new Set(levels)]);
+    return sortLevels([...new Set(levels)]);
   };
   return {
     reads: parse("--read-level", readLevel, "read"),
@@ -164,7 +166,7 @@ function parseLevels(
 function parseTarget({ target }: QuorumValues): Pick<PlannedRun, "target" | "addresses"> {
   const addresses = target.split(",").map((part) => part.trim());
   if (addresses.every((part) => ADDRESS.test(part))) return { target: "remote", addresses };
-  const name = TARGETS.find((each) => each === target);
+  const name = TARGETS.find((candidate) => candidate === target);
   if (name !== undefined) return { target: name };
   throw new UsageError(
     `--target must be ${TARGETS.join(", ")}, or node addresses (HOST:PORT,...), got "${target}"`,
@@ -218,16 +220,16 @@ function parseLoss(
       `--survive accepts one loss at a time, got "${survive}"; use ${separate.join(" ")}`,
     );
   }
-  const [, what, digits] = /^(nodes|dc)=(\d+)$/.exec(survive) ?? [];
+  const [, kind, digits] = /^(nodes|dc)=(\d+)$/.exec(survive) ?? [];
   const count = Number(digits);
   const counts = Object.values(replicas);
-  const all = totalOf(replicas);
-  if (what === "nodes" && count < all) return { surviveNodes: count };
-  if (what === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
+  const totalReplicas = sumCentreCounts(replicas);
+  if (kind === "nodes" && count < totalReplicas) return { surviveNodes: count };
+  if (kind === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
   const fix =
     dc === undefined
       ? "use nodes=K, where K is at least 1 and less than --n"
-      : `use nodes=1 to nodes=${all - 1}, or dc=K, where K is at least 1 and less than the ` +
-        "number of data centres in --dc";
+      : `use nodes=1 to nodes=${totalReplicas - 1}, or dc=K, where K is at least 1 and less ` +
+        "than the number of data centres in --dc";
   throw new UsageError(`invalid --survive ${survive}; ${fix}`);
 }

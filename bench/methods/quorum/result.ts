@@ -1,9 +1,9 @@
 // The parts of a result that follow from the answers of `quorum`.
 
 import type { Row } from "../../../reports/model/result.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { inCommon } from "../../run/config.ts";
-import { clusterFactors } from "../../stores/measured-cluster.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { mergeConfigs } from "../../run/config.ts";
+import { toClusterFactors } from "../../stores/measured-cluster.ts";
 import { type Findings, nameQuestion } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
 
@@ -11,7 +11,7 @@ import type { QuorumValues } from "./spec.ts";
 export function summarizeAnswers(
   values: QuorumValues,
   answers: readonly Findings[],
-): Pick<ResultFacts, "title" | "config" | "rows" | "answer"> {
+): Pick<ResultInputs, "title" | "config" | "rows" | "answer"> {
   const configs = answers.map(({ question: { values, run } }) => {
     const { workload, clients, seed } = run;
     const { records, operations } = workload;
@@ -26,23 +26,23 @@ export function summarizeAnswers(
   });
   return {
     title: formatTitle(values),
-    config: inCommon(configs),
+    config: mergeConfigs(configs),
     rows: answers.flatMap(labelRows),
-    answer: answers.length === 1 ? answers[0]!.answer : answerToAll(answers),
+    answer: answers.length === 1 ? answers[0]!.answer : combineAnswers(answers),
   };
 }
 
 /** If there are several questions, labels each row with the factors of its question. */
 function labelRows({ question: { factors }, survey }: Findings): Row[] {
-  return survey.runs().map(({ run, row }) => {
+  return survey.listRuns().map(({ run, row }) => {
     if (Object.keys(factors).length === 0) return row;
-    const { r, w, level } = clusterFactors(run.cluster!);
+    const { r, w, level } = toClusterFactors(run.cluster!);
     const quorum = level === undefined ? { r: r!, w: w! } : { level };
     return { ...row, factors: { ...factors, ...quorum } };
   });
 }
 
-function answerToAll(answers: readonly Findings[]): ResultFacts["answer"] {
+function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   const texts = answers.flatMap(({ question, answer }) => {
     return answer === undefined ? [] : [`${nameQuestion(question)}: ${answer.text}`];
   });

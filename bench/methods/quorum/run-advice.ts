@@ -12,11 +12,11 @@ import {
   EQUIVALENT,
 } from "../../../reports/analysis/comparison-text.ts";
 import {
-  comparisonSets,
+  buildComparisonSets,
+  computeSpread,
   type Group,
   labelResults,
-  spread,
-  subjectsOf,
+  listReportSubjects,
 } from "../../../reports/analysis/groups.ts";
 import {
   findMetric,
@@ -31,7 +31,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { formatNames } from "../../../reports/text/format.ts";
 import { listQuorumWarnings } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { advise, sumLatencies, summarizeRun } from "./advice.ts";
+import { recommendQuorum, sumLatencies, summarizeRun } from "./advice.ts";
 
 interface Setting {
   readonly name: string;
@@ -45,8 +45,11 @@ const MEDIAN_LATENCY = findMetric("p50")!;
 const STALE_READS = findMetric("staleReads")!;
 
 /** Returns the warnings about the measurement, and then the advice. */
-export function runAdvice(result: Result, findRun: (row: Row) => PlannedRun | undefined): string[] {
-  const sets = comparisonSets([result], subjectsOf([result], labelResults([result])));
+export function listRunAdvice(
+  result: Result,
+  findRun: (row: Row) => PlannedRun | undefined,
+): string[] {
+  const sets = buildComparisonSets([result], listReportSubjects([result], labelResults([result])));
   const runs = sets
     .flatMap(({ groups }) => groups)
     .flatMap(({ subject: { name }, rows }) => rows.map((row) => ({ name, row })));
@@ -76,7 +79,7 @@ function summarize(
 
 function recommend(settings: readonly Setting[]): string {
   const fresh = settings.filter(({ summaries }) => {
-    const { checked } = advise([...summaries.values()], { staleness: 0 });
+    const { checked } = recommendQuorum([...summaries.values()], { staleness: 0 });
     return checked.every(({ shortfalls }) => shortfalls.length === 0);
   });
   const [candidates, metric, describe] =
@@ -102,15 +105,15 @@ function describeFastest(settings: readonly Setting[]): string {
 }
 
 function describeFreshest(settings: readonly Setting[]): string {
-  const all = "every setting allows stale reads";
-  if (settings.length === 1) return all;
-  const lead = findLead(settings, STALE_READS, estimateStaleShare);
-  if ("tie" in lead) return `${all}, and the lowest stale fraction ${lead.tie}`;
+  const intro = "every setting allows stale reads";
+  if (settings.length === 1) return intro;
+  const lead = findLead(settings, STALE_READS, estimateStaleFraction);
+  if ("tie" in lead) return `${intro}, and the lowest stale fraction ${lead.tie}`;
   const isMeasured = [...lead.best.summaries.values()].every((summary) => {
-    return estimateStaleShare(summary) === summary.staleReadFraction;
+    return estimateStaleFraction(summary) === summary.staleReadFraction;
   });
-  const how = isMeasured ? "measured" : "predicted";
-  return `${all}; ${lead.best.name} has the fewest, at ${lead.median} (${how})`;
+  const source = isMeasured ? "measured" : "predicted";
+  return `${intro}; ${lead.best.name} has the fewest, at ${lead.median} (${source})`;
 }
 
 type Lead =
@@ -127,24 +130,28 @@ function findLead(
   const samples = new Map(
     settings.map((setting) => {
       const { summaries } = setting;
-      const own = { ...metric, read: (row: Row) => read(summaries.get(row)!) };
-      return [setting, readSamples([...summaries.keys()], own)];
+      const summaryMetric = { ...metric, read: (row: Row) => read(summaries.get(row)!) };
+      return [setting, readSamples([...summaries.keys()], summaryMetric)];
     }),
   );
   const formatMedian = (setting: Setting) => {
-    return formatMetric(metric.unit, spread([...samples.get(setting)!.values()])!.median);
+    return formatMetric(metric.unit, computeSpread([...samples.get(setting)!.values()])!.median);
   };
   const { places, compare } = rank(samples, { better: "lower" });
   const [best, ...others] = places.flat() as [Setting, ...Setting[]];
-  const rivals = others.filter((other) => compare(best, other).verdict !== "better");
-  if (rivals.length === 0) {
+  const unbeaten = others.filter((other) => compare(best, other).verdict !== "better");
+  if (unbeaten.length === 0) {
     const ratio = describeRatio(compare(best, others[0]!), `that of ${others[0]!.name}`);
     return { best, median: formatMedian(best), ratio };
   }
-  const names = formatNames([best, ...rivals].map((it) => `${it.name} (${formatMedian(it)})`));
-  const open = rivals.map((it) => compare(best, it)).filter((it) => it.verdict !== "equivalent");
-  if (open.length > 0) {
-    return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(open)}` };
+  const names = formatNames(
+    [best, ...unbeaten].map((item) => `${item.name} (${formatMedian(item)})`),
+  );
+  const inconclusive = unbeaten
+    .map((item) => compare(best, item))
+    .filter((item) => item.verdict !== "equivalent");
+  if (inconclusive.length > 0) {
+    return { tie: `is inconclusive between ${names}: ${describeRunsNeeded(inconclusive)}` };
   }
   return { tie: `is shared by ${names}, which are ${EQUIVALENT}` };
 }
@@ -152,7 +159,7 @@ function findLead(
 /**
  * Returns the measured stale fraction, or the predicted one if that is above the measured interval.
  */
-function estimateStaleShare(row: QuorumRow): number {
+function estimateStaleFraction(row: QuorumRow): number {
   const predicted = row.predictedStaleFraction ?? 0;
   return predicted > row.staleReadInterval[1] ? predicted : row.staleReadFraction;
 }

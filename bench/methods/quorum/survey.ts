@@ -16,29 +16,29 @@ import type { QuorumRow } from "../../../reports/model/quorum.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { ROUND_TRIPS_MIN } from "../../../reports/text/quorum-warnings.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { modelOf } from "../../spec/latency-model.ts";
-import { alwaysMeet, type ByCentre } from "../../stores/measured-cluster.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { type ByCentre, quorumsAlwaysOverlap } from "../../stores/measured-cluster.ts";
 import {
-  advise,
   isDurable,
-  namesLoss,
   type QuorumRequirements,
+  recommendQuorum,
+  requiresLossTolerance,
   type Shortfall,
   summarizeRun,
 } from "./advice.ts";
 import { mergePacedRun, planPacedRun } from "./pacing.ts";
 import {
-  alongTheEdge,
-  levelsThatSurvive,
+  explainImpossibleLevel,
   listDurableLevels,
+  listSurvivingLevels,
   planLosses,
   type Quorum,
-  whyImpossible,
+  walkStalenessBoundary,
 } from "./pairs.ts";
 import type { GivenLevels, Question } from "./questions.ts";
 import type { SweepOutcome } from "./sweep.ts";
 
-interface SurveyParts {
+interface SurveyOptions {
   readonly sweep: (runs: readonly PlannedRun[]) => Promise<SweepOutcome>;
   readonly signal: AbortSignal;
   readonly requirements: QuorumRequirements;
@@ -55,34 +55,34 @@ const LOSS_MS_MIN = 3000;
  * Each client keeps the pace that it had without the loss. Otherwise isolated clients, whose writes
  * fail quickly, would finish almost at once, before there are many writes for their reads to miss.
  */
-const PACED = { kind: "open", arrivals: "constant", schedule: "client" } as const;
+const PACED_LOAD = { kind: "open", arrivals: "constant", schedule: "client" } as const;
 
-interface Measured {
+interface MeasuredSetting {
   readonly run: PlannedRun;
   /** Undefined if the run produced no row. */
   readonly row: Row | undefined;
 }
 
-interface CompletedRun extends Measured {
+interface CompletedRun extends MeasuredSetting {
   readonly row: Row;
 }
 
 export class QuorumSurvey {
-  readonly #parts: SurveyParts;
+  readonly #options: SurveyOptions;
   /** In the order of the settings. */
-  readonly #measured: Measured[] = [];
+  readonly #measured: MeasuredSetting[] = [];
   /** Whether a paced run, or one with a loss, is missing or incomplete. */
-  #lacksFollowUps = false;
+  #hasMissingFollowUps = false;
   /** The error that ended the survey early. An interrupt does not count as an error. */
   failure: unknown;
 
-  constructor(parts: SurveyParts) {
-    this.#parts = parts;
+  constructor(options: SurveyOptions) {
+    this.#options = options;
   }
 
   /** Measures the settings concurrently in virtual time. Does nothing once the survey has ended. */
   async measure(quorums: readonly Quorum[]): Promise<void> {
-    const first = await this.#run(quorums.map(this.#parts.planRun));
+    const first = await this.#run(quorums.map(this.#options.planRun));
     const paced = await this.#followUp(first, planPacing, (row, second) => {
       return mergePacedRun(row, second.row);
     });
@@ -112,7 +112,7 @@ export class QuorumSurvey {
   }
 
   /** Returns the runs that produced rows. */
-  runs(): CompletedRun[] {
+  listRuns(): CompletedRun[] {
     return this.#measured.flatMap(({ run, row }) => (row === undefined ? [] : [{ run, row }]));
   }
 
@@ -123,10 +123,10 @@ export class QuorumSurvey {
 
   /** Whether runs are missing or incomplete. */
   isPartial(): boolean {
-    return this.#lacksFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
+    return this.#hasMissingFollowUps || this.#measured.some(({ row }) => row?.partial !== false);
   }
 
-  #find({ read, write }: Quorum): Measured | undefined {
+  #find({ read, write }: Quorum): MeasuredSetting | undefined {
     return this.#measured.find(({ run: { cluster } }) => {
       return cluster!.read.level === read.level && cluster!.write.level === write.level;
     });
@@ -136,17 +136,17 @@ export class QuorumSurvey {
    * Executes the follow-up runs for each completely measured setting, and merges them into its row.
    */
   async #followUp(
-    settings: readonly Measured[],
+    settings: readonly MeasuredSetting[],
     plan: (run: PlannedRun, row: Row) => PlannedRun[],
     merge: (row: Row, further: CompletedRun) => Row,
-  ): Promise<Measured[]> {
+  ): Promise<MeasuredSetting[]> {
     const planned = settings.flatMap(({ run, row }, setting) => {
       return row?.partial === false ? plan(run, row).map((next) => ({ setting, next })) : [];
     });
     const executed = await this.#run(planned.map(({ next }) => next));
     const merged = [...settings];
     for (const [i, { run, row }] of executed.entries()) {
-      this.#lacksFollowUps ||= row?.partial !== false;
+      this.#hasMissingFollowUps ||= row?.partial !== false;
       if (row === undefined) continue;
       const { setting } = planned[i]!;
       merged[setting] = { ...merged[setting]!, row: merge(merged[setting]!.row!, { run, row }) };
@@ -155,33 +155,34 @@ export class QuorumSurvey {
   }
 
   #planLossRuns(run: PlannedRun, row: Row): PlannedRun[] {
-    if (!this.#needsLoss(run, row)) return [];
+    if (!this.#needsLossRun(run, row)) return [];
     const roundTripsMs = ROUND_TRIPS_MIN * 2 * (row.staleness!.oneWayMs ?? 0);
     const forMs = Math.ceil(Math.max(LOSS_MS_MIN, row.elapsedNs / 1e6, roundTripsMs));
-    const offer = { ...PACED, ratePerSec: (1000 * row.operations) / forMs };
-    const losses = planLosses(run.cluster!, this.#parts.requirements, forMs);
-    return losses.map((faults) => ({ ...run, faults, offer }));
+    const loadModel = { ...PACED_LOAD, ratePerSec: (1000 * row.operations) / forMs };
+    const losses = planLosses(run.cluster!, this.#options.requirements, forMs);
+    return losses.map((faults) => ({ ...run, faults, offer: loadModel }));
   }
 
-  async #run(runs: readonly PlannedRun[]): Promise<Measured[]> {
-    const { sweep, signal } = this.#parts;
-    const placed = runs.map((run, index) => ({ ...run, index }));
-    const isOver = this.failure !== undefined || signal.aborted;
-    if (isOver || runs.length === 0) return placed.map((run) => ({ run, row: undefined }));
-    const { rows, failure } = await sweep(placed);
+  async #run(runs: readonly PlannedRun[]): Promise<MeasuredSetting[]> {
+    const { sweep, signal } = this.#options;
+    const indexed = runs.map((run, index) => ({ ...run, index }));
+    const hasEnded = this.failure !== undefined || signal.aborted;
+    if (hasEnded || runs.length === 0) return indexed.map((run) => ({ run, row: undefined }));
+    const { rows, failure } = await sweep(indexed);
     this.failure = failure;
-    return placed.map((run, i) => ({ run, row: rows[i] }));
+    return indexed.map((run, i) => ({ run, row: rows[i] }));
   }
 
   #findShortfalls(run: PlannedRun, row: Row): readonly Shortfall[] {
-    return advise([summarizeRun(row, run)], this.#parts.requirements).checked[0]!.shortfalls;
+    return recommendQuorum([summarizeRun(row, run)], this.#options.requirements).checked[0]!
+      .shortfalls;
   }
 
   /**
    * Whether the setting must be measured under a loss to decide if it meets the staleness limit.
    */
-  #needsLoss(run: PlannedRun, row: Row): boolean {
-    const { staleness } = this.#parts.requirements;
+  #needsLossRun(run: PlannedRun, row: Row): boolean {
+    const { staleness } = this.#options.requirements;
     if (run.target !== "sim" || staleness === undefined) return false;
     const { promisesFresh, staleReadFraction } = summarizeRun(row, run);
     if (promisesFresh === true || staleReadFraction > staleness) return false;
@@ -229,7 +230,7 @@ export interface SurveyPlan {
   /** Why some consistency levels are skipped. */
   readonly leftOut: readonly string[];
   /** Descriptions of the runs that may follow, depending on the results. */
-  readonly further: readonly string[];
+  readonly possibleRuns: readonly string[];
 }
 
 export async function planSurvey(question: Question): Promise<SurveyPlan> {
@@ -240,25 +241,28 @@ export async function planSurvey(question: Question): Promise<SurveyPlan> {
     requirements,
   } = question;
   const further = describeFurtherRuns(question);
-  if (levels === undefined) return { quorums: listCounts(Number(values.n)), leftOut: [], further };
-  if (requirements.staleness === undefined) return { ...listUsualPairs(replicas, levels), further };
+  if (levels === undefined)
+    return { quorums: listCounts(Number(values.n)), leftOut: [], possibleRuns: further };
+  if (requirements.staleness === undefined)
+    return { ...listUsualPairs(replicas, levels), possibleRuns: further };
   // The search path is known in advance only up to the first pair whose staleness must be measured.
-  const lasting = levelsThatSurvive(replicas, requirements);
+  const surviving = listSurvivingLevels(replicas, requirements);
   const quorums: Quorum[] = [];
   let isKnown = true;
-  await alongTheEdge(levels.reads ?? lasting, levels.writes ?? lasting, (quorum) => {
+  await walkStalenessBoundary(levels.reads ?? surviving, levels.writes ?? surviving, (quorum) => {
     if (isKnown) quorums.push(quorum);
-    const isFresh = alwaysMeet(replicas, quorum);
+    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
     isKnown &&= isFresh || requirements.staleness === 0;
     return isFresh;
   });
-  return { quorums, leftOut: [], further };
+  return { quorums, leftOut: [], possibleRuns: further };
 }
 
 function describeFurtherRuns({ run, cluster, levels, requirements }: Question): string[] {
   const hasLimit = requirements.staleness !== undefined;
-  const hasLoss = namesLoss(requirements);
-  const hasDistance = run.target === "sim" && cluster.wanMs + modelOf(cluster.latency).remoteMs > 0;
+  const hasLoss = requiresLossTolerance(requirements);
+  const hasDistance =
+    run.target === "sim" && cluster.wanMs + loadLatencyModel(cluster.latency).remoteMs > 0;
   return [
     levels !== undefined &&
       hasLimit &&
@@ -288,20 +292,21 @@ async function surveyLevels(
   requirements: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  const lasting = levelsThatSurvive(replicas, requirements);
-  const { reads = lasting, writes = lasting } = given;
-  await surveyEdge(survey, replicas, requirements, { reads, writes });
-  if (advise(survey.summarize(), { ...requirements, durable: false }).best !== undefined) return;
+  const surviving = listSurvivingLevels(replicas, requirements);
+  const { reads = surviving, writes = surviving } = given;
+  await surveyBoundary(survey, replicas, requirements, { reads, writes });
+  if (recommendQuorum(survey.summarize(), { ...requirements, durable: false }).best !== undefined)
+    return;
   // A pair that guarantees fresh reads may violate fewer requirements, even though its requests
   // fail during a loss.
-  const all = levelsThatSurvive(replicas, {});
-  const promising: Quorum[] = [];
-  await alongTheEdge(given.reads ?? all, given.writes ?? all, (quorum) => {
-    const isFresh = alwaysMeet(replicas, quorum);
-    if (isFresh) promising.push(quorum);
+  const all = listSurvivingLevels(replicas, {});
+  const alwaysFresh: Quorum[] = [];
+  await walkStalenessBoundary(given.reads ?? all, given.writes ?? all, (quorum) => {
+    const isFresh = quorumsAlwaysOverlap(replicas, quorum);
+    if (isFresh) alwaysFresh.push(quorum);
     return isFresh;
   });
-  await survey.measureNew(promising);
+  await survey.measureNew(alwaysFresh);
 }
 
 /** Adds the cheapest pairs whose acknowledged writes survive the losses, if the best does not. */
@@ -311,13 +316,13 @@ async function surveyDurableLevels(
   required: QuorumRequirements,
   given: GivenLevels,
 ): Promise<void> {
-  if (!namesLoss(required)) return;
-  const { best } = advise(survey.summarize(), { ...required, durable: false });
+  if (!requiresLossTolerance(required)) return;
+  const { best } = recommendQuorum(survey.summarize(), { ...required, durable: false });
   if (best !== undefined && isDurable(best, required)) return;
-  const reads = given.reads ?? levelsThatSurvive(replicas, required);
+  const reads = given.reads ?? listSurvivingLevels(replicas, required);
   const writes = listDurableLevels(replicas, required, given.writes);
   if (required.staleness !== undefined) {
-    return surveyEdge(survey, replicas, required, { reads, writes });
+    return surveyBoundary(survey, replicas, required, { reads, writes });
   }
   const [read, write] = [reads[0], writes[0]];
   if (read === undefined || write === undefined) return;
@@ -325,16 +330,16 @@ async function surveyDurableLevels(
 }
 
 /** Measures the pairs along the boundary of the staleness limit (see pairs.ts). */
-async function surveyEdge(
+async function surveyBoundary(
   survey: QuorumSurvey,
   replicas: ByCentre,
   { staleness }: QuorumRequirements,
   { reads, writes }: Readonly<Record<"reads" | "writes", readonly Level[]>>,
 ): Promise<void> {
   let next: Quorum[] = [];
-  await alongTheEdge(reads, writes, async (quorum) => {
+  await walkStalenessBoundary(reads, writes, async (quorum) => {
     next.push(quorum);
-    if (alwaysMeet(replicas, quorum)) return true;
+    if (quorumsAlwaysOverlap(replicas, quorum)) return true;
     // No finite number of reads can prove that reads are never stale.
     if (staleness === 0) return false;
     await survey.measureNew(next);
@@ -348,7 +353,7 @@ async function surveyEdge(
  * Pairs with fast reads: the first guarantees fresh reads, and the second survives the loss of a
  * data centre.
  */
-const MIXED: readonly Quorum[] = [
+const MIXED_PAIRS: readonly Quorum[] = [
   { read: { level: "LOCAL_QUORUM" }, write: { level: "EACH_QUORUM" } },
   { read: { level: "LOCAL_QUORUM" }, write: { level: "QUORUM" } },
 ];
@@ -361,7 +366,7 @@ function listUsualPairs(
   replicas: ByCentre,
   { reads, writes }: GivenLevels,
 ): { readonly quorums: readonly Quorum[]; readonly leftOut: readonly string[] } {
-  const all = levelsThatSurvive(replicas, {});
+  const all = listSurvivingLevels(replicas, {});
   if (reads !== undefined || writes !== undefined) {
     const quorums = (reads ?? all).flatMap((read) => {
       return (writes ?? all).map((write) => ({ read: { level: read }, write: { level: write } }));
@@ -369,12 +374,12 @@ function listUsualPairs(
     return { quorums, leftOut: [] };
   }
   const leftOut: string[] = [];
-  const alike = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
-    const problem = whyImpossible(replicas, level, "read");
+  const symmetric = LEVELS.filter((level) => level !== "ANY").flatMap((level): Quorum[] => {
+    const problem = explainImpossibleLevel(replicas, level, "read");
     if (problem === undefined) return [{ read: { level }, write: { level } }];
     leftOut.push(problem);
     return [];
   });
-  const isOne = Object.keys(replicas).length === 1;
-  return { quorums: isOne ? alike : [...alike, ...MIXED], leftOut };
+  const hasOneCentre = Object.keys(replicas).length === 1;
+  return { quorums: hasOneCentre ? symmetric : [...symmetric, ...MIXED_PAIRS], leftOut };
 }

@@ -1,6 +1,6 @@
 // Measures the planned runs of a sweep over quorums, for `quorum` and `start`.
 
-import { digestOf } from "../../../reports/model/digest.ts";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { InvalidRowError } from "../../measure/result.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
@@ -48,7 +48,7 @@ export async function measureSweep(
 
 /** The key of a run in the journal. It covers all settings, but not the position in the sweep. */
 export function identifyRun({ index: _, ...settings }: PlannedRun, scope = ""): string {
-  return `quorum ${digestOf([scope, JSON.stringify(settings)])}`;
+  return `quorum ${hashJsonValue([scope, JSON.stringify(settings)])}`;
 }
 
 function createTrial(

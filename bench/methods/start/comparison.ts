@@ -3,18 +3,18 @@
 
 import type { Choice } from "../../../reports/model/choice.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
-import type { ResultFacts } from "../../measure/result.ts";
-import { compressionConfig } from "../../run/config.ts";
-import { choiceOf, isClear } from "../choose/choice.ts";
-import { workloadConfig } from "../choose/config.ts";
+import type { ResultInputs } from "../../measure/result.ts";
+import { buildCompressionConfig } from "../../run/config.ts";
+import { buildChoice, isConclusive } from "../choose/choice.ts";
+import { describeWorkloadConfig } from "../choose/config.ts";
 import type { TrialShape } from "../choose/estimate.ts";
-import { estimateLongestStartSeconds, measure } from "../choose/measure.ts";
+import { estimateLongestRoundSeconds, measureUntilDecided } from "../choose/measure.ts";
 import {
   type EngineRecord,
   listRemaining,
-  resultRows,
+  listResultRows,
   SideBySide,
   type SideBySideOptions,
   type TrialSettings,
@@ -35,9 +35,9 @@ export type Choices = Readonly<Record<string, Choice>>;
  * The outcome of a comparison. Workload names and failed engines are qualified with the
  * comparison's name.
  */
-export interface Compared extends Pick<ResultFacts, "rows" | "config"> {
+export interface ComparisonOutcome extends Pick<ResultInputs, "rows" | "config"> {
   readonly choices: Choices;
-  readonly failed: ResultFacts["skipped"];
+  readonly failed: ResultInputs["skipped"];
 }
 
 interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "scheduler"> {
@@ -52,7 +52,7 @@ interface CompareOptions extends Pick<SideBySideOptions, "dir" | "session" | "sc
  */
 const OVERHEAD_SECONDS = 2.2;
 /** The fraction of a workload's time that is used to warm up code and caches. */
-const WARMUP_PART = 0.25;
+const WARMUP_FRACTION = 0.25;
 const WORKLOAD_SECONDS = { min: 0.05, max: 2 };
 /** Workloads shorter than this get no warm-up, because it would have no effect. */
 const SHORT_SECONDS = 0.1;
@@ -62,20 +62,23 @@ const SHORT_SECONDS = 0.1;
  *
  * @param seconds the time that one trial of one engine may take
  */
-export function chooseShape(seconds: number, workloads: number): TrialShape {
-  const each = (seconds - OVERHEAD_SECONDS) / workloads;
-  const all = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, each));
-  const warmupSeconds = all < SHORT_SECONDS ? 0 : all * WARMUP_PART;
-  return { warmupSeconds, seconds: all - warmupSeconds };
+export function chooseTrialTiming(seconds: number, workloads: number): TrialShape {
+  const available = (seconds - OVERHEAD_SECONDS) / workloads;
+  const perWorkload = Math.min(WORKLOAD_SECONDS.max, Math.max(WORKLOAD_SECONDS.min, available));
+  const warmupSeconds = perWorkload < SHORT_SECONDS ? 0 : perWorkload * WARMUP_FRACTION;
+  return { warmupSeconds, seconds: perWorkload - warmupSeconds };
 }
 
 export async function compareEngines(
   { settings, factors, name }: Comparison,
   { seconds, onChoices, ...options }: CompareOptions,
-): Promise<Compared> {
+): Promise<ComparisonOutcome> {
   const { records, choices } = await measureEngines({ ...settings, ...options }, seconds);
   if (Object.keys(choices).length > 0) onChoices?.(choices, name);
-  const rows = resultRows(records, settings.workloads.map((each) => each.name).toSorted());
+  const rows = listResultRows(
+    records,
+    settings.workloads.map((workload) => workload.name).toSorted(),
+  );
   // A report distinguishes answers by the names of their workloads.
   const qualify = (subject: string) => (name === "" ? subject : `${subject}, ${name}`);
   return {
@@ -99,18 +102,23 @@ async function measureEngines(
   if (options.engines.length === 0) return { records: [], choices: {} };
   const workloads = options.workloads.map(({ name }) => name).toSorted();
   const run = new SideBySide(options);
-  const measured = await measure(run, {
+  const measured = await measureUntilDecided(run, {
     seconds,
     isDecided: (all, errorShare) =>
-      workloads.every((workload) => isClear(choiceOf(all, { workload, errorShare }))),
+      workloads.every((workload) =>
+        isConclusive(buildChoice(all, { workload, errorFraction: errorShare })),
+      ),
   }).finally(() => run.close());
-  const { records, errorShare } = measured;
+  const { records, errorFraction } = measured;
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
-  const longest = chooseShape(Number.POSITIVE_INFINITY, workloads.length);
-  const startSeconds = estimateLongestStartSeconds(measured, options, longest);
+  const longest = chooseTrialTiming(Number.POSITIVE_INFINITY, workloads.length);
+  const trialSeconds = estimateLongestRoundSeconds(measured, options, longest);
   const choices = workloads.map((workload) => {
-    return [workload, choiceOf(records, { workload, errorShare, startSeconds })] as const;
+    return [
+      workload,
+      buildChoice(records, { workload, errorFraction, roundSeconds: trialSeconds }),
+    ] as const;
   });
   return { records, choices: Object.fromEntries(choices) };
 }
@@ -118,9 +126,9 @@ async function measureEngines(
 /** Describes the settings under the same names that `engines` uses. */
 function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
   const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
-  const { offer, ...asked } = load;
+  const { offer, ...loadSettings } = load;
   const { name, valueBytes, compressionRatio, records } = workloads[0]!;
-  const sample = workloadNamed(name, {
+  const sample = createWorkloadByName(name, {
     records,
     operations: 1,
     valueBytes,
@@ -134,9 +142,9 @@ function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<st
     repeat: Math.max(0, ...rows.map(({ run }) => run)),
     benchmarks: workloads.map(({ name }) => name).toSorted(),
     runningOrder: workloads.map(({ name }) => name),
-    ...workloadConfig(workloads[0]!),
+    ...describeWorkloadConfig(workloads[0]!),
     durability,
-    ...asked,
+    ...loadSettings,
     cacheBytes,
     latency: true,
     seed,
@@ -145,6 +153,6 @@ function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<st
     maxSeconds: shape.seconds,
     loop: offer,
     engineSettings: {},
-    compression: compressionConfig(measureCompression(sample)),
+    compression: buildCompressionConfig(measureCompression(sample)),
   };
 }

@@ -8,19 +8,19 @@
 
 import path from "node:path";
 import { formatRoughly } from "../../../reports/text/format.ts";
-import { factorsText } from "../../plan/plan-text.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { Benchmark, Measurement, PlanDescription, Session } from "../../run/benchmark.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
-import { inCommon } from "../../run/config.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
+import { mergeConfigs } from "../../run/config.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
-import { parseEngines, warnOfCores } from "../../spec/engine-list.ts";
+import { parseEngines, warnIfTooFewCores } from "../../spec/engine-list.ts";
 import type { Experiment } from "../../spec/experiment-file.ts";
 import type { Spec } from "../../spec/fields.ts";
 import { parseCount, parseTimeIn } from "../../spec/numbers.ts";
 import { DataDir } from "../../system/data-dir.ts";
-import { checkFolder, warnOfLeftovers } from "../../system/folders.ts";
+import { checkFolder, warnAboutLeftovers } from "../../system/folders.ts";
 import { readTrialSettings } from "../choose/config.ts";
 import {
   estimateComparisonMs,
@@ -28,14 +28,14 @@ import {
   estimateTrialMs,
   ROUNDS_MIN,
 } from "../choose/estimate.ts";
-import { findInstalled, type Installed } from "../choose/installed.ts";
+import { findInstalled, type InstalledEngines } from "../choose/installed.ts";
 import { planFirstRound } from "../choose/trials.ts";
 import { measureSweep, type SweepOutcome } from "../quorum/sweep.ts";
 import {
   type Choices,
-  type Compared,
   type Comparison,
-  chooseShape,
+  type ComparisonOutcome,
+  chooseTrialTiming,
   compareEngines,
 } from "./comparison.ts";
 import { type PresetComparison, planSweep, readComparison, readPreset } from "./preset.ts";
@@ -69,37 +69,40 @@ export async function prepareStart(
       ? undefined
       : parseCount("--quorum-operations", spec.quorumOperations, { min: 0 });
   checkFolder("--out", options.out);
-  const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((each) => {
-    return { run: readSettings(each.flags, preset), factors: each.differing };
+  const variants = combineFlags(spec, (name) => START_FIELDS.isList(name)).map((variant) => {
+    return { run: readSettings(variant.flags, preset), factors: variant.differing };
   });
   const runs = variants.map(({ run }) => run);
   await session.allowMemoryLimits(runs);
   const dataParent = path.resolve(options.out);
-  if (runs[0]!.cold) checkCanBeCold(dataParent);
-  warnOfLeftovers(session, path.dirname(dataParent));
+  if (runs[0]!.cold) checkColdCacheSupport(dataParent);
+  warnAboutLeftovers(session, path.dirname(dataParent));
   const sweep = await planSweep(experiment, quorumOperations, dataParent);
   const cores = runs.map(({ load }) => load.cores ?? 1);
-  const widest = runs[cores.indexOf(Math.max(...cores))]!;
-  const asked = names.map((engine) => ({ name: engine, engine, settings: {} }));
-  const { found, skipped } = await findInstalled(session, asked, { run: widest, dataParent });
-  warnOfCores(session, cores);
+  const runWithMostCores = runs[cores.indexOf(Math.max(...cores))]!;
+  const requested = names.map((engine) => ({ name: engine, engine, settings: {} }));
+  const { found, skipped } = await findInstalled(session, requested, {
+    run: runWithMostCores,
+    dataParent,
+  });
+  warnIfTooFewCores(session, cores);
   const trialSeconds = seconds / ROUNDS_MIN / Math.max(1, found.length);
   const comparisons = variants.map(({ run, factors }) => {
-    const shape = chooseShape(trialSeconds, run.workloads.length);
-    return { settings: { ...run, engines: found, shape }, factors, name: factorsText(factors) };
+    const shape = chooseTrialTiming(trialSeconds, run.workloads.length);
+    return { settings: { ...run, engines: found, shape }, factors, name: formatFactors(factors) };
   });
   const rounds = await Promise.all(comparisons.map(({ settings }) => planFirstRound(settings)));
   // The preset may change in later releases, so the result records the values taken from it.
   const derived = {
     engines: names,
-    clients: String(widest.load.clients),
+    clients: String(runWithMostCores.load.clients),
     "quorum-operations": String(sweep[0]?.workload.operations ?? 0),
   };
   const plan = { experiment, comparisons, sweep, seconds, skipped, dataParent };
   return {
     dataParent,
     spec: START_FIELDS.record(given, { targets: ["engine"], derived }),
-    engines: names.map((engine) => ({ engine, cacheBytes: widest.cacheBytes })),
+    engines: names.map((engine) => ({ engine, cacheBytes: runWithMostCores.cacheBytes })),
     withCode: spec.withCode,
     plan: {
       runs: [...rounds.flat(), ...sweep],
@@ -119,14 +122,14 @@ function readSettings(spec: StartSpec, { run }: PresetComparison) {
     ...run,
     ...settings,
     memoryBytes: part.memory?.[0],
-    workloads: run.workloads.map((each) => ({ ...workload, ...each })),
+    workloads: run.workloads.map((presetWorkload) => ({ ...workload, ...presetWorkload })),
   };
 }
 
 interface Plan {
   readonly experiment: Experiment;
   readonly dataParent: string;
-  readonly skipped: Installed["skipped"];
+  readonly skipped: InstalledEngines["skipped"];
   readonly comparisons: readonly Comparison[];
   readonly sweep: readonly PlannedRun[];
   /** The approximate duration of each comparison. */
@@ -144,10 +147,10 @@ async function describePlan(
   }, 0);
   const { engines, workloads } = comparisons[0]!.settings;
   const listNames = (all: readonly { readonly name: string }[]) => all.map(({ name }) => name);
-  const then = sweep.length === 0 ? "" : ", then the quorums";
+  const quorumSuffix = sweep.length === 0 ? "" : ", then the quorums";
   return {
     estimatedMs: enginesMs + (await scheduler.estimateMs(sweep)),
-    summary: [`about ${formatRoughly(enginesMs)} for the engines${then}`],
+    summary: [`about ${formatRoughly(enginesMs)} for the engines${quorumSuffix}`],
     details: [
       `engines: ${listNames(engines).join(", ")}`,
       `workloads: ${listNames(workloads).toSorted().join(", ")}`,
@@ -164,7 +167,7 @@ async function measurePlan(
   scheduler: Scheduler,
 ): Promise<Measurement<StartDetails>> {
   const { signal } = session;
-  const all: Compared[] = [];
+  const outcomes: ComparisonOutcome[] = [];
   const dataDir = new DataDir(dataParent);
   const shared = {
     dir: dataDir.path,
@@ -176,26 +179,28 @@ async function measurePlan(
   try {
     for (const comparison of comparisons) {
       if (comparison.name !== "") session.warn(`measuring ${comparison.name}`);
-      all.push(await compareEngines(comparison, shared));
+      outcomes.push(await compareEngines(comparison, shared));
       if (signal.aborted) break;
     }
   } finally {
     dataDir.close();
   }
   const quorums = await measureSweep(signal.aborted ? [] : sweep, scheduler, session);
-  const rows = all.flatMap((each) => each.rows);
-  const failed = all.flatMap((each) => each.failed);
-  const isLost = failed.length > 0 && rows.length === 0 && !signal.aborted;
+  const rows = outcomes.flatMap((outcome) => outcome.rows);
+  const failed = outcomes.flatMap((outcome) => outcome.failed);
+  const hasAllFailed = failed.length > 0 && rows.length === 0 && !signal.aborted;
   return {
     kind: "engines",
     title: experiment.title!,
     seed: experiment.seed,
-    config: inCommon(all.map(({ config }) => config)),
+    config: mergeConfigs(outcomes.map(({ config }) => config)),
     skipped: [...skipped, ...failed],
     rows: [...rows, ...quorums.rows.filter((row) => row !== undefined)],
-    choices: Object.assign({}, ...all.map(({ choices }) => choices)),
+    choices: Object.assign({}, ...outcomes.map(({ choices }) => choices)),
     partial: signal.aborted || quorums.failure !== undefined,
-    failure: isLost ? new Error(`no engine could run: ${failed[0]!.reason}`) : quorums.failure,
+    failure: hasAllFailed
+      ? new Error(`no engine could run: ${failed[0]!.reason}`)
+      : quorums.failure,
     details: { sweep: { runs: sweep, rows: quorums.rows } },
   };
 }

@@ -2,14 +2,18 @@
 
 import assert from "node:assert";
 import { findPreset } from "../../../workloads/ycsb/presets.ts";
-import { combinationsFor, makeRun } from "../../plan/combinations.ts";
+import { listCombinations, makeRun } from "../../plan/combinations.ts";
 import { type ExperimentRun, planRuns } from "../../plan/plan.ts";
 import type { Experiment, ExperimentPart } from "../../spec/experiment-file.ts";
-import { engineAbilities, presetFile, readExperiment } from "../../spec/experiment-input.ts";
+import {
+  getPresetPath,
+  loadEngineCapabilities,
+  readExperiment,
+} from "../../spec/experiment-input.ts";
 import type { TrialSettings } from "../choose/trials.ts";
 
-const FILE = presetFile("first-look");
-const UNLIKE =
+const FILE = getPresetPath("first-look");
+const INVALID_PRESET_MESSAGE =
   `${FILE}: in the part "engines", only the engine and the ` + "workload may have several values";
 
 export function readPreset(): Promise<Experiment> {
@@ -32,19 +36,19 @@ const RECORDS_PER_SECOND = 1000;
 
 export function readComparison(experiment: Experiment, seconds: number): PresetComparison {
   const { settings } = findPart(experiment, "engines");
-  const runs = combinationsFor({ value: "engine", places: [] }, settings).map(({ value }) => {
+  const runs = listCombinations({ value: "engine", paths: [] }, settings).map(({ value }) => {
     return makeRun(value, undefined);
   });
   const first = runs[0]!;
   for (const run of runs) {
     const workload = { ...first.workload, name: run.workload.name, properties: {} };
     const expected = { ...first, engine: run.engine, engineSettings: {}, workload };
-    assert.deepStrictEqual(run, expected, UNLIKE);
+    assert.deepStrictEqual(run, expected, INVALID_PRESET_MESSAGE);
   }
   const { durability, clients, offer, cacheBytes } = first;
   const { valueBytes } = first.workload;
-  const wanted = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);
-  const records = Math.min(wanted, Math.ceil(seconds * RECORDS_PER_SECOND));
+  const targetRecords = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);
+  const records = Math.min(targetRecords, Math.ceil(seconds * RECORDS_PER_SECOND));
   const names = [...new Set(runs.map(({ workload }) => workload.name))];
   return {
     engines: [...new Set(runs.map(({ engine }) => engine))],
@@ -69,12 +73,12 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
  * writes continue until the end of the time slice and would disturb later workloads.
  */
 function sortByWrites(workloads: readonly string[]): string[] {
-  const writes = (name: string) => {
+  const getWriteFraction = (name: string) => {
     const { properties } = findPreset(name);
     const kinds = ["update", "insert", "readmodifywrite"];
     return kinds.reduce((sum, kind) => sum + Number(properties[`${kind}proportion`] ?? 0), 0);
   };
-  return workloads.toSorted((a, b) => writes(a) - writes(b));
+  return workloads.toSorted((a, b) => getWriteFraction(a) - getWriteFraction(b));
 }
 
 /**
@@ -90,12 +94,12 @@ export async function planSweep(
 ): Promise<readonly ExperimentRun[]> {
   if (operations === 0) return [];
   const part = findPart(experiment, "quorums");
-  const workload = part.settings.workload.map((each) => {
-    return operations === undefined ? each : { ...each, operations: [operations] };
+  const workload = part.settings.workload.map((settings) => {
+    return operations === undefined ? settings : { ...settings, operations: [operations] };
   });
   const sweep = { ...experiment, parts: [{ ...part, settings: { ...part.settings, workload } }] };
-  const { abilities } = await engineAbilities(FILE, sweep, dataParent);
-  return (await planRuns(sweep, abilities, dataParent)).runs;
+  const { capabilities } = await loadEngineCapabilities(FILE, sweep, dataParent);
+  return (await planRuns(sweep, capabilities, dataParent)).runs;
 }
 
 function findPart({ parts }: Experiment, name: string): ExperimentPart {

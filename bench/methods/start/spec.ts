@@ -1,7 +1,7 @@
 // The fields of the spec of `start`.
 
 import { SpecFields, WITH_CODE } from "../../spec/fields.ts";
-import { SIDE_BY_SIDE } from "../choose/spec.ts";
+import { SIDE_BY_SIDE_SETTINGS } from "../choose/spec.ts";
 
 const LIST = { isList: true } as const;
 
@@ -24,12 +24,12 @@ export const START_FIELDS = new SpecFields(
     WITH_CODE,
   ],
   {
-    ...SIDE_BY_SIDE,
+    ...SIDE_BY_SIDE_SETTINGS,
     workload: LIST,
     load: LIST,
     memory: LIST,
-    "workload.compressionRatio": { otherwise: "YCSB's random bytes" },
-    "load.clients": { otherwise: "as in the preset" },
+    "workload.compressionRatio": { defaultDescription: "YCSB's random bytes" },
+    "load.clients": { defaultDescription: "as in the preset" },
   },
 );
 

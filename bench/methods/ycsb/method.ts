@@ -3,14 +3,19 @@
 
 import assert from "node:assert";
 import type { Row } from "../../../reports/model/result.ts";
-import { type CompressionFigures, measureCompression } from "../../../workloads/compression.ts";
-import { wishesOf } from "../../measure/wishes.ts";
+import { type CompressionRatios, measureCompression } from "../../../workloads/compression.ts";
+import { getWorkloadRequirements } from "../../measure/workload-requirements.ts";
 import type { EngineRun } from "../../plan/engine-defaults.ts";
-import { factorsText } from "../../plan/plan-text.ts";
+import { formatFactors } from "../../plan/format-plan.ts";
 import type { Benchmark, Session } from "../../run/benchmark.ts";
-import { clusterConfig, compressionConfig, compressionLine, inCommon } from "../../run/config.ts";
+import {
+  buildClusterConfig,
+  buildCompressionConfig,
+  formatCompressionLine,
+  mergeConfigs,
+} from "../../run/config.ts";
 import type { RunObserver } from "../../run/execute-run.ts";
-import { warnOfCores } from "../../spec/engine-list.ts";
+import { warnIfTooFewCores } from "../../spec/engine-list.ts";
 import { checkReportFolder } from "../../system/folders.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import { isServer, type PhaseName, YCSB_FIELDS } from "./spec.ts";
@@ -48,19 +53,20 @@ export async function prepareYcsb(
   const first = await stores.open(runs[0]);
   const { module, spec, workload } = first;
   if (!isServer(spec)) {
-    for (const each of runs) checkSupport(module, phase, each.workload, each.run.durability);
+    for (const ycsbRun of runs)
+      checkSupport(module, phase, ycsbRun.workload, ycsbRun.run.durability);
   }
   // Warnings are printed after all checks that may fail, so that a failure prints only one line.
   for (const warning of first.resolved.warnings) session.warn(warning);
   const cores = runs.map(({ run }) => run.cores ?? 1);
-  warnOfCores(session, cores);
+  warnIfTooFewCores(session, cores);
   return {
     dataParent: spec.dir ?? process.cwd(),
     spec: YCSB_FIELDS[phase].record(plan.spec, {
       targets: [first.run.target],
       replaced: recordProperties(first),
     }),
-    engines: runs.map((each) => describeEngine(each, first)),
+    engines: runs.map((ycsbRun) => describeEngine(ycsbRun, first)),
     withCode: spec.withCode,
     plan: { runs: runs.map(({ run }) => run), leftOut: [] },
     // No estimate is made, because calibrating the engine would open a second store in addition to
@@ -75,7 +81,7 @@ export async function prepareYcsb(
     async measure(scheduler) {
       const benchmark = phase === "load" ? "load" : workload.name;
       const compression = measureCompression(workload);
-      session.warn(compressionLine(compression));
+      session.warn(formatCompressionLine(compression));
       options.onBegin?.(`${module.name} ${benchmark}`);
       const { status } = options;
       const { rows, opened, failure } = await measureRuns(plan, scheduler, {
@@ -83,7 +89,7 @@ export async function prepareYcsb(
         first,
         status,
       });
-      const isShort = failure !== undefined || rows.length < runs.length;
+      const isIncomplete = failure !== undefined || rows.length < runs.length;
       return {
         kind: "ycsb",
         title: `YCSB ${benchmark}: ${module.name}`,
@@ -91,7 +97,7 @@ export async function prepareYcsb(
         config: describeConfig(phase, opened, compression),
         skipped: [],
         rows,
-        partial: isShort || rows.some(({ partial }) => partial),
+        partial: isIncomplete || rows.some(({ partial }) => partial),
         failure,
         details: { findings: listFindings(first, rows) },
       };
@@ -115,7 +121,7 @@ function recordProperties({ resolved, factors }: YcsbRun) {
     return !isList[name as keyof typeof isList];
   });
   return {
-    p: properties.map((each) => each.join("=")),
+    p: properties.map((entry) => entry.join("=")),
     P: undefined,
     l: undefined,
     dir: undefined,
@@ -127,14 +133,16 @@ function recordProperties({ resolved, factors }: YcsbRun) {
 function describeConfig(
   phase: PhaseName,
   runs: readonly OpenedRun[],
-  compression: CompressionFigures,
+  compression: CompressionRatios,
 ): Record<string, unknown> {
   return {
     phase,
-    ...inCommon(runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes }))),
-    properties: inCommon(runs.map(({ resolved }) => resolved.inForce)),
-    ...clusterConfig([runs[0]!.module]),
-    compression: compressionConfig(compression),
+    ...mergeConfigs(
+      runs.map(({ run: { durability, cacheBytes } }) => ({ durability, cacheBytes })),
+    ),
+    properties: mergeConfigs(runs.map(({ resolved }) => resolved.inForce)),
+    ...buildClusterConfig([runs[0]!.module]),
+    compression: buildCompressionConfig(compression),
   };
 }
 
@@ -143,7 +151,7 @@ function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]
   const operations = rows.flatMap(({ perOperation }) => perOperation);
   const missing = operations.reduce((sum, { returns }) => sum + (returns.NOT_FOUND ?? 0), 0);
   if (missing > 0) {
-    const isExpiring = wishesOf(workload).expireSeconds > 0;
+    const isExpiring = getWorkloadRequirements(workload).expireSeconds > 0;
     const why = isExpiring
       ? "the records of this workload expire"
       : "was the store loaded with the same properties?";
@@ -153,8 +161,8 @@ function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]
   // skipped.
   const planned = [module, run].flatMap(({ notes = [] }) => notes);
   for (const { loop, notes, factors = {} } of rows) {
-    const which = ["invalid", factorsText(factors)].filter((text) => text !== "").join(", ");
-    if (loop.kind === "open" && loop.invalid) findings.push(`${which}: ${loop.invalidReason}`);
+    const label = ["invalid", formatFactors(factors)].filter((text) => text !== "").join(", ");
+    if (loop.kind === "open" && loop.invalid) findings.push(`${label}: ${loop.invalidReason}`);
     for (const note of notes.slice(planned.length)) findings.push(`${module.name}: ${note}`);
   }
   return findings;

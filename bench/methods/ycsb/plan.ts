@@ -3,12 +3,12 @@
 import path from "node:path";
 import type { ResolvedProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { onlyCombination, onlyRun, type RunSettings } from "../../plan/combinations.ts";
-import { distinctRuns, type Factors } from "../../plan/plan.ts";
+import { getSingleCombination, getSingleRun, type RunSettings } from "../../plan/combinations.ts";
+import { deduplicateRuns, type Factors } from "../../plan/plan.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { checkCanBeCold } from "../../run/cold.ts";
-import { isStarted } from "../../run/started-servers.ts";
-import { coreNotes } from "../../run/suite.ts";
+import { checkColdCacheSupport } from "../../run/cold.ts";
+import { isLocalStoreName } from "../../run/started-servers.ts";
+import { listCoreWorkloadNotes } from "../../run/suite.ts";
 import { combineFlags } from "../../spec/combine-lists.ts";
 import { checkCores } from "../../spec/engine-list.ts";
 import type { Spec } from "../../spec/fields.ts";
@@ -72,28 +72,31 @@ export function planYcsb(
   const first = combined[0]!;
   checkFolder("--dir", spec.dir);
   checkLists(phase, Object.keys(first.differing), spec, first.resolved);
-  const options = { name: nameWorkload(spec), ...readHistogram(first.resolved) };
+  const options = { name: getWorkloadName(spec), ...readHistogram(first.resolved) };
   const all = combined.map(({ spec, resolved }) => {
     const workload = new CoreWorkload(resolved, options);
     const part = readPart(phase, spec, workload.name, resolved);
     return {
-      run: onlyRun(part),
-      combination: onlyCombination(part),
+      run: getSingleRun(part),
+      combination: getSingleCombination(part),
       spec,
       part,
       resolved,
       workload,
     };
   });
-  const [firstRun, ...others] = distinctRuns(all)
-    .map((each) => ({ ...each, run: planRun(phase, each, { core: each.resolved, options }) }))
+  const [firstRun, ...others] = deduplicateRuns(all)
+    .map((planned) => ({
+      ...planned,
+      run: planRun(phase, planned, { core: planned.resolved, options }),
+    }))
     .toSorted((a, b) => (a.run.cores ?? 1) - (b.run.cores ?? 1));
   return {
     phase,
     spec: given,
     runs: [firstRun!, ...others],
     memoryBytes: firstRun!.part.memory?.[0],
-    startsServer: isStarted(spec.store ?? ""),
+    startsServer: isLocalStoreName(spec.store ?? ""),
   };
 }
 
@@ -118,7 +121,7 @@ function readPart(
   }
   checkGenerators(part.load[0]!.cores?.[0], spec, resolved);
   if (cold) checkCold(spec);
-  if (part.memory !== undefined && spec.store !== undefined && !isStarted(spec.store)) {
+  if (part.memory !== undefined && spec.store !== undefined && !isLocalStoreName(spec.store)) {
     throw new UsageError(
       "--memory applies only to processes that ringbench starts; remove either --memory or --store",
     );
@@ -159,7 +162,7 @@ function planRun(
       pauseSec: client.insertRetryIntervalSec,
     },
     keepsFailed: true,
-    notes: coreNotes(workload),
+    notes: listCoreWorkloadNotes(workload),
     ...(phase === "load" ? { finds: "empty", isLoad: true } : { finds: "as-left" }),
   };
 }
@@ -171,7 +174,7 @@ function planRun(
 function checkCold({ engine, dir }: YcsbSpec): void {
   if (engine === "null")
     throw new UsageError("--cold is not supported by engine null, which stores no files");
-  checkCanBeCold(dir!);
+  checkColdCacheSupport(dir!);
 }
 
 /** Throws UsageError if `--cores` is combined with options that require a single load generator. */
@@ -198,9 +201,9 @@ function checkGenerators(
   if (watch)
     throw new UsageError("--watch shows one process only; remove either --watch or --cores");
   if (core.fieldLengthHistogramFile !== undefined) {
-    const what =
+    const problem =
       "fieldlengthdistribution=histogram requires a file, which is not sent to worker processes";
-    throw new UsageError(`${what}; remove --cores`);
+    throw new UsageError(`${problem}; remove --cores`);
   }
 }
 
@@ -221,16 +224,19 @@ function checkLists(
     throw new UsageError(`ycsb load accepts only one value of ${formatFlag(list)}, because ${why}`);
   }
   // A database that ringbench starts is configured with the durability of each run.
-  const fixedByServer = isStarted(spec.store ?? "") ? ["cache"] : ["durability", "cache"];
-  const idle = lists.find((name) => fixedByServer.includes(name));
-  if (idle !== undefined && isServer(spec)) {
+  const fixedByServer = isLocalStoreName(spec.store ?? "") ? ["cache"] : ["durability", "cache"];
+  const ineffective = lists.find((name) => fixedByServer.includes(name));
+  if (ineffective !== undefined && isServer(spec)) {
     throw new UsageError(
-      `--${idle} has no effect on a running server, which has its own setting; remove --${idle}`,
+      `--${ineffective} has no effect on a running server, which has ` +
+        `its own setting; remove --${ineffective}`,
     );
   }
   if (list === undefined || (client.exporter === "text" && !client.histogramFileOutput)) return;
-  const what = "exporter and hdrhistogram.fileoutput can only write the results of one run";
-  throw new UsageError(`${what}; use a single value of ${formatFlag(list)}, or use --json instead`);
+  const problem = "exporter and hdrhistogram.fileoutput can only write the results of one run";
+  throw new UsageError(
+    `${problem}; use a single value of ${formatFlag(list)}, or use --json instead`,
+  );
 }
 
 /** @param name the field name in the spec, in camel case */
@@ -239,7 +245,7 @@ function formatFlag(name: string): string {
   return `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 }
 
-function nameWorkload({ P: files, preset = "core" }: YcsbSpec): string {
+function getWorkloadName({ P: files, preset = "core" }: YcsbSpec): string {
   const file = files.at(-1);
   return file === undefined ? preset : path.basename(file);
 }

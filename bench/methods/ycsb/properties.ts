@@ -9,7 +9,7 @@ import {
   type ResolvedProperties,
   resolveProperties,
 } from "../../../workloads/ycsb/core-settings.ts";
-import { findPreset, PRESETS, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { readInput } from "../../system/input-file.ts";
 import { UsageError } from "../../system/usage.ts";
 import { RUN_SETTINGS, type YcsbSpec } from "./spec.ts";
@@ -19,7 +19,7 @@ export type ExplainProperty = (property: string) => string | undefined;
 
 /** Returns the text of the preset, followed by those of the files. Throws UsageError. */
 export function readPropertyTexts({ preset, P: files }: YcsbSpec): string[] {
-  const lines = preset === undefined ? [] : presetOverrides(findPreset(preset));
+  const lines = preset === undefined ? [] : toPresetOverrides(findPreset(preset));
   return [lines.join("\n"), ...files.map(readPropertyFile)];
 }
 
@@ -46,7 +46,7 @@ export function resolveSpecProperties(
   } catch (error) {
     if (!(error instanceof WorkloadError)) throw error;
     throw new UsageError(
-      formatMistakes(error, { files: ["", ...spec.P], texts, overrides }, explain),
+      formatPropertyErrors(error, { files: ["", ...spec.P], texts, overrides }, explain),
     );
   }
 }
@@ -65,7 +65,7 @@ function readCompressionRatio({ compressionRatio }: YcsbSpec): number {
 type Sources = Readonly<Record<"files" | "texts" | "overrides", readonly string[]>>;
 
 /** Combines all property errors into one message, each with the name of its file. */
-function formatMistakes(
+function formatPropertyErrors(
   { all }: WorkloadError,
   { files, texts, overrides }: Sources,
   explain: ExplainProperty,
@@ -74,7 +74,7 @@ function formatMistakes(
   const overridden = mergeProperties([], overrides);
   const byFile = Map.groupBy(all, ({ property = "" }) => {
     if (overridden.has(property)) return "";
-    return files[inTexts.findLastIndex((each) => each.has(property))] ?? "";
+    return files[inTexts.findLastIndex((properties) => properties.has(property))] ?? "";
   });
   const format = ({ code, property = "", message }: WorkloadError) => {
     return code === "WORKLOAD_PROPERTY_UNKNOWN" ? (explain(property) ?? message) : message;

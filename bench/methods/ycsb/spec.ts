@@ -4,7 +4,7 @@ import { engineNames } from "../../../engines/registry.ts";
 import { PRESETS } from "../../../workloads/ycsb/presets.ts";
 import { declareAddressFields } from "../../spec/address-fields.ts";
 import { CLUSTER_SETTINGS, type ClusterSpec } from "../../spec/cluster-fields.ts";
-import { type Field, SpecFields, type TakenSettings, WITH_CODE } from "../../spec/fields.ts";
+import { type AcceptedSettings, type Field, SpecFields, WITH_CODE } from "../../spec/fields.ts";
 import type { TargetKind } from "../../spec/targets.ts";
 import { UsageError } from "../../system/usage.ts";
 
@@ -38,14 +38,14 @@ export const OWN_FIELDS: readonly Field[] = [
 ];
 
 const LIST = { isList: true } as const;
-const SHARED_SETTINGS: TakenSettings = {
+const SHARED_SETTINGS: AcceptedSettings = {
   store: {},
   durability: LIST,
   cache: LIST,
   memory: {},
   workload: LIST,
-  "workload.warmup": { otherwise: "none" },
-  "workload.compressionRatio": { otherwise: "YCSB's random bytes" },
+  "workload.warmup": { defaultDescription: "none" },
+  "workload.compressionRatio": { defaultDescription: "YCSB's random bytes" },
   // YCSB's properties determine these.
   "workload.records": false,
   "workload.value": false,
@@ -54,7 +54,7 @@ const SHARED_SETTINGS: TakenSettings = {
   "workload.time": false,
   "workload.properties": false,
 };
-const TAKEN: Readonly<Record<PhaseName, TakenSettings>> = {
+const PHASE_SETTINGS: Readonly<Record<PhaseName, AcceptedSettings>> = {
   load: { ...SHARED_SETTINGS, "workload.cold": false },
   run: {
     ...SHARED_SETTINGS,
@@ -67,8 +67,8 @@ const TAKEN: Readonly<Record<PhaseName, TakenSettings>> = {
 
 /** The settings of the runs. Cluster settings are read later, when the store is opened. */
 export const RUN_SETTINGS = {
-  load: new SpecFields("ycsb load", [], TAKEN.load),
-  run: new SpecFields("ycsb run", [], TAKEN.run),
+  load: new SpecFields("ycsb load", [], PHASE_SETTINGS.load),
+  run: new SpecFields("ycsb run", [], PHASE_SETTINGS.run),
 };
 
 export const ADDRESS_FIELDS = declareAddressFields("an engine");
@@ -76,8 +76,11 @@ const ALL_OWN_FIELDS = [...OWN_FIELDS, WITH_CODE, ...ADDRESS_FIELDS];
 
 /** All fields of each phase. */
 export const YCSB_FIELDS = {
-  load: new SpecFields("ycsb load", ALL_OWN_FIELDS, { ...TAKEN.load, ...CLUSTER_SETTINGS }),
-  run: new SpecFields("ycsb run", ALL_OWN_FIELDS, { ...TAKEN.run, ...CLUSTER_SETTINGS }),
+  load: new SpecFields("ycsb load", ALL_OWN_FIELDS, {
+    ...PHASE_SETTINGS.load,
+    ...CLUSTER_SETTINGS,
+  }),
+  run: new SpecFields("ycsb run", ALL_OWN_FIELDS, { ...PHASE_SETTINGS.run, ...CLUSTER_SETTINGS }),
 };
 
 /** A spec with defaults applied. At run time it also holds the fields of `RUN_SETTINGS`. */
@@ -117,8 +120,8 @@ export function checkSpec(phase: PhaseName, spec: YcsbSpec): void {
   if (spec.load && phase !== "load") throw new UsageError("-load is valid only with ycsb load");
   if (spec.t && phase !== "run") throw new UsageError("-t is valid only with ycsb run");
   if (spec.store !== undefined) {
-    const others = ["engine", "dir", "cluster", "nodes"] as const;
-    const other = others.find((name) => spec[name] !== undefined);
+    const conflicting = ["engine", "dir", "cluster", "nodes"] as const;
+    const other = conflicting.find((name) => spec[name] !== undefined);
     if (other !== undefined)
       throw new UsageError(`--${other} cannot be used with --store; remove one of them`);
   } else if (spec.cluster !== undefined) {
@@ -141,8 +144,8 @@ export function checkSpec(phase: PhaseName, spec: YcsbSpec): void {
     ["-target", spec.target, "target"],
     ["-l", spec.l, "label"],
   ] as const) {
-    const isTwice = spec.p.some((text) => text.split("=")[0]!.trim() === property);
-    if (given === undefined || !isTwice) continue;
+    const isDuplicate = spec.p.some((text) => text.split("=")[0]!.trim() === property);
+    if (given === undefined || !isDuplicate) continue;
     throw new UsageError(`${flag} and -p ${property} set the same property; remove one of them`);
   }
   if (spec.P.length === 0 && spec.p.length === 0 && spec.preset === undefined) {

@@ -7,20 +7,24 @@ import type { Durability } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { cannotShare, canShare } from "../../agents/generators.ts";
+import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
 import type { StoreModule } from "../../measure/store.ts";
 import { Watch } from "../../measure/watch.ts";
-import { demandsOf, durabilityLimit, sizeLimit } from "../../plan/engine-limits.ts";
+import {
+  findDurabilityProblem,
+  findSizeProblem,
+  listSizeRequirements,
+} from "../../plan/engine-limits.ts";
 import { parseClusters, parseRemoteCluster } from "../../plan/parse-clusters.ts";
 import type { Session } from "../../run/benchmark.ts";
 import { StartedServers } from "../../run/started-servers.ts";
-import { openStore, storeIn } from "../../run/store-address.ts";
+import { connectYcsbStore, getStoreAddressFlags } from "../../run/store-address.ts";
 import { checkEngineFile } from "../../spec/engine-list.ts";
 import { checkClusterFolder } from "../../stores/cluster-folder.ts";
-import { loadMeasured } from "../../stores/measured-engine.ts";
+import { loadMeasuredEngine } from "../../stores/measured-engine.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
-import { type KeptStore, keptTarget, type RunTarget } from "../../targets/run-target.ts";
+import { createKeptTarget, type KeptStore, type RunTarget } from "../../targets/run-target.ts";
 import type { YcsbPlan, YcsbRun } from "./plan.ts";
 import type { PhaseName, YcsbSpec } from "./spec.ts";
 
@@ -47,7 +51,7 @@ export class YcsbStores {
   readonly #session: Session;
   readonly #servers: StartedServers;
   /** The addresses of databases that an earlier run has used. */
-  readonly #used = new Set<string | undefined>();
+  readonly #usedAddresses = new Set<string | undefined>();
   readonly #warnings = new Set<string>();
 
   /** The stores are closed with the session. */
@@ -70,28 +74,28 @@ export class YcsbStores {
     const { clock, timer, emit, defer } = this.#session;
     const { spec, workload } = planned;
     const address =
-      spec.store && (await this.#servers.addressOf(spec.store, planned.run.durability));
+      spec.store && (await this.#servers.resolveAddress(spec.store, planned.run.durability));
     // A database that ringbench started has no records before its first run.
-    const isLeft = phase === "run" && (!startsServer || this.#used.has(address));
-    this.#used.add(address);
-    const store = await this.#findStore(planned, address, isLeft);
+    const hasExistingData = phase === "run" && (!startsServer || this.#usedAddresses.has(address));
+    this.#usedAddresses.add(address);
+    const store = await this.#findStore(planned, address, hasExistingData);
     const { module, place } = store;
-    if (planned.run.cores !== undefined && place === undefined && !canShare(module)) {
-      throw cannotShare(spec.engine!);
+    if (planned.run.cores !== undefined && place === undefined && !supportsThreads(module)) {
+      throw createSingleThreadError(spec.engine!);
     }
     // A running cluster or database has its own durability.
     const durability =
       place === undefined ? planned.run.durability : module.supports.durability[0]!;
     checkSupport(module, phase, workload, durability);
     const run = { ...planned.run, durability, engine: spec.engine ?? module.name };
-    const target = keptTarget(store, {
+    const target = createKeptTarget(store, {
       run,
       clock,
       timer,
       watch: this.watch,
       tls: spec.tls,
       dir: path.resolve(spec.dir ?? "."),
-      isLeft,
+      isPreloaded: hasExistingData,
       onOutput: (stream, text) => emit({ type: "output", stream, text }),
     });
     await target.open(durability);
@@ -103,14 +107,19 @@ export class YcsbStores {
   async #findStore(
     { spec, part, workload }: YcsbRun,
     address: string | undefined,
-    isLeft: boolean,
+    hasExistingData: boolean,
   ): Promise<KeptStore> {
     if (address !== undefined) {
       const context = { ...this.#session, warn: (line: string) => this.#warnOnce(line) };
-      return openStore(context, { ...storeIn(part), store: address }, isLeft, workload);
+      return connectYcsbStore(
+        context,
+        { ...getStoreAddressFlags(part), store: address },
+        hasExistingData,
+        workload,
+      );
     }
     if (spec.cluster !== undefined) return this.#connectCluster(spec);
-    return { module: await this.#loadLocal(spec, part.durability[0]!, isLeft) };
+    return { module: await this.#loadLocal(spec, part.durability[0]!, hasExistingData) };
   }
 
   /** Prints each warning only once, because every run reopens the store. */
@@ -120,32 +129,38 @@ export class YcsbStores {
   }
 
   /** Loads an engine, or a cluster of engines in this process. */
-  async #loadLocal(spec: YcsbSpec, durability: Durability, isLeft: boolean): Promise<StoreModule> {
+  async #loadLocal(
+    spec: YcsbSpec,
+    durability: Durability,
+    hasExistingData: boolean,
+  ): Promise<StoreModule> {
     checkEngineFile(spec.engine!);
     const [cluster, another] = parseClusters(spec, durability);
     if (another !== undefined)
       throw new UsageError("ycsb accepts only one consistency level, or one pair of R and W");
-    const engine = await loadMeasured(spec.engine!);
+    const engine = await loadMeasuredEngine(spec.engine!);
     checkClusterFolder({
       dir: spec.dir ?? ".",
       asked: spec.engine!,
       engine: engine.name,
       cluster,
       program: this.#options.program,
-      mustExist: isLeft,
+      mustExist: hasExistingData,
     });
     if (cluster === undefined) return engine;
-    const { clusterModule } = await import("../../stores/in-process-cluster.ts");
-    return clusterModule(engine, cluster, this.#session.timer);
+    const { createClusterModule } = await import("../../stores/in-process-cluster.ts");
+    return createClusterModule(engine, cluster, this.#session.timer);
   }
 
   async #connectCluster(spec: YcsbSpec): Promise<KeptStore> {
-    const { PeerEvents, remoteClusterModule } = await import("../../stores/remote-cluster.ts");
+    const { PeerEvents, createRemoteClusterModule } = await import(
+      "../../stores/remote-cluster.ts"
+    );
     const peers = new PeerEvents();
     const { connection, addresses } = await this.#options.connect(peers.onPeer);
     const [keyspace] = connection.keyspaces;
     const cluster = parseRemoteCluster(spec, keyspace!, connection.nodes);
-    const module = remoteClusterModule([connection], keyspace!, cluster, peers);
+    const module = createRemoteClusterModule([connection], keyspace!, cluster, peers);
     return { module, place: { addresses, cluster } };
   }
 }
@@ -165,7 +180,7 @@ export function checkSupport(
     refuse(` does not support scans, which ${workload.name} requires; ${fix}`);
   }
   const limit =
-    sizeLimit(supports, demandsOf({ name: workload.name }, workload))?.reason ??
-    durabilityLimit(durability, supports);
+    findSizeProblem(supports, listSizeRequirements({ name: workload.name }, workload))?.reason ??
+    findDurabilityProblem(durability, supports);
   if (limit !== undefined) refuse(`: ${limit}`);
 }

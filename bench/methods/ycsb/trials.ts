@@ -6,7 +6,7 @@ import type { CoreSettings } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { runPhase } from "../../measure/phase.ts";
 import type { EstimatedRun } from "../../run/estimate.ts";
-import { executeOnOneFilling, type RunObserver, withoutPlan } from "../../run/execute-run.ts";
+import { executeOnSameDataSet, type RunObserver, stripPlanFields } from "../../run/execute-run.ts";
 import type { Scheduler, Trial } from "../../run/scheduler.ts";
 import type { YcsbPlan } from "./plan.ts";
 import type { OpenedRun, YcsbStores } from "./stores.ts";
@@ -65,11 +65,11 @@ function describeWork({ runs, startsServer }: YcsbPlan, index: number): Estimate
   }
   // One server is started for each durability level, and the first run on it loads the records.
   const isFirstOnServer =
-    runs.findIndex((each) => each.run.durability === run.durability) === index;
+    runs.findIndex((other) => other.run.durability === run.durability) === index;
   return { ...run, isLoaded: !(startsServer && isFirstOnServer) };
 }
 
-const REPLACED =
+const OVERWRITTEN_NOTE =
   "the inserts overwrote those of an earlier run; to add new records, set recordcount to the " +
   "number of records in the store";
 
@@ -77,9 +77,9 @@ async function* executeRun(opened: OpenedRun, observer: RunObserver): AsyncGener
   const { target, run, factors } = opened;
   const isReplacing = !run.isLoad && (await hasFirstInsert(opened, observer.signal));
   const hasFactors = Object.keys(factors).length > 0;
-  for await (const row of executeOnOneFilling(target, [run], observer)) {
-    const notes = isReplacing ? [...row.notes, REPLACED] : row.notes;
-    yield { ...withoutPlan(row), notes, ...(hasFactors && { factors }) };
+  for await (const row of executeOnSameDataSet(target, [run], observer)) {
+    const notes = isReplacing ? [...row.notes, OVERWRITTEN_NOTE] : row.notes;
+    yield { ...stripPlanFields(row), notes, ...(hasFactors && { factors }) };
   }
 }
 

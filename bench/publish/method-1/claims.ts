@@ -11,8 +11,8 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { Cell } from "../../methods/claims/cells.ts";
 import { type Check, listCases } from "../../methods/claims/checks.ts";
 import { parseClaim } from "../../methods/claims/claim.ts";
-import { countChecks, type GivenClaim } from "../../methods/claims/judge.ts";
-import { wilson } from "../../staleness/confidence.ts";
+import { countChecks, type GivenClaim } from "../../methods/claims/evaluate-claims.ts";
+import { computeWilsonInterval } from "../../staleness/confidence.ts";
 import { type Interval, Noise, type Runs } from "./noise.ts";
 
 const ERROR_RATE = 0.05;
@@ -85,7 +85,7 @@ class Judge {
       const runs = rows.map((row) => metric.count!(row)!);
       const count = runs.reduce((sum, each) => sum + each.count, 0);
       const total = runs.reduce((sum, each) => sum + each.total, 0);
-      const interval = wilson(count, total, quantileOfNormal(errorRate));
+      const interval = computeWilsonInterval(count, total, quantileOfNormal(errorRate));
       return { measured: count / total, interval };
     }
     const logs = readLogs(cell, metric);

@@ -10,7 +10,7 @@ export type RequestMap<Requests> = {
 /**
  * A request of some kind with its arguments, or an interrupt that ends the current request early.
  */
-export type Request =
+export type WorkerRequest =
   | { readonly kind: "interrupt" }
   | { readonly kind: string; readonly ask: object };
 
@@ -23,7 +23,7 @@ export interface SerializedError {
   readonly offset: number | undefined;
 }
 
-export type Answer =
+export type WorkerResponse =
   | { readonly kind: "note"; readonly note: unknown }
   | { readonly kind: "done"; readonly answer: object }
   | { readonly kind: "failed"; readonly error: SerializedError };

@@ -4,10 +4,10 @@
 import type { Row } from "../../../reports/model/result.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
-import { modelOf } from "../../spec/latency-model.ts";
-import { virtualTarget } from "../../targets/virtual-target.ts";
-import { executeOn } from "../execute-run.ts";
-import { type RunNote, tellingObserver } from "./trial-messages.ts";
+import { loadLatencyModel } from "../../spec/latency-model.ts";
+import { createVirtualTarget } from "../../targets/virtual-target.ts";
+import { executeOnTarget } from "../execute-run.ts";
+import { createForwardingObserver, type RunNote } from "./trial-messages.ts";
 import { serveTasks } from "./work-thread.ts";
 
 export interface VirtualRun {
@@ -15,8 +15,11 @@ export interface VirtualRun {
   readonly keepsHistory: boolean;
 }
 
-serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, tell }) => {
-  if (run.computed !== undefined) return executeComputed(run, tellingObserver(tell));
-  const target = await virtualTarget(run, modelOf(run.cluster!.latency));
-  return executeOn(target, run, { ...tellingObserver(tell, keepsHistory), signal });
+serveTasks<VirtualRun, RunNote, Row>(async ({ run, keepsHistory }, { signal, notify }) => {
+  if (run.computed !== undefined) return executeComputed(run, createForwardingObserver(notify));
+  const target = await createVirtualTarget(run, loadLatencyModel(run.cluster!.latency));
+  return executeOnTarget(target, run, {
+    ...createForwardingObserver(notify, keepsHistory),
+    signal,
+  });
 });

@@ -2,11 +2,11 @@
 // and exits when the runner disconnects.
 
 import module from "node:module";
-import type { Answer, Request, RequestMap } from "./messages.ts";
+import type { RequestMap, WorkerRequest, WorkerResponse } from "./messages.ts";
 
 export type Handlers<Requests extends RequestMap<Requests>> = {
   readonly [Kind in keyof Requests]: (
-    ask: Requests[Kind]["ask"],
+    args: Requests[Kind]["ask"],
   ) => Promise<Requests[Kind]["answer"]>;
 };
 
@@ -20,23 +20,23 @@ export function serveRequests<Requests extends RequestMap<Requests>>(
   handlers: Handlers<Requests>,
   onInterrupt: () => void = () => {},
 ): void {
-  process.on("message", async (request: Request) => {
+  process.on("message", async (request: WorkerRequest) => {
     if (request.kind === "interrupt") {
       onInterrupt();
       return;
     }
-    let answer: Answer;
+    let response: WorkerResponse;
     try {
-      const { kind, ask } = request as { readonly kind: keyof Requests; readonly ask: never };
-      answer = { kind: "done", answer: await handlers[kind](ask) };
+      const { kind, ask: args } = request as { readonly kind: keyof Requests; readonly ask: never };
+      response = { kind: "done", answer: await handlers[kind](args) };
     } catch (error) {
       const { name, code, message, file, offset } = error as Error & Record<string, never>;
-      answer = { kind: "failed", error: { name, code, message, file, offset } };
+      response = { kind: "failed", error: { name, code, message, file, offset } };
     }
     // Node saves its compile cache only on a normal exit, and this process may be killed as soon as
     // it has responded.
     module.flushCompileCache?.();
-    send(answer);
+    send(response);
   });
   process.on("disconnect", () => process.exit());
 }
@@ -46,6 +46,6 @@ export function sendNote(note: unknown): void {
   send({ kind: "note", note });
 }
 
-function send(answer: Answer): void {
-  process.send!(answer);
+function send(response: WorkerResponse): void {
+  process.send!(response);
 }

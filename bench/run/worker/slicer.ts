@@ -9,18 +9,18 @@
 //  3. After the last slice, the store finishes its deferred background work.
 
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { compactionLeftText } from "../../../reports/text/format.ts";
+import { describePendingCompaction } from "../../../reports/text/format.ts";
 import { PausableTime } from "../../measure/pausable-time.ts";
 import type { RunProgress } from "../../measure/progress.ts";
 import type { Settle } from "../../measure/result.ts";
 import { StoppableClock } from "../../measure/stopwatch.ts";
 import { systemTimer } from "../../measure/timer.ts";
 import { syncFiles } from "../data-files.ts";
-import { settle, writtenBytes } from "../settle.ts";
-import { debtBytesOf } from "../until-idle.ts";
+import { readWrittenBytes, settle } from "../settle.ts";
+import { getDrainableDebtBytes } from "../until-idle.ts";
 
-const READING_NS = 2e8;
-const WRITING_NS = 2e9;
+const READ_SLICE_NS = 2e8;
+const WRITE_SLICE_NS = 2e9;
 /** A store that only reads may still write a few lines to its own log. */
 const WRITTEN_BYTES_MIN = 4096;
 
@@ -41,8 +41,8 @@ export class Slicer {
   #onPaused = () => {};
   /** The process's written bytes at the start of the slice, and (below) after the last `settle`. */
   #sliceFromBytes: number | undefined;
-  #settledBytes = writtenBytes();
-  #tellDebt = (_bytes: number): void => {};
+  #settledBytes = readWrittenBytes();
+  #reportDebt = (_bytes: number): void => {};
   /** Time spent in the syncs between slices since the last call of `settle`. */
   #syncNs = 0;
 
@@ -68,18 +68,19 @@ export class Slicer {
       this.#onPaused = () => resolve(undefined);
     });
     this.#resume();
-    if (this.#isMeasuring) this.#endAfter(READING_NS, systemClock.now());
+    if (this.#isMeasuring) this.#endAfter(READ_SLICE_NS, systemClock.now());
     return Promise.race([work.then((done) => ({ done })), paused]);
   }
 
   /** Wraps `progress` so that the slicer is notified when a measured part begins. */
-  hearing(progress: RunProgress): RunProgress {
+  wrapProgress(progress: RunProgress): RunProgress {
     const begin: RunProgress["begin"] = (label, isTimed) => {
       progress.begin(label, isTimed);
-      this.#tellDebt = (bytes) => progress.leftOut(`${label}: ${compactionLeftText(bytes)}`);
+      this.#reportDebt = (bytes) =>
+        progress.reportSkipped(`${label}: ${describePendingCompaction(bytes)}`);
       if (!isTimed) return;
       this.#isMeasuring = true;
-      this.#endAfter(0, systemClock.now() - WRITING_NS);
+      this.#endAfter(0, systemClock.now() - WRITE_SLICE_NS);
     };
     return { ...progress, begin };
   }
@@ -91,18 +92,19 @@ export class Slicer {
     // At durability `memory`, an engine may not have written anything yet.
     const isInMemory = this.#isSample && engine.durability === "memory";
     // A reused directory may have compaction debt from an earlier trial, even without new writes.
-    const isWorking = isWritten(this.#settledBytes) || (debtBytesOf(engine) ?? 0) > 0;
+    const isWorking =
+      hasWrittenSince(this.#settledBytes) || (getDrainableDebtBytes(engine) ?? 0) > 0;
     if (isUnsettled || !(isWorking || isInMemory)) return undefined;
     const settling = await settle({
       dir: this.#dir,
       engine,
-      onDebt: this.#tellDebt,
+      onDebt: this.#reportDebt,
       ...(this.#isSample && { flush: () => engine.flush() }),
-      isOver: () => this.#signal.aborted,
+      shouldStop: () => this.#signal.aborted,
     });
     const syncNs = this.#syncNs + settling.syncNs;
     this.#syncNs = 0;
-    this.#settledBytes = writtenBytes();
+    this.#settledBytes = readWrittenBytes();
     return { ...settling, syncNs };
   };
 
@@ -119,15 +121,15 @@ export class Slicer {
 
   #endAfter(delayNs: number, startNs: number): void {
     if (this.#isAlone) return;
-    this.#sliceFromBytes = writtenBytes();
+    this.#sliceFromBytes = readWrittenBytes();
     this.#cancel = systemTimer.after(delayNs, () => void this.#end(startNs));
   }
 
   async #end(startNs: number): Promise<void> {
-    const leftNs = startNs + WRITING_NS - systemClock.now();
-    const isWriting = isWritten(this.#sliceFromBytes);
-    if (isWriting && leftNs > 0) {
-      this.#cancel = systemTimer.after(leftNs, () => void this.#end(startNs));
+    const remainingNs = startNs + WRITE_SLICE_NS - systemClock.now();
+    const isWriting = hasWrittenSince(this.#sliceFromBytes);
+    if (isWriting && remainingNs > 0) {
+      this.#cancel = systemTimer.after(remainingNs, () => void this.#end(startNs));
       return;
     }
     // The pause is cancelled if the measured part ends with its last requests.
@@ -148,7 +150,7 @@ export class Slicer {
  * Returns whether the process has written since the given count; true if the system does not report
  * it.
  */
-function isWritten(fromBytes: number | undefined): boolean {
-  const bytes = writtenBytes();
+function hasWrittenSince(fromBytes: number | undefined): boolean {
+  const bytes = readWrittenBytes();
   return bytes === undefined || bytes - (fromBytes ?? 0) >= WRITTEN_BYTES_MIN;
 }

@@ -4,7 +4,7 @@ import module from "node:module";
 import { answerToOwnName } from "../../../engines/conformance/own-name.ts";
 import { disableReaper } from "../../system/reaper.ts";
 
-export function beginProcess(): void {
+export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.
   module.enableCompileCache?.();
   answerToOwnName();

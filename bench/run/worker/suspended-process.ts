@@ -9,11 +9,11 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { EngineError, type EngineErrorCode } from "../../../engines/errors.ts";
 import { WorkloadError, type WorkloadErrorCode } from "../../../workloads/errors.ts";
-import { childEnvironment } from "../../system/child-environment.ts";
+import { createChildEnvironment } from "../../system/child-environment.ts";
 import type { MemoryGroup } from "../../system/memory-group.ts";
-import { killAtEnd } from "../../system/reaper.ts";
+import { killOnExit } from "../../system/reaper.ts";
 import type { OnOutput } from "../../system/usage.ts";
-import type { Answer, RequestMap, SerializedError } from "./messages.ts";
+import type { RequestMap, SerializedError, WorkerResponse } from "./messages.ts";
 
 const STDERR_LINES = 3;
 
@@ -34,9 +34,9 @@ interface SuspendedProcessOptions {
 export class SuspendedProcess<Requests extends RequestMap<Requests>> {
   readonly #child: ChildProcess;
   readonly #options: SuspendedProcessOptions;
-  readonly #gone: Promise<void>;
-  #onAnswer: (answer: Answer) => void = () => {};
-  #end: Error | undefined;
+  readonly #exited: Promise<void>;
+  #onResponse: (response: WorkerResponse) => void = () => {};
+  #exitError: Error | undefined;
   #stderrTail = "";
 
   /** @param entry the module that serves the requests; it gets `task` from `readTask`. */
@@ -44,17 +44,17 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
     this.#options = options;
     // The worker inherits none of this process's Node flags; use NODE_OPTIONS to pass it flags.
     const command = [process.execPath, fileURLToPath(entry), JSON.stringify(task)];
-    const [program, ...args] = options.group?.enter(command) ?? command;
+    const [program, ...args] = options.group?.wrapCommand(command) ?? command;
     const child = spawn(program!, args, {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       // Use a separate process group, so that Ctrl-C reaches only the runner, which then stops the
       // worker.
       detached: true,
       serialization: "advanced",
-      env: childEnvironment(),
+      env: createChildEnvironment(),
     });
     this.#child = child;
-    killAtEnd(child, "group");
+    killOnExit(child, "group");
     child.stdout!.setEncoding("utf8").on("data", (text: string) => {
       options.onOutput?.("stdout", text);
     });
@@ -62,9 +62,9 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
       this.#stderrTail = (this.#stderrTail + text).slice(-4096);
       options.onOutput?.("stderr", text);
     });
-    child.on("message", (answer: Answer) => this.#onAnswer(answer));
+    child.on("message", (response: WorkerResponse) => this.#onResponse(response));
     child.on("error", (error) => this.#fail(error.message));
-    this.#gone = new Promise((resolve) => {
+    this.#exited = new Promise((resolve) => {
       child.on("close", (code, signal) => {
         this.#fail(signal === null ? `exit code ${code}` : signal);
         resolve();
@@ -76,69 +76,69 @@ export class SuspendedProcess<Requests extends RequestMap<Requests>> {
    * Sends a request and resumes the process until it has responded. Rejects with the engine's
    * EngineError, or with ProcessEnded.
    */
-  async ask<Kind extends keyof Requests & string>(
+  async request<Kind extends keyof Requests & string>(
     kind: Kind,
-    ask: Requests[Kind]["ask"],
+    args: Requests[Kind]["ask"],
     onNote: (note: unknown) => void = () => {},
   ): Promise<Requests[Kind]["answer"]> {
-    if (this.#end !== undefined) throw this.#end;
+    if (this.#exitError !== undefined) throw this.#exitError;
     this.#child.kill("SIGCONT");
     try {
       return await new Promise((resolve, reject) => {
-        this.#onAnswer = (answer) => {
-          if (answer.kind === "note") onNote(answer.note);
-          else if (answer.kind === "done") resolve(answer.answer);
-          else reject(restoreError(answer.error));
+        this.#onResponse = (response) => {
+          if (response.kind === "note") onNote(response.note);
+          else if (response.kind === "done") resolve(response.answer);
+          else reject(restoreError(response.error));
         };
-        this.#child.send({ kind, ask }, (error) => {
+        this.#child.send({ kind, ask: args }, (error) => {
           // The send failed, so the process is gone or unusable. Its `close` event reports the
           // reason.
           if (error !== null) this.#child.kill();
         });
       });
     } finally {
-      this.#onAnswer = () => {};
-      if (this.#end === undefined) this.#child.kill("SIGSTOP");
+      this.#onResponse = () => {};
+      if (this.#exitError === undefined) this.#child.kill("SIGSTOP");
     }
   }
 
   /** Signals the worker to end the current request early. */
   interrupt(): void {
-    if (this.#end === undefined) this.#child.send({ kind: "interrupt" }, () => {});
+    if (this.#exitError === undefined) this.#child.send({ kind: "interrupt" }, () => {});
   }
 
   /** Kills the process as a crash would. Resolves when it has exited. */
   kill(): Promise<void> {
-    if (this.#end === undefined) this.#finish("the worker process was killed");
+    if (this.#exitError === undefined) this.#finish("the worker process was killed");
     this.#child.kill("SIGKILL");
-    return this.#gone;
+    return this.#exited;
   }
 
-  #fail(how: string): void {
-    if (this.#end !== undefined) return;
-    const overLimit = how === "SIGKILL" ? this.#options.group?.whyKilled() : undefined;
+  #fail(cause: string): void {
+    if (this.#exitError !== undefined) return;
+    const overLimit = cause === "SIGKILL" ? this.#options.group?.describeOomKill() : undefined;
     const lines = this.#stderrTail.trim().split("\n").slice(-STDERR_LINES).join("; ");
     this.#finish(
-      overLimit ?? `the worker process exited: ${how}${lines === "" ? "" : `; ${lines}`}`,
+      overLimit ?? `the worker process exited: ${cause}${lines === "" ? "" : `; ${lines}`}`,
     );
   }
 
   #finish(message: string): void {
-    this.#end = new ProcessEnded(message);
-    const { name } = this.#end;
+    this.#exitError = new ProcessEnded(message);
+    const { name } = this.#exitError;
     const unknown = { code: undefined, file: undefined, offset: undefined };
-    this.#onAnswer({ kind: "failed", error: { name, message, ...unknown } });
+    this.#onResponse({ kind: "failed", error: { name, message, ...unknown } });
   }
 }
 
 /** Recreates the error, because classes are lost in messages between processes. */
 function restoreError({ code, message, file, offset }: SerializedError): Error {
   if (code?.startsWith("ENGINE_")) {
-    const place = {
+    const location = {
       ...(file === undefined ? {} : { file }),
       ...(offset === undefined ? {} : { offset }),
     };
-    return new EngineError(code as EngineErrorCode, message, place);
+    return new EngineError(code as EngineErrorCode, message, location);
   }
   if (code?.startsWith("WORKLOAD_")) return new WorkloadError(code as WorkloadErrorCode, message);
   return new ProcessEnded(message);

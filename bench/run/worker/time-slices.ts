@@ -4,18 +4,18 @@
 import type { Random } from "../../../workloads/random.ts";
 import { systemTimer } from "../../measure/timer.ts";
 
-interface Taker {
-  turns: number;
+interface Participant {
+  sliceCount: number;
   /** Whether another participant was ever active at the same time. */
   isShared: boolean;
   /** Starts the participant's next slice; undefined while the participant is running. */
   begin: (() => void) | undefined;
 }
 
-export class Turns {
+export class TimeSliceScheduler {
   readonly #random: Random;
-  readonly #takers = new Set<Taker>();
-  #isTaken = false;
+  readonly #participants = new Set<Participant>();
+  #isSliceRunning = false;
 
   constructor(random: Random) {
     this.#random = random;
@@ -29,42 +29,42 @@ export class Turns {
    * slice with writes ends with a sync, which affects how many bytes reach the device, and that
    * must be the same for all stores.
    */
-  async take<T>(work: (isAlone: boolean) => Promise<T | undefined>): Promise<T> {
-    const taker: Taker = { turns: 0, isShared: false, begin: undefined };
-    this.#takers.add(taker);
-    if (this.#takers.size > 1) for (const each of this.#takers) each.isShared = true;
+  async runInSlices<T>(work: (isAlone: boolean) => Promise<T | undefined>): Promise<T> {
+    const participant: Participant = { sliceCount: 0, isShared: false, begin: undefined };
+    this.#participants.add(participant);
+    if (this.#participants.size > 1) for (const each of this.#participants) each.isShared = true;
     try {
       let result: T | undefined;
       while (result === undefined) {
         await new Promise<void>((begin) => {
-          taker.begin = begin;
+          participant.begin = begin;
           // Wait one event-loop tick, so that participants that start together are all registered
           // before one is chosen.
-          systemTimer.nextTurn(() => this.#next());
+          systemTimer.nextTurn(() => this.#startNextSlice());
         });
-        result = await work(!taker.isShared).finally(() => {
-          taker.turns++;
-          this.#isTaken = false;
+        result = await work(!participant.isShared).finally(() => {
+          participant.sliceCount++;
+          this.#isSliceRunning = false;
         });
       }
       return result;
     } finally {
-      this.#takers.delete(taker);
-      this.#next();
+      this.#participants.delete(participant);
+      this.#startNextSlice();
     }
   }
 
   /** Gives the next slice to a random participant among those that have had the fewest. */
-  #next(): void {
-    if (this.#isTaken) return;
-    const waiting = [...this.#takers].filter(({ begin }) => begin !== undefined);
-    const fewest = Math.min(...waiting.map(({ turns }) => turns));
-    const first = waiting.filter(({ turns }) => turns === fewest);
-    if (first.length === 0) return;
-    const chosen = first[this.#random.nextBelow(first.length)]!;
+  #startNextSlice(): void {
+    if (this.#isSliceRunning) return;
+    const waiting = [...this.#participants].filter(({ begin }) => begin !== undefined);
+    const fewest = Math.min(...waiting.map(({ sliceCount }) => sliceCount));
+    const candidates = waiting.filter(({ sliceCount }) => sliceCount === fewest);
+    if (candidates.length === 0) return;
+    const chosen = candidates[this.#random.nextBelow(candidates.length)]!;
     const begin = chosen.begin!;
     chosen.begin = undefined;
-    this.#isTaken = true;
+    this.#isSliceRunning = true;
     begin();
   }
 }

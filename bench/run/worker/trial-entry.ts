@@ -1,6 +1,6 @@
 // The entry point of the worker processes that execute trials.
 
-import { beginProcess } from "./suspended-entry.ts";
+import { initWorkerProcess } from "./suspended-entry.ts";
 
-beginProcess();
+initWorkerProcess();
 await import("./trial-tasks.ts");

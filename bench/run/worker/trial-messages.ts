@@ -4,16 +4,16 @@ import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { Progress } from "../../measure/progress.ts";
 import type { LiveState } from "../../measure/watch.ts";
-import type { PlannedStart } from "../../plan/planned-run.ts";
-import type { RunObserver, StoreAccount } from "../execute-run.ts";
+import type { PlannedTrial } from "../../plan/planned-run.ts";
+import type { RunObserver, StoreActivity } from "../execute-run.ts";
 
 /** The task that the worker process is started with. */
-export interface ServedStart {
-  readonly start: PlannedStart;
+export interface TrialTask {
+  readonly start: PlannedTrial;
   readonly dataParent: string;
 }
 
-export interface StartRequests {
+export interface TrialRequests {
   /** Executes the next run, or a slice of it. */
   readonly next: {
     /**
@@ -34,7 +34,7 @@ export type RunNote =
   | { readonly kind: "update"; readonly progress: Progress }
   | { readonly kind: "end"; readonly row: Row | undefined }
   | { readonly kind: "leftOut"; readonly line: string }
-  | { readonly kind: "kept"; readonly account: StoreAccount }
+  | { readonly kind: "kept"; readonly account: StoreActivity }
   | { readonly kind: "state"; readonly state: LiveState }
   | { readonly kind: "history"; readonly events: readonly HistoryEvent[] };
 
@@ -42,30 +42,33 @@ export type RunNote =
  * Creates an observer that forwards each call as a message.
  * @param keepsHistory whether to forward the history of cluster requests and responses too.
  */
-export function tellingObserver(
-  tell: (note: RunNote) => void,
+export function createForwardingObserver(
+  send: (note: RunNote) => void,
   keepsHistory = false,
 ): Omit<RunObserver, "signal"> {
   return {
     progress: {
-      begin: (label, timed) => tell({ kind: "begin", label, timed }),
-      update: (progress) => tell({ kind: "update", progress }),
-      end: (row) => tell({ kind: "end", row }),
-      leftOut: (line) => tell({ kind: "leftOut", line }),
+      begin: (label, timed) => send({ kind: "begin", label, timed }),
+      update: (progress) => send({ kind: "update", progress }),
+      end: (row) => send({ kind: "end", row }),
+      reportSkipped: (line) => send({ kind: "leftOut", line }),
     },
-    onState: (state) => tell({ kind: "state", state }),
-    onKept: (account) => tell({ kind: "kept", account }),
-    ...(keepsHistory ? { onHistory: (events) => tell({ kind: "history", events }) } : {}),
+    onState: (state) => send({ kind: "state", state }),
+    onStoreActivity: (activity) => send({ kind: "kept", account: activity }),
+    ...(keepsHistory ? { onHistory: (events) => send({ kind: "history", events }) } : {}),
   };
 }
 
 /** Delivers a forwarded message to the real observer. */
-export function passOn(note: RunNote, { progress, onState, onKept, onHistory }: RunObserver): void {
+export function dispatchRunNote(
+  note: RunNote,
+  { progress, onState, onStoreActivity, onHistory }: RunObserver,
+): void {
   if (note.kind === "begin") progress.begin(note.label, note.timed);
   else if (note.kind === "update") progress.update(note.progress);
   else if (note.kind === "end") progress.end(note.row);
-  else if (note.kind === "leftOut") progress.leftOut(note.line);
+  else if (note.kind === "leftOut") progress.reportSkipped(note.line);
   else if (note.kind === "state") onState?.(note.state);
-  else if (note.kind === "kept") onKept?.(note.account);
+  else if (note.kind === "kept") onStoreActivity?.(note.account);
   else onHistory?.(note.events);
 }

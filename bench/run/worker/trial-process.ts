@@ -4,17 +4,22 @@
 
 import type { Row } from "../../../reports/model/result.ts";
 import { systemTimer } from "../../measure/timer.ts";
-import type { KeptFolder, PlannedStart } from "../../plan/planned-run.ts";
+import type { KeptFolder, PlannedTrial } from "../../plan/planned-run.ts";
 import { DataDir } from "../../system/data-dir.ts";
 import { MemoryGroup } from "../../system/memory-group.ts";
-import { makeCold } from "../cold.ts";
+import { evictFromPageCache } from "../cold.ts";
 import type { RunObserver } from "../execute-run.ts";
 import { SuspendedProcess } from "./suspended-process.ts";
-import type { Turns } from "./time-slices.ts";
-import { passOn, type RunNote, type ServedStart, type StartRequests } from "./trial-messages.ts";
+import type { TimeSliceScheduler } from "./time-slices.ts";
+import {
+  dispatchRunNote,
+  type RunNote,
+  type TrialRequests,
+  type TrialTask,
+} from "./trial-messages.ts";
 
-interface ApartOptions {
-  readonly turns: Turns;
+interface ChildProcessOptions {
+  readonly timeSlices: TimeSliceScheduler;
   readonly dataParent: string;
   /**
    * The cgroup that limits memory across all trials of the store. Default: a cgroup for this trial.
@@ -25,39 +30,40 @@ interface ApartOptions {
 }
 
 /** Creates the cgroup that limits a store's memory in all its trials; undefined for no limit. */
-export function groupFor(
+export function createMemoryGroup(
   memoryBytes: number | undefined,
   kept: KeptFolder | undefined,
 ): MemoryGroup | undefined {
   if (memoryBytes === undefined) return undefined;
   // Evict the store's files: pages cached by an earlier command would not count towards the limit.
-  if (kept?.changes !== undefined) makeCold(kept.dir);
+  if (kept?.changes !== undefined) evictFromPageCache(kept.dir);
   return new MemoryGroup(memoryBytes);
 }
 
-const CHILD = new URL("./trial-entry.ts", import.meta.url);
+const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Like `executeStart`, but runs a single engine in a child process. The process of a sample trial
- * (`isSample`) is killed without closing the engine: immediately on an interrupt, and otherwise
- * after the last run.
+ * Like `executeRealTimeTrial`, but runs a single engine in a child process. The process of a sample
+ * trial (`isSample`) is killed without closing the engine: immediately on an interrupt, and
+ * otherwise after the last run.
  */
-export async function* executeApart(
-  start: PlannedStart,
+export async function* executeInChildProcess(
+  trial: PlannedTrial,
   observer: RunObserver,
-  { turns, dataParent, group: given, limitMs }: ApartOptions,
+  { timeSlices, dataParent, group: sharedGroup, limitMs }: ChildProcessOptions,
 ): AsyncGenerator<Row, void, undefined> {
   const { signal, onOutput } = observer;
-  const { memoryBytes } = start.runs[0]!;
-  const own = given === undefined ? groupFor(memoryBytes, start.kept) : undefined;
+  const { memoryBytes } = trial.runs[0]!;
+  const ownGroup =
+    sharedGroup === undefined ? createMemoryGroup(memoryBytes, trial.kept) : undefined;
   // The runner owns the directory, so that it is removed however the child process ends.
   const dataDir = new DataDir(dataParent);
-  const task: ServedStart = { start, dataParent: dataDir.path };
-  const worker = new SuspendedProcess<StartRequests>(CHILD, task, {
-    group: given ?? own,
+  const task: TrialTask = { start: trial, dataParent: dataDir.path };
+  const worker = new SuspendedProcess<TrialRequests>(CHILD_ENTRY, task, {
+    group: sharedGroup ?? ownGroup,
     onOutput,
   });
-  const { isSample = false } = start;
+  const { isSample = false } = trial;
   const interrupt = () => (isSample ? void worker.kill() : worker.interrupt());
   signal.addEventListener("abort", interrupt);
   const cancel =
@@ -65,14 +71,16 @@ export async function* executeApart(
   // These runs are not sliced: several load generators cannot be paused together (and a run with
   // one generator is compared with those), a database server cannot be paused, and runs that wait
   // for compactions do not measure speed.
-  const isWhole = start.runs.some(({ cores, store, waitForCompactions }) => {
+  const isUnsliced = trial.runs.some(({ cores, store, waitForCompactions }) => {
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });
   try {
-    for (let rows = 0; !isSample || rows < start.runs.length; rows++) {
-      const { row } = await turns.take(async (isAlone) => {
-        const ask = { isAlone: isAlone || isWhole };
-        return (await worker.ask("next", ask, (note) => passOn(note as RunNote, observer))).done;
+    for (let rows = 0; !isSample || rows < trial.runs.length; rows++) {
+      const { row } = await timeSlices.runInSlices(async (isAlone) => {
+        const args = { isAlone: isAlone || isUnsliced };
+        return (
+          await worker.request("next", args, (note) => dispatchRunNote(note as RunNote, observer))
+        ).done;
       });
       if (row === undefined) return;
       yield row;
@@ -82,6 +90,6 @@ export async function* executeApart(
     signal.removeEventListener("abort", interrupt);
     await worker.kill();
     dataDir.close();
-    own?.close();
+    ownGroup?.close();
   }
 }

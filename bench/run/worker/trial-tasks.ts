@@ -2,28 +2,28 @@
 // slice of a run.
 
 import type { Row } from "../../../reports/model/result.ts";
-import { executeStart } from "../execute-run.ts";
+import { executeRealTimeTrial } from "../execute-run.ts";
 import { readTask, sendNote, serveRequests } from "./serve.ts";
 import { Slicer } from "./slicer.ts";
-import { type ServedStart, type StartRequests, tellingObserver } from "./trial-messages.ts";
+import { createForwardingObserver, type TrialRequests, type TrialTask } from "./trial-messages.ts";
 
-const { start, dataParent } = readTask<ServedStart>();
+const { start: trial, dataParent } = readTask<TrialTask>();
 const interrupt = new AbortController();
 const { signal } = interrupt;
-const slicer = new Slicer(start.kept?.dir ?? dataParent, signal, start.isSample);
+const slicer = new Slicer(trial.kept?.dir ?? dataParent, signal, trial.isSample);
 const { time, settle } = slicer;
-const heard = tellingObserver(sendNote);
+const forwarder = createForwardingObserver(sendNote);
 const observer = {
-  ...heard,
+  ...forwarder,
   signal,
-  progress: slicer.hearing(heard.progress),
+  progress: slicer.wrapProgress(forwarder.progress),
   // A database server's background work cannot be observed from here, so do not wait for it.
-  ...(start.runs[0]!.store === undefined && { settle }),
+  ...(trial.runs[0]!.store === undefined && { settle }),
 };
-const rows = executeStart(start, observer, { clock: time, timer: time, dataParent });
+const rows = executeRealTimeTrial(trial, observer, { clock: time, timer: time, dataParent });
 let next: Promise<{ readonly row?: Row }> | undefined;
 
-serveRequests<StartRequests>(
+serveRequests<TrialRequests>(
   {
     next: async ({ isAlone }) => {
       next ??= rows.next().then(({ value }) => (value === undefined ? {} : { row: value }));

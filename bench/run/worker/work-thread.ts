@@ -17,11 +17,13 @@ import {
   workerExecArgv,
 } from "../../../engines/threads/worker-entry.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
-import { type Failure, failureOf, ToldFailure } from "../failure.ts";
+import { type Failure, ForwardedFailure, toFailure } from "../failure.ts";
 
-type Order<Task> = { readonly kind: "task"; readonly task: Task } | { readonly kind: "interrupt" };
+type ThreadRequest<Task> =
+  | { readonly kind: "task"; readonly task: Task }
+  | { readonly kind: "interrupt" };
 
-type Answer<Note, Result> =
+type ThreadResponse<Note, Result> =
   | { readonly kind: "note"; readonly note: Note }
   | { readonly kind: "done"; readonly result: Result }
   | { readonly kind: "failed"; readonly failure: Failure };
@@ -37,9 +39,9 @@ const idle = new Set<WorkThread<unknown, unknown, unknown>>();
 export class WorkThread<Task, Note, Result> {
   readonly #worker: Worker;
   readonly #file: string;
-  #onAnswer: (answer: Answer<Note, Result>) => void = () => {};
+  #onResponse: (response: ThreadResponse<Note, Result>) => void = () => {};
   #onOutput: OnOutput | undefined;
-  #end: Failure | undefined;
+  #exitFailure: Failure | undefined;
 
   /**
    * Returns an idle thread that runs the file, or starts a new thread.
@@ -69,7 +71,9 @@ export class WorkThread<Task, Note, Result> {
       const output = this.#worker[stream].unpipe().setEncoding("utf8");
       output.on("data", (text: string) => this.#onOutput?.(stream, text)).resume();
     }
-    this.#worker.on("message", (answer: Answer<Note, Result>) => this.#onAnswer(answer));
+    this.#worker.on("message", (response: ThreadResponse<Note, Result>) =>
+      this.#onResponse(response),
+    );
     this.#worker.on("error", (error: NodeJS.ErrnoException) => {
       const isTooBig = error.code === "ERR_WORKER_OUT_OF_MEMORY";
       this.#fail((isTooBig ? outOfMemory : undefined) ?? error.message);
@@ -78,7 +82,7 @@ export class WorkThread<Task, Note, Result> {
   }
 
   /**
-   * Runs a task. Rejects with ToldFailure. The previous task must have finished.
+   * Runs a task. Rejects with ForwardedFailure. The previous task must have finished.
    *
    * @param signal ends the work early with a partial result.
    * @param onOutput receives the thread's output; without it, the output is dropped.
@@ -90,24 +94,25 @@ export class WorkThread<Task, Note, Result> {
     onOutput?: OnOutput,
   ): Promise<Result> {
     this.#onOutput = onOutput;
-    const interrupt = (): void => this.#order({ kind: "interrupt" });
-    const answered = new Promise<Result>((resolve, reject) => {
-      this.#onAnswer = (answer) => {
-        if (answer.kind === "note") onNote?.(answer.note);
-        else if (answer.kind === "done") resolve(answer.result);
-        else reject(new ToldFailure(answer.failure));
+    const interrupt = (): void => this.#send({ kind: "interrupt" });
+    const settled = new Promise<Result>((resolve, reject) => {
+      this.#onResponse = (response) => {
+        if (response.kind === "note") onNote?.(response.note);
+        else if (response.kind === "done") resolve(response.result);
+        else reject(new ForwardedFailure(response.failure));
       };
-      if (this.#end !== undefined) this.#onAnswer({ kind: "failed", failure: this.#end });
-      this.#order({ kind: "task", task });
+      if (this.#exitFailure !== undefined)
+        this.#onResponse({ kind: "failed", failure: this.#exitFailure });
+      this.#send({ kind: "task", task });
       signal?.addEventListener("abort", interrupt);
       if (signal?.aborted) interrupt();
     });
-    return answered.finally(() => signal?.removeEventListener("abort", interrupt));
+    return settled.finally(() => signal?.removeEventListener("abort", interrupt));
   }
 
   /** Returns the thread to the pool. Its last task must have finished. */
   release(): void {
-    if (this.#end !== undefined) return;
+    if (this.#exitFailure !== undefined) return;
     this.#worker.unref();
     idle.add(this as WorkThread<unknown, unknown, unknown>);
   }
@@ -117,46 +122,46 @@ export class WorkThread<Task, Note, Result> {
     await this.#worker.terminate();
   }
 
-  #order(order: Order<Task>): void {
-    this.#worker.postMessage(order);
+  #send(request: ThreadRequest<Task>): void {
+    this.#worker.postMessage(request);
   }
 
   #fail(message: string): void {
     idle.delete(this as WorkThread<unknown, unknown, unknown>);
-    this.#end ??= { exit: Exit.failed, code: "FAILED", line: `failed: ${message}` };
-    this.#onAnswer({ kind: "failed", failure: this.#end });
+    this.#exitFailure ??= { exit: Exit.failed, code: "FAILED", line: `failed: ${message}` };
+    this.#onResponse({ kind: "failed", failure: this.#exitFailure });
   }
 }
 
 /** The connection from a task to the caller that requested it. */
-interface Asker<Note> {
+interface TaskContext<Note> {
   readonly signal: AbortSignal;
-  tell(note: Note): void;
+  notify(note: Note): void;
 }
 
 /** Called once by a thread's entry file; `work` processes each task. */
 export function serveTasks<Task, Note, Result>(
-  work: (task: Task, asker: Asker<Note>) => Result | Promise<Result>,
+  work: (task: Task, context: TaskContext<Note>) => Result | Promise<Result>,
 ): void {
   const port = parentPort;
   assert(port !== null, "serveTasks must be called from a worker thread");
-  const answer = (it: Answer<Note, Result>): void => port.postMessage(it);
-  const tell = (note: Note): void => answer({ kind: "note", note });
+  const response = (response: ThreadResponse<Note, Result>): void => port.postMessage(response);
+  const notify = (note: Note): void => response({ kind: "note", note });
   let stop = new AbortController();
   const execute = async (task: Task): Promise<void> => {
     stop = new AbortController();
     try {
-      const result = await work(task, { signal: stop.signal, tell });
+      const result = await work(task, { signal: stop.signal, notify });
       await flushOutput();
-      answer({ kind: "done", result });
+      response({ kind: "done", result });
     } catch (error) {
       await flushOutput();
-      answer({ kind: "failed", failure: failureOf(error) });
+      response({ kind: "failed", failure: toFailure(error) });
     }
   };
-  port.on("message", (order: Order<Task>) => {
-    if (order.kind === "interrupt") stop.abort();
-    else void execute(order.task);
+  port.on("message", (request: ThreadRequest<Task>) => {
+    if (request.kind === "interrupt") stop.abort();
+    else void execute(request.task);
   });
 }
 

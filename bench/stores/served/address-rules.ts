@@ -4,7 +4,7 @@
 interface AddressRules {
   readonly path: RegExp;
   /** Advice for a path that does not match `path`. */
-  readonly pathCure: string;
+  readonly pathAdvice: string;
   /**
    * The accepted values of each parameter that the store's adapter reads, or that has no effect.
    */
@@ -13,38 +13,39 @@ interface AddressRules {
    * Advice for unsupported parameters and values. For any other parameter, the advice is to remove
    * it.
    */
-  readonly instead: Readonly<Record<string, string>>;
+  readonly parameterAdvice: Readonly<Record<string, string>>;
 }
 
-const LOGIN = "put NAME:PASSWORD@ before the host";
-const HOST = "specify the server as HOST:PORT before the path; Unix sockets are not supported";
-const AUTHORITY =
+const LOGIN_ADVICE = "put NAME:PASSWORD@ before the host";
+const HOST_ADVICE =
+  "specify the server as HOST:PORT before the path; Unix sockets are not supported";
+const CA_ADVICE =
   "certificates are always verified; set NODE_EXTRA_CA_CERTS to " +
   "trust your own certificate authority";
 const CLIENT_CERTIFICATE = "client certificates are not supported";
 const NO_TLS = "TLS is not supported for this store";
 
-const login = { user: LOGIN, username: LOGIN, password: LOGIN };
+const loginParameterAdvice = { user: LOGIN_ADVICE, username: LOGIN_ADVICE, password: LOGIN_ADVICE };
 
-const REDIS = {
-  ...login,
-  host: HOST,
-  port: HOST,
-  ssl_cert_reqs: AUTHORITY,
-  ssl_ca_certs: AUTHORITY,
+const REDIS_PARAMETER_ADVICE = {
+  ...loginParameterAdvice,
+  host: HOST_ADVICE,
+  port: HOST_ADVICE,
+  ssl_cert_reqs: CA_ADVICE,
+  ssl_ca_certs: CA_ADVICE,
 };
-const DATABASE =
+const DATABASE_ADVICE =
   "put the database number after the port, as in redis://HOST:PORT/3; Unix sockets are not supported";
 const ONE_DATABASE = "Redis Cluster supports only database 0";
 
 /** Keyed by the name of the store kind. */
-export const RULES: Readonly<Record<string, AddressRules>> = {
+export const ADDRESS_RULES: Readonly<Record<string, AddressRules>> = {
   cassandra: {
     path: /^\/?$/,
-    pathCure: "ringbench creates its own keyspace: remove the path after the port",
+    pathAdvice: "ringbench creates its own keyspace: remove the path after the port",
     used: {},
-    instead: {
-      ...login,
+    parameterAdvice: {
+      ...loginParameterAdvice,
       ssl: NO_TLS,
       tls: NO_TLS,
       consistency: "set consistency levels with --reads and --writes",
@@ -52,20 +53,20 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
   },
   etcd: {
     path: /^\/?$/,
-    pathCure: "etcd has no databases: remove the path after the port",
+    pathAdvice: "etcd has no databases: remove the path after the port",
     used: {},
-    instead: {
-      ...login,
+    parameterAdvice: {
+      ...loginParameterAdvice,
       ssl: "use etcds:// for TLS",
       tls: "use etcds:// for TLS",
-      cacert: AUTHORITY,
+      cacert: CA_ADVICE,
       cert: CLIENT_CERTIFICATE,
       key: CLIENT_CERTIFICATE,
     },
   },
   postgres: {
     path: /^/,
-    pathCure: "",
+    pathAdvice: "",
     used: {
       sslmode: ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"],
       ssl: ["true", "false", "1", "0"],
@@ -76,17 +77,17 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
       schema: "any",
       sslrootcert: ["system"],
     },
-    instead: {
-      ...login,
-      host: HOST,
-      hostaddr: HOST,
-      port: HOST,
+    parameterAdvice: {
+      ...loginParameterAdvice,
+      host: HOST_ADVICE,
+      hostaddr: HOST_ADVICE,
+      port: HOST_ADVICE,
       dbname: "put /DATABASE after the port",
       currentSchema: "use schema=NAME",
       search_path: "use schema=NAME",
-      ssl: AUTHORITY,
-      sslmode: AUTHORITY,
-      sslrootcert: AUTHORITY,
+      ssl: CA_ADVICE,
+      sslmode: CA_ADVICE,
+      sslrootcert: CA_ADVICE,
       sslcert: CLIENT_CERTIFICATE,
       sslkey: CLIENT_CERTIFICATE,
       pgbouncer:
@@ -96,30 +97,36 @@ export const RULES: Readonly<Record<string, AddressRules>> = {
   },
   redis: {
     path: /^\/?\d*$/,
-    pathCure: DATABASE,
+    pathAdvice: DATABASE_ADVICE,
     used: {},
-    instead: {
-      ...REDIS,
-      db: DATABASE,
-      database: DATABASE,
+    parameterAdvice: {
+      ...REDIS_PARAMETER_ADVICE,
+      db: DATABASE_ADVICE,
+      database: DATABASE_ADVICE,
       ssl: "use rediss:// for TLS",
       tls: "use rediss:// for TLS",
     },
   },
   "redis-cluster": {
     path: /^\/?0?$/,
-    pathCure: ONE_DATABASE,
+    pathAdvice: ONE_DATABASE,
     used: {},
-    instead: { ...REDIS, db: ONE_DATABASE, database: ONE_DATABASE, ssl: NO_TLS, tls: NO_TLS },
+    parameterAdvice: {
+      ...REDIS_PARAMETER_ADVICE,
+      db: ONE_DATABASE,
+      database: ONE_DATABASE,
+      ssl: NO_TLS,
+      tls: NO_TLS,
+    },
   },
 };
 
-const POSTGRES = "use postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
+const POSTGRES_ADVICE = "use postgres://NAME:PASSWORD@HOST:PORT/DATABASE";
 
 /**
  * Patterns for the address formats of other tools, each with advice on the equivalent in ringbench.
  */
-export const OTHER_SPELLINGS: readonly (readonly [RegExp, string])[] = [
+export const OTHER_ADDRESS_FORMATS: readonly (readonly [RegExp, string])[] = [
   [
     /^[\w.]+="?\w+:\/\/|^["']|^[\w-]+ .*:\/\//,
     "pass only the URL, without quotes, a variable name or a command",
@@ -133,9 +140,9 @@ export const OTHER_SPELLINGS: readonly (readonly [RegExp, string])[] = [
     "Redis Sentinel is not supported: use redis://HOST:PORT of the primary",
   ],
   [/^(unix|redis-socket):/, "Unix sockets are not supported: use redis://127.0.0.1:PORT"],
-  [/^(jdbc:)?postgres(ql)?[:+]/, POSTGRES],
+  [/^(jdbc:)?postgres(ql)?[:+]/, POSTGRES_ADVICE],
   [
     /^(?!.*:\/\/).*=/,
-    `${POSTGRES}, redis://:PASSWORD@HOST:PORT or cassandra://NAME:PASSWORD@HOST:PORT`,
+    `${POSTGRES_ADVICE}, redis://:PASSWORD@HOST:PORT or cassandra://NAME:PASSWORD@HOST:PORT`,
   ],
 ];

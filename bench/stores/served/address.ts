@@ -6,10 +6,10 @@
 //  I3. No message contains a user name, a password or the value of a parameter.
 
 import { StoreError } from "../../system/store-error.ts";
-import { withoutPasswords } from "../../system/without-passwords.ts";
-import { RULES } from "./address-rules.ts";
-import { loginOf } from "./login.ts";
-import { MEMBERS, type ServedKind } from "./served-store.ts";
+import { redactPasswords } from "../../system/without-passwords.ts";
+import { ADDRESS_RULES } from "./address-rules.ts";
+import { parseLogin } from "./login.ts";
+import { MEMBERS_PARAMETER, type ServedKind } from "./served-store.ts";
 
 export const PASSWORD_VARIABLE = "RINGBENCH_STORE_PASSWORD";
 
@@ -29,33 +29,36 @@ interface AddressParts {
  *        parameters itself
  * @throws StoreError STORE_ADDRESS
  */
-export function readAddress(text: string, kind: ServedKind, isOwn: boolean): URL {
-  const refuse = (what: string) => new StoreError("STORE_ADDRESS", `${placeIn(text)}: ${what}`);
-  const { login, hosts, rest } = partsOf(text);
-  if (rest.includes("@") && (!isOwn || login.includes("@"))) throw refuse(AMBIGUOUS);
+export function readAddress(text: string, kind: ServedKind, isUserModule: boolean): URL {
+  const createError = (what: string) =>
+    new StoreError("STORE_ADDRESS", `${redactAddress(text)}: ${what}`);
+  const { login, hosts, rest } = splitAddress(text);
+  if (rest.includes("@") && (!isUserModule || login.includes("@")))
+    throw createError(AMBIGUOUS_HOST_MESSAGE);
   const [first = "", ...others] = hosts;
   if (others.length > 0 && rest.startsWith("//")) {
-    throw refuse(
+    throw createError(
       `list all servers after a single ${kind.schemes[0]}://, as in HOST:PORT,HOST:PORT`,
     );
   }
   if (others.length > 0 && kind.members !== true) {
-    throw refuse(
+    throw createError(
       `the address lists ${hosts.length} servers, but ${kind.name} ` +
         "accepts only one: specify one of them",
     );
   }
   const hasNoHost = /%2f/i.test(first) || (first === "" && login.includes("@"));
-  if (!isOwn && hasNoHost) throw refuse(SOCKET);
+  if (!isUserModule && hasNoHost) throw createError(NO_HOST_MESSAGE);
   const url = URL.parse(`${login}${first}${rest}`);
   const areHosts = others.every((host) => host !== "" && URL.canParse(`any://${host}`));
-  if (url === null || !areHosts) throw refuse("specify each server as HOST:PORT or [IPv6]:PORT");
-  if (!isOwn) {
-    refuseUnknown(url, kind.name, refuse);
+  if (url === null || !areHosts)
+    throw createError("specify each server as HOST:PORT or [IPv6]:PORT");
+  if (!isUserModule) {
+    rejectUnsupportedParts(url, kind.name, createError);
     // Default to localhost, as drivers do. A URL without a host cannot hold a password.
     if (url.hostname === "") url.hostname = "localhost";
   }
-  if (others.length > 0) url.searchParams.set(MEMBERS, others.join());
+  if (others.length > 0) url.searchParams.set(MEMBERS_PARAMETER, others.join());
   return url;
 }
 
@@ -63,27 +66,27 @@ export function readAddress(text: string, kind: ServedKind, isOwn: boolean): URL
  * Returns the part of an address that is safe to display, even if the address is malformed, as in
  * redis//:secret@HOST.
  */
-export function placeIn(text: string): string {
+export function redactAddress(text: string): string {
   // Keep only the first word, since others may be passwords, as in "host=HOST password=secret".
-  const [place = ""] = withoutPasswords(text).split(/(?<!,)\s/);
-  if (place.includes("://")) return place;
-  return place.includes("=") ? "this" : place.slice(place.lastIndexOf("@") + 1);
+  const [firstWord = ""] = redactPasswords(text).split(/(?<!,)\s/);
+  if (firstWord.includes("://")) return firstWord;
+  return firstWord.includes("=") ? "this" : firstWord.slice(firstWord.lastIndexOf("@") + 1);
 }
 
-const AMBIGUOUS =
+const AMBIGUOUS_HOST_MESSAGE =
   'an "@" after the first "/", "?" or "#" makes the host ambiguous: encode / as %2F, ? as ' +
   "%3F, # as %23 and @ as %40 in user names and passwords, or set the password in " +
   PASSWORD_VARIABLE;
-const SOCKET =
+const NO_HOST_MESSAGE =
   "the address has no HOST:PORT, and Unix sockets are not " +
   "supported: use 127.0.0.1:PORT for this machine";
 
-function partsOf(text: string): AddressParts {
-  const [, scheme, place, rest] = /^([^/]*:\/\/)([^/?#]*)(.*)$/s.exec(text)!;
-  const at = place!.lastIndexOf("@") + 1;
+function splitAddress(text: string): AddressParts {
+  const [, scheme, authority, rest] = /^([^/]*:\/\/)([^/?#]*)(.*)$/s.exec(text)!;
+  const at = authority!.lastIndexOf("@") + 1;
   return {
-    login: scheme! + place!.slice(0, at),
-    hosts: place!.slice(at).split(/,\s*/),
+    login: scheme! + authority!.slice(0, at),
+    hosts: authority!.slice(at).split(/,\s*/),
     rest: rest!,
   };
 }
@@ -92,20 +95,27 @@ function partsOf(text: string): AddressParts {
  * Throws the error that `createError` builds for the first part of the URL that the named store
  * does not support.
  */
-function refuseUnknown(url: URL, name: string, refuse: (what: string) => StoreError): void {
-  const { path, pathCure, used, instead } = RULES[name]!;
+function rejectUnsupportedParts(
+  url: URL,
+  name: string,
+  createError: (what: string) => StoreError,
+): void {
+  const { path, pathAdvice, used, parameterAdvice } = ADDRESS_RULES[name]!;
   const names = [...url.searchParams.keys()];
   for (const [i, parameter] of names.entries()) {
     const values = Object.hasOwn(used, parameter) ? used[parameter]! : undefined;
-    const cure = Object.hasOwn(instead, parameter) ? instead[parameter] : "remove it";
-    if (values === undefined) throw refuse(`the parameter ${parameter} is not supported: ${cure}`);
+    const advice = Object.hasOwn(parameterAdvice, parameter)
+      ? parameterAdvice[parameter]
+      : "remove it";
+    if (values === undefined)
+      throw createError(`the parameter ${parameter} is not supported: ${advice}`);
     if (names.indexOf(parameter) !== i)
-      throw refuse(`the parameter ${parameter} appears more than once`);
+      throw createError(`the parameter ${parameter} appears more than once`);
     if (values === "any" || values.includes(url.searchParams.get(parameter)!)) continue;
-    throw refuse(`${parameter} must be one of ${values.join(", ")}: ${cure}`);
+    throw createError(`${parameter} must be one of ${values.join(", ")}: ${advice}`);
   }
-  if (url.hash !== "") throw refuse("the address must not contain a fragment (#...)");
-  if (!path.test(url.pathname)) throw refuse(pathCure);
+  if (url.hash !== "") throw createError("the address must not contain a fragment (#...)");
+  if (!path.test(url.pathname)) throw createError(pathAdvice);
   // Called only for validation: it throws if the user name or password has an invalid "%" escape.
-  loginOf(url);
+  parseLogin(url);
 }

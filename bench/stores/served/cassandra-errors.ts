@@ -2,16 +2,16 @@
 
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
 
-const PASSWORD_CURE = "specify the credentials as cassandra://NAME:PASSWORD@HOST:PORT";
-const TABLETS_CURE =
+const PASSWORD_ADVICE = "specify the credentials as cassandra://NAME:PASSWORD@HOST:PORT";
+const TABLETS_ADVICE =
   "use ScyllaDB 2025.4, or disable tablets for new keyspaces in " +
   "scylla.yaml, and load the data again";
 
 /**
  * The error code and advice for each CQL protocol error code. Any other code maps to STORE_REFUSED.
  */
-const ANSWERS: Readonly<Record<number, readonly [StoreErrorCode, string]>> = {
-  256: ["STORE_PASSWORD", PASSWORD_CURE],
+const ERRORS_BY_PROTOCOL_CODE: Readonly<Record<number, readonly [StoreErrorCode, string]>> = {
+  256: ["STORE_PASSWORD", PASSWORD_ADVICE],
   8448: ["STORE_PASSWORD", "grant the permission, or use other credentials"],
   4096: ["STORE_REPLICAS", "start the nodes that are down, or use a lower consistency level"],
   4097: ["STORE_REFUSED", "the node is overloaded: use fewer clients, or add nodes"],
@@ -32,45 +32,48 @@ interface DriverError extends Error {
 }
 
 /** Errors that do not come from the driver, such as bugs in ringbench, are returned unchanged. */
-export function cassandraError(error: unknown, place: string): unknown {
+export function translateCassandraError(error: unknown, address: string): unknown {
   if (error instanceof StoreError || !(error instanceof Error)) return error;
   const { name, message, code, innerErrors, isSocketError } = error as DriverError;
-  const make = (as: StoreErrorCode, text: string) => {
-    return new StoreError(as, `${place}: ${text}`, { cause: error });
+  const createError = (storeCode: StoreErrorCode, text: string) => {
+    return new StoreError(storeCode, `${address}: ${text}`, { cause: error });
   };
-  const said = message.split("\n")[0]!;
+  const firstLine = message.split("\n")[0]!;
   if (name === "NoHostAvailableError") {
-    const answer = Object.values(innerErrors ?? {}).find(isAnswer);
-    if (answer !== undefined) return cassandraError(answer, place);
-    if (Object.values(innerErrors ?? {}).some(isSilence)) return make("STORE_UNREACHABLE", SILENT);
-    return make(
+    const errorResponse = Object.values(innerErrors ?? {}).find(isErrorResponse);
+    if (errorResponse !== undefined) return translateCassandraError(errorResponse, address);
+    if (Object.values(innerErrors ?? {}).some(isTimeout))
+      return createError("STORE_UNREACHABLE", NO_RESPONSE_MESSAGE);
+    return createError(
       "STORE_UNREACHABLE",
       "cannot connect; check the address, and that the store is running",
     );
   }
-  if (name === "AuthenticationError") return make("STORE_PASSWORD", `${said}; ${PASSWORD_CURE}`);
-  if (name === "OperationTimedOutError") return make("STORE_TIMEOUT", "the request timed out");
-  if (isSocketError) return make("STORE_LOST", "the connection was lost");
+  if (name === "AuthenticationError")
+    return createError("STORE_PASSWORD", `${firstLine}; ${PASSWORD_ADVICE}`);
+  if (name === "OperationTimedOutError")
+    return createError("STORE_TIMEOUT", "the request timed out");
+  if (isSocketError) return createError("STORE_LOST", "the connection was lost");
   if (name !== "ResponseError") return error;
-  if (/LWT .* with tablets/.test(said))
-    return make("STORE_UNSUPPORTED", `${said}; ${TABLETS_CURE}`);
-  if (/consistency ?level/i.test(said))
-    return make("STORE_LEVEL", `${said}; use another consistency level`);
-  const [as, cure] = ANSWERS[Number(code)] ?? ["STORE_REFUSED", undefined];
-  return make(as, cure === undefined ? said : `${said}; ${cure}`);
+  if (/LWT .* with tablets/.test(firstLine))
+    return createError("STORE_UNSUPPORTED", `${firstLine}; ${TABLETS_ADVICE}`);
+  if (/consistency ?level/i.test(firstLine))
+    return createError("STORE_LEVEL", `${firstLine}; use another consistency level`);
+  const [storeCode, advice] = ERRORS_BY_PROTOCOL_CODE[Number(code)] ?? ["STORE_REFUSED", undefined];
+  return createError(storeCode, advice === undefined ? firstLine : `${firstLine}; ${advice}`);
 }
 
 /** This happens with a port that expects TLS, or that belongs to another program. */
-const SILENT =
+const NO_RESPONSE_MESSAGE =
   "the port accepts connections, but does not respond in Cassandra's protocol; specify a CQL " +
   "port without TLS, since ringbench does not support TLS for Cassandra";
 
-function isSilence(error: unknown): boolean {
+function isTimeout(error: unknown): boolean {
   return (error as Partial<Error>).name === "OperationTimedOutError";
 }
 
 /** Whether the node was reachable and responded with an error. */
-function isAnswer(error: unknown): boolean {
+function isErrorResponse(error: unknown): boolean {
   const { name } = error as Partial<Error>;
   return name === "AuthenticationError" || name === "ResponseError";
 }

@@ -5,7 +5,7 @@
 // or overall, the read reaches a replica that has the write.
 
 /** The consistency levels, indexed by their code in the CQL protocol. */
-const CODES = [
+const LEVELS_BY_CODE = [
   ...["ANY", "ONE", "TWO", "THREE", "QUORUM", "ALL", "LOCAL_QUORUM", "EACH_QUORUM"],
   ...["SERIAL", "LOCAL_SERIAL", "LOCAL_ONE"],
 ];
@@ -14,18 +14,26 @@ const CODES = [
  * A pseudo-level that makes each write a lightweight transaction, with Paxos at SERIAL and the
  * commit at QUORUM.
  */
-export const TRANSACTIONS = "LWT";
+export const LWT_LEVEL = "LWT";
 
-const BOTH = [
+const READ_AND_WRITE_LEVELS = [
   ...["LOCAL_QUORUM", "LOCAL_ONE", "ONE", "TWO", "THREE", "QUORUM", "ALL", "EACH_QUORUM"],
 ];
 /** The first level of each list is the default. */
-export const READS: readonly string[] = [...BOTH, "SERIAL", "LOCAL_SERIAL"];
-export const WRITES: readonly string[] = [...BOTH, "ANY", TRANSACTIONS];
+export const CASSANDRA_READ_LEVELS: readonly string[] = [
+  ...READ_AND_WRITE_LEVELS,
+  "SERIAL",
+  "LOCAL_SERIAL",
+];
+export const CASSANDRA_WRITE_LEVELS: readonly string[] = [
+  ...READ_AND_WRITE_LEVELS,
+  "ANY",
+  LWT_LEVEL,
+];
 
 /** Returns the protocol code of a level. */
-export function codeOfLevel(level: string): number {
-  return CODES.indexOf(level === TRANSACTIONS ? "QUORUM" : level);
+export function getLevelCode(level: string): number {
+  return LEVELS_BY_CODE.indexOf(level === LWT_LEVEL ? "QUORUM" : level);
 }
 
 /** The number of replicas of each record. */
@@ -33,54 +41,60 @@ export interface Replicas {
   /** The count in the client's data centre. */
   readonly near: number;
   /** The count in each data centre, including the client's. */
-  readonly each: readonly number[];
+  readonly perCentre: readonly number[];
 }
 
-export function countReplicas({ each }: Replicas): number {
-  return each.reduce((sum, count) => sum + count, 0);
+export function countReplicas({ perCentre }: Replicas): number {
+  return perCentre.reduce((sum, count) => sum + count, 0);
 }
 
 /** Whether there are enough replicas for this level when all are up. */
-export function canReach(level: string, replicas: Replicas): boolean {
-  return leastOf(level, replicas).all <= countReplicas(replicas);
+export function hasEnoughReplicas(level: string, replicas: Replicas): boolean {
+  return countRequiredReplicas(level, replicas).all <= countReplicas(replicas);
 }
 
 /** Whether each read sees the last acknowledged write. */
 export function seesWrites(read: string, write: string, replicas: Replicas): boolean {
-  const [asked, written] = [leastOf(read, replicas), leastOf(write, replicas)];
-  const isSeenNear = asked.near + written.near > replicas.near;
-  return isSeenNear || asked.all + written.all > countReplicas(replicas);
+  const [readMinimum, writeMinimum] = [
+    countRequiredReplicas(read, replicas),
+    countRequiredReplicas(write, replicas),
+  ];
+  const overlapsLocally = readMinimum.near + writeMinimum.near > replicas.near;
+  return overlapsLocally || readMinimum.all + writeMinimum.all > countReplicas(replicas);
 }
 
-interface Least {
+interface RequiredReplicas {
   readonly near: number;
   readonly all: number;
 }
 
-function leastOf(level: string, replicas: Replicas): Least {
-  const { near, each } = replicas;
+function countRequiredReplicas(level: string, replicas: Replicas): RequiredReplicas {
+  const { near, perCentre } = replicas;
   const total = countReplicas(replicas);
-  const anywhere = (all: number) => ({ near: Math.max(0, all - (total - near)), all });
+  const requireAnywhere = (all: number) => ({ near: Math.max(0, all - (total - near)), all });
   switch (level) {
     case "ANY":
-      return anywhere(0);
+      return requireAnywhere(0);
     case "ONE":
-      return anywhere(1);
+      return requireAnywhere(1);
     case "TWO":
-      return anywhere(2);
+      return requireAnywhere(2);
     case "THREE":
-      return anywhere(3);
+      return requireAnywhere(3);
     case "ALL":
-      return anywhere(total);
+      return requireAnywhere(total);
     case "LOCAL_ONE":
       return { near: 1, all: 1 };
     case "LOCAL_QUORUM":
     case "LOCAL_SERIAL":
       return { near: majority(near), all: majority(near) };
     case "EACH_QUORUM":
-      return { near: majority(near), all: each.reduce((sum, count) => sum + majority(count), 0) };
+      return {
+        near: majority(near),
+        all: perCentre.reduce((sum, count) => sum + majority(count), 0),
+      };
     default:
-      return anywhere(majority(total));
+      return requireAnywhere(majority(total));
   }
 }
 

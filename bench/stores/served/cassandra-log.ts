@@ -1,10 +1,10 @@
 // Derives the durability of a Cassandra or ScyllaDB node from the commit log settings that it
 // reports. docs/stores/cassandra.md quotes the vendor documentation on which this is based.
 
-import { TRANSACTIONS } from "./cassandra-levels.ts";
+import { LWT_LEVEL } from "./cassandra-levels.ts";
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 
-interface WrittenLog {
+interface CommitLogSettings {
   readonly isScylla: boolean;
   /** The consistency level of the writes. */
   readonly write: string;
@@ -12,14 +12,14 @@ interface WrittenLog {
   readonly sync: string | undefined;
 }
 
-export function commitLog({ isScylla, write, sync }: WrittenLog): ServerLog {
+export function describeCommitLog({ isScylla, write, sync }: CommitLogSettings): ServerLog {
   if (write === "ANY")
     return {
       durability: "memory",
       log: "ANY acknowledges a write that exists only as a hint in memory",
     };
-  if (isScylla && write === TRANSACTIONS) return { durability: "group", log: "synced for LWT" };
+  if (isScylla && write === LWT_LEVEL) return { durability: "group", log: "synced for LWT" };
   if (sync === undefined) return UNKNOWN_LOG;
-  const waits = sync === "batch" || sync === "group";
-  return { durability: waits ? "group" : "memory", log: `commitlog_sync ${sync}` };
+  const waitsForSync = sync === "batch" || sync === "group";
+  return { durability: waitsForSync ? "group" : "memory", log: `commitlog_sync ${sync}` };
 }

@@ -13,97 +13,100 @@
 import type { Client, ClientOptions, Host, QueryOptions } from "cassandra-driver";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
-import { cassandraError } from "./cassandra-errors.ts";
+import { translateCassandraError } from "./cassandra-errors.ts";
 import {
-  canReach,
-  codeOfLevel,
+  CASSANDRA_READ_LEVELS,
+  CASSANDRA_WRITE_LEVELS,
   countReplicas,
-  READS,
+  getLevelCode,
+  hasEnoughReplicas,
+  LWT_LEVEL,
   type Replicas,
   seesWrites,
-  TRANSACTIONS,
-  WRITES,
 } from "./cassandra-levels.ts";
-import { commitLog } from "./cassandra-log.ts";
-import { bufferOf, loadDriver } from "./driver.ts";
+import { describeCommitLog } from "./cassandra-log.ts";
+import { loadDriver, wrapInBuffer } from "./driver.ts";
 import {
-  MEMBERS,
+  MEMBERS_PARAMETER,
   type ServedKind,
   type ServedSpace,
   type ServedStore,
   type StoreUse,
 } from "./served-store.ts";
-import { type ServerLog, weakestOf } from "./server-log.ts";
+import { findWeakestLog, type ServerLog } from "./server-log.ts";
 
-const PORT = "9042";
-const CONNECT_MS_MAX = 5000;
+const DEFAULT_PORT = "9042";
+const CONNECT_TIMEOUT_MS = 5000;
 /** Longer than the nodes' own request timeouts, so that their error responses arrive first. */
-const SILENT_MS_MAX = 12_000;
+const REQUEST_TIMEOUT_MS = 12_000;
 /**
  * Schema changes are slow: all nodes must agree on them, and each node flushes a table before
  * dropping it.
  */
-const TABLE_MS_MAX = 60_000;
+const SCHEMA_TIMEOUT_MS = 60_000;
 /**
  * Maximum requests in flight per connection, slightly below the protocol's number of stream IDs.
  */
 const REQUESTS_MAX = 32_000;
 const REPLICAS_MAX = 3;
-const MARK = "made by ringbench";
+const OWNER_COMMENT = "made by ringbench";
 
 type CassandraDriver = typeof import("cassandra-driver");
 
 export const cassandraKind: ServedKind = {
   name: "cassandra",
   schemes: ["cassandra"],
-  reads: READS,
-  writes: WRITES,
+  reads: CASSANDRA_READ_LEVELS,
+  writes: CASSANDRA_WRITE_LEVELS,
   members: true,
   async connect(address, use) {
-    const place = `${address.hostname}:${address.port || PORT}`;
-    if (use.scans) throw noScans(place);
+    const hostPort = `${address.hostname}:${address.port || DEFAULT_PORT}`;
+    if (use.scans) throw createNoScansError(hostPort);
     const options = {
-      contactPoints: [place, ...(address.searchParams.get(MEMBERS)?.split(",") ?? [])],
+      contactPoints: [hostPort, ...(address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [])],
       // The driver discovers the addresses of the other nodes, but not their ports.
-      protocolOptions: { port: Number(address.port || PORT) },
-      ...credentialsOf(address),
+      protocolOptions: { port: Number(address.port || DEFAULT_PORT) },
+      ...parseCredentials(address),
     };
     const driver = await loadDriver("cassandra-driver", () => import("cassandra-driver"));
     let client: Client | undefined;
     try {
-      const near = await nearCentre(driver, options);
-      client = clientOf(driver, { ...options, localDataCenter: near });
+      const localCentre = await findLocalCentre(driver, options);
+      client = createClient(driver, { ...options, localDataCenter: localCentre });
       await client.connect();
-      return await openStore({ client, place, near, use });
+      return await openStore({ client, address: hostPort, near: localCentre, use });
     } catch (error) {
       await client?.shutdown();
-      throw cassandraError(error, place);
+      throw translateCassandraError(error, hostPort);
     }
   },
 };
 
-function noScans(place: string): StoreError {
+function createNoScansError(hostPort: string): StoreError {
   const why = "Cassandra orders keys by their hash, and cannot scan them in key order";
-  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}: use a workload without scans`);
+  return new StoreError("STORE_UNSUPPORTED", `${hostPort}: ${why}: use a workload without scans`);
 }
 
-function credentialsOf({ username, password }: URL): Pick<ClientOptions, "credentials"> {
+function parseCredentials({ username, password }: URL): Pick<ClientOptions, "credentials"> {
   if (username === "") return {};
   try {
     const [name, secret] = [decodeURIComponent(username), decodeURIComponent(password)];
     return { credentials: { username: name, password: secret } };
   } catch {
-    const cure = "encode % as %25";
-    throw new StoreError("STORE_ADDRESS", `invalid % escape in the user name or password: ${cure}`);
+    const advice = "encode % as %25";
+    throw new StoreError(
+      "STORE_ADDRESS",
+      `invalid % escape in the user name or password: ${advice}`,
+    );
   }
 }
 
-function clientOf({ Client, policies }: CassandraDriver, options: ClientOptions): Client {
+function createClient({ Client, policies }: CassandraDriver, options: ClientOptions): Client {
   return new Client({
     ...options,
     policies: { retry: new policies.retry.FallthroughRetryPolicy(), ...options.policies },
     pooling: { maxRequestsPerConnection: REQUESTS_MAX },
-    socketOptions: { connectTimeout: CONNECT_MS_MAX, readTimeout: SILENT_MS_MAX },
+    socketOptions: { connectTimeout: CONNECT_TIMEOUT_MS, readTimeout: REQUEST_TIMEOUT_MS },
   });
 }
 
@@ -111,9 +114,9 @@ function clientOf({ Client, policies }: CassandraDriver, options: ClientOptions)
  * Finds the data centre of the contact point. The driver only uses nodes of one data centre, and
  * requires its name before connecting.
  */
-async function nearCentre(driver: CassandraDriver, options: ClientOptions): Promise<string> {
+async function findLocalCentre(driver: CassandraDriver, options: ClientOptions): Promise<string> {
   const loadBalancing = new driver.policies.loadBalancing.RoundRobinPolicy();
-  const client = clientOf(driver, { ...options, policies: { loadBalancing } });
+  const client = createClient(driver, { ...options, policies: { loadBalancing } });
   try {
     await client.connect();
     // The first host is the node from which the driver discovered the others.
@@ -123,82 +126,90 @@ async function nearCentre(driver: CassandraDriver, options: ClientOptions): Prom
   }
 }
 
-interface CassandraParts {
+interface CassandraConnection {
   readonly client: Client;
-  readonly place: string;
+  readonly address: string;
   /** The data centre of the contact point. */
   readonly near: string;
   readonly use: StoreUse;
 }
 
-async function openStore(parts: CassandraParts): Promise<ServedStore> {
-  const { client, place, near, use } = parts;
+async function openStore(connection: CassandraConnection): Promise<ServedStore> {
+  const { client, address: hostPort, near: localCentre, use } = connection;
   if (use.read === "EACH_QUORUM") {
     // ScyllaDB supports EACH_QUORUM only for writes, and rejects such a read of any table, so fail
     // early.
-    const consistency = codeOfLevel(use.read);
+    const consistency = getLevelCode(use.read);
     await client.execute("SELECT key FROM system.local", [], { consistency });
   }
-  const replication = (await replicationOf(client, use.space)) ?? planReplication(client);
-  const { version, durability, log } = await factsOf(parts);
-  const replicas: Replicas = { near: replication[near] ?? 0, each: Object.values(replication) };
+  const replication = (await readReplication(client, use.space)) ?? planReplication(client);
+  const { version, durability, log } = await readServerInfo(connection);
+  const replicas: Replicas = {
+    near: replication[localCentre] ?? 0,
+    perCentre: Object.values(replication),
+  };
   for (const level of [use.read, use.write]) {
-    if (canReach(level, replicas)) continue;
-    const has = `each record has ${countReplicas(replicas)} replica(s)`;
+    if (hasEnoughReplicas(level, replicas)) continue;
+    const replicaCount = `each record has ${countReplicas(replicas)} replica(s)`;
     throw new StoreError(
       "STORE_LEVEL",
-      `${place}: ${has}, too few for ${level}: use a lower consistency level`,
+      `${hostPort}: ${replicaCount}, too few for ${level}: use a lower consistency level`,
     );
   }
   const isFresh = seesWrites(use.read, use.write, replicas);
-  const isVoted = use.read === "SERIAL" && use.write === "LWT";
-  const promise = isFresh ? "see the last acknowledged write" : "may be stale";
+  const usesPaxos = use.read === "SERIAL" && use.write === "LWT";
+  const freshness = isFresh ? "see the last acknowledged write" : "may be stale";
   return {
-    clients: [new CassandraClient(client, place, use)],
+    clients: [new CassandraClient(client, hostPort, use)],
     version,
     copies: countReplicas(replicas),
     durability,
-    promise: isVoted ? "linearizable" : isFresh ? "fresh" : "eventual",
+    promise: usesPaxos ? "linearizable" : isFresh ? "fresh" : "eventual",
     notes: [
-      `reads at ${use.read} ${promise}; writes at ${use.write}; last write wins`,
+      `reads at ${use.read} ${freshness}; writes at ${use.write}; last write wins`,
       `commit log: ${log}`,
     ],
-    ...spaceOn(parts, replication),
+    ...createSpace(connection, replication),
   };
 }
 
-function spaceOn({ client, place, use }: CassandraParts, replication: Replication): ServedSpace {
-  const name = keyspaceOf(use.space);
-  const ask = async (query: string, values: readonly string[] = []) => {
+function createSpace(
+  { client, address: hostPort, use }: CassandraConnection,
+  replication: Replication,
+): ServedSpace {
+  const name = toKeyspaceName(use.space);
+  const execute = async (query: string, values: readonly string[] = []) => {
     try {
-      const options = { prepare: values.length > 0, readTimeout: TABLE_MS_MAX };
+      const options = { prepare: values.length > 0, readTimeout: SCHEMA_TIMEOUT_MS };
       return (await client.execute(query, [...values], options)).rows;
     } catch (error) {
-      throw cassandraError(error, place);
+      throw translateCassandraError(error, hostPort);
     }
   };
   return {
     async owner() {
       const query = "SELECT comment FROM system_schema.tables WHERE keyspace_name = ?";
-      const tables = await ask(query, [name]);
-      const areOurs = tables.length > 0 && tables.every(({ comment }) => comment === MARK);
+      const tables = await execute(query, [name]);
+      const areOurs = tables.length > 0 && tables.every(({ comment }) => comment === OWNER_COMMENT);
       if (areOurs) return "ringbench";
       const keyspace = "SELECT * FROM system_schema.keyspaces WHERE keyspace_name = ?";
       // Even an empty keyspace counts as foreign, since ringbench did not choose its replication
       // settings.
-      return (await ask(keyspace, [name])).length === 0 ? "nobody" : "somebody else";
+      return (await execute(keyspace, [name])).length === 0 ? "nobody" : "somebody else";
     },
     async claim() {
       const centres = Object.entries(replication).map(([name, count]) => [quote(name), count]);
-      const each = centres.map(([name, count]) => `, ${name}: ${count}`).join("");
-      const placed = `{'class': 'NetworkTopologyStrategy'${each}}`;
-      await ask(`CREATE KEYSPACE "${name}" WITH replication = ${placed}`);
+      const factors = centres.map(([name, count]) => `, ${name}: ${count}`).join("");
+      const strategy = `{'class': 'NetworkTopologyStrategy'${factors}}`;
+      await execute(`CREATE KEYSPACE "${name}" WITH replication = ${strategy}`);
       const columns = "(key blob PRIMARY KEY, value blob)";
-      await ask(`CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(MARK)}`);
+      await execute(
+        `CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(OWNER_COMMENT)}`,
+      );
     },
     hasOrder: async () => false,
     /** Nodes keep a snapshot of the dropped data, unless they are configured not to. */
-    clear: async () => void (await ask(`DROP KEYSPACE IF EXISTS "${name}"`)),
+    clear: async () => void (await execute(`DROP KEYSPACE IF EXISTS "${name}"`)),
     close: () => client.shutdown(),
   };
 }
@@ -206,7 +217,7 @@ function spaceOn({ client, place, use }: CassandraParts, replication: Replicatio
 /**
  * Keyspace names cannot contain "-". Space names cannot contain "_", so the mapping is unambiguous.
  */
-function keyspaceOf(space: string): string {
+function toKeyspaceName(space: string): string {
   return `ringbench_${space.replaceAll("-", "_")}`;
 }
 
@@ -220,9 +231,9 @@ type Replication = Readonly<Record<string, number>>;
 /**
  * Reads the replication of the space's keyspace. Returns undefined if the keyspace does not exist.
  */
-async function replicationOf(client: Client, space: string): Promise<Replication | undefined> {
+async function readReplication(client: Client, space: string): Promise<Replication | undefined> {
   const query = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
-  const { rows } = await client.execute(query, [keyspaceOf(space)], { prepare: true });
+  const { rows } = await client.execute(query, [toKeyspaceName(space)], { prepare: true });
   if (rows.length === 0) return undefined;
   const { class: _, ...centres } = rows[0]!.replication as Record<string, string>;
   return Object.fromEntries(Object.entries(centres).map(([name, count]) => [name, Number(count)]));
@@ -236,7 +247,7 @@ function planReplication(client: Client): Replication {
   return counts;
 }
 
-interface ServerFacts extends ServerLog {
+interface ServerInfo extends ServerLog {
   readonly version: string;
 }
 
@@ -244,31 +255,37 @@ interface ServerFacts extends ServerLog {
  * Reads the server version, and the weakest commit log setting among the live nodes of the local
  * data centre.
  */
-async function factsOf({ client, near, use }: CassandraParts): Promise<ServerFacts> {
-  const ask = async (query: string, host?: Host): Promise<string | undefined> => {
+async function readServerInfo({
+  client,
+  near: localCentre,
+  use,
+}: CassandraConnection): Promise<ServerInfo> {
+  const execute = async (query: string, host?: Host): Promise<string | undefined> => {
     const options = host === undefined ? {} : { host };
     const result = await client.execute(query, [], options).catch(() => undefined);
     return result?.rows[0]?.values()[0];
   };
   // Only ScyllaDB has this table.
-  const scylla = await ask("SELECT version FROM system.versions");
+  const scylla = await execute("SELECT version FROM system.versions");
   const isScylla = scylla !== undefined;
   const settings = isScylla ? "system.config" : "system_views.settings";
   const query = `SELECT value FROM ${settings} WHERE name = 'commitlog_sync'`;
-  const nodes = client.hosts.values().filter((host) => host.datacenter === near && host.isUp());
+  const nodes = client.hosts
+    .values()
+    .filter((host) => host.datacenter === localCentre && host.isUp());
   const logs = nodes.map(async (host) => {
-    const sync = (await ask(query, host))?.replaceAll('"', "");
-    return commitLog({ isScylla, write: use.write, sync });
+    const sync = (await execute(query, host))?.replaceAll('"', "");
+    return describeCommitLog({ isScylla, write: use.write, sync });
   });
   return {
     version: isScylla
       ? `ScyllaDB ${scylla}`
-      : `Cassandra ${await ask("SELECT release_version FROM system.local")}`,
-    ...weakestOf(await Promise.all(logs)),
+      : `Cassandra ${await execute("SELECT release_version FROM system.local")}`,
+    ...findWeakestLog(await Promise.all(logs)),
   };
 }
 
-const DONE: Found = { values: [], attempts: 1 };
+const WRITE_RESULT: Found = { values: [], attempts: 1 };
 
 class CassandraClient implements StoreClient {
   readonly wantsContext = false;
@@ -277,41 +294,41 @@ class CassandraClient implements StoreClient {
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;
   readonly #client: Client;
-  readonly #place: string;
-  readonly #statementsFor: (expireSeconds: number) => Statements;
+  readonly #address: string;
+  readonly #createStatements: (expireSeconds: number) => Statements;
   #statements: Statements;
-  readonly #reading: QueryOptions;
-  readonly #readingAll: QueryOptions;
-  readonly #writing: QueryOptions;
+  readonly #readOptions: QueryOptions;
+  readonly #readAllOptions: QueryOptions;
+  readonly #writeOptions: QueryOptions;
 
-  constructor(client: Client, place: string, { space, read, write }: StoreUse) {
+  constructor(client: Client, hostPort: string, { space, read, write }: StoreUse) {
     this.#client = client;
-    this.#place = place;
-    const table = `"${keyspaceOf(space)}".records`;
-    this.#statementsFor = (seconds) => statementsOf(table, write === TRANSACTIONS, seconds);
-    this.#statements = this.#statementsFor(0);
-    this.#reading = { prepare: true, consistency: codeOfLevel(read) };
-    this.#readingAll = { prepare: true, consistency: codeOfLevel("ALL") };
-    const serialConsistency = codeOfLevel("SERIAL");
-    this.#writing = { prepare: true, consistency: codeOfLevel(write), serialConsistency };
+    this.#address = hostPort;
+    const table = `"${toKeyspaceName(space)}".records`;
+    this.#createStatements = (seconds) => buildStatements(table, write === LWT_LEVEL, seconds);
+    this.#statements = this.#createStatements(0);
+    this.#readOptions = { prepare: true, consistency: getLevelCode(read) };
+    this.#readAllOptions = { prepare: true, consistency: getLevelCode("ALL") };
+    const serialConsistency = getLevelCode("SERIAL");
+    this.#writeOptions = { prepare: true, consistency: getLevelCode(write), serialConsistency };
     // Compare-and-set requires that all writes are lightweight transactions, because plain writes
     // mixed with them can be lost.
-    if (write !== TRANSACTIONS) return;
+    if (write !== LWT_LEVEL) return;
     this.compareAndSet = (key, expected, value, expireSeconds = 0) => {
-      const { add, replace } = this.#lasting(expireSeconds);
-      const values = [bufferOf(value), bufferOf(key)];
+      const { add, replace } = this.#getStatements(expireSeconds);
+      const values = [wrapInBuffer(value), wrapInBuffer(key)];
       return expected === undefined
         ? this.#write(add, values)
-        : this.#write(replace, [...values, bufferOf(expected)]);
+        : this.#write(replace, [...values, wrapInBuffer(expected)]);
     };
   }
 
   get(key: Uint8Array): Promise<Found> {
-    return this.#read(key, this.#reading);
+    return this.#read(key, this.#readOptions);
   }
 
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#read(key, this.#readingAll);
+    return this.#read(key, this.#readAllOptions);
   }
 
   async put(
@@ -320,42 +337,46 @@ class CassandraClient implements StoreClient {
     _context?: Uint8Array,
     expireSeconds = 0,
   ): Promise<Found> {
-    const values = [bufferOf(value), bufferOf(key)];
-    const { puts } = this.#lasting(expireSeconds);
+    const values = [wrapInBuffer(value), wrapInBuffer(key)];
+    const { puts } = this.#getStatements(expireSeconds);
     // With lightweight transactions, either the update of an existing key or the insert of a new
     // key applies, unless another client intervenes between the two. In that case, retry.
     for (;;) {
       for (const statement of puts) {
-        if (await this.#write(statement, values)) return DONE;
+        if (await this.#write(statement, values)) return WRITE_RESULT;
       }
     }
   }
 
   async delete(key: Uint8Array): Promise<Found> {
-    await this.#write(this.#statements.delete, [bufferOf(key)]);
-    return DONE;
+    await this.#write(this.#statements.delete, [wrapInBuffer(key)]);
+    return WRITE_RESULT;
   }
 
   async scan(): Promise<never> {
-    throw noScans(this.#place);
+    throw createNoScansError(this.#address);
   }
 
   /**
    * Returns the statements for this TTL. They are cached, since the TTL is constant during a run.
    */
-  #lasting(expireSeconds: number): Statements {
+  #getStatements(expireSeconds: number): Statements {
     if (expireSeconds !== this.#statements.expireSeconds) {
-      this.#statements = this.#statementsFor(expireSeconds);
+      this.#statements = this.#createStatements(expireSeconds);
     }
     return this.#statements;
   }
 
   async #read(key: Uint8Array, options: QueryOptions): Promise<Found> {
     try {
-      const { rows } = await this.#client.execute(this.#statements.get, [bufferOf(key)], options);
+      const { rows } = await this.#client.execute(
+        this.#statements.get,
+        [wrapInBuffer(key)],
+        options,
+      );
       return { values: rows.map(({ value }) => value), attempts: 1 };
     } catch (error) {
-      throw cassandraError(error, this.#place);
+      throw translateCassandraError(error, this.#address);
     }
   }
 
@@ -365,9 +386,9 @@ class CassandraClient implements StoreClient {
    */
   async #write(statement: string, values: Buffer[]): Promise<boolean> {
     try {
-      return (await this.#client.execute(statement, values, this.#writing)).wasApplied();
+      return (await this.#client.execute(statement, values, this.#writeOptions)).wasApplied();
     } catch (error) {
-      throw cassandraError(error, this.#place);
+      throw translateCassandraError(error, this.#address);
     }
   }
 }
@@ -384,18 +405,18 @@ interface Statements {
   readonly delete: string;
 }
 
-function statementsOf(table: string, areTransactions: boolean, expireSeconds: number): Statements {
-  const lasting = expireSeconds === 0 ? "" : ` USING TTL ${expireSeconds}`;
+function buildStatements(table: string, usesLwt: boolean, expireSeconds: number): Statements {
+  const ttlClause = expireSeconds === 0 ? "" : ` USING TTL ${expireSeconds}`;
   const insert = `INSERT INTO ${table} (value, key) VALUES (?, ?)`;
-  const update = `UPDATE ${table}${lasting} SET value = ? WHERE key = ?`;
+  const update = `UPDATE ${table}${ttlClause} SET value = ? WHERE key = ?`;
   const remove = `DELETE FROM ${table} WHERE key = ?`;
-  const add = `${insert} IF NOT EXISTS${lasting}`;
+  const add = `${insert} IF NOT EXISTS${ttlClause}`;
   return {
     expireSeconds,
     get: `SELECT value FROM ${table} WHERE key = ?`,
-    puts: areTransactions ? [`${update} IF EXISTS`, add] : [insert + lasting],
+    puts: usesLwt ? [`${update} IF EXISTS`, add] : [insert + ttlClause],
     add,
     replace: `${update} IF value = ?`,
-    delete: areTransactions ? `${remove} IF EXISTS` : remove,
+    delete: usesLwt ? `${remove} IF EXISTS` : remove,
   };
 }

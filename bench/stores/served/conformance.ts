@@ -4,10 +4,10 @@
 import { deepStrictEqual } from "node:assert/strict";
 import type { StoreClient } from "../../measure/store-client.ts";
 import {
+  type ClaimSpaceOptions,
+  claimSpace,
   clearSpace,
-  enterSpace,
   type ServedStore,
-  type SpaceEntry,
   type StoreUse,
 } from "./served-store.ts";
 
@@ -28,7 +28,7 @@ export interface StoreCase {
 /**
  * The store does not have the optional feature that the case tests. The message names the feature.
  */
-export class Lacking extends Error {}
+export class MissingFeatureError extends Error {}
 
 const SPACE = "conform";
 const CLIENTS = 50;
@@ -37,42 +37,42 @@ const VALUE_BYTES = 10_000;
  * In the compare-and-set case, each of these clients increments the same one-byte counter ROUNDS
  * times.
  */
-const SWAPPERS = 10;
+const CAS_CLIENTS = 10;
 const ROUNDS = 5;
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 const text = (value: string) => new TextEncoder().encode(value);
-const listed = (values: readonly Uint8Array[]) => values.map((value) => [...value]);
+const toArrays = (values: readonly Uint8Array[]) => values.map((value) => [...value]);
 
 /** Throws if the observed value differs from the expected value. */
-function expectSame(what: string, seen: unknown, wanted: unknown): void {
+function expectSame(what: string, actual: unknown, expected: unknown): void {
   try {
-    deepStrictEqual(seen, wanted);
+    deepStrictEqual(actual, expected);
   } catch {
-    throw new Error(`${what} must be ${JSON.stringify(wanted)}, got ${JSON.stringify(seen)}`);
+    throw new Error(`${what} must be ${JSON.stringify(expected)}, got ${JSON.stringify(actual)}`);
   }
 }
 
-async function expectRefusal(what: string, code: string, work: Promise<unknown>): Promise<void> {
-  const seen = await work.then(
+async function expectRejection(what: string, code: string, work: Promise<unknown>): Promise<void> {
+  const actual = await work.then(
     () => "no error",
     (error: { readonly code?: string }) => error.code,
   );
-  expectSame(what, seen, code);
+  expectSame(what, actual, code);
 }
 
 /**
  * Runs `work` on an empty space of the store, and clears the space afterwards. Rejects with
  * STORE_FOREIGN, and deletes nothing, if the space contains data that ringbench did not write.
  */
-async function onStore(
+async function withEmptySpace(
   { connect }: StoreCaseContext,
   use: Partial<StoreUse>,
-  work: (store: ServedStore, entry: SpaceEntry) => Promise<void>,
+  work: (store: ServedStore, entry: ClaimSpaceOptions) => Promise<void>,
 ): Promise<void> {
-  const asked = { space: SPACE, scans: false, ...use };
-  const entry = { ...asked, place: "the store", isNew: true };
-  const store = await connect(asked);
+  const options = { space: SPACE, scans: false, ...use };
+  const entry = { ...options, endpoint: "the store", isNew: true };
+  const store = await connect(options);
   try {
     // An earlier test may have been killed.
     await clearSpace(store, entry);
@@ -86,13 +86,13 @@ async function onStore(
   }
 }
 
-function inSpace(
+function withClaimedSpace(
   context: StoreCaseContext,
   use: Partial<StoreUse>,
   work: (clients: readonly StoreClient[]) => Promise<void>,
 ): Promise<void> {
-  return onStore(context, use, async (store, entry) => {
-    await enterSpace(store, entry);
+  return withEmptySpace(context, use, async (store, entry) => {
+    await claimSpace(store, entry);
     await work(store.clients);
   });
 }
@@ -101,7 +101,7 @@ export const STORE_CASES: readonly StoreCase[] = [
   {
     name: "puts, overwrites, reads and deletes keys and values with arbitrary bytes",
     run: (context) =>
-      inSpace(context, {}, async ([client]) => {
+      withClaimedSpace(context, {}, async ([client]) => {
         const keys = [
           text("plain"),
           bytes(0),
@@ -109,7 +109,7 @@ export const STORE_CASES: readonly StoreCase[] = [
           text("a b:c*?[x]"),
           text("ä"),
         ];
-        const read = async (key: Uint8Array) => listed((await client!.get(key)).values);
+        const read = async (key: Uint8Array) => toArrays((await client!.get(key)).values);
         for (const [i, key] of keys.entries()) {
           expectSame("a key that was never written", await read(key), []);
           await client!.put(key, bytes(i, 0, 255));
@@ -117,7 +117,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         }
         for (const [i, key] of keys.entries()) {
           expectSame(`the value of key ${[...key]}`, await read(key), [[0, i, 13, 10]]);
-          const all = listed((await client!.getFromAll(key)).values);
+          const all = toArrays((await client!.getFromAll(key)).values);
           expectSame("the value returned by getFromAll", all, [[0, i, 13, 10]]);
           await client!.delete(key);
           expectSame("a deleted key", await read(key), []);
@@ -127,21 +127,21 @@ export const STORE_CASES: readonly StoreCase[] = [
   {
     name: "stores an empty value",
     run: (context) =>
-      inSpace(context, {}, async ([client]) => {
+      withClaimedSpace(context, {}, async ([client]) => {
         await client!.put(text("key"), bytes());
-        expectSame("the value", listed((await client!.get(text("key"))).values), [[]]);
+        expectSame("the value", toArrays((await client!.get(text("key"))).values), [[]]);
       }),
   },
   {
     name: "concurrent clients each read their own writes",
     run: (context) =>
-      inSpace(context, { clients: CLIENTS }, async (clients) => {
+      withClaimedSpace(context, { clients: CLIENTS }, async (clients) => {
         const work = Array.from({ length: CLIENTS }, async (_, i) => {
           const client = clients[i % clients.length]!;
           for (let round = 0; round < 20; round++) {
             const value = text(`${i}/${round}`);
             await client.put(text(`key${i}`), value);
-            const found = listed((await client.get(text(`key${i}`))).values);
+            const found = toArrays((await client.get(text(`key${i}`))).values);
             expectSame(`the value of client ${i}`, found, [[...value]]);
           }
         });
@@ -151,9 +151,10 @@ export const STORE_CASES: readonly StoreCase[] = [
   {
     name: "compare-and-set replaces only the expected value, and loses no concurrent updates",
     run: (context) =>
-      inSpace(context, { clients: CLIENTS }, async (clients) => {
+      withClaimedSpace(context, { clients: CLIENTS }, async (clients) => {
         const [client] = clients;
-        if (client!.compareAndSet === undefined) throw new Lacking("without compare-and-set");
+        if (client!.compareAndSet === undefined)
+          throw new MissingFeatureError("without compare-and-set");
         const key = text("key");
         const swap = async (expected: Uint8Array | undefined, value: number, wanted: boolean) => {
           const what = `compareAndSet from ${expected && [...expected]} to ${value}`;
@@ -163,25 +164,25 @@ export const STORE_CASES: readonly StoreCase[] = [
         await swap(undefined, 0, true);
         await swap(undefined, 1, false);
         await swap(bytes(1), 2, false);
-        expectSame("the value", listed((await client!.get(key)).values), [[0]]);
-        const work = Array.from({ length: SWAPPERS }, async (_, i) => {
-          const own = clients[i % clients.length]!;
+        expectSame("the value", toArrays((await client!.get(key)).values), [[0]]);
+        const work = Array.from({ length: CAS_CLIENTS }, async (_, i) => {
+          const ownClient = clients[i % clients.length]!;
           for (let left = ROUNDS; left > 0; ) {
-            const [found] = (await own.get(key)).values;
-            if (await own.compareAndSet!(key, found, bytes(found![0]! + 1))) left--;
+            const [found] = (await ownClient.get(key)).values;
+            if (await ownClient.compareAndSet!(key, found, bytes(found![0]! + 1))) left--;
           }
         });
         await Promise.all(work);
-        const seen = listed((await client!.get(key)).values);
-        expectSame("the counter after all increments", seen, [[SWAPPERS * ROUNDS]]);
+        const actual = toArrays((await client!.get(key)).values);
+        expectSame("the counter after all increments", actual, [[CAS_CLIENTS * ROUNDS]]);
       }),
   },
   {
     name: "a record expires after its TTL, and other records remain",
     run: (context) =>
-      inSpace(context, {}, async ([client]) => {
-        if (client!.expires !== true) throw new Lacking("without expiry");
-        const read = async (key: string) => listed((await client!.get(text(key))).values);
+      withClaimedSpace(context, {}, async ([client]) => {
+        if (client!.expires !== true) throw new MissingFeatureError("without expiry");
+        const read = async (key: string) => toArrays((await client!.get(text(key))).values);
         await client!.put(text("lasting"), bytes(1));
         await client!.put(text("long"), bytes(1), undefined, 1000);
         await client!.put(text("short"), bytes(1), undefined, 1);
@@ -197,16 +198,16 @@ export const STORE_CASES: readonly StoreCase[] = [
   {
     name: "a read concurrent with a write returns the old or the new value, never a mix",
     run: (context) =>
-      inSpace(context, { clients: CLIENTS }, async (clients) => {
+      withClaimedSpace(context, { clients: CLIENTS }, async (clients) => {
         const key = text("key");
         await clients[0]!.put(key, new Uint8Array(VALUE_BYTES));
         for (let round = 1; round <= 20; round++) {
           const written = clients[0]!.put(key, new Uint8Array(VALUE_BYTES).fill(round));
           const reads = Array.from({ length: CLIENTS }, async (_, i) => {
             const [value] = (await clients[i % clients.length]!.get(key)).values;
-            const seen = { length: value?.length, bytes: [...new Set(value)] };
-            const wanted = seen.bytes[0] === round ? round : round - 1;
-            expectSame("the value that was read", seen, { length: VALUE_BYTES, bytes: [wanted] });
+            const actual = { length: value?.length, bytes: [...new Set(value)] };
+            const wanted = actual.bytes[0] === round ? round : round - 1;
+            expectSame("the value that was read", actual, { length: VALUE_BYTES, bytes: [wanted] });
           });
           await Promise.all([written, ...reads]);
         }
@@ -216,20 +217,26 @@ export const STORE_CASES: readonly StoreCase[] = [
     name: "a scan returns keys in bytewise order, and resumes where the previous page ended",
     needs: "scans",
     run: (context) =>
-      inSpace(context, { scans: true }, async ([client]) => {
+      withClaimedSpace(context, { scans: true }, async ([client]) => {
         const keys = [[1], [1, 0], [1, 255], [2], [200], [200, 1], [255]];
         for (const key of keys.toReversed()) await client!.put(Uint8Array.from(key), bytes(7));
         await client!.delete(bytes(2));
-        const seen: number[][] = [];
+        const actual: number[][] = [];
         for (let from: Uint8Array | undefined = bytes(1, 0); from !== undefined; ) {
           const page = await client!.scan(from, 2);
           for (const { key, values } of page.entries) {
-            seen.push([...key]);
-            expectSame("a scanned value", listed(values), [[7]]);
+            actual.push([...key]);
+            expectSame("a scanned value", toArrays(values), [[7]]);
           }
           from = page.next;
         }
-        expectSame("the keys scanned from [1,0]", seen, [[1, 0], [1, 255], [200], [200, 1], [255]]);
+        expectSame("the keys scanned from [1,0]", actual, [
+          [1, 0],
+          [1, 255],
+          [200],
+          [200, 1],
+          [255],
+        ]);
       }),
   },
   {
@@ -237,24 +244,24 @@ export const STORE_CASES: readonly StoreCase[] = [
       "a space is marked as owned by ringbench, cannot be read " +
       "while empty, and is cleared entirely",
     run: (context) =>
-      onStore(context, {}, async (store, entry) => {
-        const owner = async (what: string, wanted: string) => {
+      withEmptySpace(context, {}, async (store, entry) => {
+        const expectOwner = async (what: string, wanted: string) => {
           expectSame(`owner() ${what}`, await store.owner(), wanted);
         };
-        await owner("of an empty space", "nobody");
-        await expectRefusal(
+        await expectOwner("of an empty space", "nobody");
+        await expectRejection(
           "the error for reading an empty space",
           "STORE_EMPTY",
-          enterSpace(store, { ...entry, isNew: false }),
+          claimSpace(store, { ...entry, isNew: false }),
         );
-        await enterSpace(store, entry);
+        await claimSpace(store, entry);
         await store.clients[0]!.put(text("a"), text("b"));
-        await owner("after claim()", "ringbench");
-        await enterSpace(store, { ...entry, isNew: false });
+        await expectOwner("after claim()", "ringbench");
+        await claimSpace(store, { ...entry, isNew: false });
         await store.clear();
-        await owner("after clear()", "nobody");
+        await expectOwner("after clear()", "nobody");
         await store.claim();
-        const left = listed((await store.clients[0]!.get(text("a"))).values);
+        const left = toArrays((await store.clients[0]!.get(text("a"))).values);
         expectSame("a record written before clear()", left, []);
       }),
   },

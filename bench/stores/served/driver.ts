@@ -26,6 +26,6 @@ function isInstalled(packageName: string): boolean {
 }
 
 /** Wraps the bytes in a Buffer without copying them, because some drivers accept only Buffers. */
-export function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
+export function wrapInBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }

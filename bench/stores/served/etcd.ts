@@ -34,9 +34,9 @@ import { loadSync } from "@grpc/proto-loader";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-import { type Login, loginOf } from "./login.ts";
+import { type Login, parseLogin } from "./login.ts";
 import {
-  MEMBERS,
+  MEMBERS_PARAMETER,
   type ServedKind,
   type ServedSpace,
   type ServedStore,
@@ -44,12 +44,12 @@ import {
 } from "./served-store.ts";
 
 const PORT = 2379;
-const CONNECT_MS_MAX = 5000;
+const CONNECT_TIMEOUT_MS = 5000;
 /**
  * etcd itself times a request out after 7 s without a majority; this timeout covers a member that
  * has stopped responding.
  */
-const ANSWER_MS_MAX = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 const RECONNECT_MS = 50;
 /** Bounds the size of a delete, so that it does not block other requests for long. */
 const KEYS_PER_DELETE = 10_000;
@@ -71,9 +71,9 @@ export const etcdKind: ServedKind = {
   writes: ["quorum"],
   members: true,
   async connect(address, use) {
-    const others = address.searchParams.get(MEMBERS)?.split(",") ?? [];
+    const others = address.searchParams.get(MEMBERS_PARAMETER)?.split(",") ?? [];
     const all = [address, ...others.map((host) => new URL(`${address.protocol}//${host}`))];
-    const members = new Members(all, loginOf(address));
+    const members = new Members(all, parseLogin(address));
     try {
       return await openStore(members, use);
     } catch (error) {
@@ -118,63 +118,66 @@ interface TxnRequest {
 
 const PROTO_FILE = fileURLToPath(new URL("./etcd.proto", import.meta.url));
 const PROTO = loadSync(PROTO_FILE, { defaults: true });
-const RANGE = methodOf<RangeRequest, RangeResponse>("KV", "Range");
-const PUT = methodOf<PutRequest, object>("KV", "Put");
-const TXN = methodOf<TxnRequest, { succeeded: boolean }>("KV", "Txn");
-const GRANT = methodOf<{ TTL: number }, { ID: Lease }>("Lease", "LeaseGrant");
-const DELETE = methodOf<Pick<RangeRequest, "key" | "rangeEnd">, object>("KV", "DeleteRange");
-const STATUS = methodOf<object, { version: string }>("Maintenance", "Status");
-const MEMBER_LIST = methodOf<object, { members: readonly object[] }>("Cluster", "MemberList");
-const LOG_IN = methodOf<Login, { token: string }>("Auth", "Authenticate");
+const RANGE = getMethod<RangeRequest, RangeResponse>("KV", "Range");
+const PUT = getMethod<PutRequest, object>("KV", "Put");
+const TXN = getMethod<TxnRequest, { succeeded: boolean }>("KV", "Txn");
+const GRANT = getMethod<{ TTL: number }, { ID: Lease }>("Lease", "LeaseGrant");
+const DELETE = getMethod<Pick<RangeRequest, "key" | "rangeEnd">, object>("KV", "DeleteRange");
+const STATUS = getMethod<object, { version: string }>("Maintenance", "Status");
+const MEMBER_LIST = getMethod<object, { members: readonly object[] }>("Cluster", "MemberList");
+const LOG_IN = getMethod<Login, { token: string }>("Auth", "Authenticate");
 
-function methodOf<Q, A>(service: string, name: string): MethodDefinition<Q, A> {
-  return (PROTO[`etcdserverpb.${service}`] as ServiceDefinition)[name] as MethodDefinition<Q, A>;
+function getMethod<Req, Res>(service: string, name: string): MethodDefinition<Req, Res> {
+  return (PROTO[`etcdserverpb.${service}`] as ServiceDefinition)[name] as MethodDefinition<
+    Req,
+    Res
+  >;
 }
 
 /**
  * A connection to one member. All logical clients share it, because HTTP/2 multiplexes requests.
  */
 class Connection {
-  readonly place: string;
+  readonly endpoint: string;
   readonly #client: Client;
-  readonly #who: Login;
+  readonly #credentials: Login;
   /** Carries the auth token after a login. */
   #metadata = new Metadata();
   /** The most recent login attempt, which may have failed. */
   #login: Promise<void> | undefined;
 
-  constructor(address: URL, who: Login) {
-    this.#who = who;
+  constructor(address: URL, user: Login) {
+    this.#credentials = user;
     const { hostname, port, protocol } = address;
-    this.place = `${hostname}:${port || PORT}`;
+    this.endpoint = `${hostname}:${port || PORT}`;
     this.#client =
       protocol === "etcds:"
-        ? secureClient(this.place, hostname)
-        : new Client(this.place, credentials.createInsecure(), CHANNEL_OPTIONS);
+        ? createTlsClient(this.endpoint, hostname)
+        : new Client(this.endpoint, credentials.createInsecure(), CHANNEL_OPTIONS);
   }
 
   /**
    * Sends a request and resolves to the response as converted by `read`. Rejects with StoreError.
    */
-  ask<Q, A, T>(
-    method: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax = ANSWER_MS_MAX,
+  request<Req, Res, T>(
+    method: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs = RESPONSE_TIMEOUT_MS,
   ): Promise<T> {
-    const send = () => this.#send(method, request, read, answerMsMax, this.#metadata);
+    const send = () => this.#send(method, request, read, timeoutMs, this.#metadata);
     // Log in only if there is a user name: every etcd user has one, and a password from
     // RINGBENCH_STORE_PASSWORD may be meant for another store.
-    return this.#who.name === "" ? send() : this.#asUser(send);
+    return this.#credentials.name === "" ? send() : this.#sendAuthenticated(send);
   }
 
-  async #asUser<T>(send: () => Promise<T>): Promise<T> {
+  async #sendAuthenticated<T>(send: () => Promise<T>): Promise<T> {
     const login = (this.#login ??= this.#logIn());
     await login;
     try {
       return await send();
     } catch (error) {
-      if (!(error instanceof LoginOver)) throw error;
+      if (!(error instanceof TokenExpiredError)) throw error;
       // If several requests are rejected at once, only the first logs in again; the rest wait for
       // that login.
       if (this.#login === login) this.#login = this.#logIn();
@@ -184,26 +187,32 @@ class Connection {
   }
 
   async #logIn(): Promise<void> {
-    const metadataOf = ({ token }: { readonly token: string }) => {
+    const createMetadata = ({ token }: { readonly token: string }) => {
       const metadata = new Metadata();
       metadata.set("token", token);
       return metadata;
     };
     try {
       // Send no token: an expired token would make the login itself fail.
-      const none = new Metadata();
-      this.#metadata = await this.#send(LOG_IN, this.#who, metadataOf, CONNECT_MS_MAX, none);
+      const emptyMetadata = new Metadata();
+      this.#metadata = await this.#send(
+        LOG_IN,
+        this.#credentials,
+        createMetadata,
+        CONNECT_TIMEOUT_MS,
+        emptyMetadata,
+      );
     } catch (error) {
       this.#login = undefined;
       throw error;
     }
   }
 
-  #send<Q, A, T>(
-    { path, requestSerialize, responseDeserialize }: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax: number,
+  #send<Req, Res, T>(
+    { path, requestSerialize, responseDeserialize }: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs: number,
     metadata: Metadata,
   ): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -213,10 +222,10 @@ class Connection {
         responseDeserialize,
         request,
         metadata,
-        { deadline: wallClockMs() + answerMsMax },
-        (error, answer) => {
-          if (error === null) resolve(read(answer!));
-          else reject(storeError(error, this.place));
+        { deadline: wallClockMs() + timeoutMs },
+        (error, response) => {
+          if (error === null) resolve(read(response!));
+          else reject(toStoreError(error, this.endpoint));
         },
       );
     });
@@ -228,41 +237,41 @@ class Connection {
 }
 
 /** The index of the member that receives the writes. */
-const FIRST = 0;
+const WRITE_MEMBER = 0;
 
 class Members {
   readonly count: number;
   readonly #connections: readonly Connection[];
 
-  constructor(addresses: readonly URL[], who: Login) {
+  constructor(addresses: readonly URL[], user: Login) {
     this.count = addresses.length;
-    this.#connections = addresses.map((address) => new Connection(address, who));
+    this.#connections = addresses.map((address) => new Connection(address, user));
   }
 
   /**
    * Sends a request to the member with the given index. If that member is unreachable, the request
    * had no effect and is sent to the next member. Rejects with StoreError.
    */
-  async ask<Q, A, T>(
+  async request<Req, Res, T>(
     member: number,
-    method: MethodDefinition<Q, A>,
-    request: Q,
-    read: (answer: A) => T,
-    answerMsMax?: number,
+    method: MethodDefinition<Req, Res>,
+    request: Req,
+    read: (response: Res) => T,
+    timeoutMs?: number,
   ): Promise<T> {
     for (let tries = 1; ; tries++) {
       const connection = this.#connections[(member + tries - 1) % this.count]!;
       try {
-        return await connection.ask(method, request, read, answerMsMax);
+        return await connection.request(method, request, read, timeoutMs);
       } catch (error) {
-        const isThere = STORE_ERRORS.codeOf(error) !== "STORE_UNREACHABLE";
-        if (isThere || tries === this.count) throw error;
+        const isReachable = STORE_ERRORS.codeOf(error) !== "STORE_UNREACHABLE";
+        if (isReachable || tries === this.count) throw error;
       }
     }
   }
 
   close(): void {
-    for (const each of this.#connections) each.close();
+    for (const connection of this.#connections) connection.close();
   }
 }
 
@@ -271,7 +280,7 @@ class Members {
  * would send one. For an IP address, a placeholder name is sent instead, and the certificate is
  * checked against the address.
  */
-function secureClient(place: string, hostname: string): Client {
+function createTlsClient(endpoint: string, hostname: string): Client {
   const host = hostname.replace(/^\[|\]$/g, "");
   const checkIdentity = (_: string, certificate: PeerCertificate) => {
     return checkServerIdentity(host, certificate);
@@ -282,20 +291,25 @@ function secureClient(place: string, hostname: string): Client {
     checkServerIdentity: checkIdentity,
   });
   const name = isIP(host) === 0 ? {} : { "grpc.ssl_target_name_override": "etcd" };
-  return new Client(place, security, { ...CHANNEL_OPTIONS, ...name });
+  return new Client(endpoint, security, { ...CHANNEL_OPTIONS, ...name });
 }
 
 /** The value of the marker key. Any other value means that ringbench does not own the key space. */
-const MARK = "made by ringbench";
+const MARKER_VALUE = "made by ringbench";
 
 async function openStore(members: Members, use: StoreUse): Promise<ServedStore> {
-  const versionOf = (answer: { readonly version: string }) => answer.version;
-  const version = await members.ask(FIRST, STATUS, {}, versionOf, CONNECT_MS_MAX);
-  const copies = await members.ask(FIRST, MEMBER_LIST, {}, ({ members }) => members.length);
-  const names = namesOf(use.space);
+  const getVersion = (response: { readonly version: string }) => response.version;
+  const version = await members.request(WRITE_MEMBER, STATUS, {}, getVersion, CONNECT_TIMEOUT_MS);
+  const copies = await members.request(
+    WRITE_MEMBER,
+    MEMBER_LIST,
+    {},
+    ({ members }) => members.length,
+  );
+  const names = createSpaceKeys(use.space);
   const isLinearizable = use.read === "linearizable";
-  const promise = isLinearizable ? "never stale" : "may be stale";
-  const kept = `${use.write} writes: no acknowledged write is lost`;
+  const readGuarantee = isLinearizable ? "never stale" : "may be stale";
+  const writeGuarantee = `${use.write} writes: no acknowledged write is lost`;
   return {
     clients: Array.from({ length: members.count }, (_, member) => {
       return new EtcdClient(members, member, names, !isLinearizable);
@@ -305,39 +319,57 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
     durability: "group",
     keepsWrites: true,
     promise: isLinearizable ? "linearizable" : "eventual",
-    notes: [`${use.read} reads: ${promise}; ${kept}`],
-    ...spaceOn(members, names),
+    notes: [`${use.read} reads: ${readGuarantee}; ${writeGuarantee}`],
+    ...createSpace(members, names),
   };
 }
 
-function spaceOn(members: Members, { marker, records, end }: SpaceNames): ServedSpace {
+function createSpace(members: Members, { marker, records, end }: SpaceKeys): ServedSpace {
   return {
     async owner() {
-      const isAny = ({ kvs }: RangeResponse) => kvs.length > 0;
-      const marks = ({ kvs }: RangeResponse) => kvs.map(({ value }) => String(value));
-      const [mark] = await members.ask(FIRST, RANGE, { key: marker }, marks);
-      if (mark !== undefined) return mark === MARK ? "ringbench" : "somebody else";
-      const any = { key: records, rangeEnd: end, limit: 1, keysOnly: true };
-      return (await members.ask(FIRST, RANGE, any, isAny)) ? "somebody else" : "nobody";
+      const hasKeys = ({ kvs }: RangeResponse) => kvs.length > 0;
+      const getValues = ({ kvs }: RangeResponse) => kvs.map(({ value }) => String(value));
+      const [mark] = await members.request(WRITE_MEMBER, RANGE, { key: marker }, getValues);
+      if (mark !== undefined) return mark === MARKER_VALUE ? "ringbench" : "somebody else";
+      const firstRecordRequest = { key: records, rangeEnd: end, limit: 1, keysOnly: true };
+      return (await members.request(WRITE_MEMBER, RANGE, firstRecordRequest, hasKeys))
+        ? "somebody else"
+        : "nobody";
     },
-    claim: () => members.ask(FIRST, PUT, { key: marker, value: Buffer.from(MARK) }, () => {}),
+    claim: () =>
+      members.request(
+        WRITE_MEMBER,
+        PUT,
+        { key: marker, value: Buffer.from(MARKER_VALUE) },
+        () => {},
+      ),
     hasOrder: async () => true,
     async clear() {
       const page = { key: records, rangeEnd: end, limit: KEYS_PER_DELETE, keysOnly: true };
       for (let next: Buffer | undefined = records; next !== undefined; ) {
-        const { kvs, more } = await members.ask(FIRST, RANGE, page, (answer) => answer);
-        next = more ? after(kvs.at(-1)!.key) : undefined;
-        await members.ask(FIRST, DELETE, { key: records, rangeEnd: next ?? end }, () => {});
+        const { kvs, more } = await members.request(
+          WRITE_MEMBER,
+          RANGE,
+          page,
+          (response) => response,
+        );
+        next = more ? nextKey(kvs.at(-1)!.key) : undefined;
+        await members.request(
+          WRITE_MEMBER,
+          DELETE,
+          { key: records, rangeEnd: next ?? end },
+          () => {},
+        );
       }
       // Delete the marker last, so that an interrupted clear can be retried.
-      await members.ask(FIRST, DELETE, { key: marker }, () => {});
+      await members.request(WRITE_MEMBER, DELETE, { key: marker }, () => {});
     },
     close: async () => members.close(),
   };
 }
 
 /** The marker key and the key range of one key space. */
-interface SpaceNames {
+interface SpaceKeys {
   readonly marker: Buffer;
   /** The prefix of every record key. */
   readonly records: Buffer;
@@ -345,7 +377,7 @@ interface SpaceNames {
   readonly end: Buffer;
 }
 
-function namesOf(space: string): SpaceNames {
+function createSpaceKeys(space: string): SpaceKeys {
   const marker = `ringbench:${space}`;
   // ";" is the character after ":".
   const [records, end] = [Buffer.from(`${marker}:`), Buffer.from(`${marker};`)];
@@ -353,7 +385,7 @@ function namesOf(space: string): SpaceNames {
 }
 
 /** Returns the smallest key that is greater than `key`. */
-function after(key: Uint8Array): Buffer {
+function nextKey(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.alloc(1)]);
 }
 
@@ -374,11 +406,16 @@ class Leases {
     this.#members = members;
   }
 
-  for(expireSeconds: number): Promise<Lease> {
+  acquire(expireSeconds: number): Promise<Lease> {
     const now = wallClockMs();
     if (this.#last === undefined || now >= this.#untilMs || expireSeconds !== this.#expireSeconds) {
-      const leaseOf = ({ ID }: { readonly ID: Lease }) => ID;
-      const lease = this.#members.ask(FIRST, GRANT, { TTL: expireSeconds + 1 }, leaseOf);
+      const getLeaseId = ({ ID }: { readonly ID: Lease }) => ID;
+      const lease = this.#members.request(
+        WRITE_MEMBER,
+        GRANT,
+        { TTL: expireSeconds + 1 },
+        getLeaseId,
+      );
       this.#last = lease;
       // If the grant fails, only the writes that waited for it fail; the next write requests a new
       // lease.
@@ -408,7 +445,7 @@ class EtcdClient implements StoreClient {
   constructor(
     members: Members,
     member: number,
-    { records, end }: SpaceNames,
+    { records, end }: SpaceKeys,
     serializable: boolean,
   ) {
     this.#members = members;
@@ -420,13 +457,13 @@ class EtcdClient implements StoreClient {
   }
 
   get(key: Uint8Array): Promise<Found> {
-    const request = { key: this.#nameOf(key), serializable: this.#serializable };
-    return this.#members.ask(this.#member, RANGE, request, foundOf);
+    const request = { key: this.#toStoreKey(key), serializable: this.#serializable };
+    return this.#members.request(this.#member, RANGE, request, toFound);
   }
 
   /** Uses a linearizable read, which sees every acknowledged write. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#members.ask(FIRST, RANGE, { key: this.#nameOf(key) }, foundOf);
+    return this.#members.request(WRITE_MEMBER, RANGE, { key: this.#toStoreKey(key) }, toFound);
   }
 
   put(
@@ -435,10 +472,10 @@ class EtcdClient implements StoreClient {
     _context?: Uint8Array,
     expireSeconds = 0,
   ): Promise<Found> {
-    const request = { key: this.#nameOf(key), value };
-    if (expireSeconds === 0) return this.#members.ask(FIRST, PUT, request, doneOf);
-    return this.#leases.for(expireSeconds).then((lease) => {
-      return this.#members.ask(FIRST, PUT, { ...request, lease }, doneOf);
+    const request = { key: this.#toStoreKey(key), value };
+    if (expireSeconds === 0) return this.#members.request(WRITE_MEMBER, PUT, request, toDone);
+    return this.#leases.acquire(expireSeconds).then((lease) => {
+      return this.#members.request(WRITE_MEMBER, PUT, { ...request, lease }, toDone);
     });
   }
 
@@ -448,61 +485,62 @@ class EtcdClient implements StoreClient {
     value: Uint8Array,
     expireSeconds = 0,
   ): Promise<boolean> {
-    const name = this.#nameOf(key);
-    const lease = expireSeconds === 0 ? {} : { lease: await this.#leases.for(expireSeconds) };
+    const name = this.#toStoreKey(key);
+    const lease = expireSeconds === 0 ? {} : { lease: await this.#leases.acquire(expireSeconds) };
     const requestPut = { key: name, value, ...lease };
     const state =
       expected === undefined
         ? ({ target: "VERSION", version: 0 } as const)
         : ({ target: "VALUE", value: expected } as const);
     const request = { compare: [{ key: name, ...state }], success: [{ requestPut }] };
-    return this.#members.ask(FIRST, TXN, request, ({ succeeded }) => succeeded);
+    return this.#members.request(WRITE_MEMBER, TXN, request, ({ succeeded }) => succeeded);
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    return this.#members.ask(FIRST, DELETE, { key: this.#nameOf(key) }, doneOf);
+    return this.#members.request(WRITE_MEMBER, DELETE, { key: this.#toStoreKey(key) }, toDone);
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    const range = { key: this.#nameOf(from), rangeEnd: this.#end, limit };
+    const range = { key: this.#toStoreKey(from), rangeEnd: this.#end, limit };
     const request = { ...range, serializable: this.#serializable };
-    return this.#members.ask(this.#member, RANGE, request, this.#rangeOf);
+    return this.#members.request(this.#member, RANGE, request, this.#toFoundRange);
   }
 
-  #nameOf(key: Uint8Array): Buffer {
+  #toStoreKey(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
-  readonly #rangeOf = ({ kvs, more }: RangeResponse): FoundRange => {
+  readonly #toFoundRange = ({ kvs, more }: RangeResponse): FoundRange => {
     const entries = kvs.map(({ key, value }) => {
       return { key: key.subarray(this.#prefix.length), values: [value] };
     });
-    return { entries, next: more ? after(entries.at(-1)!.key) : undefined };
+    return { entries, next: more ? nextKey(entries.at(-1)!.key) : undefined };
   };
 }
 
-const doneOf = (): Found => DONE;
+const toDone = (): Found => DONE;
 
-function foundOf({ kvs }: RangeResponse): Found {
+function toFound({ kvs }: RangeResponse): Found {
   return { values: kvs.length === 0 ? [] : [kvs[0]!.value], attempts: 1 };
 }
 
-const PASSWORD = "specify the user name and password as etcd://NAME:PASSWORD@HOST:PORT";
-const AUTHORITY =
+const PASSWORD_ADVICE = "specify the user name and password as etcd://NAME:PASSWORD@HOST:PORT";
+const CERTIFICATE_ADVICE =
   "set NODE_EXTRA_CA_CERTS to the CA certificate file, or use the " +
   "host name that is in the certificate";
-const SPACE = "compact and defragment etcd and disarm its alarm, or raise --quota-backend-bytes";
-const SIZE = "use smaller values, or raise --max-request-bytes (default 1.5 MiB)";
-const ADDRESS = "check the address (use etcds:// for TLS) and that the store is running";
+const QUOTA_ADVICE =
+  "compact and defragment etcd and disarm its alarm, or raise --quota-backend-bytes";
+const REQUEST_SIZE_ADVICE = "use smaller values, or raise --max-request-bytes (default 1.5 MiB)";
+const ADDRESS_ADVICE = "check the address (use etcds:// for TLS) and that the store is running";
 
 /**
  * Matches the errors for a token that has expired, or that was issued before the permissions last
  * changed.
  */
-const LOGIN_OVER = /invalid auth token|revision of auth store is old/;
+const TOKEN_EXPIRED = /invalid auth token|revision of auth store is old/;
 
 /** A request was rejected because its auth token is no longer valid. */
-class LoginOver extends StoreError {}
+class TokenExpiredError extends StoreError {}
 
 /**
  * Maps error text from etcd, gRPC and TLS to an error code and advice. The first matching pattern
@@ -515,21 +553,21 @@ const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
     "remove the user name and password from the address",
   ],
   [
-    LOGIN_OVER,
+    TOKEN_EXPIRED,
     "STORE_PASSWORD",
     "the token expires immediately, so raise the TTL in etcd's --auth-token",
   ],
-  [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD],
+  [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD_ADVICE],
   [/not supported for learner/, "STORE_READ_ONLY", "use the address of a voting member"],
-  [/database space exceeded/, "STORE_FULL", SPACE],
-  [/request is too large|message larger than max/, "STORE_UNSUPPORTED", SIZE],
+  [/database space exceeded/, "STORE_FULL", QUOTA_ADVICE],
+  [/request is too large|message larger than max/, "STORE_UNSUPPORTED", REQUEST_SIZE_ADVICE],
   [
     /alert (bad certificate|certificate required)/,
     "STORE_CERTIFICATE",
     "the server requires a client certificate",
   ],
-  [/[^:. ][^:.]*certificate[^:;]*/, "STORE_CERTIFICATE", AUTHORITY],
-  [/No connection established|Name resolution failed/, "STORE_UNREACHABLE", ADDRESS],
+  [/[^:. ][^:.]*certificate[^:;]*/, "STORE_CERTIFICATE", CERTIFICATE_ADVICE],
+  [/No connection established|Name resolution failed/, "STORE_UNREACHABLE", ADDRESS_ADVICE],
   [
     /request timed out|Deadline exceeded/,
     "STORE_TIMEOUT",
@@ -538,18 +576,18 @@ const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
 ];
 
 /** After these status codes, the operation may or may not have been applied. */
-const LOST: ReadonlySet<status> = new Set([
+const OUTCOME_UNKNOWN: ReadonlySet<status> = new Set([
   ...[status.UNAVAILABLE, status.CANCELLED, status.INTERNAL, status.UNKNOWN],
 ]);
 
-function storeError(error: ServiceError, place: string): StoreError {
+function toStoreError(error: ServiceError, endpoint: string): StoreError {
   const { code, details } = error;
-  for (const [pattern, as, cure] of FAILURES) {
-    const said = pattern.exec(details)?.[0];
-    if (said === undefined) continue;
-    const ErrorOf = pattern === LOGIN_OVER ? LoginOver : StoreError;
-    return new ErrorOf(as, `${place}: ${said}; ${cure}`, { cause: error });
+  for (const [pattern, errorCode, advice] of FAILURES) {
+    const matchedText = pattern.exec(details)?.[0];
+    if (matchedText === undefined) continue;
+    const ErrorClass = pattern === TOKEN_EXPIRED ? TokenExpiredError : StoreError;
+    return new ErrorClass(errorCode, `${endpoint}: ${matchedText}; ${advice}`, { cause: error });
   }
-  const as = LOST.has(code) ? "STORE_LOST" : "STORE_REFUSED";
-  return new StoreError(as, `${place}: ${details.split("\n")[0]}`, { cause: error });
+  const errorCode = OUTCOME_UNKNOWN.has(code) ? "STORE_LOST" : "STORE_REFUSED";
+  return new StoreError(errorCode, `${endpoint}: ${details.split("\n")[0]}`, { cause: error });
 }

@@ -7,9 +7,9 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import type { types } from "cassandra-driver";
 import type { Durability } from "../../../engines/engine.ts";
-import type { LinkWorld } from "../../faults/server-links.ts";
+import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
-import { cassandraArchives } from "./cassandra-programs.ts";
+import { findCassandraJars } from "./cassandra-programs.ts";
 import { loadDriver } from "./driver.ts";
 import {
   type LocalOptions,
@@ -18,7 +18,7 @@ import {
   startServers,
 } from "./local-servers.ts";
 
-const ASK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 const HEAP_MIB_MAX = 1200;
 /** Cassandra does not run with a much smaller heap. */
 const HEAP_MIB_MIN = 400;
@@ -27,7 +27,7 @@ const HEAP_MIB_MIN = 400;
  * Commit log settings by durability level. There is no entry for `os`, because without a sync a
  * killed node loses its most recent writes.
  */
-const LOGS: Readonly<Record<"group" | "memory", string>> = {
+const COMMIT_LOG_SETTINGS: Readonly<Record<"group" | "memory", string>> = {
   memory: "commitlog_sync: periodic\ncommitlog_sync_period: 10000ms",
   // Writes wait for the next sync, which happens one group window after the previous sync.
   group: "commitlog_sync: group\ncommitlog_sync_group_window: 2ms",
@@ -59,15 +59,15 @@ interface LocalCassandraOptions extends LocalOptions {
 export async function startLocalCassandra(
   dir: string,
   { nodes, durability, downloads = false, ...options }: LocalCassandraOptions,
-  world: LinkWorld,
+  world: ServerLinkDeps,
 ): Promise<LocalServers> {
-  const archives = await cassandraArchives(downloads, world.warn);
-  const heapMiB = heapOf(nodes);
+  const archives = await findCassandraJars(downloads, world.warn);
+  const heapMiB = computeHeapMiB(nodes);
   const names = Array.from({ length: nodes }, (_, i) => `cassandra-${i + 1}`);
-  const log = LOGS[durability === "memory" ? "memory" : "group"];
-  const shape = { ...options, names, hasPeerPorts: true, hasOneAddress: true };
-  return startServers(dir, shape, world, (parts) => {
-    return new LocalCassandra(parts, { archives, heapMiB, log });
+  const log = COMMIT_LOG_SETTINGS[durability === "memory" ? "memory" : "group"];
+  const groupOptions = { ...options, names, hasPeerPorts: true, advertisesOneAddress: true };
+  return startServers(dir, groupOptions, world, (deps) => {
+    return new LocalCassandra(deps, { archives, heapMiB, log });
   });
 }
 
@@ -75,18 +75,18 @@ export async function startLocalCassandra(
  * Returns the heap size of each node. The heaps get half of the free memory, because the nodes use
  * as much again off-heap.
  */
-function heapOf(nodes: number): number {
+function computeHeapMiB(nodes: number): number {
   const freeMiB = Math.floor(os.freemem() / 2 ** 20);
   const heapMiB = Math.min(HEAP_MIB_MAX, Math.floor(freeMiB / 2 / nodes));
   if (heapMiB >= HEAP_MIB_MIN) return heapMiB;
-  const what = `${nodes} Cassandra nodes require ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
+  const problem = `${nodes} Cassandra nodes require ${2 * nodes * HEAP_MIB_MIN} MiB of memory`;
   throw new StoreError(
     "STORE_PROGRAM",
-    `${what}, but only ${freeMiB} MiB is free; start fewer nodes`,
+    `${problem}, but only ${freeMiB} MiB is free; start fewer nodes`,
   );
 }
 
-interface CassandraWays {
+interface CassandraConfig {
   readonly archives: readonly string[];
   readonly heapMiB: number;
   /** The commit log settings for cassandra.yaml. */
@@ -94,22 +94,22 @@ interface CassandraWays {
 }
 
 class LocalCassandra extends ServerGroup {
-  readonly #ways: CassandraWays;
+  readonly #config: CassandraConfig;
   /** The client port, which is the same on all nodes. */
   readonly #port: number;
   readonly #peerPort: number;
 
-  constructor(parts: ConstructorParameters<typeof ServerGroup>[0], ways: CassandraWays) {
-    super(parts);
-    this.#ways = ways;
-    this.#port = parts.ports.get(this.names[0]!)!;
-    this.#peerPort = parts.peerPorts.get(this.names[0]!)!;
+  constructor(deps: ConstructorParameters<typeof ServerGroup>[0], config: CassandraConfig) {
+    super(deps);
+    this.#config = config;
+    this.#port = deps.ports.get(this.names[0]!)!;
+    this.#peerPort = deps.peerPorts.get(this.names[0]!)!;
   }
 
   /** The address of any reachable node; clients discover the other nodes from it. */
   get address(): string {
-    const name = this.names.find((each) => this.isInReach(each)) ?? this.names[0]!;
-    return `cassandra://${this.hostOf(name)}:${this.#port}`;
+    const name = this.names.find((node) => this.isReachable(node)) ?? this.names[0]!;
+    return `cassandra://${this.getHost(name)}:${this.#port}`;
   }
 
   async restart(name: string): Promise<void> {
@@ -117,16 +117,16 @@ class LocalCassandra extends ServerGroup {
     await processes.stop(name);
     const home = path.join(folder.path, name);
     const settings = path.join(home, "cassandra.yaml");
-    fs.writeFileSync(settings, this.#settingsOf(name));
+    fs.writeFileSync(settings, this.#renderSettings(name));
     fs.writeFileSync(path.join(home, "logback.xml"), LOGGING);
-    const { archives, heapMiB } = this.#ways;
+    const { archives, heapMiB } = this.#config;
     const agent = archives.find((file) => path.basename(file).startsWith("jamm-"));
     const command = [
       ...["java", `-Xms${heapMiB}M`, `-Xmx${heapMiB}M`, "-Xss512k", "-XX:+UseG1GC"],
       ...["-XX:+PerfDisableSharedMem", "-Djdk.attach.allowAttachSelf=true"],
       ...(agent === undefined ? [] : [`-javaagent:${agent}`]),
-      ...wordsFor("--add-exports", EXPORTS),
-      ...wordsFor("--add-opens", OPENS),
+      ...buildModuleArgs("--add-exports", EXPORTS),
+      ...buildModuleArgs("--add-opens", OPENS),
       ...["-Dio.netty.tryReflectionSetAccessible=true", "-Djava.io.tmpdir=."],
       // Without the foreground flag, Cassandra closes its log output after startup.
       ...["-Dcassandra-foreground=yes", "-XX:+ExitOnOutOfMemoryError"],
@@ -137,20 +137,20 @@ class LocalCassandra extends ServerGroup {
       "org.apache.cassandra.service.CassandraDaemon",
     ];
     await processes.start(name, {
-      command: network?.commandFor(name, command) ?? command,
+      command: network?.wrapCommand(name, command) ?? command,
       answers: async () => {
         // Check the cluster name, because another server may be listening on the port.
-        const rows = await this.#ask(name, "SELECT cluster_name FROM system.local", 1);
+        const rows = await this.#query(name, "SELECT cluster_name FROM system.local", 1);
         if (rows?.[0]?.cluster_name === this.#clusterName) return true;
-        await processes.sleep(ASK_EVERY_MS);
+        await processes.sleep(POLL_INTERVAL_MS);
         return false;
       },
     });
   }
 
   async promote(): Promise<void> {
-    const what = "Cassandra has no primary, and every node accepts writes";
-    throw new StoreError("STORE_UNSUPPORTED", `promote is not supported: ${what}`);
+    const problem = "Cassandra has no primary, and every node accepts writes";
+    throw new StoreError("STORE_UNSUPPORTED", `promote is not supported: ${problem}`);
   }
 
   /**
@@ -158,13 +158,13 @@ class LocalCassandra extends ServerGroup {
    * later.
    */
   async recover(): Promise<void> {
-    await Promise.all(this.names.map((name) => this.bringBack(name)));
+    await Promise.all(this.names.map((name) => this.recoverServer(name)));
     // This table is replicated to every node.
     const table = "system_distributed.view_build_status";
     const query = `SELECT status FROM ${table} WHERE keyspace_name = '' AND view_name = ''`;
     for (const name of this.names) {
-      while (this.isRunning(name) && !(await this.#ask(name, query, this.names.length))) {
-        await this.parts.processes.sleep(ASK_EVERY_MS);
+      while (this.isRunning(name) && !(await this.#query(name, query, this.names.length))) {
+        await this.parts.processes.sleep(POLL_INTERVAL_MS);
       }
     }
   }
@@ -173,25 +173,25 @@ class LocalCassandra extends ServerGroup {
     return `ringbench-${this.#port}`;
   }
 
-  protected override hostOf(name: string): string {
-    return this.parts.network?.hostOf(name) ?? `127.0.0.${this.names.indexOf(name) + 1}`;
+  protected override getHost(name: string): string {
+    return this.parts.network?.getHost(name) ?? `127.0.0.${this.names.indexOf(name) + 1}`;
   }
 
-  #settingsOf(name: string): string {
-    const seeds = this.names.map((each) => `${this.hostOf(each)}:${this.#peerPort}`).join();
+  #renderSettings(name: string): string {
+    const seeds = this.names.map((node) => `${this.getHost(node)}:${this.#peerPort}`).join();
     return `cluster_name: ${this.#clusterName}
 partitioner: org.apache.cassandra.dht.Murmur3Partitioner
 endpoint_snitch: SimpleSnitch
 num_tokens: 16
 auto_bootstrap: false
-listen_address: ${this.hostOf(name)}
-rpc_address: ${this.hostOf(name)}
+listen_address: ${this.getHost(name)}
+rpc_address: ${this.getHost(name)}
 storage_port: ${this.#peerPort}
 native_transport_port: ${this.#port}
 seed_provider:
   - class_name: org.apache.cassandra.locator.SimpleSeedProvider
     parameters: [{ seeds: "${seeds}" }]
-${this.#ways.log}
+${this.#config.log}
 `;
   }
 
@@ -199,13 +199,13 @@ ${this.#ways.log}
    * Runs a query on the given node. Returns undefined unless that node and the given number of
    * replicas respond.
    */
-  async #ask(name: string, query: string, replicas: number): Promise<Rows | undefined> {
+  async #query(name: string, query: string, replicas: number): Promise<Rows | undefined> {
     const driver = await loadDriver("cassandra-driver", () => import("cassandra-driver"));
     const { AllowListPolicy, RoundRobinPolicy } = driver.policies.loadBalancing;
-    const place = `${this.hostOf(name)}:${this.#port}`;
+    const endpoint = `${this.getHost(name)}:${this.#port}`;
     const client = new driver.Client({
-      contactPoints: [place],
-      policies: { loadBalancing: new AllowListPolicy(new RoundRobinPolicy(), [place]) },
+      contactPoints: [endpoint],
+      policies: { loadBalancing: new AllowListPolicy(new RoundRobinPolicy(), [endpoint]) },
     });
     try {
       // In the protocol, the consistency levels ONE, TWO and THREE are the numbers 1, 2 and 3.
@@ -228,7 +228,10 @@ const LOGGING = `<configuration>
 </configuration>
 `;
 
-function wordsFor(flag: string, modules: Readonly<Record<string, readonly string[]>>): string[] {
+function buildModuleArgs(
+  flag: string,
+  modules: Readonly<Record<string, readonly string[]>>,
+): string[] {
   return Object.entries(modules).flatMap(([module, packages]) => {
     return packages.flatMap((name) => [flag, `${module}/${name}=ALL-UNNAMED`]);
   });

@@ -3,7 +3,7 @@
 
 import { HOST } from "../../faults/free-ports.ts";
 import { PeerProxy } from "../../faults/peer-proxy.ts";
-import type { LinkWorld } from "../../faults/server-links.ts";
+import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
 import {
   type LocalOptions,
@@ -12,7 +12,7 @@ import {
   startServers,
 } from "./local-servers.ts";
 
-const ASK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 
 /**
  * The host in peer URLs. Links are cut in an HTTP proxy, and Go (in which etcd is written) bypasses
@@ -31,11 +31,11 @@ interface LocalEtcdOptions extends LocalOptions {
 export async function startLocalEtcd(
   dir: string,
   { members, ...options }: LocalEtcdOptions,
-  world: LinkWorld,
+  world: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: members }, (_, i) => `etcd-${i + 1}`);
-  const shape = { ...options, names, hasPeerPorts: true };
-  return startServers(dir, shape, world, (parts) => new LocalEtcd(parts));
+  const groupOptions = { ...options, names, hasPeerPorts: true };
+  return startServers(dir, groupOptions, world, (deps) => new LocalEtcd(deps));
 }
 
 class LocalEtcd extends ServerGroup {
@@ -53,50 +53,54 @@ class LocalEtcd extends ServerGroup {
   async restart(name: string): Promise<void> {
     const { processes, ports, peerPorts } = this.parts;
     await processes.stop(name);
-    const clients = `http://${HOST}:${ports.get(name)}`;
-    const peerUrl = (of: string) => `http://${PEER_HOST}:${peerPorts.get(of)}`;
-    const all = this.names.map((each) => `${each}=${peerUrl(each)}`).join();
-    const proxy = await this.#proxyFor(name);
+    const clientUrl = `http://${HOST}:${ports.get(name)}`;
+    const peerUrl = (member: string) => `http://${PEER_HOST}:${peerPorts.get(member)}`;
+    const initialCluster = this.names.map((member) => `${member}=${peerUrl(member)}`).join();
+    const proxy = await this.#getProxyAddress(name);
     await processes.start(name, {
       command: [
-        ...["etcd", "--name", name, "--data-dir", "data", "--initial-cluster", all],
-        ...["--listen-client-urls", clients, "--advertise-client-urls", clients],
+        ...["etcd", "--name", name, "--data-dir", "data", "--initial-cluster", initialCluster],
+        ...["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
         ...["--listen-peer-urls", `http://${HOST}:${peerPorts.get(name)}`],
         ...["--initial-advertise-peer-urls", peerUrl(name)],
       ],
       // Override the user's web proxy settings, which must not apply to peer traffic.
       env: { HTTP_PROXY: proxy, http_proxy: proxy, NO_PROXY: "", no_proxy: "" },
-      answers: async () => (await this.#stateOf(name)) !== undefined,
+      answers: async () => (await this.#fetchState(name)) !== undefined,
     });
   }
 
   /** Resolves when the member has become the leader. */
   async promote(name: string): Promise<void> {
     for (;;) {
-      const reached = this.names.filter((each) => this.isInReach(each));
-      if (!reached.includes(name) || reached.length <= this.names.length / 2) {
-        const why = "it is not part of a connected majority of members";
-        throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: ${why}`);
+      const reachable = this.names.filter((member) => this.isReachable(member));
+      if (!reachable.includes(name) || reachable.length <= this.names.length / 2) {
+        const reason = "it is not part of a connected majority of members";
+        throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: ${reason}`);
       }
-      const states = await Promise.all(reached.map((each) => this.#stateOf(each)));
-      const own = states[reached.indexOf(name)];
-      const at = states.findIndex((state) => state !== undefined && state.leader === state.id);
-      if (own !== undefined && own.leader === own.id) break;
-      if (own !== undefined && at >= 0) {
-        await this.#ask(reached[at]!, "maintenance/transfer-leadership", { targetID: own.id });
+      const states = await Promise.all(reachable.map((member) => this.#fetchState(member)));
+      const candidate = states[reachable.indexOf(name)];
+      const leaderIndex = states.findIndex(
+        (state) => state !== undefined && state.leader === state.id,
+      );
+      if (candidate !== undefined && candidate.leader === candidate.id) break;
+      if (candidate !== undefined && leaderIndex >= 0) {
+        await this.#request(reachable[leaderIndex]!, "maintenance/transfer-leadership", {
+          targetID: candidate.id,
+        });
       }
-      await this.parts.processes.sleep(ASK_EVERY_MS);
+      await this.parts.processes.sleep(POLL_INTERVAL_MS);
     }
     this.#leader = name;
   }
 
   async recover(): Promise<void> {
-    await Promise.all(this.names.map((name) => this.bringBack(name)));
+    await Promise.all(this.names.map((name) => this.recoverServer(name)));
     await this.promote(this.#leader);
-    const written = (await this.#stateOf(this.#leader))?.applied ?? 0;
+    const targetIndex = (await this.#fetchState(this.#leader))?.applied ?? 0;
     for (const name of this.names) {
-      while (this.isRunning(name) && !(await this.#hasAll(name, written))) {
-        await this.parts.processes.sleep(ASK_EVERY_MS);
+      while (this.isRunning(name) && !(await this.#hasCaughtUp(name, targetIndex))) {
+        await this.parts.processes.sleep(POLL_INTERVAL_MS);
       }
     }
   }
@@ -109,38 +113,38 @@ class LocalEtcd extends ServerGroup {
   }
 
   /** Returns the address of the member's proxy, or "" if peers connect directly. */
-  async #proxyFor(name: string): Promise<string> {
+  async #getProxyAddress(name: string): Promise<string> {
     const { links, peerPorts } = this.parts;
     if (links === undefined) return "";
     let proxy = this.#proxies.get(name);
     if (proxy === undefined) {
       proxy = PeerProxy.open((port) => {
-        const peer = this.names.find((each) => peerPorts.get(each) === port);
-        return peer === undefined ? undefined : links.portFor(name, peer);
+        const peer = this.names.find((member) => peerPorts.get(member) === port);
+        return peer === undefined ? undefined : links.getLinkPort(name, peer);
       });
       this.#proxies.set(name, proxy);
     }
     return (await proxy).address;
   }
 
-  async #hasAll(name: string, written: number): Promise<boolean> {
-    return ((await this.#stateOf(name))?.applied ?? -1) >= written;
+  async #hasCaughtUp(name: string, targetIndex: number): Promise<boolean> {
+    return ((await this.#fetchState(name))?.applied ?? -1) >= targetIndex;
   }
 
   /** Returns undefined if the member does not respond. */
-  async #stateOf(name: string): Promise<MemberState | undefined> {
-    const answer = await this.#ask(name, "maintenance/status", {});
-    if (answer?.header === undefined) return undefined;
-    const { header, leader = "", raftAppliedIndex, raftIndex } = answer;
+  async #fetchState(name: string): Promise<MemberState | undefined> {
+    const response = await this.#request(name, "maintenance/status", {});
+    if (response?.header === undefined) return undefined;
+    const { header, leader = "", raftAppliedIndex, raftIndex } = response;
     return { id: header.member_id, leader, applied: Number(raftAppliedIndex ?? raftIndex) };
   }
 
   /** Calls the member's JSON API. Returns undefined if the member does not respond. */
-  async #ask(name: string, call: string, request: object): Promise<Answer | undefined> {
+  async #request(name: string, call: string, request: object): Promise<StatusResponse | undefined> {
     try {
       const url = `http://${HOST}:${this.parts.ports.get(name)}/v3/${call}`;
-      const answer = await fetch(url, { method: "POST", body: JSON.stringify(request) });
-      return (await answer.json()) as Answer;
+      const response = await fetch(url, { method: "POST", body: JSON.stringify(request) });
+      return (await response.json()) as StatusResponse;
     } catch {
       return undefined;
     }
@@ -148,7 +152,7 @@ class LocalEtcd extends ServerGroup {
 }
 
 /** etcd encodes 64-bit integers as JSON strings. */
-interface Answer {
+interface StatusResponse {
   readonly header?: { readonly member_id: string };
   readonly leader?: string;
   readonly raftIndex?: string;

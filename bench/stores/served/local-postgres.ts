@@ -15,7 +15,7 @@ import path from "node:path";
 import type { Client } from "pg";
 import type { Durability } from "../../../engines/engine.ts";
 import { HOST } from "../../faults/free-ports.ts";
-import type { LinkWorld } from "../../faults/server-links.ts";
+import type { ServerLinkDeps } from "../../faults/server-links.ts";
 import { StoreError } from "../../system/store-error.ts";
 import { loadDriver } from "./driver.ts";
 import {
@@ -26,9 +26,9 @@ import {
 } from "./local-servers.ts";
 import type { ServerUser } from "./server-processes.ts";
 
-const ASK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 /** The superuser of these servers. Its password is included in the address. */
-const NAME = "ringbench";
+const SUPERUSER = "ringbench";
 /** Stored in the directory of the first server. */
 const PASSWORD_FILE = "password";
 /** A marker file in the directory of a server whose data has diverged from the primary's. */
@@ -39,12 +39,12 @@ const OUTDATED = "outdated";
  * arguments (the server command). The directory is renamed into place atomically, so a startup that
  * was killed can be retried.
  */
-const serveWith = (make: string): string => {
-  return `[ -d data ] || { rm -rf new && ${make} && mv new data; } && exec "$@"`;
+const buildStartScript = (createCommand: string): string => {
+  return `[ -d data ] || { rm -rf new && ${createCommand} && mv new data; } && exec "$@"`;
 };
-const LOGIN = `-U ${NAME} -A scram-sha-256 --pwfile ${PASSWORD_FILE}`;
-const NEW = serveWith(`initdb -D new ${LOGIN} --locale C -E UTF8 --no-sync`);
-const COPY = serveWith(
+const AUTH_FLAGS = `-U ${SUPERUSER} -A scram-sha-256 --pwfile ${PASSWORD_FILE}`;
+const PRIMARY_SCRIPT = buildStartScript(`initdb -D new ${AUTH_FLAGS} --locale C -E UTF8 --no-sync`);
+const REPLICA_SCRIPT = buildStartScript(
   'pg_basebackup -D new -d "$PRIMARY" -S "$SLOT" -c fast --no-sync && touch new/standby.signal',
 );
 
@@ -60,51 +60,54 @@ interface LocalPostgresOptions extends LocalOptions {
 export async function startLocalPostgres(
   dir: string,
   { replicas, durability, ...options }: LocalPostgresOptions,
-  world: LinkWorld,
+  world: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: 1 + replicas }, (_, i) => `postgres-${i + 1}`);
-  const programs = programsFolder();
-  const user = process.getuid?.() === 0 ? otherUser(dir, world) : undefined;
+  const binDir = findBinDir();
+  const user = process.getuid?.() === 0 ? findUnprivilegedUser(dir, world) : undefined;
   const syncs = durability === "group" || durability === "sync";
-  return startServers(dir, { ...options, names, hasPeerPorts: false }, world, (parts) => {
-    return new LocalPostgres(parts, { programs, user, syncs });
+  return startServers(dir, { ...options, names, hasPeerPorts: false }, world, (deps) => {
+    return new LocalPostgres(deps, { binDir, user, syncs });
   });
 }
 
-interface PostgresWays {
+interface PostgresConfig {
   /** The directory that contains the PostgreSQL binaries. */
-  readonly programs: string;
+  readonly binDir: string;
   readonly user: ServerUser | undefined;
   readonly syncs: boolean;
 }
 
 class LocalPostgres extends ServerGroup {
-  readonly #ways: PostgresWays;
+  readonly #config: PostgresConfig;
   readonly #password: string;
   #primary: string;
   /** Settles when the other servers have been rebuilt from a newly promoted primary. */
-  #following: Promise<unknown> = Promise.resolve();
+  #rebuilding: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: ConstructorParameters<typeof ServerGroup>[0], ways: PostgresWays) {
-    super(parts);
-    this.#ways = ways;
+  constructor(deps: ConstructorParameters<typeof ServerGroup>[0], config: PostgresConfig) {
+    super(deps);
+    this.#config = config;
     const isPrimary = (name: string) =>
-      this.#has(name, "data") && !this.#has(name, "data/standby.signal", OUTDATED);
+      this.#hasAnyFile(name, "data") && !this.#hasAnyFile(name, "data/standby.signal", OUTDATED);
     this.#primary = this.names.find(isPrimary) ?? this.names[0]!;
-    const password = this.#pathOf(this.names[0]!, PASSWORD_FILE);
+    const password = this.#getPath(this.names[0]!, PASSWORD_FILE);
     if (!fs.existsSync(password)) {
       fs.writeFileSync(password, randomBytes(16).toString("hex"), { mode: 0o600 });
     }
     this.#password = fs.readFileSync(password, "utf8");
-    const { user } = ways;
+    const { user } = config;
     if (user === undefined) return;
-    const own = [password, ...this.names.map((name) => this.#pathOf(name))];
-    for (const each of own) fs.chownSync(each, user.uid, user.gid);
+    const ownedPaths = [password, ...this.names.map((name) => this.#getPath(name))];
+    for (const each of ownedPaths) fs.chownSync(each, user.uid, user.gid);
   }
 
   /** Lists the primary first. */
   get address(): string {
-    return this.#addressOf(this.#primary, ...this.names.filter((name) => name !== this.#primary));
+    return this.#formatAddress(
+      this.#primary,
+      ...this.names.filter((name) => name !== this.#primary),
+    );
   }
 
   /** A server whose data is outdated stays down while the primary is unreachable. */
@@ -113,13 +116,13 @@ class LocalPostgres extends ServerGroup {
     // SIGINT requests a fast shutdown, which does not wait for connected clients.
     await processes.stop(name, "SIGINT");
     const isPrimary = name === this.#primary;
-    if (!isPrimary && (this.#has(name, OUTDATED) || !this.#has(name, "data"))) {
-      if (!this.isInReach(this.#primary)) return;
-      fs.rmSync(this.#pathOf(name, "data"), { recursive: true, force: true });
-      fs.rmSync(this.#pathOf(name, OUTDATED), { force: true });
-      await this.#keepLogFor(name);
+    if (!isPrimary && (this.#hasAnyFile(name, OUTDATED) || !this.#hasAnyFile(name, "data"))) {
+      if (!this.isReachable(this.#primary)) return;
+      fs.rmSync(this.#getPath(name, "data"), { recursive: true, force: true });
+      fs.rmSync(this.#getPath(name, OUTDATED), { force: true });
+      await this.#createReplicationSlot(name);
     }
-    const { programs, user, syncs } = this.#ways;
+    const { binDir, user, syncs } = this.#config;
     const settings = {
       listen_addresses: HOST,
       port: ports.get(name),
@@ -131,16 +134,25 @@ class LocalPostgres extends ServerGroup {
       // By default, a replica waits five seconds before it reconnects to a lost primary.
       wal_retrieve_retry_interval: "100ms",
       synchronous_standby_names: this.names.length > 1 ? "ANY 1 (*)" : "",
-      ...(isPrimary ? {} : await this.#sourceFor(name)),
+      ...(isPrimary ? {} : await this.#getReplicationSettings(name)),
     };
-    const words = Object.entries(settings).flatMap(([key, value]) => ["-c", `${key}=${value}`]);
+    const args = Object.entries(settings).flatMap(([key, value]) => ["-c", `${key}=${value}`]);
     await processes.start(name, {
-      command: ["sh", "-c", isPrimary ? NEW : COPY, "sh", "postgres", "-D", "data", ...words],
+      command: [
+        "sh",
+        "-c",
+        isPrimary ? PRIMARY_SCRIPT : REPLICA_SCRIPT,
+        "sh",
+        "postgres",
+        "-D",
+        "data",
+        ...args,
+      ],
       env: {
-        PATH: `${programs}${path.delimiter}${process.env.PATH}`,
+        PATH: `${binDir}${path.delimiter}${process.env.PATH}`,
         PGPASSWORD: this.#password,
         PRIMARY: `${settings.primary_conninfo}`,
-        SLOT: slotOf(name),
+        SLOT: toSlotName(name),
       },
       ...(user && { user }),
       answers: async (pid) => this.#isReady(name, pid),
@@ -165,18 +177,18 @@ class LocalPostgres extends ServerGroup {
     if (client === undefined) return;
     const { rows } = await client.query<{ pid: number }>("SELECT pid FROM pg_stat_activity");
     const pids = rows.map(({ pid }) => pid);
-    await this.parts.processes.pauseOthers(name, pids);
+    await this.parts.processes.pauseChildren(name, pids);
     client.connection.stream.destroy();
   }
 
-  override async goOn(name: string): Promise<void> {
-    await super.goOn(name);
-    await this.#followPrimary();
+  override async resume(name: string): Promise<void> {
+    await super.resume(name);
+    await this.#rebuildOutdated();
   }
 
   override async heal(name: string): Promise<void> {
     await super.heal(name);
-    await this.#followPrimary();
+    await this.#rebuildOutdated();
   }
 
   async promote(name: string): Promise<void> {
@@ -184,28 +196,28 @@ class LocalPostgres extends ServerGroup {
       throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: it is down or paused`);
     }
     if (name === this.#primary) return;
-    await this.#ask(name, "SELECT pg_promote()");
+    await this.#query(name, "SELECT pg_promote()");
     this.#primary = name;
     const others = this.names.filter((other) => other !== name);
-    for (const other of others) fs.writeFileSync(this.#pathOf(other, OUTDATED), "");
+    for (const other of others) fs.writeFileSync(this.#getPath(other, OUTDATED), "");
     // Rebuild the other servers in the background; clients do not need to wait for them.
-    void this.#followPrimary();
+    void this.#rebuildOutdated();
   }
 
   async recover(): Promise<void> {
     for (const name of this.names) {
       await super.heal(name);
-      await super.goOn(name);
+      await super.resume(name);
     }
-    await this.#followPrimary();
+    await this.#rebuildOutdated();
     const others = this.names.filter((name) => name !== this.#primary);
-    await this.bringBack(this.#primary);
-    await Promise.all(others.map((name) => this.bringBack(name)));
-    const [written] = await this.#ask(this.#primary, "SELECT pg_current_wal_lsn()::text");
-    const bothRun = (name: string) => this.isRunning(name) && this.isRunning(this.#primary);
+    await this.recoverServer(this.#primary);
+    await Promise.all(others.map((name) => this.recoverServer(name)));
+    const [targetLsn] = await this.#query(this.#primary, "SELECT pg_current_wal_lsn()::text");
+    const areBothRunning = (name: string) => this.isRunning(name) && this.isRunning(this.#primary);
     for (const name of others) {
-      while (bothRun(name) && !(await this.#hasAll(name, `${written}`))) {
-        await this.parts.processes.sleep(ASK_EVERY_MS);
+      while (areBothRunning(name) && !(await this.#hasCaughtUp(name, `${targetLsn}`))) {
+        await this.parts.processes.sleep(POLL_INTERVAL_MS);
       }
     }
   }
@@ -215,18 +227,18 @@ class LocalPostgres extends ServerGroup {
     await super.close();
   }
 
-  #pathOf(name: string, file = ""): string {
+  #getPath(name: string, file = ""): string {
     return path.join(this.parts.folder.path, name, file);
   }
 
   /** Returns whether any of the files exists in the server's directory. */
-  #has(name: string, ...files: readonly string[]): boolean {
-    return files.some((file) => fs.existsSync(this.#pathOf(name, file)));
+  #hasAnyFile(name: string, ...files: readonly string[]): boolean {
+    return files.some((file) => fs.existsSync(this.#getPath(name, file)));
   }
 
-  #addressOf(...names: readonly string[]): string {
-    const places = names.map((name) => `${HOST}:${this.parts.ports.get(name)}`);
-    return `postgres://${NAME}:${this.#password}@${places.join()}/postgres`;
+  #formatAddress(...names: readonly string[]): string {
+    const endpoints = names.map((name) => `${HOST}:${this.parts.ports.get(name)}`);
+    return `postgres://${SUPERUSER}:${this.#password}@${endpoints.join()}/postgres`;
   }
 
   /**
@@ -234,18 +246,18 @@ class LocalPostgres extends ServerGroup {
    * be listening on the port.
    */
   #isReady(name: string, pid: number): boolean {
-    if (!this.#has(name, "data/postmaster.pid")) return false;
-    const lines = fs.readFileSync(this.#pathOf(name, "data/postmaster.pid"), "utf8").split("\n");
+    if (!this.#hasAnyFile(name, "data/postmaster.pid")) return false;
+    const lines = fs.readFileSync(this.#getPath(name, "data/postmaster.pid"), "utf8").split("\n");
     return lines[0] === `${pid}` && lines[7]?.trim() === "ready";
   }
 
   /** Returns the settings that connect a replica to the primary. */
-  async #sourceFor(name: string) {
-    const port = await this.parts.links?.portFor(name, this.#primary);
-    const place = `host=${HOST} port=${port ?? this.parts.ports.get(this.#primary)}`;
+  async #getReplicationSettings(name: string) {
+    const port = await this.parts.links?.getLinkPort(name, this.#primary);
+    const hostAndPort = `host=${HOST} port=${port ?? this.parts.ports.get(this.#primary)}`;
     return {
-      primary_conninfo: `${place} user=${NAME} sslmode=disable`,
-      primary_slot_name: slotOf(name),
+      primary_conninfo: `${hostAndPort} user=${SUPERUSER} sslmode=disable`,
+      primary_slot_name: toSlotName(name),
     };
   }
 
@@ -253,38 +265,41 @@ class LocalPostgres extends ServerGroup {
    * Creates a replication slot, so that the primary retains the WAL that this replica has not yet
    * received.
    */
-  async #keepLogFor(name: string): Promise<void> {
-    const isThere = `SELECT FROM pg_replication_slots WHERE slot_name = '${slotOf(name)}'`;
-    const make = `SELECT pg_create_physical_replication_slot('${slotOf(name)}', true)`;
-    await this.#ask(this.#primary, `${make} WHERE NOT EXISTS (${isThere})`);
+  async #createReplicationSlot(name: string): Promise<void> {
+    const selectSlot = `SELECT FROM pg_replication_slots WHERE slot_name = '${toSlotName(name)}'`;
+    const createCommand = `SELECT pg_create_physical_replication_slot('${toSlotName(name)}', true)`;
+    await this.#query(this.#primary, `${createCommand} WHERE NOT EXISTS (${selectSlot})`);
   }
 
   /**
    * Rebuilds every reachable server with outdated data from the primary. Never rejects: `recover`
    * restarts any server that has exited.
    */
-  #followPrimary(): Promise<unknown> {
-    this.#following = this.#following.then(() => {
-      const canTell = (name: string) => this.#has(name, OUTDATED) && this.isInReach(name);
-      const told = this.isInReach(this.#primary) ? this.names.filter(canTell) : [];
-      return Promise.allSettled(told.map((name) => this.restart(name)));
+  #rebuildOutdated(): Promise<unknown> {
+    this.#rebuilding = this.#rebuilding.then(() => {
+      const canRebuild = (name: string) =>
+        this.#hasAnyFile(name, OUTDATED) && this.isReachable(name);
+      const outdated = this.isReachable(this.#primary) ? this.names.filter(canRebuild) : [];
+      return Promise.allSettled(outdated.map((name) => this.restart(name)));
     });
-    return this.#following;
+    return this.#rebuilding;
   }
 
   /**
    * Returns whether a replica is streaming from the primary and has replayed the WAL up to the
    * given LSN.
    */
-  async #hasAll(name: string, written: string): Promise<boolean> {
+  async #hasCaughtUp(name: string, targetLsn: string): Promise<boolean> {
     const streams = `SELECT count(*) FROM pg_stat_replication
       WHERE application_name = '${name}' AND state = 'streaming'`;
-    if ((await this.#ask(this.#primary, streams))[0] !== "1") return false;
-    return (await this.#ask(name, `SELECT pg_last_wal_replay_lsn() >= '${written}'`))[0] === true;
+    if ((await this.#query(this.#primary, streams))[0] !== "1") return false;
+    return (
+      (await this.#query(name, `SELECT pg_last_wal_replay_lsn() >= '${targetLsn}'`))[0] === true
+    );
   }
 
   /** Runs a query and resolves to the first row. Rejects if the server does not respond. */
-  async #ask(name: string, query: string): Promise<readonly unknown[]> {
+  async #query(name: string, query: string): Promise<readonly unknown[]> {
     const client = await this.#connect(name);
     try {
       const { rows } = await client.query<unknown[]>({ text: query, rowMode: "array" });
@@ -296,7 +311,7 @@ class LocalPostgres extends ServerGroup {
 
   async #connect(name: string): Promise<Client> {
     const driver = await loadDriver("pg", async () => (await import("pg")).default);
-    const client = new driver.Client({ connectionString: this.#addressOf(name), ssl: false });
+    const client = new driver.Client({ connectionString: this.#formatAddress(name), ssl: false });
     client.on("error", () => {});
     await client.connect();
     return client;
@@ -304,7 +319,7 @@ class LocalPostgres extends ServerGroup {
 }
 
 /** Replication slot names cannot contain "-". */
-function slotOf(name: string): string {
+function toSlotName(name: string): string {
   return name.replaceAll("-", "_");
 }
 
@@ -312,7 +327,7 @@ function slotOf(name: string): string {
  * Returns the directory of the PostgreSQL binaries, or throws STORE_PROGRAM. Debian installs them
  * in one directory per version, which is not on the PATH.
  */
-function programsFolder(): string {
+function findBinDir(): string {
   const versions = fs.globSync("/usr/lib/postgresql/*/bin");
   versions.sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
   const folders = [...(process.env.PATH ?? "").split(path.delimiter), ...versions];
@@ -320,8 +335,8 @@ function programsFolder(): string {
     return ["initdb", "postgres"].every((name) => fs.existsSync(path.join(folder, name)));
   });
   if (found !== undefined) return found;
-  const cure = "install it, or add the directory that contains initdb to PATH";
-  throw new StoreError("STORE_PROGRAM", `cannot find PostgreSQL on this machine; ${cure}`);
+  const advice = "install it, or add the directory that contains initdb to PATH";
+  throw new StoreError("STORE_PROGRAM", `cannot find PostgreSQL on this machine; ${advice}`);
 }
 
 /**
@@ -329,24 +344,28 @@ function programsFolder(): string {
  * run as root. Throws STORE_PROGRAM if there is no postgres user, or if that user cannot access the
  * directory.
  */
-function otherUser(dir: string, { warn }: LinkWorld): ServerUser {
+function findUnprivilegedUser(dir: string, { warn }: ServerLinkDeps): ServerUser {
   const refusal = "PostgreSQL refuses to run as root";
   const users = fs.readFileSync("/etc/passwd", "utf8");
   const [, name, uid, gid] = /^(_?postgres):[^:]*:(\d+):(\d+):/m.exec(users) ?? [];
   if (name === undefined) {
-    const cure = "run ringbench as another user, or create the user (useradd --system postgres)";
+    const advice = "run ringbench as another user, or create the user (useradd --system postgres)";
     throw new StoreError(
       "STORE_PROGRAM",
-      `${refusal}, and the user postgres does not exist; ${cure}`,
+      `${refusal}, and the user postgres does not exist; ${advice}`,
     );
   }
   const user = { uid: Number(uid), gid: Number(gid) };
-  for (let each = path.resolve(dir); each !== path.dirname(each); each = path.dirname(each)) {
-    const found = fs.statSync(each, { throwIfNoEntry: false });
+  for (
+    let ancestor = path.resolve(dir);
+    ancestor !== path.dirname(ancestor);
+    ancestor = path.dirname(ancestor)
+  ) {
+    const found = fs.statSync(ancestor, { throwIfNoEntry: false });
     if (found === undefined || found.uid === user.uid || (found.mode & 0o001) !== 0) continue;
-    const cure = "use a different directory, or grant access (chmod o+x)";
-    const what = `${refusal}, and the user ${name} cannot traverse ${each}`;
-    throw new StoreError("STORE_PROGRAM", `${what}; ${cure}`);
+    const advice = "use a different directory, or grant access (chmod o+x)";
+    const problem = `${refusal}, and the user ${name} cannot traverse ${ancestor}`;
+    throw new StoreError("STORE_PROGRAM", `${problem}; ${advice}`);
   }
   warn?.(`running as root, so the PostgreSQL servers are started as the user ${name}`);
   return user;

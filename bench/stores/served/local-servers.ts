@@ -4,10 +4,10 @@
 
 import assert from "node:assert";
 import { HOST } from "../../faults/free-ports.ts";
-import { type LinkWorld, ServerLinks } from "../../faults/server-links.ts";
+import { type ServerLinkDeps, ServerLinks } from "../../faults/server-links.ts";
 import { ServerNetwork } from "../../faults/server-network.ts";
 import { StoreError } from "../../system/store-error.ts";
-import { type PortBlock, takePorts, takePortsAgain } from "./port-block.ts";
+import { type PortBlock, reservePortBlock, reserveSamePorts } from "./port-block.ts";
 import { ServerFolder } from "./server-folder.ts";
 import { ServerProcesses } from "./server-processes.ts";
 
@@ -21,9 +21,9 @@ export interface LocalServers {
   kill(name: string): Promise<void>;
   /** Restarts a server. If it is still running, it is first shut down gracefully. */
   restart(name: string): Promise<void>;
-  /** Suspends the server until `goOn` is called. Its connections stay open. */
+  /** Suspends the server until `resume` is called. Its connections stay open. */
   pause(name: string): Promise<void>;
-  goOn(name: string): Promise<void>;
+  resume(name: string): Promise<void>;
   /**
    * Partitions this server from the other servers until `heal` is called, without closing any
    * connection. Clients can still reach it. Requires that the servers were started with `canCut`.
@@ -40,7 +40,7 @@ export interface LocalServers {
    * Returns an explanation if the operating system has killed a server for exceeding its memory
    * limit.
    */
-  whyKilled(): string | undefined;
+  describeOomKill(): string | undefined;
   /** Stops all servers, and removes their data unless `keeps` is set. */
   close(): Promise<void>;
 }
@@ -57,7 +57,7 @@ export interface LocalOptions {
   readonly memoryBytes?: number | undefined;
 }
 
-interface ServerParts {
+interface ServerGroupDeps {
   readonly folder: ServerFolder;
   readonly processes: ServerProcesses;
   readonly block: PortBlock;
@@ -71,7 +71,7 @@ interface ServerParts {
   readonly network: ServerNetwork | undefined;
 }
 
-interface ServersShape extends LocalOptions {
+interface ServerGroupOptions extends LocalOptions {
   readonly names: readonly string[];
   /**
    * Whether each server listens for its peers on a separate port. Such servers store these ports in
@@ -82,7 +82,7 @@ interface ServersShape extends LocalOptions {
    * Whether each server advertises a single address to all its peers. No proxy can then be placed
    * between two servers, so links are cut in a separate virtual network. Default: false.
    */
-  readonly hasOneAddress?: boolean;
+  readonly advertisesOneAddress?: boolean;
   /**
    * Describes the topology, to distinguish the data from that of another group with the same server
    * names. Optional.
@@ -97,29 +97,38 @@ interface ServersShape extends LocalOptions {
  */
 export async function startServers<T extends ServerGroup>(
   dir: string,
-  { names, hasPeerPorts, hasOneAddress, layout, memoryBytes, ...options }: ServersShape,
-  world: LinkWorld,
-  make: (parts: ServerParts) => T,
+  {
+    names,
+    hasPeerPorts,
+    advertisesOneAddress,
+    layout,
+    memoryBytes,
+    ...options
+  }: ServerGroupOptions,
+  world: ServerLinkDeps,
+  createGroup: (deps: ServerGroupDeps) => T,
 ): Promise<T> {
   const { canCut = false, keeps = false } = options;
   const folder = new ServerFolder(dir, names, keeps, layout);
   let block: PortBlock | undefined;
   let network: ServerNetwork | undefined;
   try {
-    block = await (hasPeerPorts ? lastingPorts(folder, 2 * names.length) : takePorts(names.length));
-    network = canCut && hasOneAddress ? await ServerNetwork.open(names) : undefined;
+    block = await (hasPeerPorts
+      ? reservePersistentPorts(folder, 2 * names.length)
+      : reservePortBlock(names.length));
+    network = canCut && advertisesOneAddress ? await ServerNetwork.open(names) : undefined;
   } catch (error) {
     block?.release();
     folder.close();
     throw error;
   }
-  const portsByName = (ports: readonly number[]) =>
+  const mapPortsByName = (ports: readonly number[]) =>
     new Map(names.map((name, i) => [name, ports[i]!]));
-  const ports = portsByName(block.ports);
-  const peerPorts = portsByName(block.ports.slice(-names.length));
+  const ports = mapPortsByName(block.ports);
+  const peerPorts = mapPortsByName(block.ports.slice(-names.length));
   const processes = new ServerProcesses(folder.path, world.timer, memoryBytes);
-  const links = canCut && !hasOneAddress ? new ServerLinks(peerPorts, world) : undefined;
-  const servers = make({ folder, processes, block, ports, peerPorts, links, network });
+  const links = canCut && !advertisesOneAddress ? new ServerLinks(peerPorts, world) : undefined;
+  const servers = createGroup({ folder, processes, block, ports, peerPorts, links, network });
   try {
     await servers.recover();
     return servers;
@@ -132,29 +141,29 @@ export async function startServers<T extends ServerGroup>(
 /**
  * Reserves ports and records them in the directory, so that kept data gets the same ports again.
  */
-async function lastingPorts(folder: ServerFolder, count: number): Promise<PortBlock> {
-  const before = folder.readPorts();
-  if (before === undefined) {
-    const block = await takePorts(count);
+async function reservePersistentPorts(folder: ServerFolder, count: number): Promise<PortBlock> {
+  const savedPorts = folder.readPorts();
+  if (savedPorts === undefined) {
+    const block = await reservePortBlock(count);
     folder.writePorts(block.ports);
     return block;
   }
-  const block = await takePortsAgain(before);
+  const block = await reserveSamePorts(savedPorts);
   if (block !== undefined) return block;
-  const what = `the servers in ${folder.path} require the ports ${before.join(", ")}`;
+  const problem = `the servers in ${folder.path} require the ports ${savedPorts.join(", ")}`;
   throw new StoreError(
     "STORE_PROGRAM",
-    `${what}, but some are in use; stop the processes that listen on them`,
+    `${problem}, but some are in use; stop the processes that listen on them`,
   );
 }
 
 export abstract class ServerGroup implements LocalServers {
   readonly names: readonly string[];
-  protected readonly parts: ServerParts;
+  protected readonly parts: ServerGroupDeps;
 
-  constructor(parts: ServerParts) {
-    this.parts = parts;
-    this.names = [...parts.ports.keys()];
+  constructor(deps: ServerGroupDeps) {
+    this.parts = deps;
+    this.names = [...deps.ports.keys()];
   }
 
   abstract readonly address: string;
@@ -167,17 +176,19 @@ export abstract class ServerGroup implements LocalServers {
   }
 
   /** Returns whether the server is running, and is neither paused nor partitioned. */
-  protected isInReach(name: string): boolean {
+  protected isReachable(name: string): boolean {
     const { processes } = this.parts;
-    return processes.isRunning(name) && !processes.isPaused(name) && !this.#cuts?.isCut(name);
+    return (
+      processes.isRunning(name) && !processes.isPaused(name) && !this.#partitioner?.isCut(name)
+    );
   }
 
-  protected hostOf(name: string): string {
-    return this.parts.network?.hostOf(name) ?? HOST;
+  protected getHost(name: string): string {
+    return this.parts.network?.getHost(name) ?? HOST;
   }
 
   /** The mechanism that partitions servers, if there is one. */
-  get #cuts(): ServerLinks | ServerNetwork | undefined {
+  get #partitioner(): ServerLinks | ServerNetwork | undefined {
     return this.parts.links ?? this.parts.network;
   }
 
@@ -189,34 +200,34 @@ export abstract class ServerGroup implements LocalServers {
     this.parts.processes.pause(name);
   }
 
-  async goOn(name: string): Promise<void> {
-    this.parts.processes.goOn(name);
+  async resume(name: string): Promise<void> {
+    this.parts.processes.resume(name);
   }
 
   async cut(name: string): Promise<void> {
-    assert(this.#cuts !== undefined, "cutting links requires the `canCut` option");
-    await this.#cuts.cut(name);
+    assert(this.#partitioner !== undefined, "cutting links requires the `canCut` option");
+    await this.#partitioner.cut(name);
   }
 
   async heal(name: string): Promise<void> {
-    await this.#cuts?.heal(name);
+    await this.#partitioner?.heal(name);
   }
 
-  whyKilled(): string | undefined {
-    return this.parts.processes.whyKilled();
+  describeOomKill(): string | undefined {
+    return this.parts.processes.describeOomKill();
   }
 
   /** Undoes the faults of one server. */
-  protected async bringBack(name: string): Promise<void> {
+  protected async recoverServer(name: string): Promise<void> {
     await this.heal(name);
-    if (this.isRunning(name)) await this.goOn(name);
+    if (this.isRunning(name)) await this.resume(name);
     else await this.restart(name);
   }
 
   async close(): Promise<void> {
     const { processes, folder, block } = this.parts;
     await processes.close();
-    await this.#cuts?.close();
+    await this.#partitioner?.close();
     folder.close();
     block.release();
   }

@@ -11,12 +11,12 @@ export interface Login {
 }
 
 /** @throws StoreError STORE_ADDRESS, with a message that does not contain the password */
-export function loginOf({ username, password, pathname, host }: URL): Login {
+export function parseLogin({ username, password, pathname, host }: URL): Login {
   try {
     const parts = [username, password, pathname.slice(1)].map(decodeURIComponent);
     return { name: parts[0]!, password: parts[1]!, database: parts[2]! };
   } catch {
-    const cure = "write % as %25 in the user name, password and database name";
-    throw new StoreError("STORE_ADDRESS", `cannot parse the address of ${host}; ${cure}`);
+    const advice = "write % as %25 in the user name, password and database name";
+    throw new StoreError("STORE_ADDRESS", `cannot parse the address of ${host}; ${advice}`);
   }
 }

@@ -1,9 +1,9 @@
 // Wraps a connection to an external database server as a store module that can be benchmarked.
 
 import type { Capabilities } from "../../../engines/engine.ts";
-import type { OtherMeasured, StoreModule } from "../../measure/store.ts";
+import type { NonEngineStore, StoreModule } from "../../measure/store.ts";
 import type { StalenessOracle } from "../../staleness/oracle.ts";
-import { measuredElsewhere } from "../measured-elsewhere.ts";
+import { createExternalMeasuredStore } from "../external-store.ts";
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
 /**
@@ -12,7 +12,7 @@ import type { ServedStore, StoreUse } from "./served-store.ts";
  */
 export const VALUE_BYTES_MAX = 8 * 2 ** 20;
 
-interface AskedStore extends Pick<ServedStore, "clients"> {
+interface StoreAccess extends Pick<ServedStore, "clients"> {
   /** Detects stale reads. */
   readonly oracle?: StalenessOracle;
   /**
@@ -26,12 +26,12 @@ interface AskedStore extends Pick<ServedStore, "clients"> {
  * The last parameter can replace the store's own clients, for example with clients that follow a
  * failover to another server.
  */
-export function servedModule(
+export function createServedModule(
   name: string,
   store: ServedStore,
   use: StoreUse,
-  { clients, oracle, isLoaded = false }: AskedStore = store,
-): StoreModule<OtherMeasured> {
+  { clients, oracle, isLoaded = false }: StoreAccess = store,
+): StoreModule<NonEngineStore> {
   const supports: Capabilities = {
     durability: [store.durability],
     scan: true,
@@ -56,9 +56,15 @@ export function servedModule(
     version: () => version,
     cluster: { nodes, n, reads: use.read, writes: use.write, conflicts: "lww" },
     open: async () => {
-      const taken = { isAny: isLoaded };
+      const taken = { hasAny: isLoaded };
       const close = () => store.close();
-      return measuredElsewhere({ supports, clients: () => clients, oracle, taken, close });
+      return createExternalMeasuredStore({
+        supports,
+        clients: () => clients,
+        oracle,
+        acknowledged: taken,
+        close,
+      });
     },
   };
 }

@@ -6,10 +6,10 @@ import path from "node:path";
 import { EngineError } from "../../../engines/errors.ts";
 import type { FolderLock } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { freePorts, PORTS_DIR, takenPorts } from "../../faults/free-ports.ts";
+import { findFreePorts, findPortsInUse, PORTS_DIR } from "../../faults/free-ports.ts";
 
 /** `cluster up` and experiments use the ports below this one. */
-const FIRST = 7401;
+const FIRST_PORT = 7401;
 const BLOCK_PORTS = 20;
 
 export interface PortBlock {
@@ -22,11 +22,11 @@ export interface PortBlock {
  * Reserves a block with the given number of free ports. Rejects with ClusterError CLUSTER_SETTINGS
  * if no ports are free.
  */
-export async function takePorts(count: number): Promise<PortBlock> {
-  for (let first = FIRST; ; first += BLOCK_PORTS) {
+export async function reservePortBlock(count: number): Promise<PortBlock> {
+  for (let first = FIRST_PORT; ; first += BLOCK_PORTS) {
     const lock = lockBlock(first);
     if (lock === undefined) continue;
-    const ports = await freePorts(first, count);
+    const ports = await findFreePorts(first, count);
     if (ports.at(-1)! < first + BLOCK_PORTS) return { ports, release: lock.release };
     lock.release();
   }
@@ -36,10 +36,10 @@ export async function takePorts(count: number): Promise<PortBlock> {
  * Reserves the ports of an earlier block again. Resolves to undefined if any of them is reserved or
  * in use.
  */
-export async function takePortsAgain(ports: readonly number[]): Promise<PortBlock | undefined> {
-  const lock = lockBlock(ports[0]! - ((ports[0]! - FIRST) % BLOCK_PORTS));
+export async function reserveSamePorts(ports: readonly number[]): Promise<PortBlock | undefined> {
+  const lock = lockBlock(ports[0]! - ((ports[0]! - FIRST_PORT) % BLOCK_PORTS));
   if (lock === undefined) return undefined;
-  if ((await takenPorts(ports)).length === 0) return { ports, release: lock.release };
+  if ((await findPortsInUse(ports)).length === 0) return { ports, release: lock.release };
   lock.release();
   return undefined;
 }

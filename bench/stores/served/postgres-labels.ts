@@ -5,7 +5,7 @@
 
 import type { ServedStore, StoreUse } from "./served-store.ts";
 
-export interface ServerFacts {
+export interface PostgresServerInfo {
   readonly version: string;
   readonly syncs: boolean;
   readonly standbys: number;
@@ -14,7 +14,7 @@ export interface ServerFacts {
   /** The number of synchronous standbys that must confirm a commit. */
   readonly waitsFor: number;
   /** The number of additional connections that the server would accept. */
-  readonly free: number;
+  readonly freeConnections: number;
 }
 
 interface PostgresUse extends Pick<StoreUse, "read" | "write"> {
@@ -28,30 +28,33 @@ export type Labels = Required<
   Pick<ServedStore, "durability" | "promise" | "keepsWrites" | "notes" | "warnings" | "copies">
 >;
 
-export function labelsOf(facts: ServerFacts, use: PostgresUse): Labels {
+export function computePostgresLabels(info: PostgresServerInfo, use: PostgresUse): Labels {
   const { read, write, pipelines } = use;
-  const { standbys, syncs } = facts;
-  const keepsWrites = isOnEveryStandby(facts, use);
+  const { standbys, syncs } = info;
+  const keepsWrites = isOnEveryStandby(info, use);
   const isFresh = read === "primary" || (keepsWrites && write === "remote_apply");
-  const promise = isFresh ? "never stale unless a failover occurs" : "may be stale";
-  const warnings = [...(syncs ? [] : [NO_SYNC]), ...(pipelines ? [] : [OLD_DRIVER])];
+  const readGuarantee = isFresh ? "never stale unless a failover occurs" : "may be stale";
+  const warnings = [
+    ...(syncs ? [] : [NO_FSYNC_WARNING]),
+    ...(pipelines ? [] : [OLD_DRIVER_WARNING]),
+  ];
   return {
     copies: 1 + standbys,
     durability: write === "off" ? "memory" : syncs ? "group" : "os",
     promise: isFresh ? "fresh until failover" : "eventual",
     keepsWrites,
     notes: [
-      `reads from the ${read}: ${promise}`,
-      `synchronous_commit ${write}${lossOf(write, standbys, keepsWrites)}`,
+      `reads from the ${read}: ${readGuarantee}`,
+      `synchronous_commit ${write}${describeWriteLoss(write, standbys, keepsWrites)}`,
       ...warnings,
     ],
     warnings,
   };
 }
 
-const NO_SYNC =
+const NO_FSYNC_WARNING =
   "the server runs with fsync=off, so a machine crash may corrupt the entire database";
-const OLD_DRIVER =
+const OLD_DRIVER_WARNING =
   "this version of pg does not pipeline requests; run npm install pg@8.23 for full throughput";
 
 /**
@@ -59,7 +62,7 @@ const OLD_DRIVER =
  * With "ANY 1 (*)", this holds for one standby but not for two.
  */
 function isOnEveryStandby(
-  { standbys, waitsFor }: ServerFacts,
+  { standbys, waitsFor }: PostgresServerInfo,
   { write, replicas }: PostgresUse,
 ): boolean {
   if (write === "local" || write === "off") return false;
@@ -67,7 +70,7 @@ function isOnEveryStandby(
   return waitsFor > 0 && waitsFor >= Math.max(standbys, replicas);
 }
 
-function lossOf(write: string, standbys: number, keepsWrites: boolean): string {
+function describeWriteLoss(write: string, standbys: number, keepsWrites: boolean): string {
   if (write === "off") return ": a crash loses the most recent writes";
   if (keepsWrites) return ": a promoted standby has every acknowledged write";
   return standbys === 0 ? "" : ": a promoted standby may be missing the most recent writes";

@@ -14,13 +14,13 @@ import type { Found, FoundRange, StoreClient } from "../../measure/store-client.
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { loadDriver } from "./driver.ts";
 import { Connection, closeAll, type Row, Servers } from "./postgres-connection.ts";
-import { labelsOf, type ServerFacts } from "./postgres-labels.ts";
+import { computePostgresLabels, type PostgresServerInfo } from "./postgres-labels.ts";
 import type { ServedKind, ServedSpace, ServedStore } from "./served-store.ts";
 
 /** Each connection is a backend process on the server, which runs one request at a time. */
 const CONNECTIONS_MAX = 64;
-const STANDBY_MS_MAX = 5000;
-const MARK = "made by ringbench";
+const STANDBY_TIMEOUT_MS = 5000;
+const TABLE_COMMENT = "made by ringbench";
 
 export const postgresKind: ServedKind = {
   name: "postgres",
@@ -30,35 +30,40 @@ export const postgresKind: ServedKind = {
   members: true,
   async connect(address, use) {
     const driver = await loadDriver("pg", async () => (await import("pg")).default);
-    const { read, write, isHurt = false } = use;
+    const { read, write, isHurt: allowsDegraded = false } = use;
     const servers = new Servers(driver, address, write);
     const first = new Connection(() => servers.openPrimary());
     const opened = new Set([first]);
     try {
-      if (!isHurt) {
+      if (!allowsDegraded) {
         await waitForStandbys(first, write);
-        await servers.refusePooler(first);
+        await servers.checkNoPooler(first);
       }
-      const facts = await factsOf(first);
-      checkWrites(facts, write, first.place);
-      if (read === "replica" && !isHurt) await servers.checkReplicas();
-      const count = Math.max(1, Math.min(use.clients, CONNECTIONS_MAX, facts.free));
-      const ways = Array.from({ length: count }, (_, i): Ways => {
+      const info = await fetchServerInfo(first);
+      checkWrites(info, write, first.endpoint);
+      if (read === "replica" && !allowsDegraded) await servers.checkReplicas();
+      const count = Math.max(1, Math.min(use.clients, CONNECTIONS_MAX, info.freeConnections));
+      const pairs = Array.from({ length: count }, (_, i): ConnectionPair => {
         const writer = i === 0 ? first : new Connection(() => servers.openPrimary());
         if (read === "primary") return { writer, reader: writer };
         return { writer, reader: new Connection(() => servers.openReplica(i)) };
       });
-      for (const { writer, reader } of ways) {
+      for (const { writer, reader } of pairs) {
         opened.add(writer).add(reader);
         await writer.open();
         // After a fault, a replica may be unresponsive for a long time. Connect lazily, so that
         // only its readers wait.
-        if (!isHurt) await reader.open();
+        if (!allowsDegraded) await reader.open();
       }
       const { pipelines, replicas } = servers;
-      const labels = labelsOf(facts, { read, write, pipelines, replicas: replicas.length });
-      const version = `PostgreSQL ${facts.version}`;
-      return { version, ...labels, ...storeOn(`"ringbench_${use.space}"`, ways) };
+      const labels = computePostgresLabels(info, {
+        read,
+        write,
+        pipelines,
+        replicas: replicas.length,
+      });
+      const version = `PostgreSQL ${info.version}`;
+      return { version, ...labels, ...createStore(`"ringbench_${use.space}"`, pairs) };
     } catch (error) {
       await closeAll(opened);
       throw error;
@@ -67,7 +72,7 @@ export const postgresKind: ServedKind = {
 };
 
 /** The connections used by the logical clients of one `StoreClient`. */
-interface Ways {
+interface ConnectionPair {
   readonly writer: Connection;
   /** The same connection as `writer` if the read level is `primary`. */
   readonly reader: Connection;
@@ -77,7 +82,7 @@ interface Ways {
  * Unprivileged users cannot see the states of standbys, so hidden states are assumed to be
  * streaming and synchronous.
  */
-const FACTS = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
+const SERVER_INFO_QUERY = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
   (SELECT count(*)::int FROM pg_stat_replication WHERE coalesce(state, 'streaming') = 'streaming'),
   (SELECT count(*)::int FROM pg_stat_replication
     WHERE coalesce(sync_state, 'sync') IN ('sync', 'quorum')),
@@ -85,9 +90,9 @@ const FACTS = `SELECT current_setting('server_version'), current_setting('fsync'
   current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
     - (SELECT sum(numbackends)::int FROM pg_stat_database)`;
 
-function factsOf(connection: Connection): Promise<ServerFacts> {
-  return connection.ask({ text: FACTS }, [], ([row]) => {
-    const [version, syncs, standbys, synchronous, names, free] = row as [
+function fetchServerInfo(connection: Connection): Promise<PostgresServerInfo> {
+  return connection.query({ text: SERVER_INFO_QUERY }, [], ([row]) => {
+    const [version, syncs, standbys, synchronous, names, freeConnections] = row as [
       ...[string, boolean, number, number],
       ...[string, number],
     ];
@@ -95,17 +100,24 @@ function factsOf(connection: Connection): Promise<ServerFacts> {
     const [, count = "1"] = /^\s*(?:ANY|FIRST)?\s*(\d+)\s*\(/i.exec(names) ?? [];
     const waitsFor = names.trim() === "" ? 0 : Number(count);
     // Debian appends its package version after a space.
-    return { version: version.split(" ")[0]!, syncs, standbys, synchronous, waitsFor, free };
+    return {
+      version: version.split(" ")[0]!,
+      syncs,
+      standbys,
+      synchronous,
+      waitsFor,
+      freeConnections,
+    };
   });
 }
 
 /** @throws StoreError STORE_LEVEL */
-function checkWrites({ waitsFor }: ServerFacts, write: string, place: string): void {
+function checkWrites({ waitsFor }: PostgresServerInfo, write: string, endpoint: string): void {
   if (waitsFor > 0 || !write.startsWith("remote")) return;
-  const cure = "list a standby in synchronous_standby_names, or use a weaker write level";
+  const advice = "list a standby in synchronous_standby_names, or use a weaker write level";
   throw new StoreError(
     "STORE_LEVEL",
-    `${place} has no synchronous standby, which ${write} requires; ${cure}`,
+    `${endpoint} has no synchronous standby, which ${write} requires; ${advice}`,
   );
 }
 
@@ -116,47 +128,50 @@ function checkWrites({ waitsFor }: ServerFacts, write: string, place: string): v
  */
 async function waitForStandbys(connection: Connection, write: string): Promise<void> {
   if (write === "local" || write === "off") return;
-  for (const endMs = wallClockMs() + STANDBY_MS_MAX; ; ) {
-    const { synchronous, waitsFor } = await factsOf(connection);
+  for (const endMs = wallClockMs() + STANDBY_TIMEOUT_MS; ; ) {
+    const { synchronous, waitsFor } = await fetchServerInfo(connection);
     if (synchronous >= waitsFor) return;
     if (wallClockMs() >= endMs) {
       const wait = `synchronous_commit=${write} waits for ${waitsFor}`;
-      const what = `too few synchronous standbys: ${synchronous} connected, but ${wait}`;
-      const cure = "start more standbys, or use the write level local";
-      throw new StoreError("STORE_LEVEL", `${connection.place}: ${what}; ${cure}`);
+      const problem = `too few synchronous standbys: ${synchronous} connected, but ${wait}`;
+      const advice = "start more standbys, or use the write level local";
+      throw new StoreError("STORE_LEVEL", `${connection.endpoint}: ${problem}; ${advice}`);
     }
-    await connection.ask({ text: "SELECT pg_sleep(0.1)" }, [], () => {});
+    await connection.query({ text: "SELECT pg_sleep(0.1)" }, [], () => {});
   }
 }
 
-function storeOn(table: string, ways: readonly Ways[]): ServedSpace & Pick<ServedStore, "clients"> {
-  const first = ways[0]!.writer;
-  const statements = statementsOn(table);
+function createStore(
+  table: string,
+  pairs: readonly ConnectionPair[],
+): ServedSpace & Pick<ServedStore, "clients"> {
+  const first = pairs[0]!.writer;
+  const statements = createStatements(table);
   return {
-    clients: ways.map((each) => new PostgresClient(each, statements)),
+    clients: pairs.map((pair) => new PostgresClient(pair, statements)),
     owner: () => {
       const text = "SELECT to_regclass($1)::text, obj_description(to_regclass($1), 'pg_class')";
-      return first.ask({ text }, [table], ([row]) => {
+      return first.query({ text }, [table], ([row]) => {
         const [found, comment] = row!;
         if (found === null) return "nobody";
-        return comment === MARK ? "ringbench" : "somebody else";
+        return comment === TABLE_COMMENT ? "ringbench" : "somebody else";
       });
     },
     /** The two statements run in one implicit transaction. */
     claim: () => {
       const create = `CREATE TABLE ${table} (key bytea PRIMARY KEY, value bytea NOT NULL)`;
-      const text = `${create}; COMMENT ON TABLE ${table} IS '${MARK}'`;
-      return first.ask({ text }, [], () => {});
+      const text = `${create}; COMMENT ON TABLE ${table} IS '${TABLE_COMMENT}'`;
+      return first.query({ text }, [], () => {});
     },
     hasOrder: async () => true,
-    clear: () => first.ask({ text: `DROP TABLE IF EXISTS ${table}` }, [], () => {}),
-    close: () => closeAll(new Set(ways.flatMap(({ writer, reader }) => [writer, reader]))),
+    clear: () => first.query({ text: `DROP TABLE IF EXISTS ${table}` }, [], () => {}),
+    close: () => closeAll(new Set(pairs.flatMap(({ writer, reader }) => [writer, reader]))),
   };
 }
 
-type Statements = ReturnType<typeof statementsOn>;
+type Statements = ReturnType<typeof createStatements>;
 
-function statementsOn(table: string) {
+function createStatements(table: string) {
   const upsert = "ON CONFLICT (key) DO UPDATE SET value = EXCLUDED.value";
   return {
     get: { name: "get", text: `SELECT value FROM ${table} WHERE key = $1` },
@@ -188,23 +203,23 @@ class PostgresClient implements StoreClient {
   readonly #reader: Connection;
   readonly #statements: Statements;
 
-  constructor({ writer, reader }: Ways, statements: Statements) {
+  constructor({ writer, reader }: ConnectionPair, statements: Statements) {
     this.#writer = writer;
     this.#reader = reader;
     this.#statements = statements;
   }
 
   get(key: Uint8Array): Promise<Found> {
-    return this.#reader.ask(this.#statements.get, [key], foundOf);
+    return this.#reader.query(this.#statements.get, [key], toFound);
   }
 
   /** Reads from the primary, which has every write that any standby has. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#writer.ask(this.#statements.get, [key], foundOf);
+    return this.#writer.query(this.#statements.get, [key], toFound);
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<Found> {
-    return this.#writer.ask(this.#statements.put, [key, value], doneOf);
+    return this.#writer.query(this.#statements.put, [key, value], toDone);
   }
 
   compareAndSet(
@@ -215,16 +230,16 @@ class PostgresClient implements StoreClient {
     const { add, replace } = this.#statements;
     const isWritten = (rows: readonly Row[]) => rows.length === 1;
     return expected === undefined
-      ? this.#writer.ask(add, [key, value], isWritten)
-      : this.#writer.ask(replace, [key, value, expected], isWritten);
+      ? this.#writer.query(add, [key, value], isWritten)
+      : this.#writer.query(replace, [key, value, expected], isWritten);
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    return this.#writer.ask(this.#statements.delete, [key], doneOf);
+    return this.#writer.query(this.#statements.delete, [key], toDone);
   }
 
   scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    return this.#reader.ask(this.#statements.scan, [from, limit], (rows) => {
+    return this.#reader.query(this.#statements.scan, [from, limit], (rows) => {
       const entries = rows.map(([key, value]) => {
         return { key: key as Buffer, values: [value as Buffer] };
       });
@@ -234,8 +249,8 @@ class PostgresClient implements StoreClient {
   }
 }
 
-const doneOf = (): Found => DONE;
+const toDone = (): Found => DONE;
 
-function foundOf([row]: readonly Row[]): Found {
+function toFound([row]: readonly Row[]): Found {
   return { values: row === undefined ? [] : [row[0] as Buffer], attempts: 1 };
 }

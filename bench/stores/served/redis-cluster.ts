@@ -10,47 +10,47 @@ import type { RedisClientType, RedisClusterType } from "redis";
 import { installedVersion } from "../../../engines/native/package.ts";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
-import { bufferOf, loadDriver } from "./driver.ts";
-import { loginOf } from "./login.ts";
+import { loadDriver, wrapInBuffer } from "./driver.ts";
+import { parseLogin } from "./login.ts";
 import {
-  acknowledgedBy,
   type BytesClient,
-  bytesClient,
-  CONNECTION,
+  buildCompareAndSetArgs,
   Connections,
-  compareAndSetWords,
-  connectionsFor,
+  checkAcknowledgements,
+  checkNoEviction,
+  checkReplicaCount,
+  countRedisConnections,
+  countRequiredReplicas,
+  createSpaceNames,
   DONE,
-  factsOf,
-  foundOf,
-  lastingFor,
-  levelsNote,
-  MARK,
-  namesOf,
-  ownerOf,
-  promiseOf,
+  describeRedisLevels,
+  fetchRedisServerInfo,
+  getMarkerOwner,
+  getRedisGuarantee,
   RECONNECT_MS,
+  REDIS_CONNECTION_OPTIONS,
   REDIS_LEVELS,
-  REPLICAS_MS_MAX,
+  REDIS_MARKER_VALUE,
+  REPLICA_WAIT_TIMEOUT_MS,
   type RedisDriver,
-  recordsOn,
-  refuseEviction,
-  refuseLevels,
-  replicasWaitedFor,
-  type ServerFacts,
+  type RedisServerInfo,
   type SpaceNames,
-  storeError,
+  scanRecordKeys,
+  toBytesClient,
+  toExpiryOptions,
+  toFound,
+  toRedisStoreError,
 } from "./redis-server.ts";
 import type { ServedKind, ServedSpace, ServedStore, StoreUse } from "./served-store.ts";
-import { weakestOf } from "./server-log.ts";
+import { findWeakestLog } from "./server-log.ts";
 
 /** The oldest driver version that works with this adapter. */
-const DRIVER_MIN = "6.4";
+const MIN_DRIVER_VERSION = "6.4";
 /**
  * While a server is down, the driver refreshes the slot map from the other servers at this
  * interval.
  */
-const LEARN_EVERY_MS = 100;
+const TOPOLOGY_REFRESH_MS = 100;
 /** The maximum number of times that a write may be redirected to another server. */
 const REDIRECTS_MAX = 16;
 
@@ -60,54 +60,58 @@ export const redisClusterKind: ServedKind = {
   ...REDIS_LEVELS,
   async connect(address, use) {
     const driver = await loadDriver("redis", () => import("redis"));
-    if (installedVersion("redis").localeCompare(DRIVER_MIN, "en", { numeric: true }) < 0) {
-      const why = "older versions do not follow a failover";
-      const cure = `npm install redis@${DRIVER_MIN}`;
+    if (installedVersion("redis").localeCompare(MIN_DRIVER_VERSION, "en", { numeric: true }) < 0) {
+      const reason = "older versions do not follow a failover";
+      const advice = `npm install redis@${MIN_DRIVER_VERSION}`;
       throw new StoreError(
         "STORE_PACKAGE",
-        `Redis Cluster requires the package redis ${DRIVER_MIN} or later, because ${why}: ${cure}`,
+        `Redis Cluster requires the package redis ${MIN_DRIVER_VERSION} or later, because ` +
+          `${reason}: ${advice}`,
       );
     }
-    const servers = new Connections(driver, serverAddress(address));
-    const clusters = new Clusters(driver, address, use);
-    const { place } = servers;
+    const servers = new Connections(driver, toServerAddress(address));
+    const clusters = new ClusterClients(driver, address, use);
+    const { endpoint } = servers;
     try {
-      if (use.scans) throw noScans(place);
-      if (!(await factsOf(await servers.open())).isInCluster) {
-        const cure = `use redis://${place}`;
-        throw new StoreError("STORE_ADDRESS", `${place} is not part of a Redis Cluster; ${cure}`);
+      if (use.scans) throw createNoScansError(endpoint);
+      if (!(await fetchRedisServerInfo(await servers.open())).isInCluster) {
+        const advice = `use redis://${endpoint}`;
+        throw new StoreError(
+          "STORE_ADDRESS",
+          `${endpoint} is not part of a Redis Cluster; ${advice}`,
+        );
       }
-      return await openStore(clusters, use, place);
+      return await openStore(clusters, use, endpoint);
     } catch (error) {
       clusters.close();
-      throw storeError(error, place);
+      throw toRedisStoreError(error, endpoint);
     } finally {
       servers.close();
     }
   },
 };
 
-function noScans(place: string): StoreError {
-  const why =
+function createNoScansError(endpoint: string): StoreError {
+  const reason =
     "scans are not supported on Redis Cluster, because keys are not ordered across servers";
-  const cure = "use a workload without scans, or a single server";
-  return new StoreError("STORE_UNSUPPORTED", `${place}: ${why}; ${cure}`);
+  const advice = "use a workload without scans, or a single server";
+  return new StoreError("STORE_UNSUPPORTED", `${endpoint}: ${reason}; ${advice}`);
 }
 
 /** Converts the cluster address to the single-server form that the driver accepts. */
-function serverAddress({ href }: URL): URL {
+function toServerAddress({ href }: URL): URL {
   return new URL(href.replace(/^redis-cluster:/, "redis:"));
 }
 
 /** A cluster client that returns values as bytes instead of strings. */
-type BytesCluster = ReturnType<typeof bytesCluster>;
+type BytesCluster = ReturnType<typeof toBytesCluster>;
 
-function bytesCluster(driver: RedisDriver, cluster: RedisClusterType) {
+function toBytesCluster(driver: RedisDriver, cluster: RedisClusterType) {
   return cluster.withTypeMapping({ [driver.RESP_TYPES.BLOB_STRING]: Buffer });
 }
 
 /** Opens cluster clients and tracks them, so that they can be closed together. */
-class Clusters {
+class ClusterClients {
   readonly #driver: RedisDriver;
   readonly #address: URL;
   readonly #readsReplicas: boolean;
@@ -121,30 +125,30 @@ class Clusters {
 
   /** Resolves when all servers are connected. */
   async open(): Promise<BytesCluster> {
-    const { name, password } = loginOf(this.#address);
+    const { name, password } = parseLogin(this.#address);
     let isOpen = false;
     const login = { ...(name && { username: name }), ...(password && { password }) };
     const cluster = this.#driver.createCluster({
-      rootNodes: [{ url: serverAddress(this.#address).href }],
+      rootNodes: [{ url: toServerAddress(this.#address).href }],
       defaults: {
-        ...CONNECTION,
+        ...REDIS_CONNECTION_OPTIONS,
         ...login,
         socket: {
-          ...CONNECTION.socket,
-          reconnectStrategy: (retries, cause) => isOpen && reconnectAfter(retries, cause),
+          ...REDIS_CONNECTION_OPTIONS.socket,
+          reconnectStrategy: (retries, cause) => isOpen && getReconnectDelay(retries, cause),
         },
       },
       useReplicas: this.#readsReplicas,
       // Otherwise a server that is down would prevent the driver from discovering the other
       // servers.
       minimizeConnections: true,
-      topologyRefreshOnReconnectionAttemptStrategy: LEARN_EVERY_MS,
+      topologyRefreshOnReconnectionAttemptStrategy: TOPOLOGY_REFRESH_MS,
     }) as RedisClusterType;
     // Errors are reported through the failing request, so the event can be ignored.
     cluster.on("error", () => {});
     this.#open.push(cluster);
     await cluster.connect();
-    const opened = bytesCluster(this.#driver, cluster);
+    const opened = toBytesCluster(this.#driver, cluster);
     const servers = [...opened.masters, ...opened.replicas];
     await Promise.all(servers.map((server) => this.connectTo(opened, server)));
     isOpen = true;
@@ -156,9 +160,9 @@ class Clusters {
     try {
       // Despite its declared type, this client returns strings until the type mapping is applied.
       const client = (await cluster.nodeClient(server)) as unknown as RedisClientType;
-      return bytesClient(this.#driver, client);
+      return toBytesClient(this.#driver, client);
     } catch (error) {
-      throw storeError(error, server.address);
+      throw toRedisStoreError(error, server.address);
     }
   }
 
@@ -173,83 +177,89 @@ type Server = BytesCluster["masters"][number] | BytesCluster["replicas"][number]
  * The reconnect strategy: retries a connection that was lost, but not one that was never
  * established.
  */
-function reconnectAfter(retries: number, cause: Error): number | false {
+function getReconnectDelay(retries: number, cause: Error): number | false {
   const isLost = /SocketClosed|SocketTimeout/.test(cause.constructor.name);
   const { syscall = "connect" } = cause as NodeJS.ErrnoException;
   return (retries > 0 || isLost || syscall !== "connect") && RECONNECT_MS;
 }
 
-async function openStore(clusters: Clusters, use: StoreUse, place: string): Promise<ServedStore> {
+async function openStore(
+  clusters: ClusterClients,
+  use: StoreUse,
+  endpoint: string,
+): Promise<ServedStore> {
   const first = await clusters.open();
   if (Array.from(first.slots).includes(undefined as never)) {
-    const cure = "assign every slot to a primary (redis-cli --cluster fix)";
+    const advice = "assign every slot to a primary (redis-cli --cluster fix)";
     throw new StoreError(
       "STORE_UNREACHABLE",
-      `${place}: some hash slots are not served by any server; ${cure}`,
+      `${endpoint}: some hash slots are not served by any server; ${advice}`,
     );
   }
-  const primaries: ServerFacts[] = [];
+  const primaries: RedisServerInfo[] = [];
   for (const server of first.masters) {
-    const facts = await factsOf(await clusters.connectTo(first, server));
-    refuseLevels(use, facts, server.address);
-    refuseEviction(facts, server.address);
-    primaries.push(facts);
+    const info = await fetchRedisServerInfo(await clusters.connectTo(first, server));
+    checkReplicaCount(use, info, server.address);
+    checkNoEviction(info, server.address);
+    primaries.push(info);
   }
-  const names = namesOf(use.space);
+  const names = createSpaceNames(use.space);
   const clients: StoreClient[] = [];
-  for (let i = 0; i < connectionsFor(use); i++) {
+  for (let i = 0; i < countRedisConnections(use); i++) {
     const cluster = i === 0 ? first : await clusters.open();
-    clients.push(new RedisClusterClient({ clusters, cluster, use, names, place }));
+    clients.push(new RedisClusterClient({ clusters, cluster, use, names, endpoint }));
   }
   const copies = primaries.map(({ replicas }) => 1 + replicas.length);
-  const { durability, log } = weakestOf(primaries);
+  const { durability, log } = findWeakestLog(primaries);
   return {
     clients,
-    version: textOf(primaries.map(({ product }) => product)),
+    version: joinDistinct(primaries.map(({ product }) => product)),
     copies: Math.min(...copies),
-    servers: copies.reduce((sum, each) => sum + each),
+    servers: copies.reduce((sum, count) => sum + count),
     durability,
-    promise: promiseOf(use),
+    promise: getRedisGuarantee(use),
     notes: [
-      levelsNote(use),
-      `${primaries.length} primaries; replicas per primary: ${textOf(copies.map((n) => n - 1))}`,
+      describeRedisLevels(use),
+      `${primaries.length} primaries; replicas per primary: ` +
+        `${joinDistinct(copies.map((n) => n - 1))}`,
       `append-only file: ${log}`,
     ],
     findsPrimaries: true,
-    ...spaceOn(clusters, first, names, place),
+    ...createSpace(clusters, first, names, endpoint),
   };
 }
 
-function spaceOn(
-  clusters: Clusters,
+function createSpace(
+  clusters: ClusterClients,
   cluster: BytesCluster,
   names: SpaceNames,
-  place: string,
+  endpoint: string,
 ): ServedSpace {
-  async function* keysOfAll(): AsyncGenerator<Buffer[]> {
+  async function* scanAllKeys(): AsyncGenerator<Buffer[]> {
     for (const server of cluster.masters) {
-      yield* recordsOn(await clusters.connectTo(cluster, server), names);
+      yield* scanRecordKeys(await clusters.connectTo(cluster, server), names);
     }
   }
   /** Rejects with StoreError. */
-  const ask = <T>(work: () => Promise<T>): Promise<T> =>
+  const withStoreErrors = <T>(work: () => Promise<T>): Promise<T> =>
     work().catch((error) => {
-      throw storeError(error, place);
+      throw toRedisStoreError(error, endpoint);
     });
   return {
     owner: () =>
-      ask(async () => {
+      withStoreErrors(async () => {
         const mark = await readPrimary(cluster, names.marker);
-        if (mark !== null) return ownerOf(mark);
-        for await (const keys of keysOfAll()) if (keys.length > 0) return "somebody else";
+        if (mark !== null) return getMarkerOwner(mark);
+        for await (const keys of scanAllKeys()) if (keys.length > 0) return "somebody else";
         return "nobody";
       }),
-    claim: () => ask(async () => void (await cluster.set(names.marker, MARK))),
+    claim: () =>
+      withStoreErrors(async () => void (await cluster.set(names.marker, REDIS_MARKER_VALUE))),
     hasOrder: async () => false,
     clear: () =>
-      ask(async () => {
+      withStoreErrors(async () => {
         // Unlink keys one by one, because all keys in a command must belong to the same slot.
-        for await (const keys of keysOfAll()) {
+        for await (const keys of scanAllKeys()) {
           await Promise.all(keys.map((key) => cluster.unlink(key)));
         }
         // Delete the marker last, so that an interrupted clear can be retried.
@@ -260,7 +270,7 @@ function spaceOn(
 }
 
 /** Joins the distinct values with "or", sorted so that the order of the servers does not matter. */
-function textOf(values: readonly (string | number)[]): string {
+function joinDistinct(values: readonly (string | number)[]): string {
   return [...new Set(values)].sort().join(" or ");
 }
 
@@ -271,12 +281,12 @@ function readPrimary(cluster: BytesCluster, name: string | Buffer): Promise<unkn
   return cluster.sendCommand(name, false, ["GET", name]);
 }
 
-interface ClientParts {
-  readonly clusters: Clusters;
+interface ClientDeps {
+  readonly clusters: ClusterClients;
   readonly cluster: BytesCluster;
   readonly use: StoreUse;
   readonly names: SpaceNames;
-  readonly place: string;
+  readonly endpoint: string;
 }
 
 class RedisClusterClient implements StoreClient {
@@ -284,27 +294,30 @@ class RedisClusterClient implements StoreClient {
   readonly expires = true;
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDeps;
   readonly #prefix: Buffer;
-  readonly #waitFor: number;
+  readonly #requiredReplicas: number;
   #reads = 0;
 
-  constructor(parts: ClientParts) {
-    this.#parts = parts;
-    this.#prefix = Buffer.from(parts.names.records);
-    this.#waitFor = replicasWaitedFor(parts.use);
+  constructor(deps: ClientDeps) {
+    this.#deps = deps;
+    this.#prefix = Buffer.from(deps.names.records);
+    this.#requiredReplicas = countRequiredReplicas(deps.use);
   }
 
   get(key: Uint8Array): Promise<Found> {
-    const { cluster, use } = this.#parts;
-    const name = this.#nameOf(key);
+    const { cluster, use } = this.#deps;
+    const name = this.#toStoreKey(key);
     const read = use.read === "replica" ? this.#readReplica(name) : cluster.get(name);
-    return read.then(foundOf, this.#refuse);
+    return read.then(toFound, this.#throwStoreError);
   }
 
   /** Reads from the primary, which has every write that any replica has. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return readPrimary(this.#parts.cluster, this.#nameOf(key)).then(foundOf, this.#refuse);
+    return readPrimary(this.#deps.cluster, this.#toStoreKey(key)).then(
+      toFound,
+      this.#throwStoreError,
+    );
   }
 
   put(
@@ -313,14 +326,16 @@ class RedisClusterClient implements StoreClient {
     _context?: Uint8Array,
     expireSeconds = 0,
   ): Promise<Found> {
-    const { cluster } = this.#parts;
-    const name = this.#nameOf(key);
-    const bytes = bufferOf(value);
-    if (this.#waitFor === 0) {
-      return cluster.set(name, bytes, lastingFor(expireSeconds)).then(() => DONE, this.#refuse);
+    const { cluster } = this.#deps;
+    const name = this.#toStoreKey(key);
+    const bytes = wrapInBuffer(value);
+    if (this.#requiredReplicas === 0) {
+      return cluster
+        .set(name, bytes, toExpiryOptions(expireSeconds))
+        .then(() => DONE, this.#throwStoreError);
     }
-    const lasting = expireSeconds === 0 ? [] : ["EX", `${expireSeconds}`];
-    return this.#writeAndWait(name, ["SET", name, bytes, ...lasting]).then(() => DONE);
+    const expiryArgs = expireSeconds === 0 ? [] : ["EX", `${expireSeconds}`];
+    return this.#writeAndWait(name, ["SET", name, bytes, ...expiryArgs]).then(() => DONE);
   }
 
   async compareAndSet(
@@ -329,29 +344,29 @@ class RedisClusterClient implements StoreClient {
     value: Uint8Array,
     expireSeconds = 0,
   ): Promise<boolean> {
-    const name = this.#nameOf(key);
-    const words = compareAndSetWords(name, expected, value, expireSeconds);
-    const answer =
-      this.#waitFor > 0
-        ? this.#writeAndWait(name, words)
-        : this.#parts.cluster.sendCommand(name, false, words).catch(this.#refuse);
-    return Number(await answer) === 1;
+    const name = this.#toStoreKey(key);
+    const args = buildCompareAndSetArgs(name, expected, value, expireSeconds);
+    const reply =
+      this.#requiredReplicas > 0
+        ? this.#writeAndWait(name, args)
+        : this.#deps.cluster.sendCommand(name, false, args).catch(this.#throwStoreError);
+    return Number(await reply) === 1;
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    const name = this.#nameOf(key);
-    if (this.#waitFor > 0) return this.#writeAndWait(name, ["DEL", name]).then(() => DONE);
-    return this.#parts.cluster.del(name).then(() => DONE, this.#refuse);
+    const name = this.#toStoreKey(key);
+    if (this.#requiredReplicas > 0) return this.#writeAndWait(name, ["DEL", name]).then(() => DONE);
+    return this.#deps.cluster.del(name).then(() => DONE, this.#throwStoreError);
   }
 
   scan(): Promise<never> {
-    return Promise.reject(noScans(this.#parts.place));
+    return Promise.reject(createNoScansError(this.#deps.endpoint));
   }
 
   /** Reads from a replica, or from the primary if it has no replica. */
   async #readReplica(name: Buffer): Promise<unknown> {
-    const { clusters, cluster } = this.#parts;
-    const { replicas = [] } = cluster.slots[slotOf(name)]!;
+    const { clusters, cluster } = this.#deps;
+    const { replicas = [] } = cluster.slots[computeSlot(name)]!;
     const replica = replicas[this.#reads++ % replicas.length];
     if (replica === undefined) return readPrimary(cluster, name);
     const client = await clusters.connectTo(cluster, replica);
@@ -360,7 +375,7 @@ class RedisClusterClient implements StoreClient {
     } catch (error) {
       // The key has moved to another server. Retry through the cluster client, which follows the
       // redirect and updates its slot map.
-      if (isSentOn(error)) return cluster.get(name);
+      if (isRedirect(error)) return cluster.get(name);
       throw error;
     }
   }
@@ -370,12 +385,12 @@ class RedisClusterClient implements StoreClient {
    * connection, because WAIT covers only the writes of its own connection.
    */
   async #writeAndWait(name: Buffer, write: (string | Buffer)[]): Promise<unknown> {
-    const { cluster, place } = this.#parts;
-    const wait = ["WAIT", `${this.#waitFor}`, `${REPLICAS_MS_MAX}`];
+    const { cluster, endpoint } = this.#deps;
+    const wait = ["WAIT", `${this.#requiredReplicas}`, `${REPLICA_WAIT_TIMEOUT_MS}`];
     let importer: Server | undefined;
     for (let redirects = 0; ; redirects++) {
       try {
-        const [answer, count] =
+        const [reply, count] =
           importer === undefined
             ? await cluster
                 .multi()
@@ -383,12 +398,13 @@ class RedisClusterClient implements StoreClient {
                 .addCommand(undefined, false, wait)
                 .execAsPipeline()
             : await this.#sendTo(importer, [write, wait]);
-        acknowledgedBy(count, this.#waitFor, place);
-        return answer;
+        checkAcknowledgements(count, this.#requiredReplicas, endpoint);
+        return reply;
       } catch (error) {
         // The driver has updated its slot map, but it does not retry pipelines, so retry here.
-        if (!isSentOn(error) || redirects === REDIRECTS_MAX) throw storeError(error, place);
-        importer = await this.#importerIn(error, name);
+        if (!isRedirect(error) || redirects === REDIRECTS_MAX)
+          throw toRedisStoreError(error, endpoint);
+        importer = await this.#findImporter(error, name);
       }
     }
   }
@@ -397,38 +413,38 @@ class RedisClusterClient implements StoreClient {
    * Returns the primary that is importing the key's slot (an ASK redirect), or undefined if the
    * slot has already moved.
    */
-  async #importerIn({ message }: Error, name: Buffer): Promise<Server | undefined> {
+  async #findImporter({ message }: Error, name: Buffer): Promise<Server | undefined> {
     if (!message.startsWith("ASK ")) return undefined;
-    const { cluster } = this.#parts;
+    const { cluster } = this.#deps;
     const address = message.slice(message.lastIndexOf(" ") + 1);
     const find = () => cluster.masters.find((server) => server.address === address);
     // The driver discovers a new primary only when one of its own requests is redirected there.
-    return find() ?? readPrimary(cluster, name).then(find, this.#refuse);
+    return find() ?? readPrimary(cluster, name).then(find, this.#throwStoreError);
   }
 
   /**
    * Sends ASKING first; without it, a server rejects the keys of a slot that it is still importing.
    */
   async #sendTo(server: Server, commands: (string | Buffer)[][]): Promise<unknown[]> {
-    const { clusters, cluster } = this.#parts;
+    const { clusters, cluster } = this.#deps;
     const batch = (await clusters.connectTo(cluster, server)).multi().addCommand(["ASKING"]);
     for (const command of commands) batch.addCommand(command);
     return (await batch.execAsPipeline()).slice(1);
   }
 
-  #nameOf(key: Uint8Array): Buffer {
+  #toStoreKey(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
-  readonly #refuse = (error: unknown): never => {
-    throw storeError(error, this.#parts.place);
+  readonly #throwStoreError = (error: unknown): never => {
+    throw toRedisStoreError(error, this.#deps.endpoint);
   };
 }
 
 /**
  * Returns whether the error is a redirect: the key's slot has moved (MOVED) or is migrating (ASK).
  */
-function isSentOn(error: unknown): error is Error {
+function isRedirect(error: unknown): error is Error {
   return error instanceof Error && /^(MOVED|ASK) /.test(error.message);
 }
 
@@ -438,7 +454,7 @@ const SLOTS = 16_384;
  * Returns the hash slot of a key: the CRC-16 (XMODEM) of the key, or of its hash tag (the part in
  * the first braces) if it has one. Source: the Redis Cluster specification.
  */
-function slotOf(key: Buffer): number {
+function computeSlot(key: Buffer): number {
   const open = key.indexOf("{");
   const close = open < 0 ? -1 : key.indexOf("}", open);
   const hashed = close > open + 1 ? key.subarray(open + 1, close) : key;

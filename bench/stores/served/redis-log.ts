@@ -5,13 +5,13 @@
 import { type ServerLog, UNKNOWN_LOG } from "./server-log.ts";
 
 /** INFO fields or CONFIG GET settings, by name. */
-type Told = ReadonlyMap<string, string>;
+type Fields = ReadonlyMap<string, string>;
 
 /**
  * Other products report their version in a separate field; their `redis_version` is the Redis
  * version that they emulate.
  */
-const MAKERS: readonly (readonly [field: string, name: string])[] = [
+const PRODUCTS: readonly (readonly [field: string, name: string])[] = [
   ["valkey_version", "Valkey"],
   ["redict_version", "Redict"],
   ["dragonfly_version", "Dragonfly"],
@@ -20,11 +20,14 @@ const MAKERS: readonly (readonly [field: string, name: string])[] = [
   ["upstash_version", "Upstash"],
 ];
 /** These products derive from the Redis source code and write the AOF in the same way. */
-const HAVE_ITS_FILE = /^(Redis|Valkey|Redict|KeyDB) /;
+const USES_REDIS_AOF = /^(Redis|Valkey|Redict|KeyDB) /;
 
 /** Returns the product name and version, such as "Valkey 8.1.1". */
-export function productOf(info: Told): string {
-  const [field, name] = MAKERS.find(([own]) => info.has(own)) ?? ["redis_version", "Redis"];
+export function identifyProduct(info: Fields): string {
+  const [field, name] = PRODUCTS.find(([versionField]) => info.has(versionField)) ?? [
+    "redis_version",
+    "Redis",
+  ];
   // KeyDB reports its own version in `redis_version`, and is recognised by a field that only it
   // has.
   const product = info.has("mvcc_depth") ? "KeyDB" : name;
@@ -35,8 +38,8 @@ export function productOf(info: Told): string {
  * @param settings undefined if the server does not expose its settings, as with some hosted
  *        services
  */
-export function redisLog(product: string, settings: Told | undefined): ServerLog {
-  if (!HAVE_ITS_FILE.test(product) || settings === undefined) return UNKNOWN_LOG;
+export function deriveRedisDurability(product: string, settings: Fields | undefined): ServerLog {
+  if (!USES_REDIS_AOF.test(product) || settings === undefined) return UNKNOWN_LOG;
   if (settings.get("appendonly") !== "yes") return { durability: "memory", log: "none" };
   const log = `appendfsync ${settings.get("appendfsync")}`;
   switch (settings.get("appendfsync")) {

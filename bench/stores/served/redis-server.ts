@@ -5,28 +5,28 @@ import type { RedisClientType } from "redis";
 import type { StorePromise } from "../../../reports/model/result.ts";
 import type { Found } from "../../measure/store-client.ts";
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-import { bufferOf } from "./driver.ts";
-import { productOf, redisLog } from "./redis-log.ts";
+import { wrapInBuffer } from "./driver.ts";
+import { deriveRedisDurability, identifyProduct } from "./redis-log.ts";
 import type { SpaceOwner, StoreUse } from "./served-store.ts";
 import type { ServerLog } from "./server-log.ts";
 
 export type RedisDriver = typeof import("redis");
 
 const PORT = 6379;
-const CONNECT_MS_MAX = 5000;
+const CONNECT_TIMEOUT_MS = 5000;
 /** A connection that receives nothing for this long is closed, and its pending requests fail. */
-const SILENT_MS_MAX = 5000;
+const SOCKET_TIMEOUT_MS = 5000;
 export const RECONNECT_MS = 50;
 /** The timeout of WAIT: how long the primary waits for its replicas. */
-export const REPLICAS_MS_MAX = 1000;
+export const REPLICA_WAIT_TIMEOUT_MS = 1000;
 const REPLICAS_MAX = 5;
 /**
  * WAIT blocks its connection until that connection's writes are replicated, so clients need
  * separate connections, up to this limit.
  */
 const CONNECTIONS_MAX = 64;
-const KEYS_AT_A_TIME = 1000;
-const PASSWORD_CURE =
+const KEYS_PER_SCAN = 1000;
+const PASSWORD_ADVICE =
   "use redis://:PASSWORD@HOST:PORT, or redis://NAME:PASSWORD@HOST:PORT for a named user";
 
 export const REDIS_LEVELS = {
@@ -35,34 +35,34 @@ export const REDIS_LEVELS = {
 };
 
 /** Returns the number of replicas that must have a write before it is acknowledged. */
-export function replicasWaitedFor({ write }: Pick<StoreUse, "write">): number {
+export function countRequiredReplicas({ write }: Pick<StoreUse, "write">): number {
   return write === "async" ? 0 : Number(write.slice("WAIT ".length));
 }
 
 /** Returns the number of driver connections that the logical clients share. */
-export function connectionsFor(use: StoreUse): number {
-  return replicasWaitedFor(use) === 0 ? 1 : Math.min(use.clients, CONNECTIONS_MAX);
+export function countRedisConnections(use: StoreUse): number {
+  return countRequiredReplicas(use) === 0 ? 1 : Math.min(use.clients, CONNECTIONS_MAX);
 }
 
 /** The driver options for every connection. */
-export const CONNECTION = {
+export const REDIS_CONNECTION_OPTIONS = {
   // Otherwise requests to a server that is down would be queued forever.
   disableOfflineQueue: true,
   // Without pings, the driver would treat an idle connection as timed out.
-  pingInterval: SILENT_MS_MAX / 2,
-  socket: { connectTimeout: CONNECT_MS_MAX, socketTimeout: SILENT_MS_MAX },
+  pingInterval: SOCKET_TIMEOUT_MS / 2,
+  socket: { connectTimeout: CONNECT_TIMEOUT_MS, socketTimeout: SOCKET_TIMEOUT_MS },
 } as const;
 
 /** A client that returns values as bytes instead of strings. */
-export type BytesClient = ReturnType<typeof bytesClient>;
+export type BytesClient = ReturnType<typeof toBytesClient>;
 
-export function bytesClient(driver: RedisDriver, client: RedisClientType) {
+export function toBytesClient(driver: RedisDriver, client: RedisClientType) {
   return client.withTypeMapping({ [driver.RESP_TYPES.BLOB_STRING]: Buffer });
 }
 
 /** Opens connections to a server and tracks them, so that they can be closed together. */
 export class Connections {
-  readonly place: string;
+  readonly endpoint: string;
   readonly #driver: RedisDriver;
   readonly #address: URL;
   readonly #open: RedisClientType[] = [];
@@ -70,21 +70,24 @@ export class Connections {
   constructor(driver: RedisDriver, address: URL) {
     this.#driver = driver;
     this.#address = address;
-    this.place = `${address.hostname}:${address.port || PORT}`;
+    this.endpoint = `${address.hostname}:${address.port || PORT}`;
   }
 
   /**
    * Connects to the configured server, or to another server with the same credentials. Rejects with
    * StoreError.
    */
-  async open(place = this.place): Promise<BytesClient> {
+  async open(endpoint = this.endpoint): Promise<BytesClient> {
     const address = new URL(this.#address);
-    address.host = place;
-    let wasThere = false;
+    address.host = endpoint;
+    let hasConnected = false;
     const client = this.#driver.createClient({
       url: address.href,
-      ...CONNECTION,
-      socket: { ...CONNECTION.socket, reconnectStrategy: () => wasThere && RECONNECT_MS },
+      ...REDIS_CONNECTION_OPTIONS,
+      socket: {
+        ...REDIS_CONNECTION_OPTIONS.socket,
+        reconnectStrategy: () => hasConnected && RECONNECT_MS,
+      },
     }) as RedisClientType;
     // Errors are reported through the failing request, so the event can be ignored.
     client.on("error", () => {});
@@ -92,12 +95,14 @@ export class Connections {
     try {
       await client.connect();
     } catch (error) {
-      const made = storeError(error, place);
-      const isClosed = made instanceof StoreError && made.code === "STORE_LOST";
-      throw isClosed ? new StoreError("STORE_UNREACHABLE", `${place}: ${CLOSED}`) : made;
+      const converted = toRedisStoreError(error, endpoint);
+      const isClosed = converted instanceof StoreError && converted.code === "STORE_LOST";
+      throw isClosed
+        ? new StoreError("STORE_UNREACHABLE", `${endpoint}: ${CLOSED_MESSAGE}`)
+        : converted;
     }
-    wasThere = true;
-    return bytesClient(this.#driver, client);
+    hasConnected = true;
+    return toBytesClient(this.#driver, client);
   }
 
   close(): void {
@@ -106,7 +111,7 @@ export class Connections {
 }
 
 /** The value of the marker key, which shows that ringbench owns a key space. */
-export const MARK = "made by ringbench";
+export const REDIS_MARKER_VALUE = "made by ringbench";
 
 /** The key names of one key space. */
 export interface SpaceNames {
@@ -117,23 +122,23 @@ export interface SpaceNames {
   readonly index: string;
 }
 
-export function ownerOf(mark: unknown): SpaceOwner {
-  return String(mark) === MARK ? "ringbench" : "somebody else";
+export function getMarkerOwner(mark: unknown): SpaceOwner {
+  return String(mark) === REDIS_MARKER_VALUE ? "ringbench" : "somebody else";
 }
 
-export function namesOf(space: string): SpaceNames {
+export function createSpaceNames(space: string): SpaceNames {
   const marker = `ringbench:${space}`;
   return { marker, records: `${marker}:`, index: `${marker}#keys` };
 }
 
 /** Yields the keys of all records on the server, in pages that may be empty. */
-export async function* recordsOn(
+export async function* scanRecordKeys(
   client: BytesClient,
   { records }: SpaceNames,
 ): AsyncGenerator<Buffer[]> {
   // Avoid the driver's scan iterator: in version 5, it never terminates if values are returned as
   // bytes.
-  const options = { MATCH: `${records}*`, COUNT: KEYS_AT_A_TIME };
+  const options = { MATCH: `${records}*`, COUNT: KEYS_PER_SCAN };
   let cursor = "0";
   do {
     const page = await client.scan(cursor, options);
@@ -142,7 +147,7 @@ export async function* recordsOn(
   } while (cursor !== "0");
 }
 
-export interface ServerFacts extends ServerLog {
+export interface RedisServerInfo extends ServerLog {
   /** The product name and version, such as "Redis 7.0.15". */
   readonly product: string;
   readonly isInCluster: boolean;
@@ -150,32 +155,34 @@ export interface ServerFacts extends ServerLog {
   readonly primary: string | undefined;
   readonly replicas: readonly string[];
   /** The eviction policy; undefined if the server never evicts keys. */
-  readonly evicts: string | undefined;
+  readonly evictionPolicy: string | undefined;
 }
 
-export async function factsOf(client: BytesClient): Promise<ServerFacts> {
+export async function fetchRedisServerInfo(client: BytesClient): Promise<RedisServerInfo> {
   const info = new Map(
     String(await client.info())
       .split("\r\n")
       .map((line) => [line.slice(0, line.indexOf(":")), line.slice(line.indexOf(":") + 1)]),
   );
   const replicas = [...info]
-    .filter(([name, facts]) => /^slave\d+$/.test(name) && facts.includes("state=online"))
-    .map(([, facts]) => /ip=([^,]+),port=(\d+)/.exec(facts)!)
+    .filter(([name, details]) => /^slave\d+$/.test(name) && details.includes("state=online"))
+    .map(([, details]) => /ip=([^,]+),port=(\d+)/.exec(details)!)
     .map(([, host, port]) => `${host!.includes(":") ? `[${host}]` : host}:${port}`);
   const policy = info.get("maxmemory_policy") ?? "noeviction";
   const isBounded = Number(info.get("maxmemory") ?? 0) > 0;
-  const evicts = isBounded && policy !== "noeviction" ? policy : undefined;
+  const evictionPolicy = isBounded && policy !== "noeviction" ? policy : undefined;
   const isReplica = info.get("role") === "slave";
   const primary = isReplica ? `${info.get("master_host")}:${info.get("master_port")}` : undefined;
-  const product = productOf(info);
+  const product = identifyProduct(info);
   const isInCluster = info.get("cluster_enabled") === "1";
-  const log = redisLog(product, await settingsOf(client));
-  return { product, isInCluster, primary, replicas, evicts, ...log };
+  const log = deriveRedisDurability(product, await fetchAofSettings(client));
+  return { product, isInCluster, primary, replicas, evictionPolicy, ...log };
 }
 
 /** Returns the append-only file settings, or undefined if the server does not expose them. */
-async function settingsOf(client: BytesClient): Promise<ReadonlyMap<string, string> | undefined> {
+async function fetchAofSettings(
+  client: BytesClient,
+): Promise<ReadonlyMap<string, string> | undefined> {
   // Before Redis 7, CONFIG GET accepts only one pattern.
   const settings = await client.configGet("*append*").catch(() => undefined);
   if (settings === undefined) return undefined;
@@ -183,39 +190,47 @@ async function settingsOf(client: BytesClient): Promise<ReadonlyMap<string, stri
 }
 
 /** Throws STORE_UNSUPPORTED if the server evicts keys, as a cache does. */
-export function refuseEviction({ evicts }: ServerFacts, place: string): void {
-  if (evicts === undefined) return;
-  const what =
-    `${place} evicts keys when it is full (${evicts}), ` + "including keys of other applications";
-  throw new StoreError("STORE_UNSUPPORTED", `${what}; set maxmemory-policy noeviction`);
+export function checkNoEviction({ evictionPolicy }: RedisServerInfo, endpoint: string): void {
+  if (evictionPolicy === undefined) return;
+  const problem =
+    `${endpoint} evicts keys when it is full (${evictionPolicy}), ` +
+    "including keys of other applications";
+  throw new StoreError("STORE_UNSUPPORTED", `${problem}; set maxmemory-policy noeviction`);
 }
 
 /** Throws STORE_LEVEL if a primary has too few replicas for the requested consistency levels. */
-export function refuseLevels(use: StoreUse, { replicas }: ServerFacts, place: string): void {
-  const waitFor = replicasWaitedFor(use);
-  const needed = Math.max(waitFor, use.read === "replica" ? 1 : 0);
+export function checkReplicaCount(
+  use: StoreUse,
+  { replicas }: RedisServerInfo,
+  endpoint: string,
+): void {
+  const requiredReplicas = countRequiredReplicas(use);
+  const needed = Math.max(requiredReplicas, use.read === "replica" ? 1 : 0);
   if (replicas.length >= needed || use.isHurt === true) return;
   const count = replicas.length === 1 ? "1 replica" : `${replicas.length} replicas`;
-  const has = `${place} has ${count}`;
-  const asked = waitFor > 0 ? use.write : "replica reads";
+  const actual = `${endpoint} has ${count}`;
+  const requested = requiredReplicas > 0 ? use.write : "replica reads";
   throw new StoreError(
     "STORE_LEVEL",
-    `${has}, too few for ${asked}; add replicas, or use a weaker consistency level`,
+    `${actual}, too few for ${requested}; add replicas, or use a weaker consistency level`,
   );
 }
 
-export function promiseOf({ read }: StoreUse): StorePromise {
+export function getRedisGuarantee({ read }: StoreUse): StorePromise {
   return read === "primary" ? "fresh until failover" : "eventual";
 }
 
-export function levelsNote({ read, write }: StoreUse): string {
-  const promise = read === "primary" ? "never stale unless a failover occurs" : "may be stale";
+export function describeRedisLevels({ read, write }: StoreUse): string {
+  const readGuarantee =
+    read === "primary" ? "never stale unless a failover occurs" : "may be stale";
   const limit = write === "async" ? "" : ", which may still be lost in a failover";
-  return `reads from the ${read}: ${promise}; writes ${write}${limit}`;
+  return `reads from the ${read}: ${readGuarantee}; writes ${write}${limit}`;
 }
 
 /** Returns the SET options for a record's expiry time. */
-export function lastingFor(expireSeconds: number): { expiration?: { type: "EX"; value: number } } {
+export function toExpiryOptions(expireSeconds: number): {
+  expiration?: { type: "EX"; value: number };
+} {
   return expireSeconds === 0 ? {} : { expiration: { type: "EX", value: expireSeconds } };
 }
 
@@ -229,19 +244,19 @@ return 1`;
 /**
  * Returns the arguments of the compare-and-set command, whose reply is 1 if the value was written.
  */
-export function compareAndSetWords(
+export function buildCompareAndSetArgs(
   name: Buffer,
   expected: Uint8Array | undefined,
   value: Uint8Array,
   expireSeconds: number,
 ): (string | Buffer)[] {
-  const before = expected === undefined ? [] : [bufferOf(expected)];
-  return ["EVAL", COMPARE_AND_SET, "1", name, bufferOf(value), `${expireSeconds}`, ...before];
+  const before = expected === undefined ? [] : [wrapInBuffer(expected)];
+  return ["EVAL", COMPARE_AND_SET, "1", name, wrapInBuffer(value), `${expireSeconds}`, ...before];
 }
 
 export const DONE: Found = { values: [], attempts: 1 };
 
-export function foundOf(value: unknown): Found {
+export function toFound(value: unknown): Found {
   return { values: value === null ? [] : [value as Buffer], attempts: 1 };
 }
 
@@ -250,10 +265,17 @@ export function foundOf(value: unknown): Found {
  *
  * @param count the reply to WAIT
  */
-export function acknowledgedBy(count: unknown, waitFor: number, place: string): Found {
-  if (Number(count) >= waitFor) return DONE;
-  const what = `only ${count} of ${waitFor} replicas acknowledged the write`;
-  throw new StoreError("STORE_REPLICAS", `${place}: ${what} within ${REPLICAS_MS_MAX} ms`);
+export function checkAcknowledgements(
+  count: unknown,
+  requiredReplicas: number,
+  endpoint: string,
+): Found {
+  if (Number(count) >= requiredReplicas) return DONE;
+  const problem = `only ${count} of ${requiredReplicas} replicas acknowledged the write`;
+  throw new StoreError(
+    "STORE_REPLICAS",
+    `${endpoint}: ${problem} within ${REPLICA_WAIT_TIMEOUT_MS} ms`,
+  );
 }
 
 const CERTIFICATE = /CERT|SELF_SIGNED|ERR_TLS|ERR_SSL/;
@@ -262,8 +284,8 @@ const CERTIFICATE = /CERT|SELF_SIGNED|ERR_TLS|ERR_SSL/;
  * (redis.io/docs/latest/develop/reference/errors). Any other server error fails only the current
  * operation.
  */
-const REFUSALS: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
-  [/^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH|ERR invalid password)/, "STORE_PASSWORD", PASSWORD_CURE],
+const SERVER_ERRORS: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
+  [/^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH|ERR invalid password)/, "STORE_PASSWORD", PASSWORD_ADVICE],
   [/^READONLY/, "STORE_READ_ONLY", "use the address of its primary"],
   [/^LOADING/, "STORE_UNREACHABLE", "wait until the server has loaded its data"],
   [/^MASTERDOWN/, "STORE_UNREACHABLE", "start its primary, or set replica-serve-stale-data yes"],
@@ -279,51 +301,54 @@ const REFUSALS: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
   [/^WRONGTYPE/, "STORE_FOREIGN", "remove the conflicting keys, or use another database"],
 ];
 
-const SCHEMES = "use rediss:// with TLS and redis:// without";
-const CLOSED = `the server closed the connection immediately; check the address (${SCHEMES})`;
+const SCHEME_ADVICE = "use rediss:// with TLS and redis:// without";
+const CLOSED_MESSAGE =
+  "the server closed the connection immediately; check " + `the address (${SCHEME_ADVICE})`;
 /**
  * A TLS server responds to a plaintext request with an alert, whose first byte is 21 (RFC 8446).
  */
-const ALERT = /^Unknown RESP type 21\b/;
+const TLS_ALERT = /^Unknown RESP type 21\b/;
 
-export function storeError(error: unknown, place: string): unknown {
+export function toRedisStoreError(error: unknown, endpoint: string): unknown {
   if (error instanceof StoreError || !(error instanceof Error)) return error;
   const { message, code = "" } = error as Error & { readonly code?: string };
   // The driver's errors can be distinguished only by their class names.
   const { name } = error.constructor;
-  const make = (as: StoreErrorCode, text: string) => {
-    return new StoreError(as, `${place}: ${text}`, { cause: error });
+  const createError = (errorCode: StoreErrorCode, text: string) => {
+    return new StoreError(errorCode, `${endpoint}: ${text}`, { cause: error });
   };
-  const refusal = REFUSALS.find(([begins]) => begins.test(message));
-  if (refusal !== undefined) {
+  const knownError = SERVER_ERRORS.find(([prefix]) => prefix.test(message));
+  if (knownError !== undefined) {
     // Replace the server's long NOAUTH message, which explains the protocol, with a short one.
-    const said = /^NOAUTH/.test(message)
+    const description = /^NOAUTH/.test(message)
       ? "the server requires a password"
       : message.split("\n")[0]!;
-    return make(refusal[1], `${said.replace(/\.$/, "")}; ${refusal[2]}`);
+    return createError(knownError[1], `${description.replace(/\.$/, "")}; ${knownError[2]}`);
   }
-  if (ALERT.test(message)) return make("STORE_UNREACHABLE", "the server uses TLS; use rediss://");
+  if (TLS_ALERT.test(message))
+    return createError("STORE_UNREACHABLE", "the server uses TLS; use rediss://");
   if (CERTIFICATE.test(code)) {
-    return make(
+    return createError(
       "STORE_CERTIFICATE",
       `${message}; set NODE_EXTRA_CA_CERTS to the CA certificate file`,
     );
   }
   if (/^(ECONNREFUSED|ENOTFOUND|EHOSTUNREACH|EAI_AGAIN)$/.test(code) || /RootNodes/.test(name)) {
-    return make(
+    return createError(
       "STORE_UNREACHABLE",
       "no server is responding at this address; check the address and that the store is running",
     );
   }
   if (/ConnectionTimeout/.test(name)) {
-    return make(
+    return createError(
       "STORE_UNREACHABLE",
-      `the connection timed out; check the address (${SCHEMES}) and that the store is running`,
+      "the connection timed out; check the address " +
+        `(${SCHEME_ADVICE}) and that the store is running`,
     );
   }
-  if (/Timeout/.test(name)) return make("STORE_TIMEOUT", "the request timed out");
+  if (/Timeout/.test(name)) return createError("STORE_TIMEOUT", "the request timed out");
   if (/Closed|Offline|Disconnect|Abort/.test(name) || code !== "") {
-    return make("STORE_LOST", "the connection was lost");
+    return createError("STORE_LOST", "the connection was lost");
   }
-  return make("STORE_REFUSED", message.split("\n")[0]!);
+  return createError("STORE_REFUSED", message.split("\n")[0]!);
 }

@@ -12,30 +12,30 @@
 
 import type { Found, FoundRange, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
-import { bufferOf, loadDriver } from "./driver.ts";
+import { loadDriver, wrapInBuffer } from "./driver.ts";
 import {
-  acknowledgedBy,
   type BytesClient,
+  buildCompareAndSetArgs,
   Connections,
-  compareAndSetWords,
-  connectionsFor,
+  checkAcknowledgements,
+  checkNoEviction,
+  checkReplicaCount,
+  countRedisConnections,
+  countRequiredReplicas,
+  createSpaceNames,
   DONE,
-  factsOf,
-  foundOf,
-  lastingFor,
-  levelsNote,
-  MARK,
-  namesOf,
-  ownerOf,
-  promiseOf,
+  describeRedisLevels,
+  fetchRedisServerInfo,
+  getMarkerOwner,
+  getRedisGuarantee,
   REDIS_LEVELS,
-  REPLICAS_MS_MAX,
-  recordsOn,
-  refuseEviction,
-  refuseLevels,
-  replicasWaitedFor,
+  REDIS_MARKER_VALUE,
+  REPLICA_WAIT_TIMEOUT_MS,
   type SpaceNames,
-  storeError,
+  scanRecordKeys,
+  toExpiryOptions,
+  toFound,
+  toRedisStoreError,
 } from "./redis-server.ts";
 import type { ServedKind, ServedSpace, ServedStore, StoreUse } from "./served-store.ts";
 
@@ -50,74 +50,80 @@ export const redisKind: ServedKind = {
       return await openStore(connections, use);
     } catch (error) {
       connections.close();
-      throw storeError(error, connections.place);
+      throw toRedisStoreError(error, connections.endpoint);
     }
   },
 };
 
 async function openStore(connections: Connections, use: StoreUse): Promise<ServedStore> {
   const first = await connections.open();
-  const facts = await factsOf(first);
-  const { place } = connections;
-  if (facts.isInCluster) {
-    const cure = `use redis-cluster://${place}`;
-    throw new StoreError("STORE_ADDRESS", `${place} is part of a Redis Cluster; ${cure}`);
+  const info = await fetchRedisServerInfo(first);
+  const { endpoint } = connections;
+  if (info.isInCluster) {
+    const advice = `use redis-cluster://${endpoint}`;
+    throw new StoreError("STORE_ADDRESS", `${endpoint} is part of a Redis Cluster; ${advice}`);
   }
-  if (facts.primary !== undefined) {
-    const cure = `use the address of its primary, ${facts.primary}`;
+  if (info.primary !== undefined) {
+    const advice = `use the address of its primary, ${info.primary}`;
     throw new StoreError(
       "STORE_READ_ONLY",
-      `${place} is a replica and does not accept writes; ${cure}`,
+      `${endpoint} is a replica and does not accept writes; ${advice}`,
     );
   }
-  refuseLevels(use, facts, place);
-  refuseEviction(facts, place);
-  const names = namesOf(use.space);
+  checkReplicaCount(use, info, endpoint);
+  checkNoEviction(info, endpoint);
+  const names = createSpaceNames(use.space);
   const clients: StoreClient[] = [];
-  const waitFor = replicasWaitedFor(use);
-  for (let i = 0; i < connectionsFor(use); i++) {
+  const requiredReplicas = countRequiredReplicas(use);
+  for (let i = 0; i < countRedisConnections(use); i++) {
     const writer = i === 0 ? first : await connections.open();
-    const replica = facts.replicas[i % facts.replicas.length];
+    const replica = info.replicas[i % info.replicas.length];
     let reader: BytesClient | undefined = writer;
     if (use.read === "replica") {
       reader = replica === undefined ? undefined : await connections.open(replica);
     }
-    clients.push(new RedisClient({ writer, reader, waitFor, names, place, scans: use.scans }));
+    clients.push(
+      new RedisClient({ writer, reader, requiredReplicas, names, endpoint, scans: use.scans }),
+    );
   }
   return {
     clients,
-    version: facts.product,
-    copies: 1 + facts.replicas.length,
-    durability: facts.durability,
-    promise: promiseOf(use),
-    notes: [levelsNote(use), `append-only file: ${facts.log}`],
-    ...spaceOn(connections, first, names),
+    version: info.product,
+    copies: 1 + info.replicas.length,
+    durability: info.durability,
+    promise: getRedisGuarantee(use),
+    notes: [describeRedisLevels(use), `append-only file: ${info.log}`],
+    ...createSpace(connections, first, names),
   };
 }
 
-function spaceOn(connections: Connections, client: BytesClient, names: SpaceNames): ServedSpace {
+function createSpace(
+  connections: Connections,
+  client: BytesClient,
+  names: SpaceNames,
+): ServedSpace {
   const { marker, index } = names;
   /** Rejects with StoreError. */
-  const ask = <T>(work: () => Promise<T>): Promise<T> =>
+  const withStoreErrors = <T>(work: () => Promise<T>): Promise<T> =>
     work().catch((error) => {
-      throw storeError(error, connections.place);
+      throw toRedisStoreError(error, connections.endpoint);
     });
   return {
     owner: () =>
-      ask(async () => {
+      withStoreErrors(async () => {
         const mark = await client.get(marker);
-        if (mark !== null) return ownerOf(mark);
+        if (mark !== null) return getMarkerOwner(mark);
         if ((await client.exists(index)) === 1) return "somebody else";
-        for await (const keys of recordsOn(client, names)) {
+        for await (const keys of scanRecordKeys(client, names)) {
           if (keys.length > 0) return "somebody else";
         }
         return "nobody";
       }),
-    claim: () => ask(async () => void (await client.set(marker, MARK))),
-    hasOrder: () => ask(async () => (await client.exists(index)) === 1),
+    claim: () => withStoreErrors(async () => void (await client.set(marker, REDIS_MARKER_VALUE))),
+    hasOrder: () => withStoreErrors(async () => (await client.exists(index)) === 1),
     clear: () =>
-      ask(async () => {
-        for await (const keys of recordsOn(client, names)) {
+      withStoreErrors(async () => {
+        for await (const keys of scanRecordKeys(client, names)) {
           if (keys.length > 0) await client.unlink(keys);
         }
         // Delete the marker last, so that an interrupted clear can be retried.
@@ -127,13 +133,13 @@ function spaceOn(connections: Connections, client: BytesClient, names: SpaceName
   };
 }
 
-interface ClientParts {
+interface ClientDeps {
   readonly writer: BytesClient;
   /** Undefined if reads should go to a replica but no replica is available. */
   readonly reader: BytesClient | undefined;
-  readonly waitFor: number;
+  readonly requiredReplicas: number;
   readonly names: SpaceNames;
-  readonly place: string;
+  readonly endpoint: string;
   readonly scans: boolean;
 }
 
@@ -142,23 +148,23 @@ class RedisClient implements StoreClient {
   readonly expires = true;
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDeps;
   readonly #prefix: Buffer;
 
-  constructor(parts: ClientParts) {
-    this.#parts = parts;
-    this.#prefix = Buffer.from(parts.names.records);
+  constructor(deps: ClientDeps) {
+    this.#deps = deps;
+    this.#prefix = Buffer.from(deps.names.records);
   }
 
   get(key: Uint8Array): Promise<Found> {
-    const { reader } = this.#parts;
-    if (reader === undefined) return Promise.reject(this.#noReplica());
-    return reader.get(this.#nameOf(key)).then(foundOf, this.#refuse);
+    const { reader } = this.#deps;
+    if (reader === undefined) return Promise.reject(this.#createNoReplicaError());
+    return reader.get(this.#toStoreKey(key)).then(toFound, this.#throwStoreError);
   }
 
   /** Reads from the primary, which has every write that any replica has. */
   getFromAll(key: Uint8Array): Promise<Found> {
-    return this.#parts.writer.get(this.#nameOf(key)).then(foundOf, this.#refuse);
+    return this.#deps.writer.get(this.#toStoreKey(key)).then(toFound, this.#throwStoreError);
   }
 
   put(
@@ -167,12 +173,12 @@ class RedisClient implements StoreClient {
     _context?: Uint8Array,
     expireSeconds = 0,
   ): Promise<Found> {
-    const done = this.#parts.writer.set(
-      this.#nameOf(key),
-      bufferOf(value),
-      lastingFor(expireSeconds),
+    const done = this.#deps.writer.set(
+      this.#toStoreKey(key),
+      wrapInBuffer(value),
+      toExpiryOptions(expireSeconds),
     );
-    return this.#acknowledged(this.#indexed(key, done));
+    return this.#awaitAcknowledgement(this.#addToIndex(key, done));
   }
 
   async compareAndSet(
@@ -181,36 +187,38 @@ class RedisClient implements StoreClient {
     value: Uint8Array,
     expireSeconds = 0,
   ): Promise<boolean> {
-    const words = compareAndSetWords(this.#nameOf(key), expected, value, expireSeconds);
-    const answer = this.#parts.writer.sendCommand(words);
-    await this.#acknowledged(expected === undefined ? this.#indexed(key, answer) : answer);
-    return Number(await answer) === 1;
+    const args = buildCompareAndSetArgs(this.#toStoreKey(key), expected, value, expireSeconds);
+    const reply = this.#deps.writer.sendCommand(args);
+    await this.#awaitAcknowledgement(expected === undefined ? this.#addToIndex(key, reply) : reply);
+    return Number(await reply) === 1;
   }
 
   /** If the workload scans, also adds the key to the scan index, and waits for both commands. */
-  #indexed(key: Uint8Array, done: Promise<unknown>): Promise<unknown> {
-    const { writer, scans, names } = this.#parts;
+  #addToIndex(key: Uint8Array, done: Promise<unknown>): Promise<unknown> {
+    const { writer, scans, names } = this.#deps;
     if (!scans) return done;
     const member = { score: 0, value: Buffer.from(key) };
     return Promise.all([done, writer.zAdd(names.index, member)]);
   }
 
   delete(key: Uint8Array): Promise<Found> {
-    const { writer, scans, names } = this.#parts;
-    const done = writer.del(this.#nameOf(key));
-    if (!scans) return this.#acknowledged(done);
-    return this.#acknowledged(Promise.all([done, writer.zRem(names.index, Buffer.from(key))]));
+    const { writer, scans, names } = this.#deps;
+    const done = writer.del(this.#toStoreKey(key));
+    if (!scans) return this.#awaitAcknowledgement(done);
+    return this.#awaitAcknowledgement(
+      Promise.all([done, writer.zRem(names.index, Buffer.from(key))]),
+    );
   }
 
   async scan(from: Uint8Array, limit: number): Promise<FoundRange> {
-    const { reader, names } = this.#parts;
-    if (reader === undefined) throw this.#noReplica();
+    const { reader, names } = this.#deps;
+    if (reader === undefined) throw this.#createNoReplicaError();
     const first = Buffer.concat([Buffer.from("["), from]);
     const range = { BY: "LEX", LIMIT: { offset: 0, count: limit } } as const;
     try {
       const keys = (await reader.zRange(names.index, first, "+", range)) as unknown as Buffer[];
       if (keys.length === 0) return { entries: [], next: undefined };
-      const values = await reader.mGet(keys.map((key) => this.#nameOf(key)));
+      const values = await reader.mGet(keys.map((key) => this.#toStoreKey(key)));
       const entries = keys.map((key, i) => {
         const value = values[i] as unknown as Buffer | null;
         return { key, values: value === null ? [] : [value] };
@@ -219,18 +227,18 @@ class RedisClient implements StoreClient {
       const next = keys.length < limit ? undefined : Buffer.concat([last, Buffer.alloc(1)]);
       return { entries, next };
     } catch (error) {
-      throw storeError(error, this.#parts.place);
+      throw toRedisStoreError(error, this.#deps.endpoint);
     }
   }
 
-  #noReplica(): StoreError {
+  #createNoReplicaError(): StoreError {
     return new StoreError(
       "STORE_REPLICAS",
-      `${this.#parts.place}: no replica is available for reads`,
+      `${this.#deps.endpoint}: no replica is available for reads`,
     );
   }
 
-  #nameOf(key: Uint8Array): Buffer {
+  #toStoreKey(key: Uint8Array): Buffer {
     return Buffer.concat([this.#prefix, key]);
   }
 
@@ -238,18 +246,18 @@ class RedisClient implements StoreClient {
    * Sends WAIT if the write level requires it, on the same connection and in the same event-loop
    * tick as the write.
    */
-  #acknowledged(done: Promise<unknown>): Promise<Found> {
-    const { writer, waitFor, place } = this.#parts;
-    if (waitFor === 0) return done.then(doneOf, this.#refuse);
-    const waited = writer.wait(waitFor, REPLICAS_MS_MAX);
+  #awaitAcknowledgement(done: Promise<unknown>): Promise<Found> {
+    const { writer, requiredReplicas, endpoint } = this.#deps;
+    if (requiredReplicas === 0) return done.then(toDone, this.#throwStoreError);
+    const waited = writer.wait(requiredReplicas, REPLICA_WAIT_TIMEOUT_MS);
     return Promise.all([done, waited]).then(([, count]) => {
-      return acknowledgedBy(count, waitFor, place);
-    }, this.#refuse);
+      return checkAcknowledgements(count, requiredReplicas, endpoint);
+    }, this.#throwStoreError);
   }
 
-  readonly #refuse = (error: unknown): never => {
-    throw storeError(error, this.#parts.place);
+  readonly #throwStoreError = (error: unknown): never => {
+    throw toRedisStoreError(error, this.#deps.endpoint);
   };
 }
 
-const doneOf = (): Found => DONE;
+const toDone = (): Found => DONE;

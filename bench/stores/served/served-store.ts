@@ -13,7 +13,7 @@ import type { StoreClient } from "../../measure/store-client.ts";
 import { StoreError } from "../../system/store-error.ts";
 
 /** The address parameter that lists the additional servers, as HOST:PORT,HOST:PORT. */
-export const MEMBERS = "members";
+export const MEMBERS_PARAMETER = "members";
 
 /** The adapter for one kind of store. Each adapter is in its own file. */
 export interface ServedKind {
@@ -109,13 +109,13 @@ let lastSpace = 0;
  * Returns a unique space name, so that concurrent runs do not collide, even from different
  * machines.
  */
-export function newSpace(): string {
+export function createSpaceName(): string {
   return `run-${wallClockMs().toString(36)}-${process.pid}-${++lastSpace}`;
 }
 
-export interface SpaceEntry extends Pick<StoreUse, "space" | "scans"> {
+export interface ClaimSpaceOptions extends Pick<StoreUse, "space" | "scans"> {
   /** The address of the store, for error messages. */
-  readonly place: string;
+  readonly endpoint: string;
   /** Whether the space is allowed to be empty, because the run loads the records itself. */
   readonly isNew: boolean;
 }
@@ -125,24 +125,24 @@ export interface SpaceEntry extends Pick<StoreUse, "space" | "scans"> {
  * STORE_FOREIGN if the space holds foreign data, and with STORE_EMPTY if required records are
  * missing.
  */
-export async function enterSpace(
+export async function claimSpace(
   store: ServedStore,
-  { space, scans, place, isNew }: SpaceEntry,
+  { space, scans, endpoint, isNew }: ClaimSpaceOptions,
 ): Promise<void> {
   const owner = await store.owner();
   if (owner === "somebody else")
-    throw foreign(space, place, "remove them, or use another database");
+    throw createForeignDataError(space, endpoint, "remove them, or use another database");
   if (owner === "ringbench") {
     if (isNew || !scans || (await store.hasOrder())) return;
-    const cure = "load them with a workload that includes scans";
+    const advice = "load them with a workload that includes scans";
     throw new StoreError(
       "STORE_UNSUPPORTED",
-      `the records at ${place} were loaded without a scan index; ${cure}`,
+      `the records at ${endpoint} were loaded without a scan index; ${advice}`,
     );
   }
   if (!isNew) {
-    const cure = "load them first with `ringbench ycsb load --store ...`";
-    throw new StoreError("STORE_EMPTY", `${place} has no ringbench records; ${cure}`);
+    const advice = "load them first with `ringbench ycsb load --store ...`";
+    throw new StoreError("STORE_EMPTY", `${endpoint} has no ringbench records; ${advice}`);
   }
   await store.claim();
 }
@@ -153,15 +153,16 @@ export async function enterSpace(
  */
 export async function clearSpace(
   store: ServedStore,
-  { space, place }: Pick<SpaceEntry, "space" | "place">,
+  { space, endpoint }: Pick<ClaimSpaceOptions, "space" | "endpoint">,
 ): Promise<boolean> {
   const owner = await store.owner();
-  if (owner === "somebody else") throw foreign(space, place, "remove them manually");
+  if (owner === "somebody else")
+    throw createForeignDataError(space, endpoint, "remove them manually");
   if (owner === "ringbench") await store.clear();
   return owner === "ringbench";
 }
 
-function foreign(space: string, place: string, cure: string): StoreError {
-  const what = `${place} has keys under ringbench:${space} that ringbench did not write`;
-  return new StoreError("STORE_FOREIGN", `${what}; ${cure}`);
+function createForeignDataError(space: string, endpoint: string, advice: string): StoreError {
+  const problem = `${endpoint} has keys under ringbench:${space} that ringbench did not write`;
+  return new StoreError("STORE_FOREIGN", `${problem}; ${advice}`);
 }

@@ -8,7 +8,7 @@ import net from "node:net";
 import path from "node:path";
 import { text } from "node:stream/consumers";
 import { StoreError, type StoreErrorCode } from "../../system/store-error.ts";
-import { CONTROL } from "./server-folder.ts";
+import { CONTROL_DIR } from "./server-folder.ts";
 
 export interface ServerCommand {
   /** The action to perform, such as "kill". */
@@ -17,24 +17,24 @@ export interface ServerCommand {
   readonly name: string;
 }
 
-type Answer =
+type Reply =
   | { readonly done: string }
   | { readonly code: StoreErrorCode; readonly message: string };
 
-const socketIn = (dir: string) => path.join(dir, CONTROL, "socket");
+const getSocketPath = (dir: string) => path.join(dir, CONTROL_DIR, "socket");
 
 /**
  * Serves commands on the control socket, and resolves to a function that stops serving. Rejects if
  * the socket cannot be created, for example because the directory path is too long.
  *
- * @param carryOut executes a command and resolves to a one-line summary for the client; may reject
+ * @param execute executes a command and resolves to a one-line summary for the client; may reject
  *        with StoreError
  */
 export async function serveCommands(
   dir: string,
-  carryOut: (command: ServerCommand) => Promise<string>,
+  execute: (command: ServerCommand) => Promise<string>,
 ): Promise<() => void> {
-  const folder = path.join(dir, CONTROL);
+  const folder = path.join(dir, CONTROL_DIR);
   // Remove any socket left behind by a process that was killed.
   fs.rmSync(folder, { recursive: true, force: true });
   fs.mkdirSync(folder, { mode: 0o700 });
@@ -44,13 +44,13 @@ export async function serveCommands(
     socket.on("close", () => sockets.delete(socket));
     // If the client disconnects, the command is still completed.
     socket.on("error", () => {});
-    let question = "";
+    let request = "";
     socket.setEncoding("utf8");
-    socket.on("data", (part) => {
-      question += part;
+    socket.on("data", (chunk) => {
+      request += chunk;
     });
     socket.on("end", async () => {
-      socket.end(JSON.stringify(await answerTo(question, carryOut)));
+      socket.end(JSON.stringify(await handleRequest(request, execute)));
     });
   });
   const close = (): void => {
@@ -59,7 +59,7 @@ export async function serveCommands(
     fs.rmSync(folder, { recursive: true, force: true });
   };
   try {
-    server.listen(socketIn(dir));
+    server.listen(getSocketPath(dir));
     await once(server, "listening");
   } catch (error) {
     close();
@@ -68,12 +68,12 @@ export async function serveCommands(
   return close;
 }
 
-async function answerTo(
-  question: string,
-  carryOut: (command: ServerCommand) => Promise<string>,
-): Promise<Answer> {
+async function handleRequest(
+  request: string,
+  execute: (command: ServerCommand) => Promise<string>,
+): Promise<Reply> {
   try {
-    return { done: await carryOut(JSON.parse(question) as ServerCommand) };
+    return { done: await execute(JSON.parse(request) as ServerCommand) };
   } catch (error) {
     const { code, message } = error as StoreError;
     return { code: error instanceof StoreError ? code : "STORE_REFUSED", message };
@@ -86,28 +86,28 @@ async function answerTo(
  * process is running.
  */
 export async function sendCommand(dir: string, command: ServerCommand): Promise<string> {
-  const socket = net.connect(socketIn(dir));
+  const socket = net.connect(getSocketPath(dir));
   socket.end(JSON.stringify(command));
-  let told = "";
+  let replyJson = "";
   try {
-    told = await text(socket);
+    replyJson = await text(socket);
   } catch (cause) {
-    const cure = "start them with `ringbench stores up`";
+    const advice = "start them with `ringbench stores up`";
     throw new StoreError(
       "STORE_UNREACHABLE",
-      `no servers owned by this user are running in ${dir}; ${cure}`,
+      `no servers owned by this user are running in ${dir}; ${advice}`,
       {
         cause,
       },
     );
   }
-  if (told === "") {
+  if (replyJson === "") {
     throw new StoreError(
       "STORE_LOST",
       `the servers in ${dir} exited before ${command.action} completed`,
     );
   }
-  const given = JSON.parse(told) as Answer;
-  if ("done" in given) return given.done;
-  throw new StoreError(given.code, given.message);
+  const reply = JSON.parse(replyJson) as Reply;
+  if ("done" in reply) return reply.done;
+  throw new StoreError(reply.code, reply.message);
 }

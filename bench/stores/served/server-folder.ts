@@ -15,10 +15,10 @@ import { removeFolders } from "../../system/resources.ts";
 import { StoreError } from "../../system/store-error.ts";
 
 /** The marker file, which lists the servers and shows that ringbench created the directory. */
-const MARK = "ringbench-servers";
-const PORTS = "ports";
+const MARKER_FILE = "ringbench-servers";
+const PORTS_FILE = "ports";
 /** The subdirectory that contains the control socket (server-control.ts). */
-export const CONTROL = "control";
+export const CONTROL_DIR = "control";
 
 export class ServerFolder {
   readonly path: string;
@@ -26,9 +26,9 @@ export class ServerFolder {
   readonly #layout: string | undefined;
   readonly #lock: FolderLock;
   /** The directories that had to be created, outermost first. */
-  readonly #made: readonly string[];
-  readonly #isToRemove: boolean;
-  readonly #forget: () => void;
+  readonly #createdDirs: readonly string[];
+  readonly #shouldRemove: boolean;
+  readonly #cancelExitHook: () => void;
 
   /**
    * Throws STORE_FOREIGN if the directory contains other files, ENGINE_LOCKED if its servers are
@@ -42,62 +42,62 @@ export class ServerFolder {
     this.path = path.resolve(dir);
     this.#names = names;
     this.#layout = layout;
-    this.#made = makeFolders(this.path);
+    this.#createdDirs = makeFolders(this.path);
     const isNew = this.#isNew();
     this.#lock = nodeFileSystem.lockSync(this.path);
-    this.#isToRemove = isNew && !keeps;
-    if (isNew) saveFile(path.join(this.path, MARK), this.#markText());
+    this.#shouldRemove = isNew && !keeps;
+    if (isNew) saveFile(path.join(this.path, MARKER_FILE), this.#formatMarker());
     for (const name of names) fs.mkdirSync(path.join(this.path, name), { recursive: true });
-    this.#forget = atExit(() => this.#remove());
+    this.#cancelExitHook = atExit(() => this.#remove());
   }
 
   /** Returns the ports recorded with kept data, or undefined if the data is new. */
   readPorts(): readonly number[] | undefined {
-    const file = path.join(this.path, PORTS);
+    const file = path.join(this.path, PORTS_FILE);
     if (!fs.existsSync(file)) return undefined;
     return fs.readFileSync(file, "utf8").trim().split("\n").map(Number);
   }
 
   writePorts(ports: readonly number[]): void {
-    saveFile(path.join(this.path, PORTS), `${ports.join("\n")}\n`);
+    saveFile(path.join(this.path, PORTS_FILE), `${ports.join("\n")}\n`);
   }
 
   close(): void {
-    this.#forget();
+    this.#cancelExitHook();
     this.#remove();
     this.#lock.release();
   }
 
-  #markText(): string {
+  #formatMarker(): string {
     const lines = [...this.#names, ...(this.#layout === undefined ? [] : [this.#layout])];
     return `${lines.join("\n")}\n`;
   }
 
   #isNew(): boolean {
-    const there = fs.readdirSync(this.path).filter((name) => name !== LOCK_NAME);
-    if (there.length === 0) return true;
-    const cure = "specify a new directory";
-    if (!there.includes(MARK)) {
-      const what = `${this.path} contains files that ringbench did not create`;
-      throw new StoreError("STORE_FOREIGN", `${what}; ${cure}`);
+    const entries = fs.readdirSync(this.path).filter((name) => name !== LOCK_NAME);
+    if (entries.length === 0) return true;
+    const advice = "specify a new directory";
+    if (!entries.includes(MARKER_FILE)) {
+      const problem = `${this.path} contains files that ringbench did not create`;
+      throw new StoreError("STORE_FOREIGN", `${problem}; ${advice}`);
     }
-    const marked = fs.readFileSync(path.join(this.path, MARK), "utf8");
-    if (marked === this.#markText()) return false;
+    const marked = fs.readFileSync(path.join(this.path, MARKER_FILE), "utf8");
+    if (marked === this.#formatMarker()) return false;
     const others = marked.trim().split("\n").join(", ");
     throw new StoreError(
       "STORE_FOREIGN",
       `${this.path} contains the data of other servers (${others}); ` +
-        `start the same servers, or ${cure}`,
+        `start the same servers, or ${advice}`,
     );
   }
 
   #remove(): void {
-    if (!this.#isToRemove) return;
-    for (const name of [...this.#names, CONTROL, PORTS, MARK, LOCK_NAME]) {
+    if (!this.#shouldRemove) return;
+    for (const name of [...this.#names, CONTROL_DIR, PORTS_FILE, MARKER_FILE, LOCK_NAME]) {
       // Retry, because a server that has just been killed may still create a file.
-      const how = { recursive: true, force: true, maxRetries: 5 };
-      fs.rmSync(path.join(this.path, name), how);
+      const options = { recursive: true, force: true, maxRetries: 5 };
+      fs.rmSync(path.join(this.path, name), options);
     }
-    removeFolders(this.#made);
+    removeFolders(this.#createdDirs);
   }
 }

@@ -18,8 +18,8 @@ export const UNKNOWN_LOG: ServerLog = {
  * Returns the weakest durability among the servers. Each record is stored on only some of them,
  * which may include the weakest.
  */
-export function weakestOf(servers: readonly ServerLog[]): ServerLog {
-  const weakest = Math.min(...servers.map((each) => DURABILITIES.indexOf(each.durability)));
+export function findWeakestLog(servers: readonly ServerLog[]): ServerLog {
+  const weakest = Math.min(...servers.map((server) => DURABILITIES.indexOf(server.durability)));
   const logs = [...new Set(servers.map(({ log }) => log))].sort();
   const log = `${logs.join(" or ")}${logs.length > 1 ? "; the weakest setting applies" : ""}`;
   return { durability: DURABILITIES[weakest]!, log };

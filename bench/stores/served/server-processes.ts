@@ -12,7 +12,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Timer } from "../../measure/timer.ts";
 import { atExit } from "../../system/at-exit.ts";
-import { childEnvironment } from "../../system/child-environment.ts";
+import { createChildEnvironment } from "../../system/child-environment.ts";
 import { MemoryGroups } from "../../system/memory-group.ts";
 import { StoreError } from "../../system/store-error.ts";
 
@@ -21,14 +21,15 @@ import { StoreError } from "../../system/store-error.ts";
  * watchdog waits for the pipe to close and then kills the process group, which it shares only with
  * the server.
  */
-const TIED = 'read -r _; exec 3<&0; { read -r _ <&3; kill -KILL 0; } & exec "$@" </dev/null 3<&-';
+const WATCHDOG_SCRIPT =
+  'read -r _; exec 3<&0; { read -r _ <&3; kill -KILL 0; } & exec "$@" </dev/null 3<&-';
 /**
  * A shell script that pauses the given processes, prints "paused", and resumes them when its pipe
  * to this process closes (I1).
  */
-const PAUSED = 'kill -STOP "$@"; echo paused; read -r _; kill -CONT "$@"';
-const ASK_EVERY_MS = 10;
-const COMPLAINT_LINES = 3;
+const PAUSE_SCRIPT = 'kill -STOP "$@"; echo paused; read -r _; kill -CONT "$@"';
+const POLL_INTERVAL_MS = 10;
+const LOG_TAIL_LINES = 3;
 
 export interface ServerUser {
   readonly uid: number;
@@ -36,7 +37,7 @@ export interface ServerUser {
 }
 
 /** How to start a server. */
-interface ServerStart {
+interface ServerStartOptions {
   /** The program and its arguments. */
   readonly command: readonly string[];
   /** Environment variables to set in addition to the inherited ones. */
@@ -57,9 +58,9 @@ export class ServerProcesses {
   readonly #children = new Map<string, ChildProcess>();
   readonly #paused = new Set<string>();
   /** The shells that keep a server's additional processes paused, by server name. */
-  readonly #pausing = new Map<string, ChildProcess>();
+  readonly #pauseShells = new Map<string, ChildProcess>();
   readonly #groups: MemoryGroups;
-  readonly #forget: () => void;
+  readonly #cancelExitHook: () => void;
   #isClosed = false;
 
   /** @param memoryBytes the memory limit of each server; undefined for no limit */
@@ -68,14 +69,14 @@ export class ServerProcesses {
     this.#timer = timer;
     this.#groups = new MemoryGroups(memoryBytes);
     // I1 holds without this hook, but the servers must be killed before their directory is removed.
-    this.#forget = atExit(() => {
+    this.#cancelExitHook = atExit(() => {
       for (const child of this.#children.values()) killGroup(child);
     });
   }
 
   isRunning(name: string): boolean {
     const child = this.#children.get(name);
-    return child !== undefined && !hasEnded(child);
+    return child !== undefined && !hasExited(child);
   }
 
   isPaused(name: string): boolean {
@@ -83,14 +84,17 @@ export class ServerProcesses {
   }
 
   /** Resolves when the server responds. Rejects with STORE_PROGRAM if it exits before that. */
-  async start(name: string, { command, env, user, answers }: ServerStart): Promise<void> {
+  async start(
+    name: string,
+    { command, env, user, answers: isReady }: ServerStartOptions,
+  ): Promise<void> {
     if (this.#isClosed) return;
     const home = path.join(this.#dir, name);
     const log = fs.openSync(path.join(home, "log"), "a");
-    const child = spawn("/bin/sh", ["-c", TIED, "sh", ...command], {
+    const child = spawn("/bin/sh", ["-c", WATCHDOG_SCRIPT, "sh", ...command], {
       stdio: ["pipe", log, log],
       cwd: home,
-      env: { ...childEnvironment(), ...env },
+      env: { ...createChildEnvironment(), ...env },
       // Use a separate process group, so that Ctrl-C reaches only this process.
       detached: true,
       ...user,
@@ -98,23 +102,24 @@ export class ServerProcesses {
     fs.closeSync(log);
     this.#children.set(name, child);
     // The server's user may lack permission to join the cgroup, so this process adds the server.
-    if (child.pid !== undefined) this.#groups.of(name)?.add(child.pid);
+    if (child.pid !== undefined) this.#groups.getOrCreate(name)?.add(child.pid);
     child.stdin!.write("\n");
     // It is not an error if `kill` is called while the server is starting.
-    while (this.#children.get(name) === child && !(await answers(child.pid!))) {
-      if (hasEnded(child) && this.#children.get(name) === child) throw this.#complaint(name);
-      await this.sleep(ASK_EVERY_MS);
+    while (this.#children.get(name) === child && !(await isReady(child.pid!))) {
+      if (hasExited(child) && this.#children.get(name) === child)
+        throw this.#createStartupError(name);
+      await this.sleep(POLL_INTERVAL_MS);
     }
   }
 
   async kill(name: string): Promise<void> {
     const child = this.#children.get(name);
     this.#children.delete(name);
-    this.#letOthersGoOn(name);
-    if (child === undefined || hasEnded(child)) return;
-    const ended = once(child, "exit");
+    this.#resumeChildren(name);
+    if (child === undefined || hasExited(child)) return;
+    const exited = once(child, "exit");
     killGroup(child);
-    await ended;
+    await exited;
   }
 
   /**
@@ -124,11 +129,11 @@ export class ServerProcesses {
    */
   async stop(name: string, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
     const child = this.#children.get(name);
-    if (child === undefined || hasEnded(child)) return;
-    const ended = once(child, "exit");
+    if (child === undefined || hasExited(child)) return;
+    const exited = once(child, "exit");
     child.kill(signal);
-    this.goOn(name);
-    await ended;
+    this.resume(name);
+    await exited;
   }
 
   pause(name: string): void {
@@ -140,37 +145,37 @@ export class ServerProcesses {
   }
 
   /**
-   * Pauses child processes of the server that have left its process group, until `goOn` is called.
-   * Resolves when they are paused.
+   * Pauses child processes of the server that have left its process group, until `resume` is
+   * called. Resolves when they are paused.
    */
-  async pauseOthers(name: string, pids: readonly number[]): Promise<void> {
-    const words = ["-c", PAUSED, "sh", ...pids.map(String)];
-    const shell = spawn("/bin/sh", words, { stdio: ["pipe", "pipe", "ignore"], detached: true });
-    this.#pausing.set(name, shell);
+  async pauseChildren(name: string, pids: readonly number[]): Promise<void> {
+    const args = ["-c", PAUSE_SCRIPT, "sh", ...pids.map(String)];
+    const shell = spawn("/bin/sh", args, { stdio: ["pipe", "pipe", "ignore"], detached: true });
+    this.#pauseShells.set(name, shell);
     await once(shell.stdout, "data");
   }
 
-  goOn(name: string): void {
-    this.#letOthersGoOn(name);
+  resume(name: string): void {
+    this.#resumeChildren(name);
     this.#children.get(name)?.kill("SIGCONT");
   }
 
   /**
-   * Resumes the processes paused by `pauseOthers`. If the server has exited, they then detect that
-   * themselves.
+   * Resumes the processes paused by `pauseChildren`. If the server has exited, they then detect
+   * that themselves.
    */
-  #letOthersGoOn(name: string): void {
+  #resumeChildren(name: string): void {
     this.#paused.delete(name);
-    this.#pausing.get(name)?.stdin?.end();
-    this.#pausing.delete(name);
+    this.#pauseShells.get(name)?.stdin?.end();
+    this.#pauseShells.delete(name);
   }
 
   /**
    * Returns an explanation if the operating system has killed a server for exceeding its memory
    * limit.
    */
-  whyKilled(): string | undefined {
-    return this.#groups.whyKilled();
+  describeOomKill(): string | undefined {
+    return this.#groups.describeOomKill();
   }
 
   sleep(ms: number): Promise<void> {
@@ -181,17 +186,18 @@ export class ServerProcesses {
     this.#isClosed = true;
     await Promise.all([...this.#children.keys()].map((name) => this.kill(name)));
     this.#groups.close();
-    this.#forget();
+    this.#cancelExitHook();
   }
 
-  #complaint(name: string): StoreError {
+  #createStartupError(name: string): StoreError {
     const log = fs.readFileSync(path.join(this.#dir, name, "log"), "utf8");
-    const said = this.whyKilled() ?? log.trim().split("\n").slice(-COMPLAINT_LINES).join("; ");
-    return new StoreError("STORE_PROGRAM", `${name} exited during startup: ${said}`);
+    const reason =
+      this.describeOomKill() ?? log.trim().split("\n").slice(-LOG_TAIL_LINES).join("; ");
+    return new StoreError("STORE_PROGRAM", `${name} exited during startup: ${reason}`);
   }
 }
 
-function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
+function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode !== null || signalCode !== null;
 }
 

@@ -1,12 +1,12 @@
 // The stores that ringbench can start on this machine, by name.
 
 import type { Durability } from "../../../engines/engine.ts";
-import type { LinkWorld } from "../../faults/server-links.ts";
-import { networkMisfit } from "../../faults/server-network.ts";
+import type { ServerLinkDeps } from "../../faults/server-links.ts";
+import { findNamespaceProblem } from "../../faults/server-network.ts";
 import { StoreError } from "../../system/store-error.ts";
 import type { LocalOptions, LocalServers } from "./local-servers.ts";
 
-export interface LocalShape extends LocalOptions {
+export interface LocalStoreOptions extends LocalOptions {
   /** The number of servers that accept writes. */
   readonly nodes: number;
   /** The number of replicas per node. */
@@ -22,71 +22,78 @@ export interface LocalKind {
   /** 0 for stores in which every node holds every record. */
   readonly replicasMax: number;
   /** Returns why this topology is not supported, with advice, or undefined if it is supported. */
-  readonly misfit?: (shape: LocalCounts) => string | undefined;
+  readonly findIncompatibility?: (options: LocalCounts) => string | undefined;
   /** Rejects with the errors of `startServers`. */
-  readonly start: (dir: string, shape: LocalShape, world: LinkWorld) => Promise<LocalServers>;
+  readonly start: (
+    dir: string,
+    options: LocalStoreOptions,
+    world: ServerLinkDeps,
+  ) => Promise<LocalServers>;
 }
 
-type LocalCounts = Pick<LocalShape, "nodes" | "replicas" | "canCut">;
+type LocalCounts = Pick<LocalStoreOptions, "nodes" | "replicas" | "canCut">;
 
 /** Each Redis Cluster server uses two of the 20 ports in a port block (port-block.ts). */
-const CLUSTERED_MAX = 10;
+const REDIS_CLUSTER_SERVERS_MAX = 10;
 
-function redisMisfit({ nodes, replicas, canCut }: LocalCounts): string | undefined {
+function findRedisIncompatibility({ nodes, replicas, canCut }: LocalCounts): string | undefined {
   if (nodes === 1) return undefined;
   if (nodes === 2)
     return "2 redis nodes cannot form a majority to detect a failure; use 1 node, or at least 3";
   const servers = nodes * (1 + replicas);
-  if (servers > CLUSTERED_MAX) {
-    return `a local redis cluster supports at most ${CLUSTERED_MAX} servers, got ${servers}`;
+  if (servers > REDIS_CLUSTER_SERVERS_MAX) {
+    return (
+      "a local redis cluster supports at most " +
+      `${REDIS_CLUSTER_SERVERS_MAX} servers, got ${servers}`
+    );
   }
-  return canCut === true ? networkMisfit() : undefined;
+  return canCut === true ? findNamespaceProblem() : undefined;
 }
 
 /** The module for each store is imported only when that store is started. */
 export const LOCAL_KINDS = {
   redis: {
-    nodes: { default: 1, max: CLUSTERED_MAX },
+    nodes: { default: 1, max: REDIS_CLUSTER_SERVERS_MAX },
     replicasMax: 5,
-    misfit: redisMisfit,
-    async start(dir, { durability, ...shape }, world) {
-      const reason = redisMisfit(shape);
+    findIncompatibility: findRedisIncompatibility,
+    async start(dir, { durability, ...options }, world) {
+      const reason = findRedisIncompatibility(options);
       if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
       // Redis has no sync per write: even `appendfsync always` syncs once for all writes of an
       // event-loop iteration.
       const level = durability === "sync" ? "group" : durability;
-      if (shape.nodes > 1) {
+      if (options.nodes > 1) {
         const { startLocalRedisCluster } = await import("./local-redis-cluster.ts");
-        return startLocalRedisCluster(dir, { ...shape, durability: level }, world);
+        return startLocalRedisCluster(dir, { ...options, durability: level }, world);
       }
       const { startLocalRedis } = await import("./local-redis.ts");
-      return startLocalRedis(dir, { ...shape, durability: level }, world);
+      return startLocalRedis(dir, { ...options, durability: level }, world);
     },
   },
   etcd: {
     // The etcd maintainers advise against larger clusters.
     nodes: { default: 3, max: 7 },
     replicasMax: 0,
-    async start(dir, { nodes, ...shape }, world) {
+    async start(dir, { nodes, ...options }, world) {
       const { startLocalEtcd } = await import("./local-etcd.ts");
-      return startLocalEtcd(dir, { ...shape, members: nodes }, world);
+      return startLocalEtcd(dir, { ...options, members: nodes }, world);
     },
   },
   postgres: {
     nodes: { default: 1, max: 1 },
     replicasMax: 5,
-    async start(dir, shape, world) {
+    async start(dir, options, world) {
       const { startLocalPostgres } = await import("./local-postgres.ts");
-      return startLocalPostgres(dir, shape, world);
+      return startLocalPostgres(dir, options, world);
     },
   },
   cassandra: {
     nodes: { default: 3, max: 3 },
     replicasMax: 0,
-    misfit: ({ canCut }) => (canCut === true ? networkMisfit() : undefined),
-    async start(dir, shape, world) {
+    findIncompatibility: ({ canCut }) => (canCut === true ? findNamespaceProblem() : undefined),
+    async start(dir, options, world) {
       const { startLocalCassandra } = await import("./local-cassandra.ts");
-      return startLocalCassandra(dir, shape, world);
+      return startLocalCassandra(dir, options, world);
     },
   },
 } as const satisfies Readonly<Record<string, LocalKind>>;
@@ -98,7 +105,7 @@ export const LOCAL_STORES = Object.keys(LOCAL_KINDS) as readonly LocalStore[];
  * Normalises the node and replica counts. For stores in which every node holds every record,
  * replicas count as additional nodes.
  */
-export function countsOf(
+export function normaliseServerCounts(
   kind: LocalStore,
   { nodes = 1, replicas }: { readonly nodes?: number; readonly replicas: number },
 ): { readonly nodes: number; readonly replicas: number } {

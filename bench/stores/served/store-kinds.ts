@@ -1,10 +1,10 @@
 // Selects the adapter for an external store from the scheme of its address.
 
 import { StoreError } from "../../system/store-error.ts";
-import { PASSWORD_VARIABLE, placeIn, readAddress } from "./address.ts";
-import { OTHER_SPELLINGS } from "./address-rules.ts";
-import { loadOwnKind } from "./own-kind.ts";
-import { OF_MODULE, schemeOf } from "./scheme.ts";
+import { PASSWORD_VARIABLE, readAddress, redactAddress } from "./address.ts";
+import { OTHER_ADDRESS_FORMATS } from "./address-rules.ts";
+import { loadCustomKind } from "./custom-kind.ts";
+import { MODULE_ADDRESS_PATTERN, parseScheme } from "./scheme.ts";
 import type { ServedKind } from "./served-store.ts";
 
 /** Each adapter and its driver are imported on first use. */
@@ -19,7 +19,7 @@ const KINDS: Readonly<Record<string, () => Promise<ServedKind>>> = {
   rediss: async () => (await import("./redis.ts")).redisKind,
 };
 
-async function knownKind(scheme: string): Promise<ServedKind | undefined> {
+async function loadBuiltInKind(scheme: string): Promise<ServedKind | undefined> {
   return Object.hasOwn(KINDS, scheme) ? KINDS[scheme]!() : undefined;
 }
 
@@ -30,19 +30,19 @@ export interface StoreAddress {
 
 /** Rejects with STORE_ADDRESS. */
 export async function parseStoreAddress(text: string): Promise<StoreAddress> {
-  const [, module, own] = OF_MODULE.exec(text) ?? [];
-  const address = (own ?? text).trim();
-  const scheme = schemeOf(address);
-  const kind = module === undefined ? await knownKind(scheme) : await loadOwnKind(module);
+  const [, module, moduleAddress] = MODULE_ADDRESS_PATTERN.exec(text) ?? [];
+  const address = (moduleAddress ?? text).trim();
+  const scheme = parseScheme(address);
+  const kind = module === undefined ? await loadBuiltInKind(scheme) : await loadCustomKind(module);
   if (!kind?.schemes.includes(scheme) || !address.startsWith(`${scheme}://`)) {
     const known = (kind?.schemes ?? Object.keys(KINDS)).map((name) => `${name}://`);
-    const what = `is not a store address that ${module ?? "ringbench"} supports`;
-    let cure = `use HOST:PORT with one of the prefixes ${known.join(", ")}`;
+    const problem = `is not a store address that ${module ?? "ringbench"} supports`;
+    let advice = `use HOST:PORT with one of the prefixes ${known.join(", ")}`;
     if (module === undefined) {
-      const [, spelling] = OTHER_SPELLINGS.find(([begins]) => begins.test(address)) ?? [];
-      cure = spelling ?? `${cure}, or MODULE#ADDRESS for a custom adapter`;
+      const [, spelling] = OTHER_ADDRESS_FORMATS.find(([pattern]) => pattern.test(address)) ?? [];
+      advice = spelling ?? `${advice}, or MODULE#ADDRESS for a custom adapter`;
     }
-    throw new StoreError("STORE_ADDRESS", `${placeIn(address)} ${what}; ${cure}`);
+    throw new StoreError("STORE_ADDRESS", `${redactAddress(address)} ${problem}; ${advice}`);
   }
   const url = readAddress(address, kind, module !== undefined);
   // The password can come from the environment, because other users of the machine can see

@@ -3,20 +3,20 @@
 
 import type { ChartData, ChartOptions, Scale } from "chart.js";
 import type { BarChart, ChartTheme, HeatChart, HeatMap } from "../chart-spec.ts";
-import { labelBar, labelLines } from "./label-lines.ts";
-import { axis, colourOf, figureText, tickText } from "./lines.ts";
-import type { Live } from "./page.ts";
+import { formatBarLabel, wrapLabel } from "./label-lines.ts";
+import { buildAxis, formatChartValue, formatTick, getSlotColour } from "./lines.ts";
+import type { LiveChart } from "./page.ts";
 
-export function barData(live: Live, theme: ChartTheme): ChartData<"bar"> {
-  const { bars, title } = live.spec as BarChart;
+export function buildBarData(liveChart: LiveChart, theme: ChartTheme): ChartData<"bar"> {
+  const { bars, title } = liveChart.spec as BarChart;
   return {
-    labels: bars.map(labelBar),
+    labels: bars.map(formatBarLabel),
     datasets: [
       {
         label: title,
         data: bars.map((bar) => bar.value),
         backgroundColor: bars.map(({ slot, problem }) =>
-          problem ? theme.grid : colourOf(theme, slot),
+          problem ? theme.grid : getSlotColour(theme, slot),
         ),
         barPercentage: 0.9,
         categoryPercentage: 0.8,
@@ -26,25 +26,25 @@ export function barData(live: Live, theme: ChartTheme): ChartData<"bar"> {
   };
 }
 
-export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
-  const { bars, y, axis: title } = live.spec as BarChart;
-  const text = (value: number) => figureText(value, y);
+export function buildBarOptions(liveChart: LiveChart, theme: ChartTheme): ChartOptions<"bar"> {
+  const { bars, y, axis: title } = liveChart.spec as BarChart;
+  const format = (value: number) => formatChartValue(value, y);
   const ticks = {
     color: theme.muted,
-    callback: (value: number | string) => tickText(Number(value), y),
+    callback: (value: number | string) => formatTick(Number(value), y),
   };
   const highest = Math.max(...bars.map((bar) => Math.max(bar.high, bar.predicted ?? 0)));
-  const label = (at: { dataIndex: number }) => {
-    const { value, low, high, predicted } = bars[at.dataIndex]!;
-    const range = high > low ? ` (${text(low)} to ${text(high)})` : "";
-    const expected = predicted === undefined ? "" : `, predicted ${text(predicted)}`;
-    return text(value) + range + expected;
+  const label = (item: { dataIndex: number }) => {
+    const { value, low, high, predicted } = bars[item.dataIndex]!;
+    const range = high > low ? ` (${format(low)} to ${format(high)})` : "";
+    const expected = predicted === undefined ? "" : `, predicted ${format(predicted)}`;
+    return format(value) + range + expected;
   };
   // Chart.js gives labels at most half the chart's width and clips the rest, so wrap them.
-  function tickLines(this: Scale, index: number | string) {
+  function wrapTickLabel(this: Scale, index: number | string) {
     const charPx = 7;
     const charsMax = Math.max(12, Math.floor((0.45 * this.chart.width) / charPx));
-    return labelLines(labelBar(bars[Number(index)]!), charsMax);
+    return wrapLabel(formatBarLabel(bars[Number(index)]!), charsMax);
   }
   return {
     indexAxis: "y",
@@ -53,10 +53,10 @@ export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
     layout: { padding: { right: 8 } },
     scales: {
       // Leave space for the value at the end of the longest bar.
-      x: axis(theme, title, { min: 0, suggestedMax: highest * 1.12, ticks }),
-      y: axis(theme, "", {
+      x: buildAxis(theme, title, { min: 0, suggestedMax: highest * 1.12, ticks }),
+      y: buildAxis(theme, "", {
         grid: { display: false },
-        ticks: { color: theme.text, autoSkip: false, callback: tickLines },
+        ticks: { color: theme.text, autoSkip: false, callback: wrapTickLabel },
       }),
     },
     plugins: {
@@ -67,11 +67,11 @@ export function barOptions(live: Live, theme: ChartTheme): ChartOptions<"bar"> {
 }
 
 /** Draws the range, prediction and value of each bar. */
-export function drawBarMarks(live: Live, theme: ChartTheme): void {
-  const { bars, y: unit } = live.spec as BarChart;
-  const { ctx, scales } = live.chart;
-  const elements = live.chart.getDatasetMeta(0).data;
-  const pixel = (value: number) => scales.x!.getPixelForValue(value);
+export function drawBarMarks(liveChart: LiveChart, theme: ChartTheme): void {
+  const { bars, y: unit } = liveChart.spec as BarChart;
+  const { ctx, scales } = liveChart.chart;
+  const elements = liveChart.chart.getDatasetMeta(0).data;
+  const toPixel = (value: number) => scales.x!.getPixelForValue(value);
   ctx.save();
   ctx.font = "12px system-ui, sans-serif";
   ctx.textBaseline = "middle";
@@ -81,7 +81,7 @@ export function drawBarMarks(live: Live, theme: ChartTheme): void {
     const element = elements[index];
     if (element === undefined) return;
     const y = element.y;
-    const [from, to] = [pixel(bar.low), pixel(bar.high)];
+    const [from, to] = [toPixel(bar.low), toPixel(bar.high)];
     ctx.beginPath();
     if (bar.high > bar.low) {
       ctx.moveTo(from, y);
@@ -94,7 +94,7 @@ export function drawBarMarks(live: Live, theme: ChartTheme): void {
     ctx.stroke();
     let end = Math.max(to, element.x);
     if (bar.predicted !== undefined) {
-      const x = pixel(bar.predicted);
+      const x = toPixel(bar.predicted);
       ctx.fillStyle = theme.background;
       ctx.beginPath();
       ctx.moveTo(x, y - 6);
@@ -107,62 +107,62 @@ export function drawBarMarks(live: Live, theme: ChartTheme): void {
       end = Math.max(end, x + 6);
     }
     ctx.fillStyle = theme.text;
-    ctx.fillText(figureText(bar.value, unit), end + 8, y);
+    ctx.fillText(formatChartValue(bar.value, unit), end + 8, y);
   });
   ctx.restore();
 }
 
-export function shownMap(live: Live): HeatMap {
-  return (live.spec as HeatChart).maps[live.chosen[0] ?? 0]!;
+export function getShownHeatMap(liveChart: LiveChart): HeatMap {
+  return (liveChart.spec as HeatChart).maps[liveChart.chosen[0] ?? 0]!;
 }
 
 /**
  * Returns the Chart.js data of a heat map. Chart.js has no such chart type, so it draws only the
  * axes, and `drawHeat` draws the cells. The dataset has a colour but no points.
  */
-export function heatData(theme: ChartTheme): ChartData<"line"> {
+export function buildHeatData(theme: ChartTheme): ChartData<"line"> {
   return { datasets: [{ data: [], borderColor: theme.palette[0]! }] };
 }
 
-export function heatOptions(live: Live, theme: ChartTheme): ChartOptions<"line"> {
-  const { firstBand, lastBand, bandsADecade } = live.spec as HeatChart;
-  const { edges } = shownMap(live);
+export function buildHeatOptions(liveChart: LiveChart, theme: ChartTheme): ChartOptions<"line"> {
+  const { firstBand, lastBand, bandsPerDecade } = liveChart.spec as HeatChart;
+  const { edges } = getShownHeatMap(liveChart);
   const ticks = { color: theme.muted, maxRotation: 0 };
-  const decades = (scale: Scale) => {
+  const keepDecadeTicks = (scale: Scale) => {
     const isDecade = (value: number) => Math.abs(Math.log10(value) % 1) < 1e-6;
     scale.ticks = scale.ticks.filter(({ value }) => isDecade(value));
   };
-  const callback = (value: number | string) => tickText(Number(value), "nanoseconds");
+  const callback = (value: number | string) => formatTick(Number(value), "nanoseconds");
   return {
     animation: false,
     maintainAspectRatio: false,
     scales: {
-      x: axis(theme, "seconds since the start of the run", {
+      x: buildAxis(theme, "seconds since the start of the run", {
         type: "linear",
         min: 0,
         max: edges[edges.length - 1],
         ticks,
       }),
-      y: axis(theme, "latency", {
+      y: buildAxis(theme, "latency", {
         type: "logarithmic",
-        min: 10 ** (firstBand / bandsADecade),
-        max: 10 ** ((lastBand + 1) / bandsADecade),
+        min: 10 ** (firstBand / bandsPerDecade),
+        max: 10 ** ((lastBand + 1) / bandsPerDecade),
         ticks: { color: theme.muted, callback, autoSkip: false },
-        afterBuildTicks: decades,
+        afterBuildTicks: keepDecadeTicks,
       }),
     },
     plugins: { legend: { display: false }, tooltip: { enabled: false } },
   };
 }
 
-export function drawHeat(live: Live, theme: ChartTheme): void {
-  const { firstBand, bandsADecade } = live.spec as HeatChart;
-  const { edges, columns } = shownMap(live);
-  const { ctx, scales } = live.chart;
+export function drawHeat(liveChart: LiveChart, theme: ChartTheme): void {
+  const { firstBand, bandsPerDecade } = liveChart.spec as HeatChart;
+  const { edges, columns } = getShownHeatMap(liveChart);
+  const { ctx, scales } = liveChart.chart;
   // Round cell edges to integer pixels, which avoids seams between cells.
   const left = (edge: number) => Math.round(scales.x!.getPixelForValue(edge));
   const top = (band: number) =>
-    Math.round(scales.y!.getPixelForValue(10 ** ((band + 1) / bandsADecade)));
+    Math.round(scales.y!.getPixelForValue(10 ** ((band + 1) / bandsPerDecade)));
   ctx.save();
   ctx.fillStyle = theme.palette[0]!;
   columns.forEach((column, index) => {

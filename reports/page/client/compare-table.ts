@@ -7,33 +7,36 @@ import type { Samples } from "../../analysis/noise.ts";
 import { rank } from "../../analysis/ranking.ts";
 import { ABSENT, formatDigits } from "../../text/format.ts";
 import type { CompareChart, ComparedEntry, ComparedValues } from "../chart-spec.ts";
-import { figureText } from "./lines.ts";
-import type { Live } from "./page.ts";
+import { formatChartValue } from "./lines.ts";
+import type { LiveChart } from "./page.ts";
 
 /**
  * Returns a header row, then the values, ratio and verdict of the selected entries for each metric.
  */
-export function compareLines(live: Live): string[][] {
+export function buildComparisonRows(live: LiveChart): string[][] {
   const spec = live.spec as CompareChart;
-  const both = live.chosen.map((index) => spec.entries[index]!);
-  const [first, second] = both as [ComparedEntry, ComparedEntry];
+  const selected = live.chosen.map((index) => spec.entries[index]!);
+  const [first, second] = selected as [ComparedEntry, ComparedEntry];
   const names = live.chosen.map((index) => spec.series[index]!.label);
   const lines = spec.metrics.flatMap(({ name, unit }, index) => {
-    const values = both.map(({ metrics }) => metrics[index]!);
+    const values = selected.map(({ metrics }) => metrics[index]!);
     const missing = values.filter(([runs]) => runs.length === 0).length;
     if (missing === 2) return [];
     const verdict = missing === 1 ? [ABSENT, ""] : compareEntries(spec, second, first, index);
-    return [[name, ...values.map((each) => describeValues(each, unit)), ...verdict]];
+    return [[name, ...values.map((entryValues) => describeValues(entryValues, unit)), ...verdict]];
   });
   // Lists only the conditions that the other entry does not share.
-  const [asked, other] = both.map(({ set }) => spec.conditions[set]!.split(" · "));
-  const own = [
-    asked!.filter((text) => !other!.includes(text)).join(", "),
-    other!.filter((text) => !asked!.includes(text)).join(", "),
+  const [firstConditions, secondConditions] = selected.map(({ set }) =>
+    spec.conditions[set]!.split(" · "),
+  );
+  const differing = [
+    firstConditions!.filter((format) => !secondConditions!.includes(format)).join(", "),
+    secondConditions!.filter((format) => !firstConditions!.includes(format)).join(", "),
   ];
-  if (own.join("") !== "") lines.push(["Measured under", ...own, ABSENT, "conditions differ"]);
+  if (differing.join("") !== "")
+    lines.push(["Measured under", ...differing, ABSENT, "conditions differ"]);
   if (first.result !== second.result) {
-    const results = both.map(({ result }) => `result ${result + 1}`);
+    const results = selected.map(({ result }) => `result ${result + 1}`);
     lines.push(["Measured in", ...results, ABSENT, "not interleaved: the machine may differ"]);
   }
   return [["Metric", ...names, "Second / first", "Verdict"], ...lines];
@@ -64,7 +67,10 @@ function compareEntries(
       const [runs, unusable] = metrics[metric]!;
       return set === a.set && !isRun && runs.length > 0 && unusable === undefined;
     });
-    comparison = rank(new Map(rivals.map((each) => [each, readRuns(each)])), options).compare(a, b);
+    comparison = rank(new Map(rivals.map((entry) => [entry, readRuns(entry)])), options).compare(
+      a,
+      b,
+    );
   } else comparison = compare(readRuns(a), readRuns(b), options);
   const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
   return [ratio, describeVerdict(comparison)];
@@ -78,9 +84,10 @@ function toSamples([runs]: ComparedValues): Samples {
 function describeValues(values: ComparedValues, unit: string): string {
   const samples = toSamples(values);
   if (samples.size === 0) return ABSENT;
-  const text = (value: number) => (unit === "count" ? String(value) : figureText(value, unit));
-  const range = [Math.min, Math.max].map((pick) => text(pick(...samples.values())));
-  return `${text(findMedian(samples))}${samples.size > 1 ? ` (${range.join(" to ")})` : ""}`;
+  const format = (value: number) =>
+    unit === "count" ? String(value) : formatChartValue(value, unit);
+  const range = [Math.min, Math.max].map((pick) => format(pick(...samples.values())));
+  return `${format(findMedian(samples))}${samples.size > 1 ? ` (${range.join(" to ")})` : ""}`;
 }
 
 function findMedian(samples: Samples): number {

@@ -4,33 +4,42 @@
 import type { ChartConfiguration, Plugin } from "chart.js";
 import type { ChartSpec, ChartTheme } from "../chart-spec.ts";
 import {
-  barData,
-  barOptions,
+  buildBarData,
+  buildBarOptions,
+  buildHeatData,
+  buildHeatOptions,
   drawBarMarks,
   drawHeat,
-  heatData,
-  heatOptions,
-  shownMap,
+  getShownHeatMap,
 } from "./bars.ts";
-import { drawLanes, LANES, lanesOrPoints } from "./lanes.ts";
-import { drawLegendMarkers, drawRanges, lineData, lineOptions, shownSeries } from "./lines.ts";
-import { Chart, type Live } from "./page.ts";
+import { drawLanes, findTooltipItems, LANES_INTERACTION_MODE } from "./lanes.ts";
+import {
+  buildLineData,
+  buildLineOptions,
+  drawLegendMarkers,
+  drawRanges,
+  getShownSeries,
+} from "./lines.ts";
+import { Chart, type LiveChart } from "./page.ts";
 
 Chart.defaults.font.family = "system-ui, sans-serif";
 Chart.defaults.font.size = 12;
-Chart.Interaction.modes[LANES] = lanesOrPoints;
+Chart.Interaction.modes[LANES_INTERACTION_MODE] = findTooltipItems;
 
-/** Returns the initial state of a chart. Its `chart` field is set by the plugin in `configOf`. */
-export function liveOf(spec: ChartSpec): Live {
+/**
+ * Returns the initial state of a chart. Its `chart` field is set by the plugin in
+ * `buildChartConfig`.
+ */
+export function createLiveChart(spec: ChartSpec): LiveChart {
   return {
     spec,
     chosen: "choices" in spec ? spec.choices.map((choice) => choice.initial) : [],
     yLog: "yLog" in spec && spec.yLog,
-  } as unknown as Live;
+  } as unknown as LiveChart;
 }
 
-/** @param themeNow returns the current theme; it is called whenever the chart is drawn. */
-export function configOf(live: Live, themeNow: () => ChartTheme): ChartConfiguration {
+/** @param getTheme returns the current theme; it is called whenever the chart is drawn. */
+export function buildChartConfig(live: LiveChart, getTheme: () => ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
   const plugin: Plugin = {
     id: "ringbench",
@@ -39,35 +48,35 @@ export function configOf(live: Live, themeNow: () => ChartTheme): ChartConfigura
       live.chart = chart;
     },
     beforeDatasetsDraw: () => {
-      shadeWarmup(live, themeNow());
-      if (kind === "heat") drawHeat(live, themeNow());
-      drawRanges(live, themeNow());
-      drawLanes(live, themeNow());
+      shadeWarmup(live, getTheme());
+      if (kind === "heat") drawHeat(live, getTheme());
+      drawRanges(live, getTheme());
+      drawLanes(live, getTheme());
     },
     afterDatasetsDraw: () => {
-      if (kind === "bars") drawBarMarks(live, themeNow());
+      if (kind === "bars") drawBarMarks(live, getTheme());
     },
-    afterDraw: () => drawLegendMarkers(live, themeNow()),
+    afterDraw: () => drawLegendMarkers(live, getTheme()),
   };
-  return { ...contentOf(live, themeNow()), plugins: [plugin] };
+  return { ...buildChartContent(live, getTheme()), plugins: [plugin] };
 }
 
 /** Returns the type, data and options of a chart for the current state of its controls. */
-export function contentOf(live: Live, theme: ChartTheme): ChartConfiguration {
+export function buildChartContent(live: LiveChart, theme: ChartTheme): ChartConfiguration {
   const { kind } = live.spec;
   if (kind === "bars") {
-    return { type: "bar", data: barData(live, theme), options: barOptions(live, theme) };
+    return { type: "bar", data: buildBarData(live, theme), options: buildBarOptions(live, theme) };
   }
   return kind === "heat"
-    ? { type: "line", data: heatData(theme), options: heatOptions(live, theme) }
-    : { type: "line", data: lineData(live, theme), options: lineOptions(live, theme) };
+    ? { type: "line", data: buildHeatData(theme), options: buildHeatOptions(live, theme) }
+    : { type: "line", data: buildLineData(live, theme), options: buildLineOptions(live, theme) };
 }
 
 /** Shades the warm-up, up to its latest end among the visible series. */
-function shadeWarmup(live: Live, theme: ChartTheme): void {
+function shadeWarmup(live: LiveChart, theme: ChartTheme): void {
   const { spec, chart } = live;
   if (spec.kind !== "time" && spec.kind !== "heat") return;
-  const shown = spec.kind === "heat" ? [shownMap(live)] : shownSeries(live);
+  const shown = spec.kind === "heat" ? [getShownHeatMap(live)] : getShownSeries(live);
   const end = Math.max(0, ...shown.map(({ warmupEnd }) => warmupEnd ?? 0));
   if (end === 0) return;
   const { left, right, top, bottom } = chart.chartArea;

@@ -4,7 +4,7 @@
 import type { Bar } from "../chart-spec.ts";
 
 /** Wraps a label at spaces. A word is split only if it is longer than a line. */
-export function labelLines(label: string, charsMax: number): string[] {
+export function wrapLabel(label: string, charsMax: number): string[] {
   const lines: string[] = [];
   for (const word of label.split(" ")) {
     const line = lines[lines.length - 1];
@@ -12,14 +12,14 @@ export function labelLines(label: string, charsMax: number): string[] {
       lines[lines.length - 1] = `${line} ${word}`;
       continue;
     }
-    for (let at = 0; at === 0 || at < word.length; at += charsMax) {
-      lines.push(word.slice(at, at + charsMax));
+    for (let offset = 0; offset === 0 || offset < word.length; offset += charsMax) {
+      lines.push(word.slice(offset, offset + charsMax));
     }
   }
   return lines;
 }
 
 /** Returns the label of a bar, followed by the kind of problem if its value is unusable. */
-export function labelBar({ label, problem }: Bar): string {
+export function formatBarLabel({ label, problem }: Bar): string {
   return problem === undefined ? label : `${label} (${problem.kind})`;
 }

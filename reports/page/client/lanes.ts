@@ -3,28 +3,28 @@
 // Stalls and faults are also shaded across the plot, since they explain its dips.
 //
 // Steps:
-//  1. `laneDataset` turns each lane into a dataset whose points are the event starts, and
-//     `laneScales` adds a second y axis under the first (Chart.js stacks axes with the same
+//  1. `buildLaneDataset` turns each lane into a dataset whose points are the event starts, and
+//     `buildLaneScales` adds a second y axis under the first (Chart.js stacks axes with the same
 //     `stack`).
 //  2. `drawLanes` draws the bands before the points.
 //  3. In a lane, the pointer selects the mark under it; in the plot, it selects the nearest points.
 
 import type { ChartDataset, ChartEvent, InteractionItem, Point, PointStyle, Scale } from "chart.js";
 import type { ChartTheme, Lane, LineChart } from "../chart-spec.ts";
-import type { Axis, Live } from "./page.ts";
+import type { Axis, LiveChart } from "./page.ts";
 
-export function shownLanes(live: Live): Lane[] {
+export function getShownLanes(live: LiveChart): Lane[] {
   const { lanes } = live.spec as LineChart;
   if (lanes === undefined) return [];
   const { list, views } = lanes;
   return (views[live.chosen.join(",")] ?? []).map((index) => list[index]!);
 }
 
-function laneColour(theme: ChartTheme, kind: string): string {
+function getLaneColour(theme: ChartTheme, kind: string): string {
   return Object.hasOwn(theme.events, kind) ? theme.events[kind]! : theme.muted;
 }
 
-function laneShape(kind: string): PointStyle {
+function getLaneShape(kind: string): PointStyle {
   const shapes: Record<string, PointStyle> = {
     flush: "triangle",
     compaction: "rect",
@@ -38,7 +38,7 @@ function laneShape(kind: string): PointStyle {
 }
 
 /** Returns the tooltip lines of a mark: its details, its size in binary units, and its timing. */
-export function markLines(lane: Lane, index: number): string[] {
+export function formatMarkTooltip(lane: Lane, index: number): string[] {
   const [start, end, count, busyMs, bytes] = lane.marks.slice(5 * index, 5 * index + 5) as [
     number,
     number,
@@ -59,18 +59,18 @@ export function markLines(lane: Lane, index: number): string[] {
 }
 
 /** Returns the lane that a dataset draws, or undefined if the dataset is an ordinary line. */
-export function laneOf(dataset: object): Lane | undefined {
+export function getDatasetLane(dataset: object): Lane | undefined {
   return (dataset as { lane?: Lane }).lane;
 }
 
-export function laneDataset(
+export function buildLaneDataset(
   theme: ChartTheme,
   lane: Lane,
   index: number,
 ): ChartDataset<"line", Point[]> & { lane: Lane } {
   const data: Point[] = [];
   for (let i = 0; i < lane.marks.length; i += 5) data.push({ x: lane.marks[i]!, y: index });
-  const colour = laneColour(theme, lane.kind);
+  const colour = getLaneColour(theme, lane.kind);
   return {
     label: lane.label,
     lane,
@@ -80,7 +80,7 @@ export function laneDataset(
     borderColor: colour,
     backgroundColor: colour,
     borderWidth: 0,
-    pointStyle: laneShape(lane.kind),
+    pointStyle: getLaneShape(lane.kind),
     // Point a fault's triangle downwards, to distinguish it from a flush.
     pointRotation: lane.kind === "fault" ? 180 : 0,
     pointRadius: 5,
@@ -92,15 +92,15 @@ export function laneDataset(
 }
 
 /** Returns the mark under the pointer, or else the nearest mark within 8 pixels. */
-function markAt(chart: Live["chart"], x: number, y: number): InteractionItem[] {
+function findMarkAt(chart: LiveChart["chart"], x: number, y: number): InteractionItem[] {
   const scale = chart.scales.lanes!;
-  const wanted = scale.getValueForPixel(y);
+  const laneIndex = scale.getValueForPixel(y);
   const { datasets } = chart.data;
   const datasetIndex = datasets.findIndex((dataset) => {
-    return laneOf(dataset) !== undefined && (dataset.data[0] as Point).y === wanted;
+    return getDatasetLane(dataset) !== undefined && (dataset.data[0] as Point).y === laneIndex;
   });
   if (datasetIndex < 0) return [];
-  const { marks } = laneOf(datasets[datasetIndex]!)!;
+  const { marks } = getDatasetLane(datasets[datasetIndex]!)!;
   let found = -1;
   let nearest = 8;
   for (let i = 0; i < marks.length / 5; i++) {
@@ -117,11 +117,11 @@ function markAt(chart: Live["chart"], x: number, y: number): InteractionItem[] {
 }
 
 /** Returns the points that are horizontally nearest to the pointer, across all visible lines. */
-function pointsAt(chart: Live["chart"], x: number): InteractionItem[] {
+function findPointsAt(chart: LiveChart["chart"], x: number): InteractionItem[] {
   let items: InteractionItem[] = [];
   let nearest = Number.POSITIVE_INFINITY;
   chart.data.datasets.forEach((dataset, datasetIndex) => {
-    if (laneOf(dataset) !== undefined || !chart.isDatasetVisible(datasetIndex)) return;
+    if (getDatasetLane(dataset) !== undefined || !chart.isDatasetVisible(datasetIndex)) return;
     chart.getDatasetMeta(datasetIndex).data.forEach((element, index) => {
       const distance = Math.abs(element.x - x);
       if (distance > nearest) return;
@@ -134,16 +134,16 @@ function pointsAt(chart: Live["chart"], x: number): InteractionItem[] {
 }
 
 /** The width of one character in a lane label. */
-const LETTER_PX = 8.5;
+const LANE_CHAR_WIDTH_PX = 8.5;
 
 /** Returns the y axis of the plot, plus an axis for the lanes under it if there are any. */
-export function laneScales(live: Live, theme: ChartTheme, y: Axis): Record<string, Axis> {
-  const lanes = shownLanes(live);
+export function buildLaneScales(live: LiveChart, theme: ChartTheme, y: Axis): Record<string, Axis> {
+  const lanes = getShownLanes(live);
   if (lanes.length === 0) return { y };
   // Chart.js gives each of the two axes at most a quarter of the width, and clips longer labels.
-  function shortLabel(this: Scale, index: number | string) {
+  function truncateLabel(this: Scale, index: number | string) {
     const { label } = lanes[Number(index)]!;
-    const charsMax = Math.min(26, Math.floor(this.chart.width / 4 / LETTER_PX));
+    const charsMax = Math.min(26, Math.floor(this.chart.width / 4 / LANE_CHAR_WIDTH_PX));
     return label.length > charsMax ? `${label.slice(0, charsMax - 1)}…` : label;
   }
   return {
@@ -159,32 +159,35 @@ export function laneScales(live: Live, theme: ChartTheme, y: Axis): Record<strin
       weight: -1,
       grid: { color: theme.grid, tickColor: theme.grid },
       border: { color: theme.grid },
-      ticks: { color: theme.text, font: { size: 11 }, autoSkip: false, callback: shortLabel },
+      ticks: { color: theme.text, font: { size: 11 }, autoSkip: false, callback: truncateLabel },
     },
   };
 }
 
 /**
- * The name under which `lanesOrPoints` is registered as an interaction mode. The cast is needed
+ * The name under which `findTooltipItems` is registered as an interaction mode. The cast is needed
  * because Chart.js's types allow only its built-in modes.
  */
-export const LANES = "lanes" as "nearest";
+export const LANES_INTERACTION_MODE = "lanes" as "nearest";
 
 /** Finds the items to show in the tooltip of a chart with lanes. */
-export function lanesOrPoints(chart: Live["chart"], { x, y }: ChartEvent): InteractionItem[] {
+export function findTooltipItems(
+  chart: LiveChart["chart"],
+  { x, y }: ChartEvent,
+): InteractionItem[] {
   const scale = chart.scales.lanes;
   const inLanes = scale !== undefined && y! >= scale.top && y! <= scale.bottom;
-  return inLanes ? markAt(chart, x!, y!) : pointsAt(chart, x!);
+  return inLanes ? findMarkAt(chart, x!, y!) : findPointsAt(chart, x!);
 }
 
-export function drawLanes(live: Live, theme: ChartTheme): void {
+export function drawLanes(live: LiveChart, theme: ChartTheme): void {
   const { ctx, scales, chartArea } = live.chart;
-  const lanes = shownLanes(live);
+  const lanes = getShownLanes(live);
   if (lanes.length === 0 || scales.lanes === undefined) return;
   ctx.save();
   lanes.forEach((lane, index) => {
     const middle = scales.lanes!.getPixelForValue(index);
-    ctx.fillStyle = laneColour(theme, lane.kind);
+    ctx.fillStyle = getLaneColour(theme, lane.kind);
     for (let i = 0; i < lane.marks.length; i += 5) {
       const from = scales.x!.getPixelForValue(lane.marks[i]!);
       const to = Math.min(chartArea.right, scales.x!.getPixelForValue(lane.marks[i + 1]!));

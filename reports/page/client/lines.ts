@@ -10,66 +10,73 @@ import type {
   Scale,
   TooltipItem,
 } from "chart.js";
-import type { ChartSeries, ChartTheme, FigureUnit, LineChart } from "../chart-spec.ts";
-import { labelLines } from "./label-lines.ts";
-import { LANES, laneDataset, laneOf, laneScales, markLines, shownLanes } from "./lanes.ts";
-import { type Axis, Chart, type Live } from "./page.ts";
+import type { ChartSeries, ChartTheme, ChartUnit, LineChart } from "../chart-spec.ts";
+import { wrapLabel } from "./label-lines.ts";
+import {
+  buildLaneDataset,
+  buildLaneScales,
+  formatMarkTooltip,
+  getDatasetLane,
+  getShownLanes,
+  LANES_INTERACTION_MODE,
+} from "./lanes.ts";
+import { type Axis, Chart, type LiveChart } from "./page.ts";
 
 /** Formats a value as the tables do, with three significant digits and a unit. */
-export function figureText(value: number, y: string): string {
+export function formatChartValue(value: number, y: string): string {
   const size = Math.abs(value);
   if (y === "percent") return `${Number(value.toPrecision(3))} %`;
-  const names: Record<string, string[]> = {
+  const suffixes: Record<string, string[]> = {
     rate: ["", " k", " M", " G"],
     times: ["", " k", " M", " G"],
     count: ["", " k", " M", " G"],
     nanoseconds: [" ns", " µs", " ms", " s"],
     bytes: [" B", " KiB", " MiB", " GiB"],
   };
-  const units = names[y]!;
+  const units = suffixes[y]!;
   const base = y === "bytes" ? 1024 : 1000;
   let step = 0;
   while (step < 3 && size >= 0.9995 * base ** (step + 1)) step++;
   const scaled = value / base ** step;
-  const whole = Math.abs(scaled);
-  const places = whole >= 99.95 || whole === 0 ? 0 : whole >= 9.995 ? 1 : 2;
-  return scaled.toFixed(places) + units[step];
+  const magnitude = Math.abs(scaled);
+  const decimals = magnitude >= 99.95 || magnitude === 0 ? 0 : magnitude >= 9.995 ? 1 : 2;
+  return scaled.toFixed(decimals) + units[step];
 }
 
 /** Formats a value for an axis tick, without trailing zeros. */
-export function tickText(value: number, y: string): string {
-  return figureText(value, y).replace(/\.0+(?= |$)|(\.\d*[1-9])0+(?= |$)/, "$1");
+export function formatTick(value: number, y: string): string {
+  return formatChartValue(value, y).replace(/\.0+(?= |$)|(\.\d*[1-9])0+(?= |$)/, "$1");
 }
 
 /**
  * Formats an x value of a curve. If the axis has named values, positions between them get no label.
  */
-function placeText({ places }: LineChart, x: number): string {
-  return places === undefined ? tickText(x, "rate") : (places[x - 1] ?? "");
+function formatCurveX({ xLabels }: LineChart, x: number): string {
+  return xLabels === undefined ? formatTick(x, "rate") : (xLabels[x - 1] ?? "");
 }
 
 /** Formats an x value of a sweep. */
-export function sweptText({ xScale }: LineChart, x: number): string {
+export function formatSweepX({ xScale }: LineChart, x: number): string {
   return xScale!.texts[xScale!.ticks.indexOf(x)]!;
 }
 
 /** Returns the minimum and maximum over a point's repeats; both undefined if it has no range. */
-export function rangeOf({ ranges = [] }: ChartSeries, index: number): (number | undefined)[] {
+export function getPointRange({ ranges = [] }: ChartSeries, index: number): (number | undefined)[] {
   return [ranges[2 * index], ranges[2 * index + 1]];
 }
 
-function percentileText(x: number): string {
+function formatPercentileTick(x: number): string {
   if (x <= 1) return "0 %";
   const percent = 100 * (1 - 1 / x);
-  const places = Math.max(0, Math.ceil(Math.log10(x) - 2 - 1e-9));
-  return `${Number(percent.toFixed(Math.max(places, percent < 90 ? 1 : places)))} %`;
+  const decimals = Math.max(0, Math.ceil(Math.log10(x) - 2 - 1e-9));
+  return `${Number(percent.toFixed(Math.max(decimals, percent < 90 ? 1 : decimals)))} %`;
 }
 
-export function colourOf(theme: ChartTheme, slot: number): string {
+export function getSlotColour(theme: ChartTheme, slot: number): string {
   return slot < 0 ? theme.muted : theme.palette[slot % theme.palette.length]!;
 }
 
-export function shownSeries(live: Live): ChartSeries[] {
+export function getShownSeries(live: LiveChart): ChartSeries[] {
   if (live.spec.kind === "compare") {
     const { series } = live.spec;
     return live.chosen.map((chosen, index) => {
@@ -82,18 +89,18 @@ export function shownSeries(live: Live): ChartSeries[] {
 }
 
 /** Returns the unit of the metric that is currently shown. */
-export function unitOf({ spec, chosen }: Live): FigureUnit {
+export function getShownUnit({ spec, chosen }: LiveChart): ChartUnit {
   const { units, y } = spec as LineChart;
   return units?.[chosen[0]!] ?? y;
 }
 
-function lineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"line", Point[]> {
+function buildLineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"line", Point[]> {
   const data: Point[] = [];
   for (let i = 0; i < line.points.length; i += 2) {
     const y = line.gapsAt?.includes(i / 2) ? Number.NaN : line.points[i + 1]!;
     data.push({ x: line.points[i]!, y });
   }
-  const colour = colourOf(theme, line.slot);
+  const colour = getSlotColour(theme, line.slot);
   const dashes = {
     solid: [],
     dashed: [7, 4],
@@ -101,7 +108,7 @@ function lineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"line",
     "dash-dotted": [9, 3, 2, 3],
   };
   return {
-    label: labelSeries(line),
+    label: formatSeriesLabel(line),
     data,
     borderColor: colour,
     backgroundColor: colour,
@@ -116,56 +123,59 @@ function lineDataset(line: ChartSeries, theme: ChartTheme): ChartDataset<"line",
   };
 }
 
-export function lineData(live: Live, theme: ChartTheme): ChartData<"line", Point[]> {
-  const series = shownSeries(live);
+export function buildLineData(live: LiveChart, theme: ChartTheme): ChartData<"line", Point[]> {
+  const series = getShownSeries(live);
   const isCurve = live.spec.kind === "curve" || live.spec.kind === "sweep";
   const isMarked = isCurve || hasMarkers(series);
   const lines = series.map((line) => ({
-    ...lineDataset(line, theme),
-    ...(line.slot >= 0 && pointShapes(line, theme, isCurve, isMarked)),
+    ...buildLineDataset(line, theme),
+    ...(line.slot >= 0 && buildPointStyles(line, theme, isCurve, isMarked)),
   }));
   return {
-    datasets: [...lines, ...shownLanes(live).map((lane, at) => laneDataset(theme, lane, at))],
+    datasets: [
+      ...lines,
+      ...getShownLanes(live).map((lane, index) => buildLaneDataset(theme, lane, index)),
+    ],
   };
 }
 
-export function axis(theme: ChartTheme, title: string | string[], more: Axis): Axis {
+export function buildAxis(theme: ChartTheme, title: string | string[], overrides: Axis): Axis {
   return {
     grid: { color: theme.grid, tickColor: theme.grid },
     border: { color: theme.grid },
     title: { display: title !== "", text: title, color: theme.muted },
-    ...more,
+    ...overrides,
   };
 }
 
-function xAxis(live: Live, theme: ChartTheme): Axis {
+function buildXAxis(live: LiveChart, theme: ChartTheme): Axis {
   if (live.spec.kind === "time") {
-    return axis(theme, "seconds since the start of the run", {
+    return buildAxis(theme, "seconds since the start of the run", {
       type: "linear",
       min: 0,
       ticks: { color: theme.muted, maxRotation: 0 },
     });
   }
-  if (live.spec.kind === "sweep") return sweptAxis(live.spec, theme);
+  if (live.spec.kind === "sweep") return buildSweepAxis(live.spec, theme);
   if (live.spec.kind === "curve") {
     const spec = live.spec;
-    return axis(theme, spec.x!, {
+    return buildAxis(theme, spec.x!, {
       type: "linear",
       min: 0,
       ticks: {
         color: theme.muted,
         maxRotation: 0,
         autoSkipPadding: 16,
-        callback: (value) => placeText(spec, Number(value)),
+        callback: (value) => formatCurveX(spec, Number(value)),
       },
     });
   }
   let last = 10;
-  for (const line of shownSeries(live)) {
+  for (const line of getShownSeries(live)) {
     last = Math.max(last, line.points[line.points.length - 2] ?? 0);
   }
-  const places = [2, 10, 100, 1000, 1e4, 1e5, 1e6, 1e7].filter((x) => x <= last);
-  return axis(theme, "percentile", {
+  const tickPositions = [2, 10, 100, 1000, 1e4, 1e5, 1e6, 1e7].filter((x) => x <= last);
+  return buildAxis(theme, "percentile", {
     type: "logarithmic",
     min: 1,
     max: last,
@@ -173,23 +183,23 @@ function xAxis(live: Live, theme: ChartTheme): Axis {
       color: theme.muted,
       maxRotation: 0,
       autoSkip: false,
-      callback: (x) => percentileText(Number(x)),
+      callback: (x) => formatPercentileTick(Number(x)),
     },
     afterBuildTicks: (scale: Scale) => {
-      scale.ticks = places.map((value) => ({ value }));
+      scale.ticks = tickPositions.map((value) => ({ value }));
     },
   });
 }
 
 /** Builds the x axis of a sweep, with a tick at each measured value. */
-function sweptAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
+function buildSweepAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
   const { isLog, ticks, texts } = xScale!;
   const [first, last] = [ticks[0]!, ticks.at(-1)!];
-  const room = isLog ? (last / first) ** 0.04 : (last - first) * 0.04;
-  return axis(theme, x!, {
+  const margin = isLog ? (last / first) ** 0.04 : (last - first) * 0.04;
+  return buildAxis(theme, x!, {
     type: isLog ? "logarithmic" : "linear",
-    min: isLog ? first / room : first - room,
-    max: isLog ? last * room : last + room,
+    min: isLog ? first / margin : first - margin,
+    max: isLog ? last * margin : last + margin,
     ticks: {
       color: theme.muted,
       maxRotation: 0,
@@ -205,10 +215,10 @@ function sweptAxis({ x, xScale }: LineChart, theme: ChartTheme): Axis {
 /** The number of characters of a y axis title that fit the height of the shortest chart. */
 const TITLE_CHARS = 22;
 
-function yAxis(live: Live, theme: ChartTheme): Axis {
+function buildYAxis(live: LiveChart, theme: ChartTheme): Axis {
   const spec = live.spec as LineChart;
-  const unit = unitOf(live);
-  const names = {
+  const unit = getShownUnit(live);
+  const titles = {
     rate: "operations per second",
     nanoseconds: "latency",
     bytes: "bytes",
@@ -217,29 +227,29 @@ function yAxis(live: Live, theme: ChartTheme): Axis {
     count: "",
   };
   const option = spec.units && spec.choices[0]!.options[live.chosen[0]!];
-  const title = option === undefined ? names[unit] : labelLines(option, TITLE_CHARS);
+  const title = option === undefined ? titles[unit] : wrapLabel(option, TITLE_CHARS);
   // A log axis has a tick at every power of ten and, if it spans at most three decades, also at 2
   // and 5 times each power. If fewer than two of those are visible, it keeps as many of the default
   // ticks as fit.
-  const thin = (scale: Scale) => {
+  const thinLogTicks = (scale: Scale) => {
     const decades = Math.log10(scale.max / scale.min);
-    const leads = decades > 3 ? [1] : [1, 2, 5];
+    const leadingDigits = decades > 3 ? [1] : [1, 2, 5];
     const kept = scale.ticks.filter(({ value }) => {
-      const lead = value / 10 ** Math.floor(Math.log10(value) + 1e-9);
-      return leads.some((digit) => Math.abs(lead - digit) < 1e-6);
+      const mantissa = value / 10 ** Math.floor(Math.log10(value) + 1e-9);
+      return leadingDigits.some((digit) => Math.abs(mantissa - digit) < 1e-6);
     });
     let last = scale.min;
-    const roomy = scale.ticks.filter(({ value }) => {
+    const spaced = scale.ticks.filter(({ value }) => {
       if (value >= scale.max || value / last < (scale.max / scale.min) ** 0.1) return false;
       last = value;
       return true;
     });
-    scale.ticks = kept.length > 1 ? kept : roomy;
+    scale.ticks = kept.length > 1 ? kept : spaced;
   };
   // Keeps lines off the frame of the plot, which would hide half of their width.
   let low = Number.POSITIVE_INFINITY;
   let high = spec.highest?.[live.chosen[0]!] ?? 0;
-  for (const line of shownSeries(live)) {
+  for (const line of getShownSeries(live)) {
     const values = line.points.filter((_, i) => i % 2 === 1 && !line.gapsAt?.includes((i - 1) / 2));
     for (const y of [...values, ...(line.ranges ?? [])]) {
       if (y > 0) low = Math.min(low, y);
@@ -247,20 +257,20 @@ function yAxis(live: Live, theme: ChartTheme): Axis {
     }
   }
   // A percentage in a sweep may exceed 100 %.
-  const isShare = unit === "percent" && spec.kind !== "sweep";
+  const isBoundedPercent = unit === "percent" && spec.kind !== "sweep";
   const range =
     live.yLog && high > 0
-      ? { min: low / 1.25, max: high * 1.25, afterBuildTicks: thin }
-      : { min: 0, suggestedMax: high, ...(isShare ? { max: 104 } : { grace: "4%" }) };
+      ? { min: low / 1.25, max: high * 1.25, afterBuildTicks: thinLogTicks }
+      : { min: 0, suggestedMax: high, ...(isBoundedPercent ? { max: 104 } : { grace: "4%" }) };
   // Use a power of two as the step for bytes; Chart.js would choose a round decimal number.
   const stepSize = 2 ** Math.ceil(Math.log2(Math.max(1, high / 6)));
-  return axis(theme, title, {
+  return buildAxis(theme, title, {
     type: live.yLog ? "logarithmic" : "linear",
     ...range,
     ticks: {
       ...(unit === "bytes" && !live.yLog ? { stepSize } : {}),
       color: theme.muted,
-      callback: (value) => tickText(Number(value), unit),
+      callback: (value) => formatTick(Number(value), unit),
       maxTicksLimit: 12,
       // A percentage axis extends to 104 %, which must not get a tick.
       includeBounds: unit !== "percent",
@@ -273,29 +283,29 @@ function yAxis(live: Live, theme: ChartTheme): Axis {
  * are used. Lanes are excluded: they are labelled on the axis, and the page has its own legend for
  * them.
  */
-function legendLabels(chart: Live["chart"]): LegendItem[] {
+function buildLegendLabels(chart: LiveChart["chart"]): LegendItem[] {
   return Chart.defaults.plugins.legend.labels.generateLabels(chart).flatMap((item) => {
     const dataset = chart.data.datasets[item.datasetIndex!] as ChartDataset<"line">;
-    return laneOf(dataset) ? [] : [{ ...item, lineDash: dataset.borderDash as number[] }];
+    return getDatasetLane(dataset) ? [] : [{ ...item, lineDash: dataset.borderDash as number[] }];
   });
 }
 
-export function lineOptions(live: Live, theme: ChartTheme): ChartOptions<"line"> {
+export function buildLineOptions(live: LiveChart, theme: ChartTheme): ChartOptions<"line"> {
   const spec = live.spec as LineChart;
   const title = (items: TooltipItem<"line">[]) => {
     const x = items[0]?.parsed.x ?? 0;
-    if (spec.places !== undefined) return placeText(spec, x);
-    if (spec.xScale !== undefined) return `${spec.x}: ${sweptText(spec, x)}`;
-    if (spec.kind === "curve") return `${figureText(x, "rate")} ops/s`;
-    return spec.kind === "time" ? `${x.toFixed(1)} s` : percentileText(x);
+    if (spec.xLabels !== undefined) return formatCurveX(spec, x);
+    if (spec.xScale !== undefined) return `${spec.x}: ${formatSweepX(spec, x)}`;
+    if (spec.kind === "curve") return `${formatChartValue(x, "rate")} ops/s`;
+    return spec.kind === "time" ? `${x.toFixed(1)} s` : formatPercentileTick(x);
   };
   const label = ({ dataset, datasetIndex, dataIndex, parsed }: TooltipItem<"line">) => {
-    const lane = laneOf(dataset);
-    if (lane !== undefined) return markLines(lane, dataIndex);
-    const [low, high] = rangeOf(shownSeries(live)[datasetIndex]!, dataIndex);
-    const text = (value: number) => figureText(value, unitOf(live));
-    const range = low === high ? "" : ` (${text(low!)} to ${text(high!)})`;
-    return `${dataset.label}: ${text(parsed.y!)}${range}`;
+    const lane = getDatasetLane(dataset);
+    if (lane !== undefined) return formatMarkTooltip(lane, dataIndex);
+    const [low, high] = getPointRange(getShownSeries(live)[datasetIndex]!, dataIndex);
+    const format = (value: number) => formatChartValue(value, getShownUnit(live));
+    const range = low === high ? "" : ` (${format(low!)} to ${format(high!)})`;
+    return `${dataset.label}: ${format(parsed.y!)}${range}`;
   };
   return {
     animation: false,
@@ -305,15 +315,18 @@ export function lineOptions(live: Live, theme: ChartTheme): ChartOptions<"line">
     spanGaps: spec.kind !== "sweep",
     // With "x", Chart.js searches points by binary search, but those of a curve are not sorted.
     interaction: { mode: "nearest", axis: spec.kind === "curve" ? "xy" : "x", intersect: false },
-    ...(shownLanes(live).length > 0 && { interaction: { mode: LANES } }),
-    scales: { x: xAxis(live, theme), ...laneScales(live, theme, yAxis(live, theme)) },
+    ...(getShownLanes(live).length > 0 && { interaction: { mode: LANES_INTERACTION_MODE } }),
+    scales: {
+      x: buildXAxis(live, theme),
+      ...buildLaneScales(live, theme, buildYAxis(live, theme)),
+    },
     plugins: {
       legend: {
         position: "bottom",
         align: "start",
         labels: {
           color: theme.text,
-          generateLabels: legendLabels,
+          generateLabels: buildLegendLabels,
           usePointStyle: true,
           pointStyle: "line",
           pointStyleWidth: 30,
@@ -332,14 +345,14 @@ export function lineOptions(live: Live, theme: ChartTheme): ChartOptions<"line">
  *
  * Separately, crosses mark errors, and large diamonds mark the knee of a curve or a change point.
  */
-function markerOf(slot: number): { style: PointStyle; rotation: number; isHollow: boolean } {
+function getMarker(slot: number): { style: PointStyle; rotation: number; isHollow: boolean } {
   const styles: PointStyle[] = ["circle", "triangle", "rect", "triangle", "rectRot"];
   const rotation = slot % 5 === 3 ? 180 : 0;
   return { style: styles[slot % 5]!, rotation, isHollow: slot % 10 >= 5 };
 }
 
 /** Returns a legend label that explains any crosses, since an exported image has no caption. */
-function labelSeries({ label, problems = {} }: ChartSeries): string {
+function formatSeriesLabel({ label, problems = {} }: ChartSeries): string {
   const kinds = [...new Set(Object.values(problems).map(({ kind }) => kind))];
   return kinds.length === 0 ? label : `${label} (×: ${kinds.join(", ")})`;
 }
@@ -352,33 +365,38 @@ function hasMarkers(lines: readonly ChartSeries[]): boolean {
 /**
  * Returns the point styles of a line. Except on curves and sweeps, only a few points get a marker.
  */
-function pointShapes(line: ChartSeries, theme: ChartTheme, isCurve: boolean, isMarked: boolean) {
+function buildPointStyles(
+  line: ChartSeries,
+  theme: ChartTheme,
+  isCurve: boolean,
+  isMarked: boolean,
+) {
   const { slot, errorsAt = [], problems = {}, knee, changesAt = [] } = line;
-  const marker = markerOf(slot);
+  const marker = getMarker(slot);
   const length = line.points.length / 2;
   // About eight markers per line, shifted so that those of two stores do not overlap.
   const step = isCurve ? 1 : Math.max(1, Math.ceil(length / 8));
   const isDiamond = (index: number) => index === knee || changesAt.includes(index);
   const isError = (index: number) => errorsAt.includes(index) || index in problems;
-  type At = { dataIndex: number };
+  type PointContext = { dataIndex: number };
   return {
-    pointRadius: ({ dataIndex: index }: At) => {
+    pointRadius: ({ dataIndex: index }: PointContext) => {
       if (isDiamond(index)) return 8;
       if (isError(index)) return 5;
-      const isPlace = index % step === (slot * 3) % step;
-      return length === 1 || (isPlace && isMarked) ? 3.5 : 0;
+      const isMarkerPosition = index % step === (slot * 3) % step;
+      return length === 1 || (isMarkerPosition && isMarked) ? 3.5 : 0;
     },
-    pointStyle: ({ dataIndex: index }: At) =>
+    pointStyle: ({ dataIndex: index }: PointContext) =>
       isError(index) ? "crossRot" : isDiamond(index) ? "rectRot" : marker.style,
-    pointRotation: ({ dataIndex: index }: At) =>
+    pointRotation: ({ dataIndex: index }: PointContext) =>
       isError(index) || isDiamond(index) ? 0 : marker.rotation,
-    pointBackgroundColor: marker.isHollow ? theme.background : colourOf(theme, slot),
+    pointBackgroundColor: marker.isHollow ? theme.background : getSlotColour(theme, slot),
     pointBorderWidth: 1.5,
   };
 }
 
 /** Draws the range of the repeats through each point of a sweep. */
-export function drawRanges(live: Live, theme: ChartTheme): void {
+export function drawRanges(live: LiveChart, theme: ChartTheme): void {
   const { chart, spec } = live;
   if (spec.kind !== "sweep") return;
   const { ctx, chartArea } = chart;
@@ -387,21 +405,21 @@ export function drawRanges(live: Live, theme: ChartTheme): void {
   ctx.beginPath();
   ctx.rect(chartArea.left, chartArea.top, chartArea.width, chartArea.height);
   ctx.clip();
-  shownSeries(live).forEach((line, at) => {
-    if (!chart.isDatasetVisible(at)) return;
-    ctx.strokeStyle = colourOf(theme, line.slot);
+  getShownSeries(live).forEach((line, index) => {
+    if (!chart.isDatasetVisible(index)) return;
+    ctx.strokeStyle = getSlotColour(theme, line.slot);
     ctx.lineWidth = 1.5;
     for (let i = 0; 2 * i < line.points.length; i++) {
-      const [low, high] = rangeOf(line, i);
+      const [low, high] = getPointRange(line, i);
       if (low === high || line.gapsAt?.includes(i)) continue;
-      const place = x.getPixelForValue(line.points[2 * i]!);
+      const xPixel = x.getPixelForValue(line.points[2 * i]!);
       const ends = [y.getPixelForValue(low!), y.getPixelForValue(high!)] as const;
       ctx.beginPath();
-      ctx.moveTo(place, ends[0]);
-      ctx.lineTo(place, ends[1]);
+      ctx.moveTo(xPixel, ends[0]);
+      ctx.lineTo(xPixel, ends[1]);
       for (const end of ends) {
-        ctx.moveTo(place - 3, end);
-        ctx.lineTo(place + 3, end);
+        ctx.moveTo(xPixel - 3, end);
+        ctx.lineTo(xPixel + 3, end);
       }
       ctx.stroke();
     }
@@ -410,10 +428,10 @@ export function drawRanges(live: Live, theme: ChartTheme): void {
 }
 
 /** Draws the marker of each line onto its dash in the legend. */
-export function drawLegendMarkers(live: Live, theme: ChartTheme): void {
+export function drawLegendMarkers(live: LiveChart, theme: ChartTheme): void {
   const { chart } = live;
   const { legend, ctx } = chart;
-  const lines = shownSeries(live);
+  const lines = getShownSeries(live);
   if (legend === undefined || !hasMarkers(lines)) return;
   // `legendHitBoxes` is undocumented, but Chart.js has no public API for the item positions.
   const boxes = (legend as unknown as { legendHitBoxes: DOMRect[] }).legendHitBoxes;
@@ -421,10 +439,10 @@ export function drawLegendMarkers(live: Live, theme: ChartTheme): void {
     const { slot } = lines[datasetIndex!]!;
     const box = boxes[index];
     if (box === undefined || slot < 0 || !chart.isDatasetVisible(datasetIndex!)) return;
-    const { style, rotation, isHollow } = markerOf(slot);
+    const { style, rotation, isHollow } = getMarker(slot);
     ctx.save();
-    ctx.strokeStyle = colourOf(theme, slot);
-    ctx.fillStyle = isHollow ? theme.background : colourOf(theme, slot);
+    ctx.strokeStyle = getSlotColour(theme, slot);
+    ctx.fillStyle = isHollow ? theme.background : getSlotColour(theme, slot);
     ctx.lineWidth = 1.5;
     const point = { pointStyle: style, rotation, radius: 3.5, borderWidth: 1.5 };
     Chart.helpers.drawPoint(ctx, point, box.left + 15, box.top + box.height / 2);

@@ -15,7 +15,7 @@ interface Library {
 /** Chart.js, which the page loads as a global before this script. */
 export const { Chart } = globalThis as unknown as Library;
 
-export interface Live {
+export interface LiveChart {
   readonly spec: ChartSpec;
   chart: ChartJs.Chart;
   readonly chosen: number[];

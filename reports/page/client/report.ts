@@ -5,17 +5,17 @@
 // must be distinct.
 
 import type { ChartSpec, ChartTheme, PageData } from "../chart-spec.ts";
-import { configOf, contentOf, liveOf } from "./drawing.ts";
-import { Chart, type Live } from "./page.ts";
+import { buildChartConfig, buildChartContent, createLiveChart } from "./drawing.ts";
+import { Chart, type LiveChart } from "./page.ts";
 import { saveChart } from "./save.ts";
 import { fillTable } from "./tables.ts";
 
 const page: PageData = JSON.parse(document.getElementById("ringbench-data")!.textContent);
-const charts: Live[] = [];
-const waiting = [...page.charts];
+const charts: LiveChart[] = [];
+const pendingCharts = [...page.charts];
 let isPrinting = false;
 
-function currentTheme(): ChartTheme {
+function getCurrentTheme(): ChartTheme {
   // Print always uses the light theme, since paper is white.
   if (isPrinting) return page.themes.light;
   const chosen = document.documentElement.dataset.theme;
@@ -23,8 +23,8 @@ function currentTheme(): ChartTheme {
   return (chosen ?? system) === "dark" ? page.themes.dark : page.themes.light;
 }
 
-function redraw(live: Live): void {
-  const { data, options } = contentOf(live, currentTheme());
+function redraw(live: LiveChart): void {
+  const { data, options } = buildChartContent(live, getCurrentTheme());
   Object.assign(live.chart, { data, options });
   live.chart.update("none");
   fillTable(live);
@@ -37,13 +37,13 @@ function redrawAll(): void {
 function createChart(spec: ChartSpec): void {
   const canvas = document.getElementById(spec.id);
   if (canvas === null) return;
-  const live = liveOf(spec);
-  new Chart(canvas as HTMLCanvasElement, configOf(live, currentTheme));
+  const live = createLiveChart(spec);
+  new Chart(canvas as HTMLCanvasElement, buildChartConfig(live, getCurrentTheme));
   charts.push(live);
   wireControls(live);
 }
 
-function wireControls(live: Live): void {
+function wireControls(live: LiveChart): void {
   const button = document.querySelector(`[data-save="${live.spec.id}"]`);
   button?.addEventListener("click", () => saveChart(live));
   const details = document.getElementById(`${live.spec.id}-table`)?.parentElement;
@@ -63,17 +63,17 @@ function wireControls(live: Live): void {
 
 /** Draws the next chart that is not in a collapsed panel. Returns false if there is none. */
 function drawNext(): boolean {
-  const next = waiting.findIndex((spec) => {
+  const next = pendingCharts.findIndex((spec) => {
     return !document.getElementById(spec.id)?.closest("details:not([open])");
   });
   if (next < 0) return false;
-  createChart(waiting.splice(next, 1)[0]!);
+  createChart(pendingCharts.splice(next, 1)[0]!);
   return true;
 }
 
 /** Draws one chart per frame, so the first appears at once and the page stays responsive. */
-function drawOn(): void {
-  if (drawNext()) requestAnimationFrame(drawOn);
+function drawPendingCharts(): void {
+  if (drawNext()) requestAnimationFrame(drawPendingCharts);
   else document.documentElement.setAttribute("data-charts", "drawn");
 }
 
@@ -93,7 +93,7 @@ function wireTheme(): void {
  * Resizes a chart to half the paper width. Browsers fire `beforeprint` before the print layout
  * exists, so the size is fixed.
  */
-function sizeForPaper(live: Live): void {
+function resizeForPrint(live: LiveChart): void {
   if (live.spec.kind === "bars") {
     live.chart.resize(470, live.chart.height);
     return;
@@ -104,21 +104,21 @@ function sizeForPaper(live: Live): void {
 }
 
 function wirePrint(): void {
-  const paper = () => {
+  const enterPrintMode = () => {
     while (drawNext()) {}
     isPrinting = true;
     redrawAll();
-    for (const live of charts) sizeForPaper(live);
+    for (const live of charts) resizeForPrint(live);
   };
-  const screen = () => {
+  const leavePrintMode = () => {
     isPrinting = false;
     redrawAll();
     for (const live of charts) live.chart.resize();
   };
   const media = matchMedia("print");
-  media.addEventListener("change", () => (media.matches ? paper() : screen()));
-  addEventListener("beforeprint", paper);
-  addEventListener("afterprint", screen);
+  media.addEventListener("change", () => (media.matches ? enterPrintMode() : leavePrintMode()));
+  addEventListener("beforeprint", enterPrintMode);
+  addEventListener("afterprint", leavePrintMode);
 }
 
 /**
@@ -126,7 +126,7 @@ function wirePrint(): void {
  */
 function wirePanels(): void {
   for (const panel of document.querySelectorAll("details.panel")) {
-    panel.addEventListener("toggle", drawOn);
+    panel.addEventListener("toggle", drawPendingCharts);
   }
   for (const link of document.querySelectorAll<HTMLAnchorElement>('a[href^="#"]')) {
     link.addEventListener("click", () => {
@@ -136,7 +136,7 @@ function wirePanels(): void {
   }
 }
 
-drawOn();
+drawPendingCharts();
 wirePanels();
 wireTheme();
 wirePrint();

@@ -2,13 +2,13 @@
 // in the URL fragment. Without JavaScript, the tables show all rows.
 
 /** Returns a cell's filter values: its bold names if it has any, otherwise its first text node. */
-function valuesOf(cell: HTMLTableCellElement): string[] {
+function getFilterValues(cell: HTMLTableCellElement): string[] {
   const names = [...cell.querySelectorAll("b")];
   const parts = names.length > 0 ? names : [cell.firstChild];
   return parts.flatMap((part) => part?.textContent?.trim() || []);
 }
 
-function selectOf(title: string, values: readonly string[]): HTMLSelectElement {
+function createSelect(title: string, values: readonly string[]): HTMLSelectElement {
   const select = document.createElement("select");
   select.name = title.toLowerCase();
   const sorted = [...new Set(values)].sort(new Intl.Collator("en", { numeric: true }).compare);
@@ -21,20 +21,21 @@ function addFilters(table: HTMLTableElement): void {
   const form = document.createElement("form");
   form.className = "filters";
   const filters = [...table.querySelectorAll<HTMLTableCellElement>("th.filter")].map((head) => {
-    const values = rows.map((row) => valuesOf(row.cells[head.cellIndex]!));
-    const select = selectOf(head.textContent!, values.flat());
+    const values = rows.map((row) => getFilterValues(row.cells[head.cellIndex]!));
+    const select = createSelect(head.textContent!, values.flat());
     const label = document.createElement("label");
     label.append(head.textContent!, select);
     form.append(label);
     return { select, values };
   });
   const count = form.appendChild(document.createElement("output"));
-  const show = (): void => {
+  const applyFilters = (): void => {
     const chosen = new URLSearchParams(location.hash.slice(1));
     for (const { select } of filters) {
       const value = chosen.get(select.name) ?? "";
       // A link may select a value that this page does not have. Add it, so that no rows match.
-      if (![...select.options].some((each) => each.value === value)) select.add(new Option(value));
+      if (![...select.options].some((option) => option.value === value))
+        select.add(new Option(value));
       select.value = value;
     }
     for (const [i, row] of rows.entries()) {
@@ -53,9 +54,9 @@ function addFilters(table: HTMLTableElement): void {
     );
     location.hash = new URLSearchParams(chosen).toString();
   });
-  addEventListener("hashchange", show);
+  addEventListener("hashchange", applyFilters);
   table.before(form);
-  show();
+  applyFilters();
 }
 
 for (const table of document.querySelectorAll<HTMLTableElement>("table.list")) addFilters(table);

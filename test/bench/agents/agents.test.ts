@@ -6,9 +6,12 @@ import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Agent } from "../../../bench/agents/agent.ts";
 import { Agents } from "../../../bench/agents/agents.ts";
-import type { ClusterPlace } from "../../../bench/agents/protocol.ts";
-import { credentialsOf, identityOf } from "../../../bench/cli/flags/cluster-connection.ts";
-import { CENTRE } from "../../../bench/measure/centres.ts";
+import type { ClusterDestination } from "../../../bench/agents/protocol.ts";
+import {
+  readClientCredentials,
+  readTlsIdentity,
+} from "../../../bench/cli/flags/cluster-connection.ts";
+import { DEFAULT_CENTRE } from "../../../bench/measure/centres.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
 import type { SharedWorkload } from "../../../bench/measure/shared-workload.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
@@ -97,8 +100,8 @@ function loadOf(options: { readonly seconds: number; readonly signal: AbortSigna
   const { seconds, signal } = options;
   const sizes = { records: 100, operations: 0, valueBytes: 100, seed: 1, clients: 4 };
   const shared: SharedWorkload = { name: "workloadc", options: sizes };
-  const one = { [CENTRE]: 1 };
-  const cluster: ClusterPlace["cluster"] = {
+  const one = { [DEFAULT_CENTRE]: 1 };
+  const cluster: ClusterDestination["cluster"] = {
     nodes: one,
     replicas: one,
     conflicts: "dvv",
@@ -214,8 +217,8 @@ test("with certificates, only clients of the same authority are served", async (
   await cli("certs", "client", "bob", "--dir", certs);
   const filesOf = (name: string) =>
     ["ca.pem", `${name}.pem`, `${name}-key.pem`].map((file) => path.join(certs, file)).join(",");
-  const { address } = await start({ identity: identityOf(filesOf("a1")) });
+  const { address } = await start({ identity: readTlsIdentity(filesOf("a1")) });
   await expect(Agents.connect([address])).rejects.toThrow(address);
-  const runner = await Agents.connect([address], credentialsOf({ tls: filesOf("bob") }));
+  const runner = await Agents.connect([address], readClientCredentials({ tls: filesOf("bob") }));
   runner.close();
 });

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { layOut } from "../../../bench/stores/process-cluster.ts";
+import { createClusterFolder } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { cli, inProcessCli } from "./run-cli.ts";
@@ -77,7 +77,7 @@ test("the settings of nodes that are processes say it", async () => {
     delayMs: 0,
   };
   const settingsOf = async (name: string, engineSettings = {}) => {
-    await layOut(path.join(dir, name), { ...shape, engineSettings });
+    await createClusterFolder(path.join(dir, name), { ...shape, engineSettings });
     return parse(fs.readFileSync(path.join(dir, name, "n1", "node.yaml"), "utf8")).engineSettings;
   };
   expect(await settingsOf("plain")).toEqual({ memoryBytes: BUDGET - 128 * KIB });

@@ -4,9 +4,9 @@ import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
-import { onlyRun } from "../../../bench/plan/combinations.ts";
+import { getSingleRun } from "../../../bench/plan/combinations.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
-import { sharedWorkloadOf } from "../../../bench/targets/run-target.ts";
+import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import { choiceSchema } from "../../../reports/model/choice.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
@@ -17,7 +17,7 @@ import { cli, fakeCli } from "./run-cli.ts";
 afterEach(() => void vi.restoreAllMocks());
 
 function planRun(name: string, settings: object = {}) {
-  return onlyRun(partSchema.parse({ workload: { name, records: 300, ...settings } }));
+  return getSingleRun(partSchema.parse({ workload: { name, records: 300, ...settings } }));
 }
 
 test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
@@ -26,7 +26,7 @@ test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
     for (const compressionRatio of [0.2, 1]) {
       const { workload, clients } = planRun(name, { compressionRatio });
       const planned = name === "readrandom" ? { ...workload, dbBench: {} } : workload;
-      const made = makeWorkload(sharedWorkloadOf({ workload: planned, clients, seed: 1 }));
+      const made = makeWorkload(toSharedWorkload({ workload: planned, clients, seed: 1 }));
       expect(Math.abs(measureCompression(made).lz4! - compressionRatio)).toBeLessThan(0.1);
     }
   },

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { printResult } from "../../../bench/cli/terminal/conclude.ts";
+import { printResult } from "../../../bench/cli/terminal/print-result.ts";
 import { Exit } from "../../../bench/system/usage.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";

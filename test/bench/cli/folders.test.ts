@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { DataDir, leftoverDataDirs, makeFolders } from "../../../bench/system/data-dir.ts";
+import { DataDir, findLeftoverDataDirs, makeFolders } from "../../../bench/system/data-dir.ts";
 import { openEngine } from "../../../engines/registry.ts";
 import { cli } from "./run-cli.ts";
 
@@ -94,7 +94,7 @@ describe("what a killed run left", () => {
     for (const each of left) fs.mkdirSync(each, { recursive: true });
     const running = new DataDir(parent);
     try {
-      expect(leftoverDataDirs(parent).sort()).toEqual(left.sort());
+      expect(findLeftoverDataDirs(parent).sort()).toEqual(left.sort());
       const { exit, err } = await cli(...QUICK, "--dir", parent);
       expect(exit).toBe(0);
       const [line] = err.split("\n").filter((each) => each.includes("killed"));

@@ -4,10 +4,10 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Command, Option } from "commander";
 import { afterEach, describe, expect, test, vi } from "vitest";
-import { measuredWords } from "../../../bench/cli/commands/gate/flags.ts";
-import { VERBS } from "../../../bench/cli/commands.ts";
+import { resolveMeasuredArgs } from "../../../bench/cli/commands/gate/flags.ts";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
-import { main, type Verbs } from "../../../bench/cli/program.ts";
+import { type CommandTable, main } from "../../../bench/cli/program.ts";
 import type { Result } from "../../../reports/model/result.ts";
 import { newDir } from "./new-dir.ts";
 import { cli, fakeCli } from "./run-cli.ts";
@@ -29,7 +29,7 @@ function listLeaves(command: Command, names: readonly string[]): [string[], Comm
 async function parse(...argv: string[]) {
   const notes: string[] = [];
   let flags: Record<string, unknown> = {};
-  const { about, load } = VERBS[argv[0]!]!;
+  const { about, load } = COMMANDS[argv[0]!]!;
   const make = await load();
   const makeIdle: typeof make = (context, done) => {
     const top = make(context, done);
@@ -40,7 +40,7 @@ async function parse(...argv: string[]) {
     }
     return top;
   };
-  const verbs: Verbs = { [argv[0]!]: { about, load: async () => makeIdle } };
+  const verbs: CommandTable = { [argv[0]!]: { about, load: async () => makeIdle } };
   const exit = await main(argv, recordingContext(notes), verbs);
   expect(exit, notes.join("\n")).toBe(0);
   return { flags, notes };
@@ -54,7 +54,7 @@ const SETS = [
 ];
 
 const tops = await Promise.all(
-  Object.values(VERBS).map(async ({ load }) => (await load())(recordingContext([]), () => {})),
+  Object.values(COMMANDS).map(async ({ load }) => (await load())(recordingContext([]), () => {})),
 );
 const commands = tops.flatMap((top) => listLeaves(top, []));
 
@@ -154,7 +154,10 @@ describe("the command that a gate measures", () => {
     const given =
       "engines --engines lsm --records 1 --cold --engines=./mine.ts --records 2 --new x";
     const settings = ["--setting", "lsm.a=1", "--setting", "lsm.b=2"];
-    const args = await measuredWords(recordingContext(notes), [...given.split(" "), ...settings]);
+    const args = await resolveMeasuredArgs(recordingContext(notes), [
+      ...given.split(" "),
+      ...settings,
+    ]);
     expect(args.join(" ")).toBe(
       `engines --engines lsm,./mine.ts --records 2 --cold ${settings.join(" ")} --new x`,
     );
@@ -164,7 +167,9 @@ describe("the command that a gate measures", () => {
   test.each(["run --repeat=2 mine.yaml", "engines --records 1 --records"])(
     "is passed on as it is if nothing can be merged: %s",
     async (line) => {
-      expect((await measuredWords(recordingContext([]), line.split(" "))).join(" ")).toBe(line);
+      expect((await resolveMeasuredArgs(recordingContext([]), line.split(" "))).join(" ")).toBe(
+        line,
+      );
     },
   );
 });

@@ -1,7 +1,7 @@
 // Runs the command line in this process, and keeps what it prints. Output of `--json` must follow
 // the schema of the command.
 
-import { VERBS } from "../../../bench/cli/commands.ts";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { main } from "../../../bench/cli/program.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
@@ -70,7 +70,7 @@ export async function heardCli(
     out: print("out"),
     warn: (line) => write(`ringbench: ${line}\n`),
   };
-  const exit = await main(argv, context, VERBS);
+  const exit = await main(argv, context, COMMANDS);
   checkOutput(argv, said.out);
   return { exit, ...said };
 }

@@ -4,11 +4,11 @@ import path from "node:path";
 import { Command } from "commander";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { VERBS } from "../../../bench/cli/commands.ts";
+import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
 import { saveCommand } from "../../../bench/cli/flags/save-command.ts";
 import { SavedCommand } from "../../../bench/cli/flags/saved-command.ts";
-import { SAVED } from "../../../bench/spec/file.ts";
+import { SAVED_COMMANDS } from "../../../bench/spec/file.ts";
 import { cli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-save-"));
@@ -18,7 +18,7 @@ const context = { program: "ringbench", warn: () => {} } as unknown as CliContex
 /** The command of a verb, which does nothing. */
 async function commandOf(verb: string): Promise<Command> {
   const [first, second] = verb.split(" ");
-  const top = (await VERBS[first!]!.load())(context, () => {});
+  const top = (await COMMANDS[first!]!.load())(context, () => {});
   new Command("ringbench").addCommand(top);
   const command = top.commands.find((each) => each.name() === second) ?? top;
   return command.exitOverride().action(() => {});
@@ -31,7 +31,7 @@ async function givenTo(command: Command, words: readonly string[]) {
   return { flags, behind: command.processedArgs };
 }
 
-test.each(Object.keys(SAVED) as (keyof typeof SAVED)[])(
+test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
   "%s: all of its flags are the same after --save",
   async (verb) => {
     const command = await commandOf(verb);
@@ -51,9 +51,9 @@ test.each(Object.keys(SAVED) as (keyof typeof SAVED)[])(
     const given = await givenTo(command, [...words, "--save", file, ...behind]);
     await saveCommand(context, command);
     const saved = SavedCommand.read(file)!;
-    expect(saved.verb).toBe(verb);
+    expect(saved.commandName).toBe(verb);
     const again = await commandOf(verb);
-    expect(await givenTo(again, saved.wordsFor(again))).toEqual(given);
+    expect(await givenTo(again, saved.toArgs(again))).toEqual(given);
   },
 );
 
@@ -93,7 +93,7 @@ test("a flag varies what a file says by an earlier spelling of it", async () => 
   fs.writeFileSync(file, "choose: {cacheBytes: 1MiB, clients: 4, scanLength: 7}\n");
   const by = await commandOf("choose");
   await givenTo(by, ["--cache", "2MiB"]);
-  const words = SavedCommand.read(file, by)!.wordsFor(await commandOf("choose"));
+  const words = SavedCommand.read(file, by)!.toArgs(await commandOf("choose"));
   expect(words.join(" ")).toBe("--cache 2MiB --clients 4 --scan-length 7");
 });
 

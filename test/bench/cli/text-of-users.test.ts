@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { printingText, processContext } from "../../../bench/cli/context.ts";
+import { createProcessContext, withSanitizedOutput } from "../../../bench/cli/context.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { cli } from "./run-cli.ts";
 
@@ -73,8 +73,8 @@ test("programs get it as it is: in JSON, and as the value of a key", async () =>
   expect(out).not.toMatch(COMMAND);
   expect(JSON.parse(out).metrics[0].name).toBe(`${NAME} b ${NAME} opsPerSec`);
   let written = "";
-  const context = { ...processContext([]), out: (text: string) => void (written = text) };
-  printingText(context, true).out(NAME);
+  const context = { ...createProcessContext([]), out: (text: string) => void (written = text) };
+  withSanitizedOutput(context, true).out(NAME);
   expect(written).toBe(NAME);
 });
 

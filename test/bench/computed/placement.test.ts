@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { computePlacement } from "../../../bench/computed/placement.ts";
-import { cellsOf } from "../../../bench/methods/claims/cells.ts";
-import { judgeClaims } from "../../../bench/methods/claims/judge.ts";
+import { groupIntoCells } from "../../../bench/methods/claims/cells.ts";
+import { evaluateClaims } from "../../../bench/methods/claims/evaluate-claims.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import type { RingStrategy } from "../../../cluster/ring/strategy.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -48,8 +48,8 @@ describe("a claim about a placement", () => {
       const figures = computePlacement(settings, new Random(run), strategy);
       return { engine: "computed", benchmark: "placement", target: "computed", run, figures };
     });
-    const cells = cellsOf(rows as unknown as Row[]);
-    const [judged] = judgeClaims([{ claim: "efficiency > 90 %" }], cells);
+    const cells = groupIntoCells(rows as unknown as Row[]);
+    const [judged] = evaluateClaims([{ claim: "efficiency > 90 %" }], cells);
     expect(judged!.verdict).toBe(verdict);
   });
 });

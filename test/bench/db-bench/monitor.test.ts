@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
 import { readProcessTree } from "../../../bench/measure/process-costs.ts";
-import { costFigures } from "../../../reports/analysis/costs.ts";
+import { computeCostMetrics } from "../../../reports/analysis/costs.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { systemFiles } from "../doctor/machine.ts";
 import { VirtualTime } from "../virtual-time.ts";
@@ -74,7 +74,7 @@ test("the CPU time of a short benchmark is marked as rough, and never shown as 0
   await work(0.05, 0, 100 * MB);
   const row = report(0.05)({ ...ROW, operations: 10 });
   expect(row.notes).toEqual([expect.stringContaining("rough estimate")]);
-  expect(costFigures(row).cpuNsPerOperation).toBeUndefined();
+  expect(computeCostMetrics(row).cpuNsPerOperation).toBeUndefined();
 });
 
 test("a program that prints all lines at its end gets a note instead of wrong costs", async () => {

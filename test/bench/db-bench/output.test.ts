@@ -1,16 +1,16 @@
 import { describe, expect, test } from "vitest";
 import {
+  computeNativeLatency,
   DbBenchOutput,
-  DbBenchTicks,
+  DbBenchProgress,
   type NativeReport,
-  nativeLatency,
 } from "../../../bench/db-bench/output.ts";
 import { BLOCK } from "./fake-db-bench.ts";
 
 function read(text: string): { reports: NativeReport[]; warnings: readonly string[] } {
   const reports: NativeReport[] = [];
   const output = new DbBenchOutput((report) => reports.push(report));
-  for (const line of text.split("\n")) output.line(line);
+  for (const line of text.split("\n")) output.parseLine(line);
   return { reports, warnings: output.warnings };
 }
 
@@ -59,11 +59,11 @@ describe("what db_bench prints", () => {
     const output = new DbBenchOutput(({ name }) => names.push(name));
     const result = " : 2.0 micros/op 500000 ops/sec 0.5 seconds 900 operations; 10.0 MB/s";
     const head = ["Date:   today", "Keys:       16 bytes each", "not a setting", "-".repeat(48)];
-    for (const line of [...head, "Late: 1", `fillseq${result}`]) output.line(line);
+    for (const line of [...head, "Late: 1", `fillseq${result}`]) output.parseLine(line);
     expect(names).toEqual([]);
-    output.line("DB path: [/data]");
+    output.parseLine("DB path: [/data]");
     expect(names).toEqual(["fillseq"]);
-    output.line(`readseq${result}`);
+    output.parseLine(`readseq${result}`);
     output.end();
     output.end();
     expect(names).toEqual(["fillseq", "readseq"]);
@@ -102,13 +102,13 @@ describe("latencies", () => {
     ];
     const buckets = table.map(([from, to, count]) => ({ from: from!, to: to!, count: count! }));
     const all = { what: "write", count: 100_000, average: 7.7067, min: 3, max: 2795, buckets };
-    const { mean, p50, p99, p999, max } = nativeLatency([all])!;
+    const { mean, p50, p99, p999, max } = computeNativeLatency([all])!;
     const printed = [mean, p50, p99, p999, max].map((ns) => (ns / 1000).toFixed(2));
     expect(printed).toEqual(["7.71", "7.25", "14.81", "74.19", "2795.00"]);
   });
 
   test("p95, which it does not print, is interpolated like the others", () => {
-    const latency = nativeLatency([histogram!])!;
+    const latency = computeNativeLatency([histogram!])!;
     expect(latency.mean).toBe(2000);
     expect(latency.max).toBe(40_000);
     // By hand: 500 of 1000 lie (500 - 200) / 500 into the second bucket.
@@ -121,10 +121,10 @@ describe("latencies", () => {
 
   test("never beyond the smallest and the largest", () => {
     const one = { what: "op", count: 1, average: 7, min: 7, max: 7 };
-    const latency = nativeLatency([{ ...one, buckets: [{ from: 6, to: 10, count: 1 }] }])!;
+    const latency = computeNativeLatency([{ ...one, buckets: [{ from: 6, to: 10, count: 1 }] }])!;
     expect(latency).toEqual({ mean: 7000, p50: 7000, p95: 7000, p99: 7000, p999: 7000, max: 7000 });
-    expect(nativeLatency([])).toBeUndefined();
-    expect(nativeLatency([{ ...one, count: 0, buckets: [] }])).toBeUndefined();
+    expect(computeNativeLatency([])).toBeUndefined();
+    expect(computeNativeLatency([{ ...one, count: 0, buckets: [] }])).toBeUndefined();
   });
 
   test("of several histograms together", () => {
@@ -136,7 +136,7 @@ describe("latencies", () => {
       max: to,
       buckets: [{ from, to, count }],
     });
-    const latency = nativeLatency([part(50, 1, 2), part(50, 1, 2), part(100, 10, 15)])!;
+    const latency = computeNativeLatency([part(50, 1, 2), part(50, 1, 2), part(100, 10, 15)])!;
     expect(latency.mean).toBe(8500);
     expect(latency.p50).toBe(2000);
     expect(latency.p95).toBeCloseTo(14_500, 6);
@@ -149,17 +149,20 @@ describe("ticks", () => {
     `(${operations / seconds}.0,1.0) ops/second in (${seconds}.000000,${since}.000000) seconds`;
 
   test("one thread: progress and intervals, the last of what is left", () => {
-    const ticks = new DbBenchTicks(1, 1000);
-    expect(ticks.line("... finished 100 ops")).toBeUndefined();
-    expect(ticks.line(tick(0, 300, 300, 1, 1))).toEqual({
+    const ticks = new DbBenchProgress(1, 1000);
+    expect(ticks.parseLine("... finished 100 ops")).toBeUndefined();
+    expect(ticks.parseLine(tick(0, 300, 300, 1, 1))).toEqual({
       finished: 300,
       total: 1000,
       elapsedNs: 1e9,
       opsPerSec: 300,
     });
-    expect(ticks.line(tick(0, 400, 700, 2, 3))).toMatchObject({ finished: 700, opsPerSec: 200 });
+    expect(ticks.parseLine(tick(0, 400, 700, 2, 3))).toMatchObject({
+      finished: 700,
+      opsPerSec: 200,
+    });
     const rest = { warmup: false, errors: 0 };
-    expect(ticks.intervals(1000, 3.5)).toEqual([
+    expect(ticks.finishIntervals(1000, 3.5)).toEqual([
       { startMs: 0, durationMs: 1000, operations: 300, ...rest },
       { startMs: 1000, durationMs: 2000, operations: 400, ...rest },
       { startMs: 3000, durationMs: 500, operations: 300, ...rest },
@@ -167,11 +170,14 @@ describe("ticks", () => {
   });
 
   test("several threads add up; one that only writes beside them is none of them", () => {
-    const ticks = new DbBenchTicks(2, 1000);
-    ticks.line(tick(0, 100, 100, 1, 1));
-    expect(ticks.line(tick(1, 200, 200, 1, 1))).toMatchObject({ finished: 300, opsPerSec: 300 });
-    expect(ticks.line(tick(2, 900, 900, 1, 1))).toBeUndefined();
-    expect(ticks.intervals(1000, 3)).toEqual([]);
+    const ticks = new DbBenchProgress(2, 1000);
+    ticks.parseLine(tick(0, 100, 100, 1, 1));
+    expect(ticks.parseLine(tick(1, 200, 200, 1, 1))).toMatchObject({
+      finished: 300,
+      opsPerSec: 300,
+    });
+    expect(ticks.parseLine(tick(2, 900, 900, 1, 1))).toBeUndefined();
+    expect(ticks.finishIntervals(1000, 3)).toEqual([]);
   });
 });
 
@@ -180,5 +186,5 @@ test("buckets without percentages, as the rivals print them, give the same perce
   const bare = block.replaceAll(/(\] +\d+) .*/g, "$1");
   const [usual, rival] = [block, bare].map((text) => read(text).reports[0]!.histograms);
   expect(bare).not.toBe(block);
-  expect(nativeLatency(rival!)).toEqual(nativeLatency(usual!));
+  expect(computeNativeLatency(rival!)).toEqual(computeNativeLatency(usual!));
 });

@@ -5,9 +5,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findRival, type Program } from "../../../bench/db-bench/program.ts";
+import { type BenchmarkProgram, findRival } from "../../../bench/db-bench/program.ts";
 import { DbBenchStore } from "../../../bench/db-bench/store.ts";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import type { SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
@@ -69,14 +69,19 @@ test("its row has its CPU time and peak memory, where there is /proc", async () 
   const interrupt = new AbortController();
   const store = new DbBenchStore({
     name: "mock",
-    program: findRival(`"${program}" large`) as Program,
+    program: findRival(`"${program}" large`) as BenchmarkProgram,
   });
   const settings = {
     benchmarks: ["fillseq"],
     workload: { records: 50_000_000, operations: 1 },
     seed: 1,
   };
-  const run = { run: 1, dataDir: new DataDir(dir), signal: interrupt.signal, progress: SILENT };
+  const run = {
+    run: 1,
+    dataDir: new DataDir(dir),
+    signal: interrupt.signal,
+    progress: SILENT_PROGRESS,
+  };
   const rows: Result["rows"] = [];
   for await (const row of store.execute(settings as unknown as SuiteSettings, run)) {
     rows.push(row);

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { dbBenchCacheBytes, findDbBench } from "../../../bench/db-bench/program.ts";
+import { findDbBench, readDbBenchCacheBytes } from "../../../bench/db-bench/program.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
 import { hasProgram } from "../../skips/skips.ts";
@@ -199,7 +199,7 @@ test("where there is none: one line, no row, exit 0", async () => {
 
 describe.skipIf(!hasProgram(process.env, ["db_bench"]))("the real one (needs db_bench)", () => {
   test("says how large its own cache is", () => {
-    expect(dbBenchCacheBytes()).toBeGreaterThan(1 << 20);
+    expect(readDbBenchCacheBytes()).toBeGreaterThan(1 << 20);
     expect(findDbBench()!.version).toMatch(/^RocksDB \d+\.\d+/);
   });
 

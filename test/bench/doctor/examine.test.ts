@@ -1,16 +1,16 @@
 // What is measured, and what comes of it all, in virtual time.
 
 import { describe, expect, test } from "vitest";
-import { doctorText } from "../../../bench/cli/commands/doctor/text.ts";
+import { formatDoctorReport } from "../../../bench/cli/commands/doctor/text.ts";
 import {
-  type Check,
   type CheckName,
-  fitnessOf,
-  isDecisive,
-  worstFirst,
+  type DoctorCheck,
+  evaluateFitness,
+  isDisqualifying,
+  sortWorstFirst,
 } from "../../../bench/doctor/check.ts";
-import { environmentChecks } from "../../../bench/doctor/environment.ts";
-import { examine } from "../../../bench/doctor/examine.ts";
+import { runEnvironmentChecks } from "../../../bench/doctor/environment.ts";
+import { examineMachine } from "../../../bench/doctor/examine.ts";
 import { type Durations, machineOf, type Texts } from "./machine.ts";
 
 const ENVIRONMENT = {
@@ -37,22 +37,22 @@ interface Given {
   readonly signal?: AbortSignal;
 }
 
-async function examined(given: Given = {}): Promise<Check[]> {
+async function examined(given: Given = {}): Promise<DoctorCheck[]> {
   const machine = machineOf(given.durations, given.texts);
   const { signal = new AbortController().signal, freeBytes = 2 ** 40 } = given;
   const environment = { ...ENVIRONMENT, ...given.environment };
   return machine.time.runUntil(
-    examine({ machine, environment, dir: "/data", freeBytes, signal, onStep: () => {} }),
+    examineMachine({ machine, environment, dir: "/data", freeBytes, signal, onStep: () => {} }),
   );
 }
 
-const poorOf = (checks: readonly Check[]) =>
+const poorOf = (checks: readonly DoctorCheck[]) =>
   checks.filter(({ state }) => state === "poor").map(({ name }) => name);
 
 test("an even machine is fit, though it hides its settings", async () => {
   const checks = await examined();
   expect(poorOf(checks)).toEqual([]);
-  expect(fitnessOf(checks)).toBe("fit");
+  expect(evaluateFitness(checks)).toBe("fit");
   expect(new Set(checks.map(({ name }) => name)).size).toBe(checks.length);
 });
 
@@ -80,7 +80,7 @@ test.each<[CheckName, string, Given]>([
   const checks = await examined(given);
   expect(poorOf(checks)).toEqual([name]);
   expect(checks.find((check) => check.name === name)?.cure).not.toBe("");
-  expect(fitnessOf(checks)).toBe("unfit");
+  expect(evaluateFitness(checks)).toBe("unfit");
 });
 
 test("little noise, a rare stall and a quick cache are allowed", async () => {
@@ -99,30 +99,30 @@ test("one core and turbo are advice", async () => {
   const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
   const checks = await examined({ environment: { cores: 1 }, texts });
   expect(poorOf(checks)).toEqual(["cores", "turbo"]);
-  expect(fitnessOf(checks)).toBe("fit");
+  expect(evaluateFitness(checks)).toBe("fit");
 });
 
 test("what was not measured leaves the verdict open, unless something is bad already", async () => {
   const signal = AbortSignal.abort();
   const checks = await examined({ signal });
-  expect(fitnessOf(checks)).toBe("cannot tell");
-  expect(fitnessOf(await examined({ signal, environment: { governor: "powersave" } }))).toBe(
+  expect(evaluateFitness(checks)).toBe("cannot tell");
+  expect(evaluateFitness(await examined({ signal, environment: { governor: "powersave" } }))).toBe(
     "unfit",
   );
 });
 
 test("the warnings of a result are what doctor finds poor", () => {
   const facts = { ...ENVIRONMENT, governor: "powersave", cores: 1, fileSystem: "ramfs" };
-  const poor = environmentChecks(facts).filter(({ state }) => state === "poor");
+  const poor = runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
   expect(poor).toHaveLength(3);
 });
 
 describe("the text", () => {
   test("has the worst first, and what to do below it", async () => {
     const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
-    const checks = worstFirst(await examined({ freeBytes: 0, texts }));
-    expect(checks.map(isDecisive).lastIndexOf(true)).toBe(0);
-    const lines = doctorText(checks).split("\n");
+    const checks = sortWorstFirst(await examined({ freeBytes: 0, texts }));
+    expect(checks.map(isDisqualifying).lastIndexOf(true)).toBe(0);
+    const lines = formatDoctorReport(checks).split("\n");
     expect(lines[0]).toMatch(/^POOR {2}free space +0.B free$/);
     expect(lines[1]).toMatch(/^ +-> make room/);
     expect(lines[2]).toMatch(/^poor {2}turbo/);

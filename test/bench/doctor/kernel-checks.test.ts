@@ -2,7 +2,11 @@
 
 import { expect, test } from "vitest";
 import type { CheckName } from "../../../bench/doctor/check.ts";
-import { countedChecks, settingChecks, takeSample } from "../../../bench/doctor/kernel-checks.ts";
+import {
+  runCounterChecks,
+  runSettingChecks,
+  takeSample,
+} from "../../../bench/doctor/kernel-checks.ts";
 import { systemFiles, type Texts } from "./machine.ts";
 
 const process = (id: number, name: string, userTicks: number, systemTicks: number) =>
@@ -37,12 +41,12 @@ const QUIET: Texts = {
 
 function check(name: CheckName, after: Texts, before: Texts = BEFORE) {
   const samples = [before, after].map((texts) => takeSample(systemFiles(texts)));
-  return countedChecks(samples[0]!, samples[1]!, 1e9).find((each) => each.name === name);
+  return runCounterChecks(samples[0]!, samples[1]!, 1e9).find((each) => each.name === name);
 }
 
 test("a quiet machine is good in all of them", () => {
   const samples = [BEFORE, QUIET].map((texts) => takeSample(systemFiles(texts)));
-  const checks = countedChecks(samples[0]!, samples[1]!, 1e9);
+  const checks = runCounterChecks(samples[0]!, samples[1]!, 1e9);
   expect(checks.map(({ state }) => state)).toEqual(["good", "good", "good", "good", "good"]);
   expect(checks.map(({ cure }) => cure).join("")).toBe("");
 });
@@ -147,7 +151,7 @@ test("waiting for memory counts from a hundredth of the time", () => {
 
 test("where the kernel tells nothing, nothing is known", () => {
   const nothing = takeSample(systemFiles({}));
-  const checks = [...countedChecks(nothing, nothing, 1e9), ...settingChecks(systemFiles({}))];
+  const checks = [...runCounterChecks(nothing, nothing, 1e9), ...runSettingChecks(systemFiles({}))];
   expect(checks).toHaveLength(7);
   expect(new Set(checks.map(({ state }) => state))).toEqual(new Set(["unknown"]));
 });
@@ -155,7 +159,7 @@ test("where the kernel tells nothing, nothing is known", () => {
 test("settings of the CPU, and the commands that change them", () => {
   const cpu = "/sys/devices/system/cpu";
   const settings = (texts: Texts) =>
-    settingChecks(systemFiles(texts)).map(({ state, cure }) => [state, cure]);
+    runSettingChecks(systemFiles(texts)).map(({ state, cure }) => [state, cure]);
   expect(
     settings({ [`${cpu}/intel_pstate/no_turbo`]: "0\n", [`${cpu}/smt/active`]: "1\n" }),
   ).toEqual([

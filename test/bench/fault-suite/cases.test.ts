@@ -5,9 +5,14 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { FaultCases } from "../../../bench/fault-suite/cases.ts";
-import { casesOf, DAMAGES, type DamageName, damageOf } from "../../../bench/fault-suite/damage.ts";
-import { judgeStore } from "../../../bench/fault-suite/reading.ts";
-import { applyWrite, KEY_BYTES, statesOf } from "../../../bench/fault-suite/writes.ts";
+import { checkStoreState } from "../../../bench/fault-suite/check-store.ts";
+import {
+  countDamageCases,
+  createDamage,
+  DAMAGES,
+  type DamageName,
+} from "../../../bench/fault-suite/damage.ts";
+import { applyWrite, computeExpectedStates, KEY_BYTES } from "../../../bench/fault-suite/writes.ts";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -47,7 +52,7 @@ describe.each(["hashlog", "lsm", "memory"])("%s", (name) => {
       // Once all places had their turn, the next seed damages each in another way.
       for (let seed = SEED; tried < wanted; seed++) {
         const cases = await prepare(module, durability, seed);
-        const { possible } = cases.scopeOf(fault);
+        const { possible } = cases.getScope(fault);
         const before = tried;
         const step = Math.max(1, Math.floor(Math.min(possible, 100_000) / (wanted - tried)));
         for (let n = 0; n < possible && tried < wanted; n += step) {
@@ -74,21 +79,21 @@ describe("damage", () => {
   test.each(Object.keys(DAMAGES) as DamageName[])("%s: every place comes once", (kind) => {
     const older = new Map([["small", Uint8Array.from([9])]]);
     const seen = new Set<string>();
-    const count = casesOf(kind, files);
+    const count = countDamageCases(kind, files);
     for (let n = 0; n < count; n++) {
-      const damage = damageOf(kind, n, { files, older, random: new Random(n) });
+      const damage = createDamage(kind, n, { files, older, random: new Random(n) });
       if (damage === undefined) continue;
       expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
       seen.add(`${damage.file} ${damage.from}`);
     }
     const least = { "changed byte": 3003, "cut file": 3003, "older file": 1, "missing file": 2 };
     expect(seen.size).toBe((least as Record<string, number>)[kind] ?? seen.size);
-    expect(damageOf(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
+    expect(createDamage(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
   });
 });
 
 describe("judgement", () => {
-  const states = statesOf(20, true);
+  const states = computeExpectedStates(20, true);
   const never = () => false;
 
   async function opened(writes: number) {
@@ -100,10 +105,12 @@ describe("judgement", () => {
   }
 
   test("all writes, or fewer where that is allowed", async () => {
-    expect(await judgeStore(await opened(20), states, never)).toEqual({ outcome: "recovered" });
+    expect(await checkStoreState(await opened(20), states, never)).toEqual({
+      outcome: "recovered",
+    });
     const engine = await opened(19);
-    expect(await judgeStore(engine, states, (n) => n >= 19)).toEqual({ outcome: "prefix" });
-    expect((await judgeStore(engine, states, never)).outcome).not.toBe("prefix");
+    expect(await checkStoreState(engine, states, (n) => n >= 19)).toEqual({ outcome: "prefix" });
+    expect((await checkStoreState(engine, states, never)).outcome).not.toBe("prefix");
   });
 
   test("a value that nobody wrote, a missing key, and one that is back", async () => {
@@ -115,12 +122,12 @@ describe("judgement", () => {
     const wrong = value.slice();
     wrong[wrong.length - 1]! ^= 1;
     await engine.put(key, wrong);
-    const invented = { outcome: "wrongValue", isInvented: true };
-    expect(await judgeStore(engine, states, never)).toMatchObject(invented);
+    const invented = { outcome: "wrongValue", hasUnwrittenValue: true };
+    expect(await checkStoreState(engine, states, never)).toMatchObject(invented);
     await engine.delete(key);
-    expect(await judgeStore(engine, states, never)).toMatchObject({ outcome: "missingKey" });
+    expect(await checkStoreState(engine, states, never)).toMatchObject({ outcome: "missingKey" });
     await engine.put(key, value);
     await engine.put(absent, value);
-    expect(await judgeStore(engine, states, never)).toMatchObject({ outcome: "resurrected" });
+    expect(await checkStoreState(engine, states, never)).toMatchObject({ outcome: "resurrected" });
   });
 });

@@ -4,13 +4,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { LIMITS } from "../../../bench/fault-suite/engine-child.ts";
-import { hurtEngine } from "../../../bench/fault-suite/suite.ts";
+import { FAULT_SUITE_LIMITS } from "../../../bench/fault-suite/engine-child.ts";
+import { runFaultSuiteOnEngine } from "../../../bench/fault-suite/suite.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { liesOf } from "../../../reports/model/fault-result.ts";
+import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
 import { type PlantedBug, plantedEngine } from "../../support/planted-engine.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -165,23 +165,23 @@ test.each(tried)("$what, by $fault on $engine", async ({ what, engine, ...bug })
   const module = await loadEngine(engine);
   const specifier = plantedEngine(root, engine, what.replaceAll(" ", "-"), bug);
   const lies = async (mine: string) => {
-    const [row] = await hurtEngine(
+    const [row] = await runFaultSuiteOnEngine(
       { name: module.name, specifier: mine, module, settings: {} },
       {
         durability,
         seed: 1,
         faults: [fault],
-        secondsEach: 1e6,
+        secondsPerFault: 1e6,
         casesMax: CASES,
         dir: root,
-        limits: { ...LIMITS, hangMs: 600_000 },
+        limits: { ...FAULT_SUITE_LIMITS, hangMs: 600_000 },
         clock: systemClock,
         signal: new AbortController().signal,
-        commandOf: (_engine, _fault, n) => `${n}`,
+        formatReproCommand: (_engine, _fault, n) => `${n}`,
         onRow: () => {},
       },
     );
-    return liesOf(row!);
+    return countIncorrectOutcomes(row!);
   };
   expect(await lies(engine)).toBe(0);
   expect(await lies(specifier)).toBeGreaterThan(0);

@@ -5,17 +5,17 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { LIMITS } from "../../../bench/fault-suite/engine-child.ts";
+import { FAULT_SUITE_LIMITS } from "../../../bench/fault-suite/engine-child.ts";
 import {
+  type FaultSuiteEngine,
   type FaultSuiteOptions,
-  hurtEngine,
-  type TriedEngine,
+  runFaultSuiteOnEngine,
 } from "../../../bench/fault-suite/suite.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
-import { liesOf } from "../../../reports/model/fault-result.ts";
+import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
 import { hasProgram } from "../../skips/skips.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -37,17 +37,17 @@ const HANG = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
 const OPTIONS = {
   durability: "os",
   seed: 1,
-  secondsEach: 1e6,
+  secondsPerFault: 1e6,
   dir: root,
   clock: systemClock,
   // However slow this machine is: these engines answer.
-  limits: { ...LIMITS, startMs: 600_000, hangMs: 600_000 },
+  limits: { ...FAULT_SUITE_LIMITS, startMs: 600_000, hangMs: 600_000 },
   signal: new AbortController().signal,
-  commandOf: (_engine, _fault, n) => `${n}`,
+  formatReproCommand: (_engine, _fault, n) => `${n}`,
   onRow: () => {},
 } as const satisfies Partial<FaultSuiteOptions>;
 
-async function named(specifier: string): Promise<TriedEngine> {
+async function named(specifier: string): Promise<FaultSuiteEngine> {
   const module = await loadEngine(specifier);
   return { name: module.name, specifier, module, settings: {} };
 }
@@ -60,7 +60,7 @@ async function hurt(
   durability: Durability = "os",
 ) {
   const options = { ...OPTIONS, durability, faults: [fault], casesMax };
-  return hurtEngine(await named(specifier), options);
+  return runFaultSuiteOnEngine(await named(specifier), options);
 }
 
 describe("an engine that is lost with a store that it did not make", () => {
@@ -76,7 +76,7 @@ describe("an engine that is lost with a store that it did not make", () => {
 
   function hurtFile(specifier: string, options: Partial<FaultSuiteOptions>) {
     const module = { version: () => "1" };
-    return hurtEngine(
+    return runFaultSuiteOnEngine(
       { name: "tiny", specifier, module, settings: {} },
       { ...OPTIONS, faults: ["changed byte", "cut file"], ...options },
     );
@@ -101,7 +101,7 @@ describe("an engine that is lost with a store that it did not make", () => {
   });
 
   test("some deaths are enough", async () => {
-    const failuresMax = isNightly ? LIMITS.failuresMax : 3;
+    const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
     const [row] = await hurtFile(lostEngine("dying", "process.exit(7)"), {
       faults: ["cut file"],
       limits: { ...OPTIONS.limits, failuresMax },
@@ -114,7 +114,7 @@ describe("an engine that is lost with a store that it did not make", () => {
 
 test("what the first faults have used up is not there for the others", async () => {
   let isOver = false;
-  const [first, second] = await hurtEngine(await named("lsm"), {
+  const [first, second] = await runFaultSuiteOnEngine(await named("lsm"), {
     ...OPTIONS,
     faults: ["changed byte", "cut file"],
     casesMax: 5,
@@ -137,9 +137,9 @@ test("faults have the same share of the time that the start of the engine leaves
   // To load the engine takes three quarters of the time, and each look at the clock a second.
   let seconds = 0;
   const clock = { now: () => (++seconds + (fs.existsSync(mark) ? 3000 : 0)) * 1e9 };
-  const rows = await hurtEngine(
+  const rows = await runFaultSuiteOnEngine(
     { name: "tiny", specifier, module: { version: () => "1" }, settings: {} },
-    { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsEach: 2000 },
+    { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsPerFault: 2000 },
   );
   const [one, other] = rows.map(({ cases }) => cases) as [number, number];
   expect(one).toBeGreaterThan(100);
@@ -163,7 +163,7 @@ test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
     if ((await loadEngine(name)).version().endsWith("not installed")) return;
     const [row] = await hurt(name, "kill -9", 3);
     expect(row!.cases).toBe(3);
-    expect(liesOf(row!), row!.example?.what).toBe(0);
+    expect(countIncorrectOutcomes(row!), row!.example?.what).toBe(0);
   },
 );
 
@@ -180,7 +180,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
     const of = async (specifier: string) => {
       const [row] = await hurt(specifier, "power loss", 30, "group");
       expect(row!.cases, row!.note).toBe(30);
-      return liesOf(row!);
+      return countIncorrectOutcomes(row!);
     };
     expect(await of("sqlite")).toBe(0);
     expect(await of(hasty)).toBeGreaterThan(0);
@@ -228,9 +228,9 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
         return row!;
       };
       const honest = await of("sqlite");
-      expect(liesOf(honest), honest.example?.what).toBe(0);
+      expect(countIncorrectOutcomes(honest), honest.example?.what).toBe(0);
       expect(honest.note).toContain("strace");
-      expect(liesOf(await of(late)), fault).toBeGreaterThan(0);
+      expect(countIncorrectOutcomes(await of(late)), fault).toBeGreaterThan(0);
     }
   });
 
@@ -262,7 +262,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
       );
       const limits = { ...OPTIONS.limits, hangMs };
       const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
-      const [row] = await hurtEngine(await named(fragile), options);
+      const [row] = await runFaultSuiteOnEngine(await named(fragile), options);
       expect(row!.cases, row!.note).toBe(2);
       expect(row![counted]).toBeGreaterThan(0);
     }

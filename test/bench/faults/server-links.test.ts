@@ -57,7 +57,7 @@ class Talk {
 test("a group that is cut off stays connected within", async () => {
   const { links } = await open();
   const talk = async (from: string, to: string) => {
-    return new Talk(net.connect(await links.portFor(from, to), HOST));
+    return new Talk(net.connect(await links.getLinkPort(from, to), HOST));
   };
   const [ab, ac, ca] = [await talk("a", "b"), await talk("a", "c"), await talk("c", "a")];
   for (const each of [ab, ac, ca]) {
@@ -78,7 +78,7 @@ test("connections through the proxy of a server take its links", async () => {
   const { links, ports } = await open();
   const proxy = await PeerProxy.open((port) => {
     const to = NAMES.find((name) => ports.get(name) === port);
-    return to === undefined ? undefined : links.portFor("a", to);
+    return to === undefined ? undefined : links.getLinkPort("a", to);
   });
   closing.push(() => proxy.close());
   const { port } = new URL(proxy.address);

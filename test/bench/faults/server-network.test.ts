@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import os from "node:os";
 import { afterEach, expect, test, vi } from "vitest";
-import { networkMisfit, ServerNetwork } from "../../../bench/faults/server-network.ts";
+import { findNamespaceProblem, ServerNetwork } from "../../../bench/faults/server-network.ts";
 import { LOCAL_KINDS } from "../../../bench/stores/served/start-local.ts";
 
 afterEach(() => {
@@ -15,19 +15,19 @@ test("where there are no network namespaces, a partition is refused with the cur
   vi.stubEnv("PATH", "/nowhere");
   const reason = /takes network namespaces, and so Linux, iproute2 and root: pause them instead/;
   const shape = { nodes: 3, replicas: 0, canCut: true };
-  expect(LOCAL_KINDS.redis.misfit(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.cassandra.misfit(shape)).toMatch(reason);
-  expect(LOCAL_KINDS.redis.misfit({ ...shape, canCut: false })).toBeUndefined();
+  expect(LOCAL_KINDS.redis.findIncompatibility(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.cassandra.findIncompatibility(shape)).toMatch(reason);
+  expect(LOCAL_KINDS.redis.findIncompatibility({ ...shape, canCut: false })).toBeUndefined();
   await expect(ServerNetwork.open(["a"])).rejects.toMatchObject({ code: "STORE_UNSUPPORTED" });
 });
 
-test.skipIf(networkMisfit() !== undefined)(
+test.skipIf(findNamespaceProblem() !== undefined)(
   "with network namespaces: a killed process leaves none behind",
   async () => {
     const program = `
     import { ServerNetwork } from "./bench/faults/server-network.ts";
     const network = await ServerNetwork.open(["a", "b"]);
-    console.log(network.hostOf("a").split(".")[2]);
+    console.log(network.getHost("a").split(".")[2]);
     setInterval(() => {}, 1e6);`;
     const words = ["--input-type=module-typescript", "-e", program];
     const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });

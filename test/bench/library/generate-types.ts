@@ -1,7 +1,7 @@
 // Generates bench/library/spec-types.ts from the declarations that also check a spec. The types of
 // zod would lose the descriptions, and make programs compile the declarations of half the package.
 
-import { type Field, specName } from "../../../bench/spec/fields.ts";
+import { type Field, getSpecName } from "../../../bench/spec/fields.ts";
 
 export interface Schema {
   readonly type?: string | readonly string[];
@@ -52,7 +52,7 @@ function formatCommand(command: string, fields: readonly Field[]): string {
       const type = field.flag.includes("<") ? "OneOrMore<string | number>" : "boolean";
       const text = field.default === undefined ? "" : ` (default: ${field.default})`;
       const comment = formatComment(`${field.flag}: ${field.text}${text}`);
-      return `${comment}readonly ${specName(field)}?: ${type} | undefined;\n`;
+      return `${comment}readonly ${getSpecName(field)}?: ${type} | undefined;\n`;
     });
   const comment = `/** The flags of \`ringbench ${command}\`, in camel case. */`;
   return `${comment}\nexport interface ${capitalize(command)}Spec {\n${members.join("")}}\n`;

@@ -22,8 +22,8 @@ async function opened(): Promise<string> {
   const state = new LiveExperiment("quorums", 3);
   page = await openLivePage(state);
   const options = { progress: SILENT } as unknown as Parameters<ExecuteRun>[1];
-  await state.watching(async () => ROW)(runOf(clusterOf(1, 1)), options);
-  void state.watching((_, { progress }) => {
+  await state.observe(async () => ROW)(runOf(clusterOf(1, 1)), options);
+  void state.observe((_, { progress }) => {
     progress.begin("memory x3 r2 w2", true);
     progress.update({ finished: 500, total: 2000, elapsedNs: 1e9, opsPerSec: 480 });
     return new Promise(() => {});

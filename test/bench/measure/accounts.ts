@@ -1,8 +1,8 @@
 // What a system tells about a process, as Linux writes it, with figures that a test sets.
 
-import type { ProcessAccounts } from "../../../bench/measure/costs.ts";
+import type { ProcessCounters } from "../../../bench/measure/costs.ts";
 
-export class FakeAccounts implements ProcessAccounts {
+export class FakeAccounts implements ProcessCounters {
   cpu = { user: 0, system: 0 };
   /** In KiB, as in /proc/self/status. */
   memory = { anon: 0, file: 0, shmem: 0 };

@@ -7,8 +7,8 @@ import { describe, expect, test } from "vitest";
 import {
   CHANGE_POINT_DEFAULTS,
   type ChangePointSettings,
+  estimateChangeRange,
   findChangePoints,
-  likelyPlaces,
 } from "../../../bench/measure/change-points.ts";
 import { Random } from "../../../workloads/random.ts";
 import { normal } from "../methods/gate/noise.ts";
@@ -165,13 +165,13 @@ test("a new level is found although it is much noisier than the old one", () => 
 });
 
 test("a change without noise has one place", () => {
-  expect(likelyPlaces([1, 1, 1, 1, 2, 2, 2], 4)).toEqual([4, 4]);
+  expect(estimateChangeRange([1, 1, 1, 1, 2, 2, 2], 4)).toEqual([4, 4]);
 });
 
 test("a value between two levels may belong to either", () => {
   const values = [1, 1.01, 0.99, 1, 1.5, 2, 2.01, 1.99, 2];
-  expect(likelyPlaces(values, 4)).toEqual([4, 5]);
-  expect(likelyPlaces(values, 5)).toEqual([4, 5]);
+  expect(estimateChangeRange(values, 4)).toEqual([4, 5]);
+  expect(estimateChangeRange(values, 5)).toEqual([4, 5]);
 });
 
 test("19 of 20 changes that are found came within their places", () => {
@@ -185,7 +185,7 @@ test("19 of 20 changes that are found came within their places", () => {
     const values = [...level(1, 25), ...level(1.1, 15)];
     const found = findChangePoints(values, { ...settings, likeOtava: false });
     if (found.length !== 1) continue;
-    const [first, last] = likelyPlaces(values, found[0]!.index);
+    const [first, last] = estimateChangeRange(values, found[0]!.index);
     widths.push(last - first + 1);
     if (first > 25 || last < 25) missed++;
   }

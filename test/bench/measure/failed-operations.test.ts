@@ -2,12 +2,12 @@
 
 import { describe, expect, test } from "vitest";
 import { mergeGenerators } from "../../../bench/agents/merge-generators.ts";
-import type { Offer } from "../../../bench/measure/offer.ts";
+import type { LoadModel } from "../../../bench/measure/load-model.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Progress } from "../../../bench/measure/progress.ts";
-import { availabilityOf, makeRow } from "../../../bench/measure/result.ts";
+import { computeAvailability, makeRow } from "../../../bench/measure/result.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import { operationsHistogram } from "../../../reports/analysis/latencies.ts";
+import { mergeOperationHistograms } from "../../../reports/analysis/latencies.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -18,8 +18,8 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const SEED = 11;
 const ANSWER_NS = 50_000;
-const CLOSED: Offer = { kind: "closed" };
-const OPEN: Offer = {
+const CLOSED: LoadModel = { kind: "closed" };
+const OPEN: LoadModel = {
   kind: "open",
   arrivals: "constant",
   ratePerSec: 1000,
@@ -27,7 +27,7 @@ const OPEN: Offer = {
 };
 
 /** Refuses a share of the reads after `failNs`; others take ANSWER_NS, and a third find nothing. */
-async function measured(given: { offer: Offer; failing: number; failNs: number }) {
+async function measured(given: { offer: LoadModel; failing: number; failNs: number }) {
   const { offer, failing, failNs } = given;
   const random = new Random(SEED);
   const time = new VirtualTime();
@@ -92,7 +92,7 @@ describe.each([
     expect(row.opsPerSec).toBeCloseTo((succeeded! * 1e9) / elapsedNs, 3);
 
     // The total has each that succeeded, those that found nothing too, and no other.
-    const all = operationsHistogram(
+    const all = mergeOperationHistograms(
       [row],
       offer.kind === "open" ? "response" : "service",
       undefined,
@@ -108,7 +108,7 @@ describe.each([
     const answeredNs = succeeded! * ANSWER_NS;
     const share = answeredNs / (answeredNs + errors * failNs);
     const expected = offer.kind === "open" ? succeeded! / operations : share;
-    expect(availabilityOf(outcome)).toBeCloseTo(expected, 2);
+    expect(computeAvailability(outcome)).toBeCloseTo(expected, 2);
 
     const last = progress.at(-1)!;
     expect(last.succeeded).toBeLessThan(0.6 * last.finished);
@@ -129,12 +129,12 @@ test("several generators: each and all are counted so", async () => {
   expect(row.succeeded).toBe(2 * (outcome.operations - outcome.errors));
   expect(row.opsPerSec).toBeCloseTo((row.succeeded! * 1e9) / outcome.elapsedNs, 3);
   expect(merged.generators![0]!.opsPerSec).toBeCloseTo(row.opsPerSec / 2, 3);
-  expect(operationsHistogram([row], "service", undefined)!.totalCount).toBe(row.succeeded);
+  expect(mergeOperationHistograms([row], "service", undefined)!.totalCount).toBe(row.succeeded);
 });
 
 test("when all failed there is no speed and no latency", async () => {
   const { row, outcome } = await measured({ offer: CLOSED, failing: 1, failNs: 100 });
-  expect(availabilityOf(outcome)).toBe(0);
+  expect(computeAvailability(outcome)).toBe(0);
   expect(row).toMatchObject({ operations: 6000, errors: 6000, succeeded: 0, opsPerSec: 0 });
   expect(row).not.toHaveProperty("latencyNs");
 });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Waiting } from "../../../bench/measure/loop.ts";
+import { WaitingClients } from "../../../bench/measure/loop.ts";
 
 function setUp() {
   const settled: [number[], unknown, boolean][] = [];
-  const waiting = new Waiting(8, (batch, value, failed) => {
+  const waiting = new WaitingClients(8, (batch, value, failed) => {
     settled.push([[...batch.clients.subarray(0, batch.count)], value, failed]);
   });
   return { waiting, settled };

@@ -4,10 +4,10 @@ import { spawn } from "node:child_process";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { accountsOf } from "../../../bench/measure/process-costs.ts";
-import { writtenBytes } from "../../../bench/run/settle.ts";
+import { createProcessCounters } from "../../../bench/measure/process-costs.ts";
+import { readWrittenBytes } from "../../../bench/run/settle.ts";
 import { Slicer } from "../../../bench/run/worker/slicer.ts";
-import { firstLine } from "../../../bench/stores/process-cluster.ts";
+import { waitForFirstLine } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { inTempDir, seeded } from "../../engines/support/stores.ts";
@@ -23,7 +23,7 @@ procTest("bytes count once, mapped or written, with cuts between (needs /proc)",
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
     file.expectAppends!(true);
     const buffer = new Uint8Array(10_000);
-    const before = writtenBytes()!;
+    const before = readWrittenBytes()!;
     let written = 0;
     for (let step = 0; step < 20_000; step++) {
       const length = 4 * (1 + random(random(100) === 0 ? 2000 : 40));
@@ -32,7 +32,7 @@ procTest("bytes count once, mapped or written, with cuts between (needs /proc)",
       if (random(1000) === 0) file.truncateSync(Math.max(0, file.sizeSync() - 4 * random(500)));
       if (random(1000) === 0) file.syncSync();
       if (step % 5000 > 0) continue;
-      const counted = writtenBytes()! - before;
+      const counted = readWrittenBytes()! - before;
       expect(counted, `seed ${SEED}, step ${step}`).toBeGreaterThanOrEqual(written);
       // Other threads of this process may write a few lines.
       expect(counted, `seed ${SEED}, step ${step}`).toBeLessThan(written + 50_000);
@@ -68,8 +68,10 @@ procTest("another process sees all but the last window (needs /proc)", async () 
       process.stdin.resume();`;
     const child = spawn(process.execPath, ["--input-type=module", "-e", program]);
     try {
-      await firstLine(child.stdout, child);
-      const text = Buffer.from(accountsOf(child.pid!).files.readFileSync("/proc/self/io"));
+      await waitForFirstLine(child.stdout, child);
+      const text = Buffer.from(
+        createProcessCounters(child.pid!).files.readFileSync("/proc/self/io"),
+      );
       const counted = Number(/^wchar: (\d+)/m.exec(text.toString())![1]);
       expect(counted).toBeGreaterThanOrEqual(BYTES - WINDOW_BYTES_MAX);
       expect(counted).toBeLessThan(BYTES + 50_000);

@@ -3,9 +3,9 @@
 import { describe, expect, test } from "vitest";
 import {
   runBatchPass,
-  runBesideWriter,
   runCompaction,
   runScanPass,
+  runWithConcurrentWriter,
 } from "../../../bench/measure/passes.ts";
 import type { Batch, Engine, MaybePromise } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -171,7 +171,7 @@ describe("a writer beside", () => {
 
   test.each([false, true])("only the reads count; promises %s", async (promises) => {
     const { time, did, readers, writer } = setUp(promises, 5000);
-    const outcome = await time.runUntil(runBesideWriter(readers, writer, undefined));
+    const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, undefined));
     expect(did.get).toBe(5000);
     expect(outcome.operations).toBe(5000);
     expect(outcome.perOperation.map(({ operation }) => operation)).toEqual(["READ"]);
@@ -186,7 +186,7 @@ describe("a writer beside", () => {
 
   test("its rate is kept", async () => {
     const { time, did, readers, writer } = setUp(false, 20_000);
-    const outcome = await time.runUntil(runBesideWriter(readers, writer, 1000));
+    const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, 1000));
     const expected = (outcome.elapsedNs / 1e9) * 1000;
     expect(did.put / expected).toBeGreaterThan(0.8);
     expect(did.put / expected).toBeLessThan(1.2);
@@ -204,7 +204,7 @@ describe("a writer beside", () => {
         gets++;
       },
     });
-    const run = runBesideWriter({ ...readers, engine: map.asEngine() }, writer, undefined);
+    const run = runWithConcurrentWriter({ ...readers, engine: map.asEngine() }, writer, undefined);
     await expect(time.runUntil(run)).rejects.toMatchObject({ code: "ENGINE_CLOSED" });
     expect(gets).toBeLessThan(2000);
   });
@@ -213,7 +213,11 @@ describe("a writer beside", () => {
     const { time, readers, writer } = setUp(false, 5000);
     const controller = new AbortController();
     time.at(5e6, () => controller.abort());
-    const run = runBesideWriter({ ...readers, signal: controller.signal }, writer, undefined);
+    const run = runWithConcurrentWriter(
+      { ...readers, signal: controller.signal },
+      writer,
+      undefined,
+    );
     const outcome = await time.runUntil(run);
     expect(outcome.partial).toBe(true);
     expect(outcome.operations).toBeLessThan(5000);

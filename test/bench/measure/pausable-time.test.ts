@@ -6,7 +6,7 @@ import { runBatchPass } from "../../../bench/measure/passes.ts";
 import { PausableTime } from "../../../bench/measure/pausable-time.ts";
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { Batch, Engine } from "../../../engines/engine.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
@@ -41,7 +41,7 @@ type Start = (
 
 const options = { records: 100, operations: 4000, valueBytes: 10, seed: 1, clients: 8 };
 const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
-  workload: workloadNamed("workloadc", { ...options, properties: {} }),
+  workload: createWorkloadByName("workloadc", { ...options, properties: {} }),
   phase: "run",
   offer: { kind: "closed" },
   clients: 8,
@@ -114,7 +114,7 @@ describe("a pause that is still waiting", () => {
   ])("%s is cancelled by resume, and never stops the clock", async (_, requests) => {
     const time = new VirtualTime();
     const pausable = new PausableTime(time, time);
-    const unfollow = pausable.follow(() => requests);
+    const unfollow = pausable.trackInFlight(() => requests);
     const pausing = pausable.pause();
     pausable.resume();
     unfollow();

@@ -1,15 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { shareOut } from "../../../bench/measure/loop.ts";
+import { divideOperations } from "../../../bench/measure/loop.ts";
 import { type RunOptions, runPhase } from "../../../bench/measure/phase.ts";
 import { corruption, EngineError } from "../../../engines/errors.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 function coreWorkload(letter: string, ...more: string[]): CoreWorkload {
-  const preset = presetOverrides(findPreset(`workload${letter}`));
+  const preset = toPresetOverrides(findPreset(`workload${letter}`));
   const sizes = ["recordcount=200", "operationcount=1000"];
   return new CoreWorkload(resolveProperties([], [...preset, ...sizes, ...more]), { name: letter });
 }
@@ -312,6 +312,6 @@ describe("a phase", () => {
 });
 
 test("operations are shared out as YCSB does", () => {
-  expect(shareOut(10, 4)).toEqual([3, 3, 2, 2]);
-  expect(shareOut(2, 4)).toEqual([1, 1, 0, 0]);
+  expect(divideOperations(10, 4)).toEqual([3, 3, 2, 2]);
+  expect(divideOperations(2, 4)).toEqual([1, 1, 0, 0]);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { accountsOf, ProcessCosts } from "../../../bench/measure/process-costs.ts";
+import { createProcessCounters, ProcessCosts } from "../../../bench/measure/process-costs.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
 import { VirtualTime } from "../virtual-time.ts";
 import { FakeAccounts } from "./accounts.ts";
@@ -11,7 +11,10 @@ test("processor time is read from the ticks of another process, whatever its nam
     read.push(path);
     return Buffer.from(text);
   };
-  expect(accountsOf(40, { readFileSync }).cpuUsage()).toEqual({ user: 5e6, system: 200_000 });
+  expect(createProcessCounters(40, { readFileSync }).cpuUsage()).toEqual({
+    user: 5e6,
+    system: 200_000,
+  });
   expect(read).toEqual(["/proc/40/stat"]);
 });
 

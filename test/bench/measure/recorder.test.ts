@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { Extra, Recorder, type RecorderOptions } from "../../../bench/measure/recorder.ts";
+import {
+  ExtraMeasurement,
+  Recorder,
+  type RecorderOptions,
+} from "../../../bench/measure/recorder.ts";
 import { Outcome } from "../../../bench/measure/target.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
@@ -60,7 +64,7 @@ test("intervals are short in the first two seconds, and a second long after that
     recorder.record(OperationKind.read, Outcome.ok, 0, 0, 1000 * beat);
     if (beat === 3) recorder.beginMeasurement(2.5e8);
     // Timers are a little late, and the odd one is early.
-    else recorder.beat(beat * 1e8 + (beat % 7 === 0 ? -1 : 3e5));
+    else recorder.onHeartbeat(beat * 1e8 + (beat % 7 === 0 ? -1 : 3e5));
   }
   const { intervals, operations, perOperation } = recorder.finish(5e9);
   const lengths = intervals.map(({ durationMs }) => Math.round(durationMs / 10) * 10);
@@ -102,7 +106,7 @@ test("however many intervals there are, each has what was recorded in it", () =>
 test("an interval of no time is none", () => {
   const recorder = recorderWith({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
-  recorder.beat(1e9);
+  recorder.onHeartbeat(1e9);
   recorder.rotate(1e9);
   expect(recorder.finish(1e9).intervals).toHaveLength(1);
 });
@@ -150,7 +154,7 @@ test("the steps of a read-modify-write are operations by name, and not in the to
   recorder.recordStep(OperationKind.read, Outcome.ok, 0, 1000);
   recorder.recordStep(OperationKind.update, Outcome.ok, 1000, 3000);
   recorder.record(OperationKind.readModifyWrite, Outcome.ok, 0, 0, 3000);
-  recorder.recordExtra(Extra.verify, Outcome.unexpectedState, 0, 0, 50);
+  recorder.recordExtra(ExtraMeasurement.verify, Outcome.unexpectedState, 0, 0, 50);
   const { perOperation, operations, errors, intervals } = recorder.finish(1e6);
   expect(operations).toBe(2);
   expect(errors).toBe(1);

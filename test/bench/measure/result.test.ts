@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { statsLine } from "../../../bench/cli/terminal/stats-line.ts";
+import { formatStatsLine } from "../../../bench/cli/terminal/stats-line.ts";
 import type { RunOutcome } from "../../../bench/measure/phase.ts";
 import { makeRow } from "../../../bench/measure/result.ts";
 import type { Durability } from "../../../engines/engine.ts";
@@ -54,7 +54,7 @@ test("a row says what was left to compact, before the measurement or after it", 
       compactionLeftBytes: 3 * 2 ** 20,
       notes: ["3.00\u202fMiB of compaction left"],
     });
-    expect(statsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
+    expect(formatStatsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }
   const none = makeRow({ ...facts, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
   expect(none).not.toHaveProperty("compactionLeftBytes");

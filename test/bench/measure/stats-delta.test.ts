@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { statsDelta } from "../../../bench/measure/stats-delta.ts";
+import { computeStatsDelta } from "../../../bench/measure/stats-delta.ts";
 
 test("counters are differences, ratios are of those, states are those of the end", () => {
   const before = {
@@ -36,7 +36,7 @@ test("counters are differences, ratios are of those, states are those of the end
     spaceAmplification: 1.3,
     memoryBytes: { index: 2 },
   };
-  expect(statsDelta(before, after)).toEqual({
+  expect(computeStatsDelta(before, after)).toEqual({
     keys: 6,
     userBytesWritten: 500,
     userBytesRead: 200,
@@ -59,19 +59,19 @@ test("counters are differences, ratios are of those, states are those of the end
 });
 
 test("what is not known stays absent, and nothing is divided by nothing", () => {
-  expect(statsDelta({}, {})).toEqual({});
+  expect(computeStatsDelta({}, {})).toEqual({});
   const idle = { userBytesWritten: 10, userBytesRead: 10, bytesWritten: { log: 20 } };
-  expect(statsDelta(idle, { ...idle, writeAmplification: 2 })).toEqual({
+  expect(computeStatsDelta(idle, { ...idle, writeAmplification: 2 })).toEqual({
     userBytesWritten: 0,
     userBytesRead: 0,
     bytesWritten: { log: 0 },
   });
   // Bytes that were read, but by nobody knows what purpose.
-  const read = statsDelta({}, { userBytesRead: 10, bytesRead: { recovery: 50 } });
+  const read = computeStatsDelta({}, { userBytesRead: 10, bytesRead: { recovery: 50 } });
   expect(read.readAmplification).toBeUndefined();
 });
 
 test("an engine that was opened for the row counts from nothing", () => {
   const stats = { userBytesWritten: 100, bytesWritten: { log: 130 } };
-  expect(statsDelta({}, stats)).toEqual({ ...stats, writeAmplification: 1.3 });
+  expect(computeStatsDelta({}, stats)).toEqual({ ...stats, writeAmplification: 1.3 });
 });

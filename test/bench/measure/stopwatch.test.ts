@@ -6,12 +6,12 @@ import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measu
 import { Stopwatch } from "../../../bench/measure/stopwatch.ts";
 import type { Timer } from "../../../bench/measure/timer.ts";
 import type { Engine } from "../../../engines/engine.ts";
-import { workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName } from "../../../workloads/catalogue.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const STEP_NS = 200_000;
 const sizes = { records: 100, operations: 1000, valueBytes: 10, seed: 1, clients: 4 };
-const workload = workloadNamed("workloadc", { ...sizes, properties: {} });
+const workload = createWorkloadByName("workloadc", { ...sizes, properties: {} });
 const phase = {
   workload,
   phase: "run",

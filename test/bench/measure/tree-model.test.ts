@@ -2,7 +2,11 @@
 // not apply.
 
 import { describe, expect, test } from "vitest";
-import { expectedSpace, expectedWrites, expectTree } from "../../../bench/measure/tree-model.ts";
+import {
+  predictSpaceAmplification,
+  predictTree,
+  predictWriteAmplification,
+} from "../../../bench/measure/tree-model.ts";
 import { falsePositiveRate } from "../../../engines/lsm/filter.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
@@ -16,21 +20,21 @@ describe("the worked example", () => {
 
   test("leveling: a memtable is merged right into level 1, so that it has no flush", () => {
     // The mean sizes of levels that are emptied at 8 and 64.
-    const shape = { ...flush, givenBytes: 1, levelBytes: [3.5, 28, 512] };
-    expect(expectedWrites(shape) - 1).toBeCloseTo(17.1, 0);
-    expect(expectedSpace(shape)).toBeCloseTo(1.059, 2);
+    const shape = { ...flush, pushedDownBytes: 1, levelBytes: [3.5, 28, 512] };
+    expect(predictWriteAmplification(shape) - 1).toBeCloseTo(17.1, 0);
+    expect(predictSpaceAmplification(shape)).toBeCloseTo(1.059, 2);
   });
 
   test("lazy leveling: 8 runs of 8 memtables go to the last level", () => {
-    const shape = { ...flush, givenBytes: 64, levelBytes: [512] };
-    expect(expectedWrites(shape)).toBeCloseTo(10.2, 0);
-    expect(expectedSpace(shape)).toBeCloseTo(1.061, 2);
+    const shape = { ...flush, pushedDownBytes: 64, levelBytes: [512] };
+    expect(predictWriteAmplification(shape)).toBeCloseTo(10.2, 0);
+    expect(predictSpaceAmplification(shape)).toBeCloseTo(1.061, 2);
   });
 
   test("tiering: each level is written once", () => {
     const shape = { ...flush, levelBytes: [512] };
-    expect(expectedWrites(shape)).toBeCloseTo(4, 1);
-    expect(expectedSpace(shape)).toBeCloseTo(1.42, 1);
+    expect(predictWriteAmplification(shape)).toBeCloseTo(4, 1);
+    expect(predictSpaceAmplification(shape)).toBeCloseTo(1.42, 1);
   });
 });
 
@@ -60,14 +64,14 @@ function overwritten(settings: Row["engineSettings"], levels: readonly number[],
 describe("a run", () => {
   test("of each policy has its figures from the levels that it left", () => {
     const plain = { compress: false };
-    const leveled = expectTree(overwritten(plain, [0, 2, 20, 200]), true);
+    const leveled = predictTree(overwritten(plain, [0, 2, 20, 200]), true);
     // A flush; 1 MiB into 2; then a fifth of level 1, and a 45th of level 2, at a time.
     expect(leveled.tableWriteAmplification).toBeCloseTo(1 + 3 + (1 + 20 / 5) + 200 / 45, 5);
     expect(leveled.spaceAmplification).toBeCloseTo(1.1125, 5);
     expect(leveled.falseReads).toBeCloseTo(0.00946, 5);
-    const lazy = expectTree(overwritten({ compaction: "lazy-leveled" }, [16, 200]), true);
+    const lazy = predictTree(overwritten({ compaction: "lazy-leveled" }, [16, 200]), true);
     expect(lazy.tableWriteAmplification).toBeCloseTo(Math.log(160) / Math.log(4) + 5, 5);
-    const tiered = expectTree(overwritten({ ...plain, tiered: true }, [275]), true);
+    const tiered = predictTree(overwritten({ ...plain, tiered: true }, [275]), true);
     expect(tiered.tableWriteAmplification).toBeCloseTo(1 + Math.log(800) / Math.log(4), 5);
     expect(tiered.spaceAmplification).toBe(1.375);
     expect(lazy.spaceAmplification, "compressed").toBeUndefined();
@@ -75,7 +79,7 @@ describe("a run", () => {
 
   test("with other filters has their false reads, or none where each run has its own", () => {
     const falseReads = (settings: Row["engineSettings"]) => {
-      return expectTree(overwritten(settings, [0, 20, 200]), true).falseReads;
+      return predictTree(overwritten(settings, [0, 20, 200]), true).falseReads;
     };
     expect(falseReads({ filter: "fuse" })).toBe(2 ** -8);
     expect(falseReads({ filterBitsPerKey: 0 })).toBe(1);
@@ -90,7 +94,7 @@ describe("a run", () => {
     ["no tables", overwritten({}, [1]), true, "less than twice the data"],
     ["another policy", overwritten({ compaction: "/my/policy.ts" }, [9]), true, "/my/policy.ts"],
   ])("with %s is not one for the model, which says why", (_, row, isUniform, why) => {
-    expect(expectTree(row, isUniform)).toEqual({ doesNotApply: expect.stringContaining(why) });
+    expect(predictTree(row, isUniform)).toEqual({ doesNotApply: expect.stringContaining(why) });
   });
 });
 

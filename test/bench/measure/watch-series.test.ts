@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { EventLog } from "../../../bench/measure/watch-series.ts";
 import type { EngineEvent } from "../../../engines/engine.ts";
-import { busyMsOf } from "../../../reports/analysis/events.ts";
+import { getEventBusyMs } from "../../../reports/analysis/events.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;
@@ -107,7 +107,7 @@ describe("the events of a row", () => {
       events.reduce((total, event) => total + read(event), 0);
     expect(sum((event) => event.count ?? 1)).toBe(100_000);
     expect(sum((event) => event.bytes!)).toBe(100_000);
-    expect(sum((event) => busyMsOf(event)!)).toBeCloseTo(10_000, 0);
+    expect(sum((event) => getEventBusyMs(event)!)).toBeCloseTo(10_000, 0);
   });
 
   test("events that never end do not fill the memory: they are counted as dropped", () => {

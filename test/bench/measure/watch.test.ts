@@ -43,7 +43,7 @@ async function watchedLoad(records: number, onState?: (state: LiveState) => void
   const watch = new Watch(time);
   watch.onState = onState;
   const options: RunOptions = {
-    engine: tellingEngine(time, watch.opened()),
+    engine: tellingEngine(time, watch.createEventListener()),
     workload: workload(records),
     phase: "load",
     offer: { kind: "closed" },
@@ -117,7 +117,12 @@ describe("a phase that is watched", () => {
     watch.begin(engine);
     for (let second = 1; second <= 12; second++) {
       time.spend(1e9);
-      watch.beat(time.now(), { finished: 0, total: 0, elapsedNs: second * 1e9, opsPerSec: 0 });
+      watch.onHeartbeat(time.now(), {
+        finished: 0,
+        total: 0,
+        elapsedNs: second * 1e9,
+        opsPerSec: 0,
+      });
     }
     expect(ages[0]).toBeCloseTo(1000, -2);
     expect(Math.max(...ages)).toBeLessThan(10_000);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { withoutDebt } from "../../../bench/measure/without-debt.ts";
+import { throttleToCompactions } from "../../../bench/measure/without-debt.ts";
 import type { Engine } from "../../../engines/engine.ts";
 
 /** Has debt for so many looks at it. */
@@ -20,7 +20,7 @@ const clock = { now: () => 0 };
 
 test("a write waits until nothing is due, and has the key of its call", async () => {
   const { engine, written } = engineWith(3);
-  const waiting = withoutDebt(engine, systemTimer, clock);
+  const waiting = throttleToCompactions(engine, systemTimer, clock);
   const key = Uint8Array.of(97);
   const done = waiting.put(key, key);
   key[0] = 98;
@@ -33,5 +33,5 @@ test("a write waits until nothing is due, and has the key of its call", async ()
 
 test("an engine that compacts on writes is not waited for", () => {
   const { engine } = engineWith(3, true);
-  expect(withoutDebt(engine, systemTimer, clock)).toBe(engine);
+  expect(throttleToCompactions(engine, systemTimer, clock)).toBe(engine);
 });

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { planSummary } from "../../../bench/plan/plan-text.ts";
+import { formatPlanSummary } from "../../../bench/plan/format-plan.ts";
 import { planned } from "./plans.ts";
 
 async function warningsOf(workload: string): Promise<string[]> {
   const plan = await planned(`workload: ${workload}`);
-  return planSummary(plan, plan.runs, 0).filter((line) => line.startsWith("warning"));
+  return formatPlanSummary(plan, plan.runs, 0).filter((line) => line.startsWith("warning"));
 }
 
 test("the plan names the mix of proportions that do not add up to 1, and the cure", async () => {

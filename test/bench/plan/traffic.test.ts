@@ -1,35 +1,35 @@
 import { expect, test } from "vitest";
-import { trafficOf } from "../../../bench/plan/traffic.ts";
+import { buildTraffic } from "../../../bench/plan/traffic.ts";
 
 test("what is left goes to updates beside reads, and to reads beside the rest", () => {
-  expect(trafficOf({ percent: { reads: 80 } }).text).toBe("80 % reads, 20 % updates");
-  expect(trafficOf({ percent: { updates: 30 } }).text).toBe("70 % reads, 30 % updates");
-  expect(trafficOf({ percent: { scans: 10 } }).text).toBe("90 % reads, 10 % scans");
-  expect(trafficOf({ percent: {} }).text).toBe("50 % reads, 50 % updates");
-  expect(trafficOf({ percent: { reads: 100 } })).toMatchObject({
+  expect(buildTraffic({ percent: { reads: 80 } }).text).toBe("80 % reads, 20 % updates");
+  expect(buildTraffic({ percent: { updates: 30 } }).text).toBe("70 % reads, 30 % updates");
+  expect(buildTraffic({ percent: { scans: 10 } }).text).toBe("90 % reads, 10 % scans");
+  expect(buildTraffic({ percent: {} }).text).toBe("50 % reads, 50 % updates");
+  expect(buildTraffic({ percent: { reads: 100 } })).toMatchObject({
     text: "100 % reads",
     isWriting: false,
   });
 });
 
 test("--like gives the shares of a core workload, and others can change it", () => {
-  expect(trafficOf({ percent: {}, like: "workloadd" })).toMatchObject({
+  expect(buildTraffic({ percent: {}, like: "workloadd" })).toMatchObject({
     text: "95 % reads, 5 % inserts",
     properties: { requestdistribution: "latest", insertproportion: "5" },
   });
-  expect(trafficOf({ percent: {}, like: "workloadf" }).text).toBe(
+  expect(buildTraffic({ percent: {}, like: "workloadf" }).text).toBe(
     "50 % reads, 50 % read-modify-writes",
   );
-  const changed = trafficOf({ percent: { updates: 10, reads: 90 }, like: "workloada" });
+  const changed = buildTraffic({ percent: { updates: 10, reads: 90 }, like: "workloada" });
   expect(changed.text).toBe("90 % reads, 10 % updates");
 });
 
 test("shares that do not add up, and deletes without inserts, are refused with a cure", () => {
-  expect(() => trafficOf({ percent: { reads: 80, updates: 30 } })).toThrow(
+  expect(() => buildTraffic({ percent: { reads: 80, updates: 30 } })).toThrow(
     "--reads 80% --updates 30% add up to 110 %, not to 100 %",
   );
-  expect(() => trafficOf({ percent: { reads: 50, updates: 30 } })).toThrow("80 %, not to 100 %");
-  expect(() => trafficOf({ percent: { reads: 90, deletes: 10 } })).toThrow(
+  expect(() => buildTraffic({ percent: { reads: 50, updates: 30 } })).toThrow("80 %, not to 100 %");
+  expect(() => buildTraffic({ percent: { reads: 90, deletes: 10 } })).toThrow(
     "give at least --inserts 10%",
   );
 });

@@ -3,9 +3,9 @@ import os from "node:os";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
-import { codeHashes } from "../../../bench/plan/user-code.ts";
+import { listCodeHashes } from "../../../bench/plan/user-code.ts";
 import { hashCode, readModule } from "../../../bench/plan/user-modules.ts";
-import { sha256Of } from "../../../bench/system/package-info.ts";
+import { computeSha256 } from "../../../bench/system/package-info.ts";
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-modules-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
@@ -65,7 +65,7 @@ test("the imports of a symbolic link are those beside its target", () => {
 
 test("a module without imports has the hash that earlier journals have for it", () => {
   const engine = write({ "mine.mjs": "export {};" });
-  expect(hashCode([{ engine }])).toEqual([{ path: engine, sha256: sha256Of("export {};") }]);
+  expect(hashCode([{ engine }])).toEqual([{ path: engine, sha256: computeSha256("export {};") }]);
 });
 
 test("the adapter of a database is code of its runs", () => {
@@ -75,7 +75,7 @@ test("the adapter of a database is code of its runs", () => {
     engineSettings: {},
     store: { address: `${adapter}#mine://place`, replicas: 1 },
   };
-  const before = codeHashes(run, hashCode([run]));
+  const before = listCodeHashes(run, hashCode([run]));
   fs.writeFileSync(path.join(adapter, "../a.mjs"), "2");
-  expect(codeHashes(run, hashCode([run]))).not.toEqual(before);
+  expect(listCodeHashes(run, hashCode([run]))).not.toEqual(before);
 });

@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { check } from "../../../bench/publish/check.ts";
+import { checkContribution } from "../../../bench/publish/check.ts";
 import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
@@ -114,13 +114,13 @@ test("whichever number of a contribution is changed, it is not sound", async () 
   });
   // Line ends and indentation are no change.
   fs.writeFileSync(file, JSON.stringify(JSON.parse(text), null, 2).replaceAll("\n", "\r\n"));
-  expect(check(file, undefined).isSound).toBe(true);
+  expect(checkContribution(file, undefined).isSound).toBe(true);
   const numbers = [...text.matchAll(/\d+/g)];
   expect(numbers.length).toBeGreaterThan(100);
   const unnoticed = numbers.filter(({ 0: digits, index }) => {
     const changed = String(Number(digits) + 1);
     fs.writeFileSync(file, text.slice(0, index) + changed + text.slice(index + digits.length));
-    return check(file, undefined).isSound;
+    return checkContribution(file, undefined).isSound;
   });
   expect(unnoticed).toEqual([]);
   expect(await site.run()).toMatchObject({ exit: 1, err: expect.stringContaining(file) });

@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { addressOf } from "../../../reports/analysis/address.ts";
+import { getResultAddress } from "../../../reports/analysis/address.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { cli } from "../cli/run-cli.ts";
@@ -68,7 +68,7 @@ export class TestSite {
     const result = resultOf(measured);
     const { exit, err } = await this.run(this.save(result), ...flags);
     if (exit !== 0) throw new Error(err);
-    return addressOf(result);
+    return getResultAddress(result);
   }
 
   read(name: string): string {

@@ -3,12 +3,12 @@ import fs from "node:fs";
 import path from "node:path";
 import { parse } from "csv-parse/sync";
 import { expect, test } from "vitest";
-import { judgeAgain } from "../../../bench/methods/claims/evaluate.ts";
+import { evaluateReproduction } from "../../../bench/methods/claims/reevaluate.ts";
 import { Site } from "../../../bench/publish/site.ts";
-import { ringbenchVersion } from "../../../bench/system/package-info.ts";
-import { addressOf } from "../../../reports/analysis/address.ts";
-import { publishedText } from "../../../reports/files/published-text.ts";
-import { digestOf } from "../../../reports/model/digest.ts";
+import { getRingbenchVersion } from "../../../bench/system/package-info.ts";
+import { getResultAddress } from "../../../reports/analysis/address.ts";
+import { formatPublishedResult } from "../../../reports/files/published-text.ts";
+import { hashJsonValue } from "../../../reports/model/digest.ts";
 import { changedEngine } from "../../support/changed-engine.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDir } from "../cli/new-dir.ts";
@@ -164,7 +164,7 @@ test.each([
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   // On another machine, so that the first page has both.
   const again = { day: 2, rates, cpuModel: "Fast CPU" };
-  const compared = judgeAgain(resultOf({ day: 1 }), resultOf(again).rows);
+  const compared = evaluateReproduction(resultOf({ day: 1 }), resultOf(again).rows);
   const address = await site.add({ ...again, over: { repeats, ...compared } }, "--by", "Bob");
   for (const page of ["index.html", "results.html", `r/${repeats}.html`]) {
     expect(site.text(page)).toContain(`Ada ${mark}`);
@@ -178,7 +178,7 @@ test.each([
 test("an older repeat is compared pair by pair, once the site has its original", async () => {
   const site = newSite();
   const original = { day: 1, rates: { a: 900, b: 300, c: 100 } };
-  const repeats = addressOf(resultOf(original));
+  const repeats = getResultAddress(resultOf(original));
   const claims = [
     { claim: "engine=a opsPerSec > engine=c", verdict: "holds" as const, unit: "times" },
   ];
@@ -231,7 +231,7 @@ test("summaries that an earlier method has cached are made again", async () => {
   const site = newSite();
   await site.add({ day: 1 });
   const built = JSON.parse(site.read(".built.json").replaceAll("2.00 times lmdb", "an old rule"));
-  built.by = digestOf([ringbenchVersion(), JSON.parse(site.read("site.json"))]);
+  built.by = hashJsonValue([getRingbenchVersion(), JSON.parse(site.read("site.json"))]);
   fs.writeFileSync(path.join(site.dir, ".built.json"), JSON.stringify(built));
   await site.add({ day: 2, benchmark: "workloadb" });
   expect(site.text("index.html").match(/2\.00 times lmdb/g)).toHaveLength(2);
@@ -303,9 +303,9 @@ test("the first page of a large site has at most 300 kB, and leads to the rest",
       return one.rows.map((row) => ({ ...row, benchmark: `${seed}-${i}` }));
     }).flat();
     const result = { ...one, seed: 100 + seed, rows };
-    const text = publishedText(result, { makerOf: [], licence: "CC-BY-4.0" });
+    const text = formatPublishedResult(result, { makerOf: [], licence: "CC-BY-4.0" });
     expect(Buffer.byteLength(text)).toBeLessThan(50_000);
-    fs.writeFileSync(path.join(site.dir, "data", `${addressOf(result)}.json`), text);
+    fs.writeFileSync(path.join(site.dir, "data", `${getResultAddress(result)}.json`), text);
   }
   await site.run();
   const sizes = ["index.html", "site.css", "site.js"].map((name) =>

@@ -4,15 +4,15 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
-import { checkCanBeCold, makeCold } from "../../../bench/run/cold.ts";
-import { executeOn } from "../../../bench/run/execute-run.ts";
+import { checkColdCacheSupport, evictFromPageCache } from "../../../bench/run/cold.ts";
+import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
-import { engineTarget } from "../../../bench/targets/run-target.ts";
+import { createEngineTarget } from "../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { conditionsKey, conditionsOf } from "../../../reports/analysis/groups.ts";
+import { getConditionsKey, listRowConditions } from "../../../reports/analysis/groups.ts";
 import { diskFolder, hasGnuDd } from "../../skips/skips.ts";
 import { clusterOf, runOf } from "./runs.ts";
 
@@ -41,7 +41,7 @@ test("files are synced, then leave the memory, and then what is left is counted"
     steps.push(program === "dd" ? words.join(" ").replace(`${dir}/`, "") : program);
     return ended(0, program === "fincore" ? "    0\n 4096\n" : "");
   };
-  const said = makeCold(dir, run, () => steps.push("sync"));
+  const said = evictFromPageCache(dir, run, () => steps.push("sync"));
   // Folders have no order.
   const dropped = steps.splice(1, 2).toSorted();
   expect(dropped).toEqual(["if=a iflag=nocache count=0", "if=b iflag=nocache count=0"]);
@@ -53,9 +53,11 @@ test("a system that cannot do it says why, and one that cannot tell says that", 
   const dir = folderIn(os.tmpdir());
   fs.writeFileSync(path.join(dir, "a"), "a");
   const old = () => ended(1, "", "dd: invalid input flag: 'nocache'\n");
-  expect(() => makeCold(dir, old)).toThrow("invalid input flag: 'nocache'; install dd of GNU");
+  expect(() => evictFromPageCache(dir, old)).toThrow(
+    "invalid input flag: 'nocache'; install dd of GNU",
+  );
   const bare = (program: string) => ended(program === "dd" ? 0 : null);
-  expect(makeCold(dir, bare)).toContain("only fincore of util-linux could tell");
+  expect(evictFromPageCache(dir, bare)).toContain("only fincore of util-linux could tell");
 });
 
 test.skipIf(!hasGnuDd())("a folder in memory is refused (needs GNU dd)", () => {
@@ -63,9 +65,11 @@ test.skipIf(!hasGnuDd())("a folder in memory is refused (needs GNU dd)", () => {
   const { statfsSync } = fs;
   const typed = (type: number) => () => ({ ...statfsSync(dir), type });
   const statfs = vi.spyOn(fs, "statfsSync").mockImplementation(typed(0x0102_1994) as never);
-  expect(() => checkCanBeCold(path.join(dir, "new"))).toThrow("in memory; name one on a disk");
+  expect(() => checkColdCacheSupport(path.join(dir, "new"))).toThrow(
+    "in memory; name one on a disk",
+  );
   statfs.mockImplementation(typed(0xef53) as never);
-  checkCanBeCold(path.join(dir, "new"));
+  checkColdCacheSupport(path.join(dir, "new"));
 });
 
 const disk = diskFolder(process.env);
@@ -75,8 +79,8 @@ test.skipIf(disk === undefined)("no page of a new file stays in memory (needs a 
   const withoutDd = (program: string, words: readonly string[]) => {
     return program === "dd" ? ended(0) : spawnSync(program, words, { encoding: "utf8" });
   };
-  expect(makeCold(dir, withoutDd)).toMatch(/^not quite cold: 1\d\d.KiB/);
-  expect(makeCold(dir)).toMatch(/^cold: no page/);
+  expect(evictFromPageCache(dir, withoutDd)).toMatch(/^not quite cold: 1\d\d.KiB/);
+  expect(evictFromPageCache(dir)).toMatch(/^cold: no page/);
 });
 
 const coldTest = test.skipIf(!hasGnuDd());
@@ -86,7 +90,7 @@ coldTest("a cold run reopens the store after it has settled (needs GNU dd)", asy
   const dataDir = new DataDir(folderIn(os.tmpdir()));
   const steps: string[] = [];
   const parts = { run, dataDir, clock: systemClock, timer: systemTimer, warn: () => {} };
-  const target = await engineTarget({ ...parts, watch: new Watch(systemClock) });
+  const target = await createEngineTarget({ ...parts, watch: new Watch(systemClock) });
   const stores = new Set<unknown>();
   const watched: typeof target = {
     ...target,
@@ -100,14 +104,14 @@ coldTest("a cold run reopens the store after it has settled (needs GNU dd)", asy
       stores.add(store);
       return store;
     },
-    shut: () => {
+    closeTemporarily: () => {
       steps.push("shut");
-      return target.shut!();
+      return target.closeTemporarily!();
     },
   };
-  const row = await executeOn(watched, run, {
+  const row = await executeOnTarget(watched, run, {
     signal: new AbortController().signal,
-    progress: { ...SILENT, begin: (label) => void steps.push(label) },
+    progress: { ...SILENT_PROGRESS, begin: (label) => void steps.push(label) },
     settle: async () => void steps.push("settle"),
   });
   dataDir.close();
@@ -115,6 +119,6 @@ coldTest("a cold run reopens the store after it has settled (needs GNU dd)", asy
   expect(steps).toEqual([...[load, "fill", "open", "settle", "shut", "open", measured, "settle"]]);
   expect(row.notes).toEqual([expect.stringContaining("cold")]);
   // Nobody compares it with a warm one.
-  expect(conditionsOf(row)).toContain("cold store");
-  expect(conditionsKey(row)).not.toBe(conditionsKey({ ...row, cold: false }));
+  expect(listRowConditions(row)).toContain("cold store");
+  expect(getConditionsKey(row)).not.toBe(getConditionsKey({ ...row, cold: false }));
 });

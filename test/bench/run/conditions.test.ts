@@ -1,26 +1,30 @@
 // Settings that only this test has, from what was asked to the row.
 
 import { expect, test } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
-import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
-import { executeOn } from "../../../bench/run/execute-run.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
+import { listCombinations, makeRun } from "../../../bench/plan/combinations.ts";
+import { executeOnTarget } from "../../../bench/run/execute-run.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
-import { namedModel } from "../../../bench/staleness/latency-model.ts";
-import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
+import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
+import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 
 test("rows name settings of workload and load that have no field there", async () => {
   const part = partSchema.parse({
     engine: "memory",
     workload: { name: "workloada", records: 10, operations: 10 },
   });
-  const { value } = combinationsFor({ value: "sim", places: [] }, part)[0]!;
+  const { value } = listCombinations({ value: "sim", paths: [] }, part)[0]!;
   const asked = {
     ...value,
     workload: { ...value.workload, pause: 5 },
     load: { ...value.load, burst: 3 },
   };
   const run = { ...makeRun(asked, undefined), index: 0, repeat: 1, seed: 1 };
-  const observer = { signal: new AbortController().signal, progress: SILENT };
-  const row = await executeOn(await virtualTarget(run, namedModel("lan")), run, observer);
+  const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
+  const row = await executeOnTarget(
+    await createVirtualTarget(run, getLatencyModel("lan")),
+    run,
+    observer,
+  );
   expect(row.conditions).toEqual({ pause: 5, burst: 3 });
 });

@@ -10,9 +10,9 @@ import { Watch } from "../../../bench/measure/watch.ts";
 import { createSuiteExecutor } from "../../../bench/methods/engines/contenders.ts";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
 import {
-  type ExecuteStart,
-  executeStart,
+  executeRealTimeTrial,
   type RunObserver,
+  type TrialExecutor,
 } from "../../../bench/run/execute-run.ts";
 import { planSuite, type SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
@@ -71,10 +71,10 @@ async function run(
   const supports = { ...modelModule("none").supports, ...changed };
   const labels: string[] = [];
   const tell = (label: string) => void labels.push(label);
-  const progress = { begin: tell, update() {}, end() {}, leftOut: tell };
-  const execute: ExecuteStart = (start, observer) => {
+  const progress = { begin: tell, update() {}, end() {}, reportSkipped: tell };
+  const execute: TrialExecutor = (start, observer) => {
     const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-    return executeStart(start, { ...observer, ...(settle && { settle }) }, real);
+    return executeRealTimeTrial(start, { ...observer, ...(settle && { settle }) }, real);
   };
   const engine = watchedModel(supports);
   const rows: Row[] = [];
@@ -205,14 +205,14 @@ test("a session gives its engine at the level that is asked for, on the same dat
     watch,
   });
   const key = new Uint8Array([1]);
-  const first = await session.engine();
+  const first = await session.getEngine();
   await first.put(key, key);
   expect(first.durability).toBe("os");
-  expect(await session.engine()).toBe(first);
-  const synced = await session.engine("sync");
+  expect(await session.getEngine()).toBe(first);
+  const synced = await session.getEngine("sync");
   expect(synced.durability).toBe("sync");
   expect(await synced.get(key)).toEqual(key);
-  expect((await session.engine()).durability).toBe("os");
+  expect((await session.getEngine()).durability).toBe("os");
   await session.close();
   dataDir.close();
 });

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { dbBenchSuite } from "../../../bench/run/db-bench-suite.ts";
-import { estimateMs, tryRates } from "../../../bench/run/estimate.ts";
+import { estimatePlanMs, probeEngineRates } from "../../../bench/run/estimate.ts";
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
-import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
+import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { planned } from "../plan/plans.ts";
@@ -22,25 +22,25 @@ test("an engine that is slow in the trial takes long; one that fails is guessed"
     const opsPerSec = engine === "lsm" ? 10_000 : 100_000;
     return { operations: 1, opsPerSec } as Row;
   };
-  const rateOf = await tryRates(runs, { execute, signal });
+  const rateOf = await probeEngineRates(runs, { execute, signal });
   const seconds = Object.fromEntries(
-    runs.map((run) => [run.engine, Math.round(estimateMs([run], 1, rateOf) / 1000)]),
+    runs.map((run) => [run.engine, Math.round(estimatePlanMs([run], 1, rateOf) / 1000)]),
   );
   expect(seconds).toMatchObject({ lsm: 202, hashlog: 21 });
-  expect(seconds.memory).toBe(Math.round(estimateMs([runs[0]!], 1, () => undefined) / 1000));
+  expect(seconds.memory).toBe(Math.round(estimatePlanMs([runs[0]!], 1, () => undefined) / 1000));
   expect(Math.max(...tried)).toBeLessThanOrEqual(200);
 });
 
 test("a short plan has no trial", async () => {
   const { runs } = await planned("engine: lsm", "workload: {name: workloada, operations: 1000}");
   const execute: ExecuteRun = async () => expect.fail("tried");
-  expect((await tryRates(runs, { execute, signal }))(runs[0]!)).toBeUndefined();
+  expect((await probeEngineRates(runs, { execute, signal }))(runs[0]!)).toBeUndefined();
 });
 
 test("benchmarks of db_bench share a trial at each durability", async () => {
   const workload = { name: ["fillsync", "readrandom", "overwrite"], records: 1e7 };
   const part = partSchema.parse({ engine: "lsm", workload });
-  const [asked] = suiteRuns(part);
+  const [asked] = listSuiteRuns(part);
   const { runs } = planSuite(dbBenchSuite, { ...asked!, benchmarks: workload.name, seed: 1 }, 1);
   const tried: string[] = [];
   const execute: ExecuteRun = async ({ durability }) => {
@@ -50,7 +50,7 @@ test("benchmarks of db_bench share a trial at each durability", async () => {
     const perOperation = [operationOf("READ", 10), operationOf("UPDATE", 90)];
     return { operations: 1, opsPerSec, latencyNs: { mean: 50 }, perOperation } as Row;
   };
-  const rateOf = await tryRates(runs, { execute, signal });
+  const rateOf = await probeEngineRates(runs, { execute, signal });
   expect(tried).toEqual(["sync", "os"]);
   expect(runs.map((run) => Math.round(rateOf(run)!))).toEqual([56, 50_000, 5556]);
 });

@@ -3,10 +3,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import type { PlannedRun, PlannedStart } from "../../../bench/plan/planned-run.ts";
-import type { StoreAccount } from "../../../bench/run/execute-run.ts";
+import type { PlannedRun, PlannedTrial } from "../../../bench/plan/planned-run.ts";
+import type { StoreActivity } from "../../../bench/run/execute-run.ts";
 import type { ExecuteTrial } from "../../../bench/run/execute-trial.ts";
 import { createExecutor } from "../../../bench/run/executor.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
@@ -24,17 +24,18 @@ const RUN: PlannedRun = {
 /** @param executeTrial undefined for the real executor */
 async function execute(
   executeTrial: ExecuteTrial | undefined,
-  trial: PlannedStart,
+  trial: PlannedTrial,
   signal = new AbortController().signal,
 ) {
   const phases: string[] = [];
-  const accounts: StoreAccount[] = [];
-  const progress = { ...SILENT, begin: (label: string) => void phases.push(label) };
+  const accounts: StoreActivity[] = [];
+  const progress = { ...SILENT_PROGRESS, begin: (label: string) => void phases.push(label) };
   const context = { clock: systemClock, timer: systemTimer, warn() {}, executeTrial };
   const executor = createExecutor(context, { dataParent: newDir() });
-  const onKept = (account: StoreAccount) => void accounts.push(account);
+  const onKept = (account: StoreActivity) => void accounts.push(account);
   const rows: Row[] = [];
-  for await (const row of executor(trial, { signal, progress, onKept })) rows.push(row);
+  for await (const row of executor(trial, { signal, progress, onStoreActivity: onKept }))
+    rows.push(row);
   return { rows, phases, accounts };
 }
 

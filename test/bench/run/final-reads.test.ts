@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { readAtTheEnd } from "../../../bench/run/final-reads.ts";
+import { runFinalReads } from "../../../bench/run/final-reads.ts";
 import { StalenessOracle } from "../../../bench/staleness/oracle.ts";
-import type { JudgedStore } from "../../../bench/targets/run-target.ts";
+import type { CheckedStore } from "../../../bench/targets/run-target.ts";
 
 const KEY = new TextEncoder().encode("key");
 
@@ -15,11 +15,11 @@ async function unreadAfter(restsNeeded: number) {
     if (rests < restsNeeded) throw new Error("too few are up");
     return { values: [value] };
   };
-  const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as JudgedStore["client"];
-  const unread = await readAtTheEnd({ client, oracle }, async () => {
+  const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as CheckedStore["client"];
+  const unread = await runFinalReads({ client, oracle }, async () => {
     rests++;
   });
-  return { unread, rests, lost: oracle.figures().lostUpdates };
+  return { unread, rests, lost: oracle.computeStaleness().lostUpdates };
 }
 
 test("a key is read again when a replica was not there yet, up to three times", async () => {

@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import { afterEach, expect, test, vi } from "vitest";
-import { freeBytesAt } from "../../../bench/doctor/environment.ts";
-import { freeDiskBytes } from "../../../bench/run/capacity.ts";
+import { readFreeBytes } from "../../../bench/doctor/environment.ts";
+import { getFreeDiskBytes } from "../../../bench/run/capacity.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -10,5 +10,5 @@ test.each([
   [undefined, 10 * 2 ** 20],
 ])("free space counts blocks of frsize %s, or else of bsize", (frsize, expected) => {
   vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: 2 ** 20, frsize } as fs.StatsFs);
-  expect([freeBytesAt("."), freeDiskBytes(".")]).toEqual([expected, expected]);
+  expect([readFreeBytes("."), getFreeDiskBytes(".")]).toEqual([expected, expected]);
 });

@@ -4,7 +4,7 @@ import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun, RunWorkload } from "../../../bench/plan/planned-run.ts";
-import { executeStart } from "../../../bench/run/execute-run.ts";
+import { executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
 import { KeptStores } from "../../../bench/run/kept-stores.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -43,12 +43,13 @@ async function command(
     steps.push(label.replace(/^hashlog.* mix ?/, "") || "run");
     onBegin();
   };
-  const progress = { begin, update() {}, end() {}, leftOut() {} };
+  const progress = { begin, update() {}, end() {}, reportSkipped() {} };
   const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
   try {
-    const execute = (start: Parameters<typeof executeStart>[0]) =>
-      executeStart(start, { signal, progress }, real);
-    for await (const row of stores.on({ runs }, { seed, tell }, execute)) rows.push(row);
+    const execute = (start: Parameters<typeof executeRealTimeTrial>[0]) =>
+      executeRealTimeTrial(start, { signal, progress }, real);
+    for await (const row of stores.executeOnKeptStore({ runs }, { seed, notify: tell }, execute))
+      rows.push(row);
   } finally {
     tell(stores.close());
   }
@@ -232,7 +233,7 @@ test("files that somebody puts beside the stores stay", async () => {
 
 test("a second command has to wait, and equal engines have a store each", async () => {
   const stores = new KeptStores(dir);
-  const one = { seed: 1, tell: () => {} };
+  const one = { seed: 1, notify: () => {} };
   expect(() => new KeptStores(dir)).toThrow("in use by another command");
   const both = [await stores.take(READS, one), await stores.take(READS, one)];
   expect(both.map((store) => path.relative(dir, store!.dir))).toEqual([

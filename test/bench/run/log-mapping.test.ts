@@ -6,7 +6,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { findMappingObstacle } from "../../../engines/storage/mapped-tail.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 import { inProcessCli } from "../cli/run-cli.ts";
 
@@ -36,7 +36,7 @@ test("rows say whether the log was mapped, and a report of both kinds warns", as
   const [usual, without] = [await measure(engines), await measure(engines, NO_FFI)];
   expect(listMapped(usual)).toEqual([canMap, canMap, canMap]);
   expect(listMapped(without)).toEqual([false, false, false]);
-  const warnings = reportWarnings([usual, without], ["a", "b"]).join("\n");
+  const warnings = listReportWarnings([usual, without], ["a", "b"]).join("\n");
   expect(warnings.includes("The log of lsm, memory, hashlog was memory-mapped in")).toBe(canMap);
 }, 60_000);
 

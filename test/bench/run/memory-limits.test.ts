@@ -1,22 +1,24 @@
 import { expect, test } from "vitest";
 import { makeWorkload } from "../../../bench/measure/shared-workload.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { checkLimit, checkLimits } from "../../../bench/run/memory-limits.ts";
-import { sharedWorkloadOf } from "../../../bench/targets/run-target.ts";
+import { checkMemoryLimit, checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
+import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "../run/runs.ts";
 
 const MIB = 2 ** 20;
-const LIMIT = { harnessBytes: 80 * MIB, isCacheShare: true, engines: 2 };
+const LIMIT = { harnessBytes: 80 * MIB, isCacheProportional: true, engines: 2 };
 
 test("a limit that is refused says one that is taken", () => {
   const limitOf = (megabytes: number) => {
     const memoryBytes = megabytes * MIB;
     return { ...LIMIT, memoryBytes, cacheBytes: Math.floor(memoryBytes / 4) };
   };
-  expect(() => checkLimit(limitOf(90))).toThrow("--memory 90MB is less than an engine needs");
-  const [, enough] = /--memory (\d+)MB would do/.exec(messageOf(() => checkLimit(limitOf(90))))!;
-  checkLimit(limitOf(Number(enough)));
+  expect(() => checkMemoryLimit(limitOf(90))).toThrow("--memory 90MB is less than an engine needs");
+  const [, enough] = /--memory (\d+)MB would do/.exec(
+    messageOf(() => checkMemoryLimit(limitOf(90))),
+  )!;
+  checkMemoryLimit(limitOf(Number(enough)));
 });
 
 test("the harness is measured by itself, whatever the engines are asked", async () => {
@@ -25,18 +27,18 @@ test("the harness is measured by itself, whatever the engines are asked", async 
   const execute = async (alone: PlannedRun) => {
     expect(alone).toMatchObject({ engine: "null", workload: { records: 160 } });
     expect(alone.memoryBytes).toBeUndefined();
-    makeWorkload(sharedWorkloadOf(alone));
+    makeWorkload(toSharedWorkload(alone));
     return { costs: { peakAnonymousBytes: 80 * MIB } } as Row;
   };
   const checked = (memoryBytes: number) =>
-    checkLimits([{ ...run, workload, memoryBytes }], execute);
+    checkMemoryLimits([{ ...run, workload, memoryBytes }], execute);
   await expect(checked(90 * MIB)).rejects.toThrow("--memory 90MB is less than an engine needs");
   await checked(300 * MIB);
 });
 
 test("all engines together must fit into the machine", () => {
-  const limit = { ...LIMIT, memoryBytes: 2 ** 50, cacheBytes: 0, isCacheShare: false };
-  expect(() => checkLimit(limit)).toThrow("2 engines need");
+  const limit = { ...LIMIT, memoryBytes: 2 ** 50, cacheBytes: 0, isCacheProportional: false };
+  expect(() => checkMemoryLimit(limit)).toThrow("2 engines need");
 });
 
 function messageOf(call: () => void): string {

@@ -2,29 +2,31 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { SILENT } from "../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { onlyRow } from "../../../bench/run/execute-run.ts";
-import { Turns } from "../../../bench/run/worker/time-slices.ts";
-import { executeApart } from "../../../bench/run/worker/trial-process.ts";
+import { awaitSingleRow } from "../../../bench/run/execute-run.ts";
+import { TimeSliceScheduler } from "../../../bench/run/worker/time-slices.ts";
+import { executeInChildProcess } from "../../../bench/run/worker/trial-process.ts";
 import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
-import { conditionsOf } from "../../../reports/analysis/groups.ts";
+import { listRowConditions } from "../../../reports/analysis/groups.ts";
 import { Random } from "../../../workloads/random.ts";
 import { clusterOf, executeRun, runOf } from "./runs.ts";
 
 const dataParent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-memory-"));
 afterAll(() => fs.rmSync(dataParent, { recursive: true }));
 
-const OBSERVER = { signal: new AbortController().signal, progress: SILENT };
+const OBSERVER = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
 
 /** No process of Node has room in it. */
 const TOO_LITTLE = 20 * 2 ** 20;
 
 function rowOf(run: PlannedRun) {
-  const turns = new Turns(new Random(1));
-  return onlyRow(executeApart({ runs: [run] }, OBSERVER, { turns, dataParent }));
+  const turns = new TimeSliceScheduler(new Random(1));
+  return awaitSingleRow(
+    executeInChildProcess({ runs: [run] }, OBSERVER, { timeSlices: turns, dataParent }),
+  );
 }
 
 test.runIf(canLimitMemory())(
@@ -33,7 +35,7 @@ test.runIf(canLimitMemory())(
     const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
     const row = await rowOf({ ...run, memoryBytes: 2 ** 30 });
     expect(row.memoryBytes).toBe(2 ** 30);
-    expect(conditionsOf(row).join()).toMatch(/memory 1\.00.GiB/);
+    expect(listRowConditions(row).join()).toMatch(/memory 1\.00.GiB/);
     const failing = rowOf({ ...run, memoryBytes: TOO_LITTLE });
     await expect(failing).rejects.toThrow("more memory than its limit of 20 MiB: raise the limit");
   },

@@ -8,7 +8,7 @@ import { hasProc } from "../../skips/skips.ts";
 import { planned } from "../plan/plans.ts";
 import { clusterOf, executeRun, runOf } from "./runs.ts";
 
-const progress = { begin() {}, update() {}, end() {}, leftOut() {} };
+const progress = { begin() {}, update() {}, end() {}, reportSkipped() {} };
 
 const OBSERVER = { signal: new AbortController().signal, progress };
 

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { ProgressDisplay } from "../../../bench/cli/terminal/progress-display.ts";
-import { type EstimatedRun, estimateMs, estimatePhases } from "../../../bench/run/estimate.ts";
+import { type EstimatedRun, estimatePhases, estimatePlanMs } from "../../../bench/run/estimate.ts";
 import type { BenchEvent } from "../../../bench/run/events.ts";
 import { type Schedule, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
 import { realTurn } from "../../../cluster/simulation/world/guard.ts";
@@ -109,7 +109,7 @@ async function trace(
     signal: new AbortController().signal,
     emit,
     clock,
-    virtualAtOnce,
+    virtualConcurrency: virtualAtOnce,
     probe: () => expect.fail("no engine is tried"),
     findCapacityBytes: () => 0,
   });
@@ -117,7 +117,7 @@ async function trace(
     const phases = typeof slowness === "number" ? { load: slowness, measure: slowness } : slowness;
     return createTrial(clock, phases, run);
   });
-  scheduler.begin(estimateMs(planned, virtualAtOnce, () => undefined));
+  scheduler.begin(estimatePlanMs(planned, virtualAtOnce, () => undefined));
   const runAll = async () => {
     for (const schedule of schedules) await scheduler.run(schedule);
   };
@@ -222,7 +222,7 @@ describe("the estimate is steady, never zero, and converges", () => {
       (trial) => [{ planRound: () => runs.map((run) => trial(1, run)) }],
       4,
     );
-    expect(found.totalMs).toBeCloseTo(estimateMs(runs, 4, () => undefined));
+    expect(found.totalMs).toBeCloseTo(estimatePlanMs(runs, 4, () => undefined));
     expectAccurate(found, 0, 0);
   });
 });

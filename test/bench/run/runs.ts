@@ -1,7 +1,7 @@
 // Runs for tests: small, and alike but for what the test says.
 
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { executeStart, onlyRow } from "../../../bench/run/execute-run.ts";
+import { awaitSingleRow, executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
@@ -42,7 +42,9 @@ export function runOf(cluster: MeasuredCluster, changes: Partial<PlannedRun> = {
 /** Executes a start of one run. */
 export function executeRun(
   run: PlannedRun,
-  ...given: Parameters<typeof executeStart> extends [unknown, ...infer Others] ? Others : never
+  ...given: Parameters<typeof executeRealTimeTrial> extends [unknown, ...infer Others]
+    ? Others
+    : never
 ): Promise<Row> {
-  return onlyRow(executeStart({ runs: [run] }, ...given));
+  return awaitSingleRow(executeRealTimeTrial({ runs: [run] }, ...given));
 }

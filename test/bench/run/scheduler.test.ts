@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { Journal } from "../../../bench/run/journal.ts";
-import { type RoundsDone, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
+import {
+  type RoundProgress,
+  Scheduler,
+  stopAfter,
+  type Trial,
+} from "../../../bench/run/scheduler.ts";
 import { turn } from "../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { ENVIRONMENT, makeRow } from "../../reports/fixture.ts";
@@ -19,7 +24,7 @@ function setUp(journal?: Journal) {
     clock: { now: () => nowNs },
     emit: () => {},
     probe: () => expect.fail("nothing is estimated"),
-    virtualAtOnce: 1,
+    virtualConcurrency: 1,
     findCapacityBytes: () => 0,
   });
   /** Each of its two runs takes a second, and calls `onRun` at its end. */
@@ -51,7 +56,7 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
 
 test("the stopping rule gets the rounds and their time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
-  const asked: RoundsDone[] = [];
+  const asked: RoundProgress[] = [];
   const { results } = await scheduler.run({
     planRound: (round) => [createTrial(`round ${round}`)],
     rule: (done) => (asked.push(done) < 3 ? 100 : 0),

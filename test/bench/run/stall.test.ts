@@ -9,9 +9,9 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { executeOn } from "../../../bench/run/execute-run.ts";
-import { namedModel } from "../../../bench/staleness/latency-model.ts";
-import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
+import { executeOnTarget } from "../../../bench/run/execute-run.ts";
+import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
+import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Row } from "../../../reports/model/result.ts";
@@ -23,7 +23,7 @@ const SECONDS = 30;
 const STALL_MS = 1400;
 const OBSERVER = {
   signal: new AbortController().signal,
-  progress: { begin() {}, update() {}, end() {}, leftOut() {} },
+  progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
 };
 
 function stalledRun(stallMs: number, changes: Partial<PlannedRun> = {}): PlannedRun {
@@ -44,7 +44,9 @@ function p99sMs({ perOperation: [read] }: Row): { service: number; response: num
 
 test("a stall of 1.4 s is in the response time, and not in the service time", async () => {
   const execute = async (run: PlannedRun) => {
-    return p99sMs(await executeOn(await virtualTarget(run, namedModel("lan")), run, OBSERVER));
+    return p99sMs(
+      await executeOnTarget(await createVirtualTarget(run, getLatencyModel("lan")), run, OBSERVER),
+    );
   };
   const [calm, stalled] = [await execute(stalledRun(0)), await execute(stalledRun(STALL_MS))];
   expect(calm.response).toBeLessThan(10);

@@ -5,8 +5,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { combinationsFor, makeRun } from "../../../bench/plan/combinations.ts";
-import { planSuite, suiteRuns } from "../../../bench/run/suite.ts";
+import { listCombinations, makeRun } from "../../../bench/plan/combinations.ts";
+import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
 import { SUITES } from "../../../bench/run/suites.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
@@ -21,7 +21,7 @@ const WORKLOAD = { name: ["workloada", "workloadc"], records: 50 };
 describe("a plan", () => {
   const factorsOf = (part: object) => {
     const all = partSchema.parse({ engine: ["lsm", "null"], workload: WORKLOAD, ...part });
-    return suiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
+    return listSuiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
   };
 
   test("has one value of each list with one of every other", () => {
@@ -52,9 +52,9 @@ describe("a plan", () => {
     const workload = { name, records: 50, operations: 70, time: "2s", value: 30 };
     const load = { clients: 3, rate: 50, arrivals: "poisson" };
     const part = partSchema.parse({ durability: "sync", cache: "1MiB", workload, load });
-    const [run] = suiteRuns(part);
+    const [run] = listSuiteRuns(part);
     const { runs } = planSuite(suite, { ...run!, benchmarks: [name!], seed: 1 }, 1);
-    const [choice] = combinationsFor({ value: "engine", places: [] }, part);
+    const [choice] = listCombinations({ value: "engine", paths: [] }, part);
     const { workload: its, ...others } = makeRun(choice!.value, undefined);
     expect(runs[0]).toMatchObject(others);
     expect(runs[0]!.workload).toMatchObject({ name, seconds: its.seconds, valueBytes: 30 });

@@ -8,7 +8,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { SideBySide } from "../../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../../bench/run/scheduler.ts";
 import { settle } from "../../../bench/run/settle.ts";
-import { debtBytesOf, untilIdle } from "../../../bench/run/until-idle.ts";
+import { getDrainableDebtBytes, waitUntilIdle } from "../../../bench/run/until-idle.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";
 import { createHost } from "../../support/side-by-side.ts";
@@ -39,9 +39,9 @@ async function waitFor(course: Course) {
     writtenBytes: () => writtenBytes(seconds()),
   };
   const { workNs, leftBytes } = await time.runUntil(
-    untilIdle(signs, {
+    waitUntilIdle(signs, {
       debtBytes: () => debtBytes(seconds()),
-      isOver: () => seconds() > overAfter,
+      shouldStop: () => seconds() > overAfter,
       onDebt: (bytes) => told.push(bytes),
     }),
   );
@@ -136,8 +136,8 @@ describe("an engine that tells no debt", () => {
 
 test("a debt that only writes lower is not waited for", () => {
   const stats = () => ({ compactionDebtBytes: 5 });
-  expect(debtBytesOf({ supports: hashlogModule.supports, stats })).toBeUndefined();
-  expect(debtBytesOf({ supports: memoryModule.supports, stats })).toBe(5);
+  expect(getDrainableDebtBytes({ supports: hashlogModule.supports, stats })).toBeUndefined();
+  expect(getDrainableDebtBytes({ supports: memoryModule.supports, stats })).toBe(5);
 });
 
 test("settling ends when the engine tells that nothing is due", async () => {

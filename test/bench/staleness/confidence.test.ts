@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { wilson } from "../../../bench/staleness/confidence.ts";
+import { computeWilsonInterval } from "../../../bench/staleness/confidence.ts";
 
 test("is Wilson's", () => {
   // Of ten, none and three: R. G. Newcombe, "Two-sided confidence intervals for the single
@@ -11,13 +11,13 @@ test("is Wilson's", () => {
     [1, 29, 0.0061, 0.1718],
   ];
   for (const [count, total, low, high] of table) {
-    const interval = wilson(count, total);
+    const interval = computeWilsonInterval(count, total);
     expect(interval[0]).toBeCloseTo(low, 4);
     expect(interval[1]).toBeCloseTo(high, 4);
   }
 });
 
 test("says nothing where nothing was counted, and is whole at the ends", () => {
-  expect(wilson(0, 0)).toEqual([0, 1]);
-  expect(wilson(5, 5)[1]).toBe(1);
+  expect(computeWilsonInterval(0, 0)).toEqual([0, 1]);
+  expect(computeWilsonInterval(5, 5)[1]).toBe(1);
 });

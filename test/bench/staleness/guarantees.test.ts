@@ -137,8 +137,8 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
   ])("a store that is never behind breaks nothing: %o", (shape) => {
     const { oracle, state, writes } = new Play(seed, { ...shape, late: 0 });
     expect(writes).toBeGreaterThan(500);
-    for (const each of oracle.written()) oracle.endKey(each, valuesOf(state));
-    expect(oracle.figures()).toMatchObject({
+    for (const each of oracle.listWrittenKeys()) oracle.checkFinalValues(each, valuesOf(state));
+    expect(oracle.computeStaleness()).toMatchObject({
       staleReads: 0,
       ownWritesMissed: 0,
       readsGoneBack: 0,
@@ -150,12 +150,12 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
     const { oracle, broken } = new Play(seed, { keepsSiblings: true, late: 0.1, deletes: 0 });
     expect(broken.ownWritesMissed).toBeGreaterThan(10);
     expect(broken.readsGoneBack).toBeGreaterThan(10);
-    expect(oracle.figures()).toMatchObject(broken);
+    expect(oracle.computeStaleness()).toMatchObject(broken);
   });
 
   test("of a single value none is counted that breaks nothing, and most of the others are", () => {
     const { oracle, broken } = new Play(seed, { keepsSiblings: false, late: 0.1, deletes: 0 });
-    const { ownWritesMissed, readsGoneBack } = oracle.figures();
+    const { ownWritesMissed, readsGoneBack } = oracle.computeStaleness();
     expect(ownWritesMissed).toBeLessThanOrEqual(broken.ownWritesMissed);
     expect(ownWritesMissed).toBeGreaterThan(broken.ownWritesMissed / 2);
     expect(readsGoneBack).toBeLessThanOrEqual(broken.readsGoneBack);

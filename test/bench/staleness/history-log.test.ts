@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { HistoryLog } from "../../../bench/staleness/history-log.ts";
-import { judgeRegisters } from "../../../bench/staleness/registers.ts";
+import { checkRegisterHistory } from "../../../bench/staleness/registers.ts";
 import { checkLinearizability } from "../../../cluster/checking/linearizability.ts";
 
 const keyOf = (i: number) => new TextEncoder().encode(`user${i}`);
@@ -13,12 +13,12 @@ function fill(log: HistoryLog, keys: number, staleKey?: number): void {
     log.write(0, key, write);
     // Another client reads at the same time, and finds the write or the one before.
     log.read(1, key);
-    log.done(0);
+    log.recordSuccess(0);
     const before = write <= keys ? [] : [write - keys];
-    log.done(1, write % 2 === 0 ? [write] : before);
+    log.recordSuccess(1, write % 2 === 0 ? [write] : before);
     log.read(2, key);
     const isStale = write % keys === staleKey && write > 19 * keys;
-    log.done(2, [isStale ? write - keys : write]);
+    log.recordSuccess(2, [isStale ? write - keys : write]);
   }
 }
 
@@ -32,7 +32,7 @@ test("below its limit a log has everything", () => {
   fill(log, 10);
   expect(log.events).toHaveLength(10 * 20 * 6);
   expect(log.events.every(({ index }, at) => index === at)).toBe(true);
-  expect(judgeRegisters(log)).toEqual({ verdict: true, operations: 600, keys: 10 });
+  expect(checkRegisterHistory(log)).toEqual({ verdict: true, operations: 600, keys: 10 });
 });
 
 test("above it whole keys go, and the others stay whole", () => {
@@ -50,19 +50,19 @@ test("a single key is judged up to the limit", () => {
   fill(log, 1);
   for (let write = 21; write < 1000; write++) {
     log.write(0, keyOf(0), write);
-    log.done(0);
+    log.recordSuccess(0);
     log.read(1, keyOf(0));
-    log.done(1, [write === 100 ? 1 : write]);
+    log.recordSuccess(1, [write === 100 ? 1 : write]);
   }
   expect(log.events).toHaveLength(1000);
-  expect(judgeRegisters(log)).toMatchObject({ verdict: false, keys: 1 });
+  expect(checkRegisterHistory(log)).toMatchObject({ verdict: false, keys: 1 });
 });
 
 test("keys that are no text stay apart", () => {
   const log = newLog();
   for (const [i, key] of [[0, 200], [0, 201], [0xef, 0xbb, 0xbf], []].entries()) {
     log.write(0, Uint8Array.from(key), i + 1);
-    log.done(0);
+    log.recordSuccess(0);
   }
   const keys = log.events.filter(({ type }) => type === "ok").map(({ key }) => key);
   expect(keys).toEqual(["0x00c8", "0x00c9", "\ufeff", ""]);
@@ -71,7 +71,7 @@ test("keys that are no text stay apart", () => {
 test("a stale read is shown with the two writes that make it one", () => {
   const log = newLog();
   fill(log, 10, 3);
-  const { verdict, example } = judgeRegisters(log);
+  const { verdict, example } = checkRegisterHistory(log);
   expect(verdict).toBe(false);
   expect(example).toEqual([
     expect.stringMatching(/^0\.\d{6} s to 0\.\d{6} s: client 0 writes w183 to user3$/),
@@ -83,9 +83,9 @@ test("a stale read is shown with the two writes that make it one", () => {
 test("a client whose request had no answer goes on as another process", () => {
   const log = newLog();
   log.write(0, keyOf(1), 1);
-  log.failed(0, "no answer");
+  log.recordUnknownOutcome(0, "no answer");
   log.read(0, keyOf(1));
-  log.done(0, [1]);
+  log.recordSuccess(0, [1]);
   expect(log.events.map(({ process, type }) => `${process} ${type}`)).toEqual([
     "0 invoke",
     "0 info",

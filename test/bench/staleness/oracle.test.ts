@@ -35,9 +35,9 @@ test("a sibling that nothing has replaced is known after any number of writes", 
   const { oracle, write, read } = setUp(true);
   const values = Array.from({ length: 200 }, () => write(ANN));
   read(BOB, ...values);
-  expect(oracle.figures()).toMatchObject({ reads: 1, staleReads: 0 });
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 1, staleReads: 0 });
   read(BOB, ...values.slice(1));
-  expect(oracle.figures()).toMatchObject({ reads: 2, staleReads: 1 });
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 2, staleReads: 1 });
 });
 
 test("a write that the store has refused never happened, and its client goes on", () => {
@@ -45,9 +45,14 @@ test("a write that the store has refused never happened, and its client goes on"
   oracle.history = new HistoryLog(clock);
   const first = write(ANN);
   oracle.beginWrite(BOB, 1, KEY, VALUE, []);
-  oracle.refuse(BOB);
+  oracle.endRejectedWrite(BOB);
   read(BOB, first);
-  expect(oracle.figures()).toMatchObject({ reads: 1, staleReads: 0, writes: 1, lostUpdates: 0 });
+  expect(oracle.computeStaleness()).toMatchObject({
+    reads: 1,
+    staleReads: 0,
+    writes: 1,
+    lostUpdates: 0,
+  });
   const events = oracle.history.events.map(({ type, f, process }) => `${process} ${type} ${f}`);
   expect(events.slice(2)).toEqual(["1 invoke put", "1 fail put", "1 invoke get", "1 ok get"]);
 });
@@ -61,12 +66,12 @@ test("stale reads are counted where the reader sits, from the end of the warm-up
   read(ANN, second);
   read(BOB, first);
   read(CAT, second);
-  expect(oracle.figures()).toMatchObject({
+  expect(oracle.computeStaleness()).toMatchObject({
     reads: 3,
     staleReads: 1,
     centres: { eu: { reads: 2, staleReads: 0 }, us: { reads: 1, staleReads: 1 } },
   });
-  expect(setUp().oracle.figures()).not.toHaveProperty("centres");
+  expect(setUp().oracle.computeStaleness()).not.toHaveProperty("centres");
 });
 
 describe("of a store that holds one value", () => {
@@ -77,7 +82,7 @@ describe("of a store that holds one value", () => {
     clock.nowMs += 10;
     read(BOB, first);
     read(ANN, second);
-    expect(oracle.figures()).toMatchObject({
+    expect(oracle.computeStaleness()).toMatchObject({
       reads: 2,
       staleReads: 2,
       versionsBehindMax: 2,
@@ -87,7 +92,7 @@ describe("of a store that holds one value", () => {
       readsGoneBack: 0,
       lostUpdates: 0,
     });
-    expect(oracle.figures().behindMs!.max).toBeCloseTo(11, 1);
+    expect(oracle.computeStaleness().behindMs!.max).toBeCloseTo(11, 1);
   });
 
   test("what was not acknowledged when the read began is not missed", () => {
@@ -98,9 +103,9 @@ describe("of a store that holds one value", () => {
     oracle.endRead(BOB, [first]);
     oracle.beginWrite(ANN, 1, KEY, VALUE, undefined);
     oracle.fail(ANN, "late");
-    expect(oracle.figures().staleReads).toBe(0);
+    expect(oracle.computeStaleness().staleReads).toBe(0);
     read(BOB, first);
-    expect(oracle.figures()).toMatchObject({ staleReads: 1, readsGoneBack: 0 });
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 0 });
   });
 
   test("what is from before the run, or gone, misses every write", () => {
@@ -109,7 +114,11 @@ describe("of a store that holds one value", () => {
     write(ANN);
     read(ANN, VALUE);
     read(ANN);
-    expect(oracle.figures()).toMatchObject({ reads: 3, staleReads: 2, ownWritesMissed: 2 });
+    expect(oracle.computeStaleness()).toMatchObject({
+      reads: 3,
+      staleReads: 2,
+      ownWritesMissed: 2,
+    });
   });
 
   test("a delete is seen by finding nothing", () => {
@@ -118,9 +127,9 @@ describe("of a store that holds one value", () => {
     oracle.beginWrite(BOB, 1, KEY, undefined, undefined);
     oracle.endWrite(BOB);
     read(ANN);
-    expect(oracle.figures().staleReads).toBe(0);
+    expect(oracle.computeStaleness().staleReads).toBe(0);
     read(ANN, value);
-    expect(oracle.figures()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
   });
 
   test("of two that change what they read at the same time, one update is lost", () => {
@@ -132,17 +141,17 @@ describe("of a store that holds one value", () => {
     const last = oracle.beginWrite(BOB, 1, KEY, VALUE, seenToo)!;
     oracle.endWrite(ANN);
     oracle.endWrite(BOB);
-    for (const writes of oracle.written()) oracle.endKey(writes, [last]);
-    expect(oracle.figures().lostUpdates).toBe(1);
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [last]);
+    expect(oracle.computeStaleness().lostUpdates).toBe(1);
   });
 
   test("an update that is nowhere at the end is lost", () => {
     const { oracle, write } = setUp();
     const first = write(ANN);
     write(ANN, [first]);
-    for (const writes of oracle.written()) oracle.endKey(writes, [first]);
-    expect(oracle.figures()).toMatchObject({ lostUpdates: 1, gone: 1 });
-    expect(oracle.figures().goneExample).toEqual([
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [first]);
+    expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 1, gone: 1 });
+    expect(oracle.computeStaleness().goneExample).toEqual([
       expect.stringMatching(/^0\.002 s: the write of key by client 0 is acknowledged$/),
       "at the end: key has the value of an earlier write",
     ]);
@@ -157,8 +166,8 @@ describe("of a store that holds one value", () => {
       oracle.beginWrite(CAT, 1, KEY, VALUE, undefined);
       oracle.fail(CAT, "no connection");
     }
-    for (const writes of oracle.written()) oracle.endKey(writes, [unanswered]);
-    expect(oracle.figures()).toMatchObject({ lostUpdates: 0, gone: 0 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [unanswered]);
+    expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 0, gone: 0 });
   });
 
   test("a delete without an answer may be why nothing is there", () => {
@@ -167,10 +176,10 @@ describe("of a store that holds one value", () => {
     oracle.beginWrite(BOB, 1, KEY, undefined, undefined);
     oracle.fail(BOB, "no answer");
     read(CAT);
-    for (const writes of oracle.written()) oracle.endKey(writes, []);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, lostUpdates: 0, gone: 0 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, []);
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, lostUpdates: 0, gone: 0 });
     read(CAT, value);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, readsGoneBack: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, readsGoneBack: 1 });
   });
 
   test("what is under way at the same time is not stale, however many writes pass it", () => {
@@ -182,9 +191,9 @@ describe("of a store that holds one value", () => {
     oracle.endRead(CAT, [first]);
     read(CAT, slow);
     oracle.endWrite(BOB);
-    expect(oracle.figures()).toMatchObject({ reads: 2, staleReads: 0 });
+    expect(oracle.computeStaleness()).toMatchObject({ reads: 2, staleReads: 0 });
     read(CAT, first);
-    expect(oracle.figures()).toMatchObject({ reads: 3, staleReads: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({ reads: 3, staleReads: 1 });
   });
 
   test("an update that has seen another is not lost when that one is acknowledged later", () => {
@@ -194,8 +203,8 @@ describe("of a store that holds one value", () => {
     const early = oracle.beginWrite(ANN, 1, KEY, VALUE, oracle.endRead(ANN, [first]))!;
     const last = write(BOB, [early]);
     oracle.endWrite(ANN);
-    for (const writes of oracle.written()) oracle.endKey(writes, [last]);
-    expect(oracle.figures()).toMatchObject({ lostUpdates: 0, gone: 0 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [last]);
+    expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 0, gone: 0 });
   });
 
   test("values that an earlier run has left are no writes of the history", () => {
@@ -212,8 +221,8 @@ describe("of a store that holds one value", () => {
     const { oracle, write } = setUp();
     write(ANN);
     oracle.reset();
-    for (const writes of oracle.written()) oracle.endKey(writes, []);
-    expect(oracle.figures()).toMatchObject({ lostUpdates: 1, gone: 0, goneEarlier: 1 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, []);
+    expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 1, gone: 0, goneEarlier: 1 });
   });
 });
 
@@ -222,14 +231,18 @@ describe("of a store that keeps siblings", () => {
     const { oracle, write, read } = setUp(true);
     const [first, second] = [write(ANN), write(BOB)];
     read(ANN, first, second);
-    expect(oracle.figures().staleReads).toBe(0);
+    expect(oracle.computeStaleness().staleReads).toBe(0);
     read(ANN, second);
-    expect(oracle.figures()).toMatchObject({ staleReads: 1, ownWritesMissed: 1, readsGoneBack: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 1,
+      ownWritesMissed: 1,
+      readsGoneBack: 1,
+    });
     const both = write(BOB, [first, second]);
     read(ANN, both);
-    expect(oracle.figures().staleReads).toBe(1);
-    for (const writes of oracle.written()) oracle.endKey(writes, [both]);
-    expect(oracle.figures().lostUpdates).toBe(0);
+    expect(oracle.computeStaleness().staleReads).toBe(1);
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [both]);
+    expect(oracle.computeStaleness().lostUpdates).toBe(0);
   });
 
   test("who finds what follows from a write misses nothing, however long ago that was", () => {
@@ -238,9 +251,17 @@ describe("of a store that keeps siblings", () => {
     read(ANN, last);
     for (let i = 0; i < 200; i++) last = write(BOB, [last]);
     read(ANN, last);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, ownWritesMissed: 0, readsGoneBack: 0 });
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 0,
+      ownWritesMissed: 0,
+      readsGoneBack: 0,
+    });
     read(ANN);
-    expect(oracle.figures()).toMatchObject({ staleReads: 1, ownWritesMissed: 1, readsGoneBack: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 1,
+      ownWritesMissed: 1,
+      readsGoneBack: 1,
+    });
   });
 
   test("a write that others replaced before its acknowledgement is not expected later", () => {
@@ -252,8 +273,8 @@ describe("of a store that keeps siblings", () => {
     oracle.endWrite(ANN);
     last = write(BOB, [last]);
     read(CAT, last);
-    for (const writes of oracle.written()) oracle.endKey(writes, [last]);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, lostUpdates: 0, gone: 0 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [last]);
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, lostUpdates: 0, gone: 0 });
   });
 
   test("a slow read may find a write that began after it, and that many have followed", () => {
@@ -264,7 +285,7 @@ describe("of a store that keeps siblings", () => {
     let last = later;
     for (let i = 0; i < 200; i++) last = write(BOB, [last]);
     oracle.endRead(CAT, [later]);
-    expect(oracle.figures().staleReads).toBe(0);
+    expect(oracle.computeStaleness().staleReads).toBe(0);
   });
 
   test("who wrote what another client deleted does not miss it beside a new value", () => {
@@ -274,9 +295,13 @@ describe("of a store that keeps siblings", () => {
     oracle.beginWrite(BOB, 1, KEY, undefined, oracle.endRead(BOB, [first]));
     oracle.endWrite(BOB);
     read(ANN, write(CAT));
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, ownWritesMissed: 0, readsGoneBack: 0 });
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 0,
+      ownWritesMissed: 0,
+      readsGoneBack: 0,
+    });
     read(ANN, first);
-    expect(oracle.figures().staleReads).toBe(1);
+    expect(oracle.computeStaleness().staleReads).toBe(1);
   });
 
   test("a read may find the first write of its key although that began later", () => {
@@ -286,7 +311,7 @@ describe("of a store that keeps siblings", () => {
     const last = oracle.beginWrite(ANN, 1, KEY, VALUE, oracle.endRead(ANN, [first]))!;
     oracle.endWrite(ANN);
     read(BOB, last);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, ownWritesMissed: 0 });
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, ownWritesMissed: 0 });
   });
 
   test("a delete is missed by who finds what it deleted, and by nobody else", () => {
@@ -303,10 +328,14 @@ describe("of a store that keeps siblings", () => {
     const beside = oracle.beginWrite(CAT, 1, KEY, VALUE, seen[2])!;
     oracle.endWrite(CAT);
     read(ANN, beside);
-    for (const writes of oracle.written()) oracle.endKey(writes, [beside]);
-    expect(oracle.figures()).toMatchObject({ staleReads: 0, readsGoneBack: 0, lostUpdates: 0 });
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [beside]);
+    expect(oracle.computeStaleness()).toMatchObject({
+      staleReads: 0,
+      readsGoneBack: 0,
+      lostUpdates: 0,
+    });
     read(BOB, first);
-    expect(oracle.figures()).toMatchObject({ staleReads: 1, ownWritesMissed: 1 });
+    expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, ownWritesMissed: 1 });
   });
 });
 
@@ -322,7 +351,7 @@ test("a key that many write at the same time is judged at once", () => {
   begin(BOB);
   oracle.endWrite(ANN);
   oracle.endWrite(BOB);
-  expect(oracle.figures().writes).toBe(62);
+  expect(oracle.computeStaleness().writes).toBe(62);
 });
 
 test("after a warm-up counts begin anew, and writes are still known", () => {
@@ -331,9 +360,9 @@ test("after a warm-up counts begin anew, and writes are still known", () => {
   write(ANN);
   read(BOB, first);
   oracle.reset();
-  expect(oracle.figures()).toMatchObject({ reads: 0, staleReads: 0, writes: 0 });
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 0, staleReads: 0, writes: 0 });
   read(BOB, first);
-  expect(oracle.figures()).toMatchObject({ reads: 1, staleReads: 1 });
+  expect(oracle.computeStaleness()).toMatchObject({ reads: 1, staleReads: 1 });
 });
 
 test("a key that is written for long is judged as before, and keeps little", () => {
@@ -342,8 +371,8 @@ test("a key that is written for long is judged as before, and keeps little", () 
   let last = first;
   for (let i = 0; i < 1000; i++) last = write(ANN);
   read(BOB, last);
-  expect(oracle.figures().staleReads).toBe(0);
+  expect(oracle.computeStaleness().staleReads).toBe(0);
   read(BOB, first);
-  expect(oracle.figures()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
-  expect(oracle.figures().versionsBehindMax).toBeGreaterThan(50);
+  expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
+  expect(oracle.computeStaleness().versionsBehindMax).toBeGreaterThan(50);
 });

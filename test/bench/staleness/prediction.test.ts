@@ -4,10 +4,10 @@
 import { describe, expect, test } from "vitest";
 import { PUBLISHED_MODELS } from "../../../bench/staleness/latency-model.ts";
 import {
-  defaultSamples,
-  missesVersions,
+  computeKStalenessProbability,
+  getDefaultSampleCount,
   type PredictionRow,
-  predict,
+  predictStaleness,
 } from "../../../bench/staleness/prediction.ts";
 import { WarsSamples } from "../../../bench/staleness/wars-samples.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -46,15 +46,20 @@ function expectPublished(name: string, rows: readonly PredictionRow[], label: st
 
 describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
   test.each(SEEDS)("all rows are as published, seed %i", (seed) => {
-    const rows = predict({ model: model(name), replicas: 3, samples: DAILY_SAMPLES, seed });
+    const rows = predictStaleness({
+      model: model(name),
+      replicas: 3,
+      samples: DAILY_SAMPLES,
+      seed,
+    });
     expectPublished(name, rows, `seed ${seed}`);
   });
 
   test.skipIf(!NIGHTLY).each(SEEDS)(
     "nightly: all rows are as published with the default samples, seed %i",
     (seed) => {
-      const samples = defaultSamples(3);
-      const rows = predict({ model: model(name), replicas: 3, samples, seed });
+      const samples = getDefaultSampleCount(3);
+      const rows = predictStaleness({ model: model(name), replicas: 3, samples, seed });
       expectPublished(name, rows, `seed ${seed}, ${samples} samples`);
     },
   );
@@ -68,13 +73,13 @@ test("lnkd-disk after 10 ms: 92.6 % see the write", () => {
     random: new Random(1),
     onDrawn: () => {},
   });
-  const consistent = 1 - wars.misses(1, 1).probability(10);
+  const consistent = 1 - wars.selectMisses(1, 1).computeProbability(10);
   expect(Math.abs(consistent - 0.9263)).toBeLessThan(0.005);
 });
 
 test("wan: seeds agree, and what is 75 ms away shows", () => {
   const rows = SEEDS.map((seed) =>
-    predict({ model: model("wan"), replicas: 3, samples: DAILY_SAMPLES, seed }),
+    predictStaleness({ model: model("wan"), replicas: 3, samples: DAILY_SAMPLES, seed }),
   );
   const [nearest, , , second] = rows[0]!;
   // The replica beside the reader answers first; the next is two legs of 75 ms away.
@@ -99,13 +104,18 @@ test("wan: seeds agree, and what is 75 ms away shows", () => {
 
 test("the same seed gives the same rows, another seed others", () => {
   const run = (seed: number) =>
-    predict({ model: model("lnkd-disk"), replicas: 3, samples: 2000, seed });
+    predictStaleness({ model: model("lnkd-disk"), replicas: 3, samples: 2000, seed });
   expect(run(9)).toEqual(run(9));
   expect(run(9)).not.toEqual(run(10));
 });
 
 test("every R and W of N = 15, and of N = 1", () => {
-  const rows = predict({ model: model("lnkd-disk"), replicas: 15, samples: 2000, seed: 1 });
+  const rows = predictStaleness({
+    model: model("lnkd-disk"),
+    replicas: 15,
+    samples: 2000,
+    seed: 1,
+  });
   expect(rows.map(({ r, w }) => `${r} ${w}`)).toEqual(
     Array.from({ length: 225 }, (_, i) => `${Math.floor(i / 15) + 1} ${(i % 15) + 1}`),
   );
@@ -114,7 +124,7 @@ test("every R and W of N = 15, and of N = 1", () => {
     expect(row.pConsistentAtZero, text).toBeLessThanOrEqual(1);
     expect(row.t999Ms > 0, text).toBe(row.pConsistentAtZero < 0.999);
   }
-  const single = predict({ model: model("ymmr"), replicas: 1, samples: 1000, seed: 1 });
+  const single = predictStaleness({ model: model("ymmr"), replicas: 1, samples: 1000, seed: 1 });
   expect(single).toMatchObject([{ n: 1, r: 1, w: 1, pConsistentAtZero: 1, t999Ms: 0 }]);
 });
 
@@ -141,7 +151,7 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
       random: new Random(1),
       onDrawn: () => {},
     });
-    const misses = wars.misses(r, w);
+    const misses = wars.selectMisses(r, w);
     // Far enough below the band that no sweep ends before it.
     const firstStep = Math.floor((fromMs * 0.8) / stepMs);
     const chances: number[] = [];
@@ -149,7 +159,7 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
     const ends = Float64Array.from({ length: SWEPT }, () => {
       for (let step = 0; ; step++) {
         const tMs = (firstStep + step) * stepMs;
-        const chance = (chances[step] ??= misses.probability(tMs));
+        const chance = (chances[step] ??= misses.computeProbability(tMs));
         if (drawCount(DRAWS * chance, random) <= DRAWS / 1000) return tMs;
       }
     }).sort();
@@ -179,7 +189,8 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
 
 // Staleness in versions, against the closed form worked out by hand.
 
-const missProbability = (n: number, r: number, w: number) => missesVersions(n, r, w, 1);
+const missProbability = (n: number, r: number, w: number) =>
+  computeKStalenessProbability(n, r, w, 1);
 
 /** N, R, W, P(miss), then P(within k versions) for k of 1, 2, 3, 5 and 10. */
 const KNOWN = [
@@ -196,7 +207,7 @@ const KNOWN = [
 test.each(KNOWN)("N=%i R=%i W=%i misses with %f", (n, r, w, miss, within) => {
   expect(missProbability(n, r, w)).toBeCloseTo(miss, 6);
   for (const [i, k] of [1, 2, 3, 5, 10].entries()) {
-    expect(1 - missesVersions(n, r, w, k), `k=${k}`).toBeCloseTo(within[i]!, 4);
+    expect(1 - computeKStalenessProbability(n, r, w, k), `k=${k}`).toBeCloseTo(within[i]!, 4);
   }
 });
 
@@ -221,8 +232,8 @@ test("quorums that overlap miss nothing", () => {
 });
 
 test("what is not quite certain is told from what is, however near", () => {
-  expect(1 - missesVersions(11, 5, 6, 10)).toBe(1);
-  expect(missesVersions(11, 5, 6, 10)).toBeGreaterThan(0);
-  expect(missesVersions(25, 12, 13, 10)).toBeGreaterThan(0);
-  expect(missesVersions(11, 6, 6, 10)).toBe(0);
+  expect(1 - computeKStalenessProbability(11, 5, 6, 10)).toBe(1);
+  expect(computeKStalenessProbability(11, 5, 6, 10)).toBeGreaterThan(0);
+  expect(computeKStalenessProbability(25, 12, 13, 10)).toBeGreaterThan(0);
+  expect(computeKStalenessProbability(11, 6, 6, 10)).toBe(0);
 });

@@ -1,7 +1,7 @@
 // Where a falling function comes down to its bound: smooth ones, steps, those never above it.
 
 import { expect, test } from "vitest";
-import { fallsTo } from "../../../bench/staleness/trip-latency.ts";
+import { findThresholdCrossing } from "../../../bench/staleness/trip-latency.ts";
 
 function counted(falling: (x: number) => number) {
   let calls = 0;
@@ -19,7 +19,7 @@ test.each([
   ["a line that ends", (x: number) => Math.max(0, 1 - x / 30), 29.97],
 ])("%s: the root is found in few calls", (_name, falling, root) => {
   const { call, calls } = counted(falling);
-  const found = fallsTo(call, 0.001, 1e-6);
+  const found = findThresholdCrossing(call, 0.001, 1e-6);
   expect(found / root).toBeCloseTo(1, 5);
   expect(falling(found)).toBeLessThanOrEqual(0.001);
   expect(calls()).toBeLessThan(50);
@@ -27,7 +27,7 @@ test.each([
 
 test.each([0.3, 1, 7.25, 1000])("a step down to 0 at %f", (at) => {
   const { call, calls } = counted((x) => (x < at ? 0.5 : 0));
-  const found = fallsTo(call, 0.001, 1e-6);
+  const found = findThresholdCrossing(call, 0.001, 1e-6);
   expect(found).toBeGreaterThanOrEqual(at);
   expect(found).toBeLessThan(at * (1 + 2e-6));
   expect(calls()).toBeLessThan(60);
@@ -35,12 +35,12 @@ test.each([0.3, 1, 7.25, 1000])("a step down to 0 at %f", (at) => {
 
 test("a stair stops at the first step that is low enough", () => {
   const stair = (x: number) => (x < 2 ? 0.5 : x < 5 ? 0.0011 : x < 9 ? 0.001 : 0.0001);
-  const found = fallsTo(stair, 0.001, 1e-9);
+  const found = findThresholdCrossing(stair, 0.001, 1e-9);
   expect(found).toBeGreaterThanOrEqual(5);
   expect(found).toBeCloseTo(5, 7);
 });
 
 test("0 when the bound already holds there", () => {
-  expect(fallsTo(() => 0, 0.001, 1e-6)).toBe(0);
-  expect(fallsTo(() => 0.001, 0.001, 1e-6)).toBe(0);
+  expect(findThresholdCrossing(() => 0, 0.001, 1e-6)).toBe(0);
+  expect(findThresholdCrossing(() => 0.001, 0.001, 1e-6)).toBe(0);
 });

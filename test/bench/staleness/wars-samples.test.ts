@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { readLatencies } from "../../../bench/staleness/latency-file.ts";
 import { type LatencyModel, PUBLISHED_MODELS } from "../../../bench/staleness/latency-model.ts";
-import { waitQuantilesMs } from "../../../bench/staleness/trip-latency.ts";
+import { computeWaitQuantilesMs } from "../../../bench/staleness/trip-latency.ts";
 import { WarsSamples } from "../../../bench/staleness/wars-samples.ts";
 import { Random } from "../../../workloads/random.ts";
 import { type PlainSample, plainSample } from "./plain-wars.ts";
@@ -54,9 +54,9 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
   test(`N=${n}: as many reads miss as in a plain simulation, every R and W`, () => {
     for (let r = 1; r <= n; r++) {
       for (let w = 1; w <= n; w++) {
-        const misses = wars.misses(r, w);
+        const misses = wars.selectMisses(r, w);
         for (const tMs of timesMs) {
-          const predicted = misses.probability(tMs);
+          const predicted = misses.computeProbability(tMs);
           const counted = missed(plain, r, w, tMs) / PLAIN;
           const label = `seed ${SEED}, R=${r} W=${w} t=${tMs}: ${predicted}, plain ${counted}`;
           if (r + w > n) {
@@ -73,8 +73,8 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
 
   test(`N=${n}: one wait in a thousand, or in fifty, is longer than predicted`, () => {
     for (const tail of [0.001, 0.02]) {
-      const writes = waitQuantilesMs(model.write, model, n, tail);
-      const reads = waitQuantilesMs(model.read, model, n, tail);
+      const writes = computeWaitQuantilesMs(model.write, model, n, tail);
+      const reads = computeWaitQuantilesMs(model.read, model, n, tail);
       for (let k = 0; k < n; k++) {
         const label = `seed ${SEED}, tail ${tail}, wait for ${k + 1}`;
         // Where many are equal, none need be longer: then so many are not shorter by a microsecond.
@@ -104,10 +104,10 @@ test("a miss never becomes likelier with time", () => {
     random: new Random(SEED),
     onDrawn: () => {},
   });
-  const misses = wars.misses(2, 1);
+  const misses = wars.selectMisses(2, 1);
   let before = 1;
   for (let tMs = 0; tMs < 70; tMs += 0.5) {
-    const miss = misses.probability(tMs);
+    const miss = misses.computeProbability(tMs);
     expect(miss).toBeLessThanOrEqual(before);
     before = miss;
   }

@@ -3,7 +3,7 @@ import { Recorder } from "../../../bench/measure/recorder.ts";
 import type { StoreClient } from "../../../bench/measure/store-client.ts";
 import { newOperation, Outcome, PENDING, type Target } from "../../../bench/measure/target.ts";
 import { ClientTarget } from "../../../bench/stores/client-target.ts";
-import { servedModule } from "../../../bench/stores/served/measured-store.ts";
+import { createServedModule } from "../../../bench/stores/served/measured-store.ts";
 import type { ServedStore } from "../../../bench/stores/served/served-store.ts";
 import {
   STORE_ERRORS,
@@ -282,7 +282,7 @@ describe("a store that refuses writes", () => {
     const facts = { version: "1", copies: 1, durability: "os", notes: [], promise: "fresh" };
     const clients = [refusing(() => now)];
     const store = { ...facts, clients } as unknown as ServedStore;
-    const module = servedModule("fake", store, levels, { clients, isLoaded });
+    const module = createServedModule("fake", store, levels, { clients, isLoaded });
     const target = (await module.open(completeOptions({ dir: "." }))).newTarget(parts);
     const outcomes: string[] = [];
     for (const answer of answers) {

@@ -3,7 +3,7 @@
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { clusterModule } from "../../../bench/stores/in-process-cluster.ts";
+import { createClusterModule } from "../../../bench/stores/in-process-cluster.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
@@ -11,7 +11,7 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { inTempDir } from "../../engines/support/stores.ts";
 
 export const CLUSTER: MeasuredCluster = {
@@ -26,7 +26,7 @@ export const CLUSTER: MeasuredCluster = {
   repair: "background",
 };
 
-export type OpenCluster = Awaited<ReturnType<ReturnType<typeof clusterModule>["open"]>>;
+export type OpenCluster = Awaited<ReturnType<ReturnType<typeof createClusterModule>["open"]>>;
 
 export interface Opening {
   readonly dir: string;
@@ -39,7 +39,11 @@ export interface Opening {
 export async function openCluster(opening: Opening): Promise<OpenCluster> {
   const { dir, changes = {}, durability = "os", errorIfMissing = false } = opening;
   const memory = await loadEngine("memory");
-  const module = clusterModule(memory, { ...CLUSTER, ...changes }, opening.timer ?? systemTimer);
+  const module = createClusterModule(
+    memory,
+    { ...CLUSTER, ...changes },
+    opening.timer ?? systemTimer,
+  );
   const writeGrouping = "tick";
   return module.open(completeOptions({ dir, durability, errorIfMissing, writeGrouping }));
 }
@@ -61,7 +65,7 @@ export function withCluster<T>(
 
 export function ycsb(preset: string, ...more: string[]): CoreWorkload {
   const sizes = ["recordcount=150", "operationcount=400", "fieldcount=3", "fieldlength=20"];
-  const overrides = [...presetOverrides(findPreset(preset)), ...sizes, ...more];
+  const overrides = [...toPresetOverrides(findPreset(preset)), ...sizes, ...more];
   return new CoreWorkload(resolveProperties([], overrides), { name: preset });
 }
 

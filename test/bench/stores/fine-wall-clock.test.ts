@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fineWallClock } from "../../../bench/stores/fine-wall-clock.ts";
+import { createFineWallClock } from "../../../bench/stores/fine-wall-clock.ts";
 
 const START_MS = 1_800_000_000_000;
 
@@ -7,7 +7,7 @@ test("it finds the microseconds, stays in the millisecond shown, and follows a w
   let nowMs = 7.25;
   let setBackMs = 0;
   const realMs = (): number => START_MS + nowMs - setBackMs;
-  const clock = fineWallClock(() => Math.floor(realMs()), { now: () => nowMs * 1e6 });
+  const clock = createFineWallClock(() => Math.floor(realMs()), { now: () => nowMs * 1e6 });
   const look = (): number => {
     const fineMs = clock();
     expect(Math.floor(fineMs)).toBe(Math.floor(realMs()));

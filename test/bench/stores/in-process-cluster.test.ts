@@ -2,7 +2,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { clusterModule } from "../../../bench/stores/in-process-cluster.ts";
+import { createClusterModule } from "../../../bench/stores/in-process-cluster.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -116,9 +116,9 @@ describe("a cluster in this process", () => {
 
   test("engines on which no node can run are refused", async () => {
     const engine = await loadEngine("null");
-    expect(() => clusterModule(engine, CLUSTER, systemTimer)).toThrow(/keeps nothing/);
+    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(/keeps nothing/);
     const memory = await loadEngine("memory");
-    const { supports, name } = clusterModule(
+    const { supports, name } = createClusterModule(
       memory,
       { ...CLUSTER, conflicts: "linearizable" },
       systemTimer,

@@ -6,7 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { layOut, nodesIn, pidOf, startNodeProcess } from "../../../bench/stores/process-cluster.ts";
+import {
+  createClusterFolder,
+  findNodePid,
+  readNodeList,
+  startNodeProcess,
+} from "../../../bench/stores/process-cluster.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { Random } from "../../../workloads/random.ts";
 import { clientWorld } from "../../cluster/server/alone.ts";
@@ -23,7 +28,7 @@ test.skipIf(!isNightly).each(SEEDS)(
   "nightly: kills of nodes lose no acknowledged write, seed %i",
   async (seed) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-kills-"));
-    await layOut(dir, {
+    await createClusterFolder(dir, {
       cluster: "kills",
       engine: "lsm",
       cacheBytes: 8 * 1024 * 1024,
@@ -33,7 +38,7 @@ test.skipIf(!isNightly).each(SEEDS)(
       port: 7401,
       delayMs: 0,
     });
-    const nodes = nodesIn(dir);
+    const nodes = readNodeList(dir);
     const random = new Random(seed);
     try {
       await Promise.all(nodes.map(({ id }) => startNodeProcess(dir, id)));
@@ -44,8 +49,8 @@ test.skipIf(!isNightly).each(SEEDS)(
       for (let kill = 1; kill <= KILLS; kill++) {
         await counters.more(random.nextBelow(200));
         const { id } = nodes[random.nextBelow(nodes.length)]!;
-        process.kill(pidOf(dir, id)!, "SIGKILL");
-        while (pidOf(dir, id) !== undefined) {
+        process.kill(findNodePid(dir, id)!, "SIGKILL");
+        while (findNodePid(dir, id) !== undefined) {
           await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
         }
         await counters.more(random.nextBelow(200));
@@ -63,7 +68,7 @@ test.skipIf(!isNightly).each(SEEDS)(
       expect(counters.lost).toEqual([]);
     } finally {
       for (const { id } of nodes) {
-        const pid = pidOf(dir, id);
+        const pid = findNodePid(dir, id);
         if (pid !== undefined) process.kill(pid, "SIGKILL");
       }
       fs.rmSync(dir, { recursive: true, force: true });

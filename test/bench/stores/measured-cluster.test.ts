@@ -1,15 +1,15 @@
 import { describe, expect, test } from "vitest";
 import {
-  alwaysMeet,
   checkQuorums,
-  clusterLabel,
-  clusterNote,
+  computeQuorumNeedInCentre,
+  countAwaitedReplicas,
   countDurableLosses,
-  keyspaceOf,
-  lossesSurvived,
+  countTolerableLosses,
+  createMeasuredKeyspace,
+  formatClusterLabel,
+  formatClusterNote,
   type MeasuredCluster,
-  needIn,
-  replicasWaitedFor,
+  quorumsAlwaysOverlap,
 } from "../../../bench/stores/measured-cluster.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { LEVELS, type Level } from "../../../cluster/replication/consistency.ts";
@@ -17,7 +17,7 @@ import type { Durability } from "../../../engines/engine.ts";
 import { CLUSTER } from "./clusters.ts";
 
 const check = (cluster: MeasuredCluster, durability: Durability) => {
-  checkQuorums(keyspaceOf("data", cluster, durability), cluster);
+  checkQuorums(createMeasuredKeyspace("data", cluster, durability), cluster);
 };
 
 describe("a measured cluster", () => {
@@ -31,11 +31,11 @@ describe("a measured cluster", () => {
     [{ repair: "blocking" }, "memory x3 n3 r2 w2 repair blocking"],
     [{ conflicts: "linearizable" }, "memory x3 n3 linearizable"],
   ])("%j is called %s", (parts, label) => {
-    expect(clusterLabel("memory", { ...CLUSTER, ...parts })).toBe(label);
+    expect(formatClusterLabel("memory", { ...CLUSTER, ...parts })).toBe(label);
   });
 
   test("has all of it in its note", () => {
-    expect(clusterNote("lsm", CLUSTER)).toBe(
+    expect(formatClusterNote("lsm", CLUSTER)).toBe(
       "a cluster of 3 nodes in this process, each on lsm: N 3, R 2, W 2, reads sent to all, " +
         "repair background, conflicts dvv; " +
         "each replica answers a write at the durability of the row",
@@ -74,18 +74,18 @@ test.each<[Level, number, number, number]>([
   ["ALL", 9, 0, 0],
 ])("%s of three by three waits for %i, and goes on without %i nodes, %i centres", (...given) => {
   const [level, count, nodes, centres] = given;
-  expect(replicasWaitedFor(THREE, { level }, "read")).toBe(count);
-  expect(replicasWaitedFor(THREE, { level }, "write")).toBe(count);
-  expect(lossesSurvived(THREE, { level })).toEqual({ nodes, centres });
+  expect(countAwaitedReplicas(THREE, { level }, "read")).toBe(count);
+  expect(countAwaitedReplicas(THREE, { level }, "write")).toBe(count);
+  expect(countTolerableLosses(THREE, { level })).toEqual({ nodes, centres });
 });
 
 test("of uneven ones the worst is told, and one without replicas is none to lose", () => {
   // Without eu there are two of five, and no majority.
-  expect(lossesSurvived({ eu: 3, us: 1, ap: 1 }, { level: "QUORUM" })).toEqual({
+  expect(countTolerableLosses({ eu: 3, us: 1, ap: 1 }, { level: "QUORUM" })).toEqual({
     nodes: 2,
     centres: 0,
   });
-  expect(lossesSurvived({ eu: 3, us: 1, ap: 0 }, { level: "LOCAL_QUORUM" })).toEqual({
+  expect(countTolerableLosses({ eu: 3, us: 1, ap: 0 }, { level: "LOCAL_QUORUM" })).toEqual({
     nodes: 0,
     centres: 1,
   });
@@ -101,7 +101,9 @@ describe("a read always meets a write", () => {
     ["LOCAL_QUORUM", "LOCAL_QUORUM", false],
     ["LOCAL_ONE", "EACH_QUORUM", false],
   ])("%s with %s: %s", (read, write, doesMeet) => {
-    expect(alwaysMeet(THREE, { read: { level: read }, write: { level: write } })).toBe(doesMeet);
+    expect(quorumsAlwaysOverlap(THREE, { read: { level: read }, write: { level: write } })).toBe(
+      doesMeet,
+    );
   });
 
   test("exactly if no two sets of replicas that suffice are apart, whoever asks", () => {
@@ -114,7 +116,7 @@ describe("a read always meets a write", () => {
       };
       const sufficient = (level: Level, operation: "read" | "write") => {
         return homes.flatMap((home) => {
-          const { nodes, perDc } = needIn(replicas, home, { level }, operation);
+          const { nodes, perDc } = computeQuorumNeedInCentre(replicas, home, { level }, operation);
           return sets.filter((set) => {
             return has(set) >= nodes && perDc.every((each) => has(set, each.dc) >= each.nodes);
           });
@@ -127,7 +129,7 @@ describe("a read always meets a write", () => {
             stored.every((set) => asked & set),
           );
           const quorum = { read: { level: read }, write: { level: write } };
-          expect([replicas, read, write, alwaysMeet(replicas, quorum)]).toEqual([
+          expect([replicas, read, write, quorumsAlwaysOverlap(replicas, quorum)]).toEqual([
             ...[replicas, read, write, doMeet],
           ]);
         }

@@ -1,12 +1,12 @@
 // Goal: nodes on one machine share its cores with their helper threads.
 
 import { expect, test } from "vitest";
-import { nodeCommand } from "../../../bench/stores/node-command.ts";
+import { buildNodeCommand } from "../../../bench/stores/node-command.ts";
 
 test.each([
   { nodes: 3, cores: 2, helpers: 1 },
   { nodes: 3, cores: 8, helpers: 2 },
   { nodes: 3, cores: 64, helpers: 4 },
 ])("$nodes nodes on $cores cores have $helpers each", ({ nodes, cores, helpers }) => {
-  expect(nodeCommand("node.yaml", nodes, cores)[1]).toBe(`--v8-pool-size=${helpers}`);
+  expect(buildNodeCommand("node.yaml", nodes, cores)[1]).toBe(`--v8-pool-size=${helpers}`);
 });

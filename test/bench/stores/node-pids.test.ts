@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { pidOf, stopAll } from "../../../bench/stores/process-cluster.ts";
+import { findNodePid, stopAll } from "../../../bench/stores/process-cluster.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { freePort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
@@ -42,7 +42,7 @@ function isThere(): boolean {
 function judge(): void {
   test("a stranger with the number of a node is no node, and is let live", async () => {
     await run("node", "--config", "/elsewhere/n1/node.yaml", "--json");
-    expect(pidOf(dir, "n1")).toBeUndefined();
+    expect(findNodePid(dir, "n1")).toBeUndefined();
     expect(await cli("cluster", "down", "--dir", dir)).toMatchObject({ exit: 0 });
     expect(isThere()).toBe(true);
   });
@@ -51,11 +51,11 @@ function judge(): void {
     await run("node", "--config", path.join(fs.realpathSync(dir), "n1", "node.yaml"), "--json");
     const link = path.join(path.dirname(dir), "link");
     fs.symlinkSync(dir, link);
-    expect(pidOf(link, "n1")).toBe(child.pid);
+    expect(findNodePid(link, "n1")).toBe(child.pid);
     const ended = new Promise((resolve) => child.once("exit", resolve));
     expect(await cli("cluster", "down", "--dir", link)).toMatchObject({ exit: 0 });
     await ended;
-    expect(pidOf(dir, "n1")).toBeUndefined();
+    expect(findNodePid(dir, "n1")).toBeUndefined();
   });
 }
 
@@ -92,7 +92,7 @@ describe("a node that cannot be ended is named, and the others end", () => {
     const ended = new Promise((resolve) => child.once("exit", resolve));
     const what = `n1, process ${other.pid}, is another user's: end it as that user`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
-    expect([pidOf(dir, "n1"), pidOf(dir, "n2")]).toEqual([other.pid, undefined]);
+    expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
 
   test("because not even SIGKILL ends it", async () => {
@@ -100,7 +100,7 @@ describe("a node that cannot be ended is named, and the others end", () => {
     const ended = new Promise((resolve) => child.once("exit", resolve));
     const what = `n1, process ${other.pid}, was killed and has not ended`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
-    expect(pidOf(dir, "n2")).toBeUndefined();
+    expect(findNodePid(dir, "n2")).toBeUndefined();
   });
 });
 

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { untilWhole } from "../../../bench/stores/process-cluster.ts";
+import { waitForClusterReady } from "../../../bench/stores/process-cluster.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 
@@ -52,7 +52,7 @@ async function nodeThat(node: string, ...says: Says[]) {
 test("nodes are waited for until they reach each other and lack nothing", async () => {
   const first = await nodeThat("n1", { unreached: ["n2"] }, { lacking: ["data"] }, {});
   const nodes = [first, await nodeThat("n2", {})];
-  expect(await untilWhole(timer, nodes, () => false)).toEqual([]);
+  expect(await waitForClusterReady(timer, nodes, () => false)).toEqual([]);
   expect(first.asked()).toBe(3);
 });
 
@@ -62,7 +62,7 @@ test("what keeps nodes apart is told in the end, but not of those that have ende
   const ended = { id: "n3", address: silent.address };
   servers.at(-1)!.close();
   const nodes = [first, silent, ended];
-  expect(await untilWhole(timer, nodes, (id) => id === "n3")).toEqual([
+  expect(await waitForClusterReady(timer, nodes, (id) => id === "n3")).toEqual([
     "n1 does not reach n2",
     "n2 does not answer",
   ]);

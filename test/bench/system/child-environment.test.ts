@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { childEnvironment } from "../../../bench/system/child-environment.ts";
+import { createChildEnvironment } from "../../../bench/system/child-environment.ts";
 
 test("children get the caller's variables, except those that would break or slow them", () => {
   const given = Object.freeze({
@@ -8,7 +8,7 @@ test("children get the caller's variables, except those that would break or slow
     NODE_V8_COVERAGE: "coverage",
     WATCH_REPORT_DEPENDENCIES: "1",
   });
-  expect(childEnvironment(given)).toEqual({
+  expect(createChildEnvironment(given)).toEqual({
     HOME: "/data",
     NODE_OPTIONS: " --max-semi-space-size=64",
     NODE_V8_COVERAGE: "",

@@ -21,15 +21,15 @@ test.runIf(canLimitMemory())(
   "a process that needs more than its limit is ended (needs control groups)",
   async () => {
     const group = new MemoryGroup(150 * MIB);
-    const enter = (words: string[]) => group.enter(words);
+    const enter = (words: string[]) => group.wrapCommand(words);
     expect(await hold(10, enter)).toBe(0);
-    expect(group.whyKilled()).toBeUndefined();
+    expect(group.describeOomKill()).toBeUndefined();
     expect(await hold(300, enter)).toBe("SIGKILL");
-    expect(group.whyKilled("n1")).toContain("n1 needs more memory than its limit of 150 MiB");
-    expect(group.peakBytes()).toBeLessThanOrEqual(150 * MIB);
+    expect(group.describeOomKill("n1")).toContain("n1 needs more memory than its limit of 150 MiB");
+    expect(group.readPeakBytes()).toBeLessThanOrEqual(150 * MIB);
     group.limit(600 * MIB);
     expect(await hold(300, enter)).toBe(0);
-    expect(group.whyKilled()).toContain("600 MiB");
+    expect(group.describeOomKill()).toContain("600 MiB");
     group.close();
   },
 );

@@ -3,7 +3,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
-import { gitState, sha256Of } from "../../../bench/system/package-info.ts";
+import { computeSha256, getGitState } from "../../../bench/system/package-info.ts";
 
 test.each([
   ["differs from its commit by a changed file", "source.ts", true],
@@ -20,9 +20,9 @@ test.each([
     git("add", "source.ts");
     git("commit", "--quiet", "--message", "one");
     fs.writeFileSync(path.join(dir, written), "choose: {}");
-    const { gitCommit, gitCommittedAt, ...state } = gitState(dir);
+    const { gitCommit, gitCommittedAt, ...state } = getGitState(dir);
     expect(`${gitCommit} ${gitCommittedAt}`).toMatch(/^[\da-f]{40} 20\d\d-.*Z$/);
-    const gitChanges = { "source.ts": sha256Of("choose: {}") };
+    const gitChanges = { "source.ts": computeSha256("choose: {}") };
     expect(state).toEqual({ gitDirty, ...(gitDirty && { gitChanges }) });
   } finally {
     fs.rmSync(dir, { recursive: true });

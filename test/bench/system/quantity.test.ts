@@ -3,8 +3,8 @@
 
 import { describe, expect, test } from "vitest";
 import { parseMetrics } from "../../../bench/cli/commands/gate/flags.ts";
-import { parseWishes } from "../../../bench/methods/choose/requirements.ts";
-import { parseWanted } from "../../../bench/methods/gate/run-set.ts";
+import { parseRequirements } from "../../../bench/methods/choose/requirements.ts";
+import { parseMetricRequest } from "../../../bench/methods/gate/run-set.ts";
 import { parseSettingLists, parseSettings } from "../../../bench/spec/engine-list.ts";
 import {
   parseBytes,
@@ -61,15 +61,15 @@ describe("a rate", () => {
   });
 
   test.each([...RATES, ...COMMAS])("as a wish: operations > %s", (text, value) => {
-    const wishes = parseWishes(`operations > ${text}, memory < 1 GB`);
+    const wishes = parseRequirements(`operations > ${text}, memory < 1 GB`);
     if (typeof value === "string") {
-      expect(wishes).toEqual({ wrong: expect.stringContaining(value) });
+      expect(wishes).toEqual({ error: expect.stringContaining(value) });
       return;
     }
     const [wish] = wishes as Exclude<typeof wishes, { wrong: string }>;
     const verdictOn = (opsPerSec: number) => {
       const row = makeRow({ opsPerSec: 1, intervals: 2, over: { opsPerSec } });
-      return wish!.judge([row, row]).verdict;
+      return wish!.evaluate([row, row]).verdict;
     };
     expect([verdictOn(value), verdictOn(value - 0.001)]).toEqual(["kept", "broken"]);
   });
@@ -146,16 +146,16 @@ test.each([
 
 test("shares and latencies keep their digits", () => {
   expect(parseNumber("--skew", "1.000", { min: 0 })).toBe(1);
-  expect(parseWanted("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
-  const [wish] = parseWishes("p99 < 5.000 ms") as Exclude<
-    ReturnType<typeof parseWishes>,
+  expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
+  const [wish] = parseRequirements("p99 < 5.000 ms") as Exclude<
+    ReturnType<typeof parseRequirements>,
     { wrong: string }
   >;
   const rows = [4.9e6, 5.1e6].map((p99) => {
     const row = makeRow({ intervals: 2 });
     return { ...row, latencyNs: { ...row.latencyNs!, p99 } };
   });
-  const verdicts = rows.map((row) => wish!.judge([row, row]).verdict);
+  const verdicts = rows.map((row) => wish!.evaluate([row, row]).verdict);
   expect(verdicts).toEqual(["kept", "broken"]);
 });
 

@@ -25,7 +25,7 @@ async function runAndKill(code: string): Promise<void> {
     import { spawn } from "node:child_process";
     import fs from "node:fs";
     import { DataDir } from "${SYSTEM}data-dir.ts";
-    import { killAtEnd, removeAtEnd } from "${SYSTEM}reaper.ts";
+    import { killOnExit, removeOnExit } from "${SYSTEM}reaper.ts";
     ${code}
     console.log("ready");
     process.stdin.resume();`;
@@ -44,7 +44,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
   test("a suspended process ends, with those that it has started", async () => {
     await runAndKill(`
       const child = spawn("/bin/sh", ["-c", "sleep 900 & echo; wait"], { detached: true });
-      killAtEnd(child, "group");
+      killOnExit(child, "group");
       await new Promise((resolve) => child.stdout.once("data", resolve));
       child.kill("SIGSTOP");`);
   });
@@ -55,7 +55,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
     for (const name of [...names, ...kept]) fs.mkdirSync(path.join(dir, name));
     await runAndKill(`
       const base = process.cwd() + "/";
-      const add = (name) => removeAtEnd({ kind: "folder", path: base + name, parents: [] });
+      const add = (name) => removeOnExit({ kind: "folder", path: base + name, parents: [] });
       ${JSON.stringify(names)}.forEach(add);
       add("released")();`);
     expect(fs.readdirSync(dir).sort()).toEqual(kept);

@@ -1,18 +1,18 @@
 import { expect, test } from "vitest";
 import {
-  commandWithoutPasswords,
-  jsonWithoutPasswords,
-  outputWithoutPasswords,
-  withoutPasswords,
+  redactCommand,
+  redactCommandOutput,
+  redactPasswords,
+  toRedactedJson,
 } from "../../../bench/system/without-passwords.ts";
 
 test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
   "no trace of %s is left",
   (password) => {
     const address = `redis://me:${password}@10.0.0.1:6379/0`;
-    expect(withoutPasswords(address)).toBe("redis://10.0.0.1:6379/0");
-    expect(withoutPasswords(`--store=${address}`)).toBe("--store=redis://10.0.0.1:6379/0");
-    const json = jsonWithoutPasswords({ store: [{ address }], others: ["mail@home", 5] });
+    expect(redactPasswords(address)).toBe("redis://10.0.0.1:6379/0");
+    expect(redactPasswords(`--store=${address}`)).toBe("--store=redis://10.0.0.1:6379/0");
+    const json = toRedactedJson({ store: [{ address }], others: ["mail@home", 5] });
     expect(JSON.parse(json)).toEqual({
       store: [{ address: "redis://10.0.0.1:6379/0" }],
       others: ["mail@home", 5],
@@ -21,16 +21,16 @@ test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
 );
 
 test("a password may be a parameter of an address", () => {
-  expect(withoutPasswords("postgres://me@host/x?password=hunter2&sslmode=require")).toBe(
+  expect(redactPasswords("postgres://me@host/x?password=hunter2&sslmode=require")).toBe(
     "postgres://host/x?password=***&sslmode=require",
   );
-  expect(withoutPasswords("mine://host?size=1&api-token=hunter2")).toBe(
+  expect(redactPasswords("mine://host?size=1&api-token=hunter2")).toBe(
     "mine://host?size=1&api-token=***",
   );
 });
 
 test("text without an address stays", () => {
-  expect(withoutPasswords("NAME@HOST:7101 and redis://host")).toBe(
+  expect(redactPasswords("NAME@HOST:7101 and redis://host")).toBe(
     "NAME@HOST:7101 and redis://host",
   );
 });
@@ -46,11 +46,11 @@ test.each([
   ["etcdctl --user=root:hunter2 get compass x", "etcdctl --user=*** get compass x"],
 ])("the command %s is stored as %s", (given, stored) => {
   const words = given.split(" ");
-  expect(commandWithoutPasswords(words).join(" ")).toBe(stored);
-  const json = jsonWithoutPasswords({ faults: [{ run: words, undo: words, of: ["token", "x"] }] });
+  expect(redactCommand(words).join(" ")).toBe(stored);
+  const json = toRedactedJson({ faults: [{ run: words, undo: words, of: ["token", "x"] }] });
   const kept = stored.split(" ");
   expect(JSON.parse(json)).toEqual({ faults: [{ run: kept, undo: kept, of: ["token", "x"] }] });
-  const printed = outputWithoutPasswords("hunter2 is wrong for redis://a:b@c", words);
+  const printed = redactCommandOutput("hunter2 is wrong for redis://a:b@c", words);
   const isTold = given === stored;
   expect(printed).toBe(`${isTold ? "hunter2" : "***"} is wrong for redis://c`);
 });

@@ -9,11 +9,11 @@ import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
 import type { RunFault } from "../../../bench/plan/planned-run.ts";
-import { withCommands } from "../../../bench/targets/command-faults.ts";
+import { withCommandFaults } from "../../../bench/targets/command-faults.ts";
 import {
-  type JudgedStore,
+  type CheckedStore,
+  keepStoreOpen,
   type RunTarget,
-  stayingOpen,
 } from "../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { cli } from "../cli/run-cli.ts";
@@ -75,7 +75,7 @@ class ManualTimer implements Timer {
   }
 }
 
-function hurting(faults: readonly Partial<RunFault>[], judged?: JudgedStore) {
+function hurting(faults: readonly Partial<RunFault>[], judged?: CheckedStore) {
   const timer = new ManualTimer();
   const interrupt = new AbortController();
   const warnings: string[] = [];
@@ -84,13 +84,13 @@ function hurting(faults: readonly Partial<RunFault>[], judged?: JudgedStore) {
     module: { name: "fake", version: () => "1" },
     clock: systemClock,
     timer,
-    judged,
-    ...stayingOpen({} as never),
+    checked: judged,
+    ...keepStoreOpen({} as never),
     close: async () => {},
     injectFaults: (all) => void others.push(...all),
   };
   const all = faults.map((each): RunFault => ({ kind: "command", atMs: 5000, of: [], ...each }));
-  const target = withCommands(plain, all, {
+  const target = withCommandFaults(plain, all, {
     timer,
     dir,
     mayRun: true,
@@ -98,7 +98,7 @@ function hurting(faults: readonly Partial<RunFault>[], judged?: JudgedStore) {
     warn: (line) => void warnings.push(line),
   });
   target.injectFaults(all);
-  return { timer, interrupt, warnings, others, target, recovered: () => target.recovered!() };
+  return { timer, interrupt, warnings, others, target, recovered: () => target.recover!() };
 }
 
 test("a command runs at its time, and another one undoes it", async () => {
@@ -189,12 +189,12 @@ test("a process that ends at once leaves nothing hurt, and no command running", 
     { kind: "command", atMs: 0, of: [], run: say("y", "hang") },
   ];
   const script = `import fs from "node:fs";
-import { withCommands } from ${JSON.stringify(source)};
+import { withCommandFaults } from ${JSON.stringify(source)};
 import { systemTimer as timer } from ${JSON.stringify(timer)};
 const { signal } = new AbortController();
 const parts = { timer, signal, dir: ${JSON.stringify(dir)}, mayRun: true, warn() {} };
 const faults = ${JSON.stringify(faults)};
-withCommands({ injectFaults() {} }, faults, parts).injectFaults(faults);
+withCommandFaults({ injectFaults() {} }, faults, parts).injectFaults(faults);
 setInterval(() => {
   if (fs.readFileSync(${JSON.stringify(said)}, "utf8").split("\\n").length === 3) process.exit(7);
 }, 5);
@@ -217,7 +217,7 @@ test("the run waits until the store answers, for as long as it says", async () =
     codeOf: ({ code }: typeof silent) => code,
   };
   const oracle = { written: () => [{ key: new Uint8Array([1]) }].values() };
-  const judged = { client, oracle } as unknown as JudgedStore;
+  const judged = { client, oracle } as unknown as CheckedStore;
   const patient = hurting([{ run: say("x") }], judged);
   const waited = patient.recovered();
   await patient.timer.pass(0.1);

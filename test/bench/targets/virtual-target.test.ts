@@ -2,20 +2,24 @@
 
 import { describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
-import { executeOn } from "../../../bench/run/execute-run.ts";
-import { namedModel } from "../../../bench/staleness/latency-model.ts";
+import { executeOnTarget } from "../../../bench/run/execute-run.ts";
+import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
-import { virtualTarget } from "../../../bench/targets/virtual-target.ts";
+import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "../run/runs.ts";
 
 const NOBODY = {
   signal: new AbortController().signal,
-  progress: { begin() {}, update() {}, end() {}, leftOut() {} },
+  progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
 };
 
 async function execute(run: PlannedRun): Promise<Row> {
-  return executeOn(await virtualTarget(run, namedModel(run.cluster!.latency)), run, NOBODY);
+  return executeOnTarget(
+    await createVirtualTarget(run, getLatencyModel(run.cluster!.latency)),
+    run,
+    NOBODY,
+  );
 }
 
 const staleOf = ({ staleness }: Row): number => staleness!.staleReads / staleness!.reads;

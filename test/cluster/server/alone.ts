@@ -1,7 +1,7 @@
 // A cluster of one node, within this process.
 
 import { systemTimer } from "../../../bench/measure/timer.ts";
-import { realWorld } from "../../../bench/stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
 import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -11,7 +11,7 @@ import { Random } from "../../../workloads/random.ts";
 const WORLD = { clock: systemClock, timer: systemTimer };
 
 export function clientWorld(name: string) {
-  return { ...realWorld(name, WORLD), turns: systemTimer };
+  return { ...createRuntimeWithoutNetwork(name, WORLD), turns: systemTimer };
 }
 
 export async function startAlone(
@@ -34,7 +34,7 @@ export async function startAlone(
     config,
     engine: await loadEngine("memory"),
     turns: systemTimer,
-    runtime: realWorld("n1", WORLD),
+    runtime: createRuntimeWithoutNetwork("n1", WORLD),
     ringRandom: new Random(1),
     onEvent: () => {},
     warn: () => {},

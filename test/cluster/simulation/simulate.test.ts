@@ -1,7 +1,7 @@
 // What surrounds runs: an end asked for in the middle of one, and plans with something taken out.
 
 import { expect, test } from "vitest";
-import { simDocument, simText } from "../../../bench/cli/commands/sim/document.ts";
+import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { ClusterPlan } from "../../../cluster/simulation/cluster/plan.ts";
@@ -108,9 +108,14 @@ test("seeds without a successful read during the faults are reported", async () 
   };
   const task = { firstSeed: 7, seeds: 3, minutes: 0.02, planted: undefined };
   const result = await runScenario(scenario, { seeds: [7, 8, 9], minutes: task.minutes });
-  const document = simDocument(scenario, result, { realSeconds: 1, command: "", flags: "", task });
+  const document = buildSimDocument(scenario, result, {
+    realSeconds: 1,
+    command: "",
+    flags: "",
+    task,
+  });
   expect(document.seedsWithoutReads).toEqual([8]);
-  expect(simText(document)).toContain(
+  expect(formatSimDocument(document)).toContain(
     "untested    1 of 3 seeds had no successful read during the faults (seed 8)",
   );
 });

@@ -1,7 +1,10 @@
 // Goal: the report calls no store safer than the levels make it.
 
 import { expect, test } from "vitest";
-import { lossOf, overlapOf } from "../../../reports/analysis/acknowledgements.ts";
+import {
+  describeWriteLossCondition,
+  findQuorumOverlap,
+} from "../../../reports/analysis/acknowledgements.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
 import { CLUSTER, redisCluster } from "../mixed-fixture.ts";
@@ -13,14 +16,17 @@ function rowOf(cluster?: ClusterSettings, over: Partial<Row> = {}): Row {
 }
 
 test("what must fail is told by the durability", () => {
-  const of = (durability: Row["durability"]) => lossOf(rowOf(undefined, { durability }));
+  const of = (durability: Row["durability"]) =>
+    describeWriteLossCondition(rowOf(undefined, { durability }));
   expect(["memory", "os", "group", "sync"].map((each) => of(each as Row["durability"]))).toEqual([
     "its process fails",
     "its machine fails",
     "its disk fails",
     "its disk fails",
   ]);
-  expect(lossOf(rowOf(CLUSTER, { durability: "memory" }))).toBe("2 processes fail at once");
+  expect(describeWriteLossCondition(rowOf(CLUSTER, { durability: "memory" }))).toBe(
+    "2 processes fail at once",
+  );
 });
 
 test.each<[string, ClusterSettings, string | undefined]>([
@@ -54,14 +60,14 @@ test.each<[string, ClusterSettings, string | undefined]>([
   ["etcd", redisCluster("quorum", 5), "3 machines fail at once"],
   ["a level of somebody's own store", redisCluster("eventually"), undefined],
 ])("%s", (_, cluster, expected) => {
-  expect(lossOf(rowOf(cluster))).toBe(expected);
+  expect(describeWriteLossCondition(rowOf(cluster))).toBe(expected);
 });
 
 test("R + W > N is known of levels too", () => {
-  expect(overlapOf(rowOf(CLUSTER))).toBe("yes");
-  expect(overlapOf(rowOf({ ...CLUSTER, level: "ONE" }))).toBe("no");
-  expect(overlapOf(rowOf({ ...UNSET, r: 1, w: 2 }))).toBe("no");
-  expect(overlapOf(rowOf({ ...UNSET, r: 2, w: 2 }))).toBe("yes");
-  expect(overlapOf(rowOf(redisCluster("async")))).toBeUndefined();
-  expect(overlapOf(rowOf())).toBeUndefined();
+  expect(findQuorumOverlap(rowOf(CLUSTER))).toBe("yes");
+  expect(findQuorumOverlap(rowOf({ ...CLUSTER, level: "ONE" }))).toBe("no");
+  expect(findQuorumOverlap(rowOf({ ...UNSET, r: 1, w: 2 }))).toBe("no");
+  expect(findQuorumOverlap(rowOf({ ...UNSET, r: 2, w: 2 }))).toBe("yes");
+  expect(findQuorumOverlap(rowOf(redisCluster("async")))).toBeUndefined();
+  expect(findQuorumOverlap(rowOf())).toBeUndefined();
 });

@@ -1,8 +1,8 @@
 // Goal: what more cores bring is said where the runs can tell it, and nowhere else.
 
 import { expect, test } from "vitest";
-import { coresLines } from "../../../reports/analysis/cores.ts";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { describeCoreScaling } from "../../../reports/analysis/cores.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
@@ -23,21 +23,21 @@ function runs(cores: number, rates: readonly number[], over: Partial<Row> = {}):
 
 function setsOf(rows: readonly Row[]) {
   const results = [makeResult(rows)];
-  return comparisonSets(results, subjectsOf(results, ["one"]));
+  return buildComparisonSets(results, listReportSubjects(results, ["one"]));
 }
 
 const ONE = runs(1, [100, 101, 102]);
 
 test("each number of cores is compared with the fewest", () => {
   const rows = [...runs(4, [300, 303, 306]), ...ONE, ...runs(2, [190, 192, 194])];
-  expect(coresLines(setsOf(rows))).toEqual([
+  expect(describeCoreScaling(setsOf(rows))).toEqual([
     "lmdb readrandom: 2 cores read 1.90 times as much as one (95 % interval: 1.90 to 1.90).",
     "lmdb readrandom: 4 cores read 3.00 times as much as one (95 % interval: 3.00 to 3.00).",
   ]);
 });
 
 test("runs that are noisy, equivalent, too few or too short show no gain", () => {
-  const linesOf = (...more: Row[]) => coresLines(setsOf([...ONE, ...more]));
+  const linesOf = (...more: Row[]) => describeCoreScaling(setsOf([...ONE, ...more]));
   expect(linesOf()).toEqual([]);
   expect(linesOf(...runs(2, [102, 150, 160]))).toEqual([
     "The effect of more cores is inconclusive; about 8 runs of each would decide: " +
@@ -59,7 +59,7 @@ test("another load is another comparison, and is named", () => {
   const few = { concurrency: 2 };
   const rows = [...ONE, ...runs(2, [190, 192, 194])];
   const others = [...runs(1, [50, 51, 52], few), ...runs(2, [101, 102, 103], few)];
-  expect(coresLines(setsOf([...rows, ...others]))).toEqual([
+  expect(describeCoreScaling(setsOf([...rows, ...others]))).toEqual([
     expect.stringContaining("lmdb readrandom, 8 clients: 2 cores read 1.90 times as much as one"),
     expect.stringContaining("lmdb readrandom, 2 clients: 2 cores read 2.00 times as much as one"),
   ]);

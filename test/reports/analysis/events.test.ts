@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { busyMsOf, mergeEvents } from "../../../reports/analysis/events.ts";
+import { getEventBusyMs, mergeEvents } from "../../../reports/analysis/events.ts";
 import type { RowEvent } from "../../../reports/model/result.ts";
 import { seededRandom } from "../fixture.ts";
 
@@ -27,7 +27,7 @@ function totals(events: readonly RowEvent[], kind: string) {
   return {
     count: sum((event) => event.count ?? 1),
     bytes: sum((event) => event.bytes ?? 0),
-    busyMs: Math.round(sum((event) => busyMsOf(event) ?? 0)),
+    busyMs: Math.round(sum((event) => getEventBusyMs(event) ?? 0)),
     open: ofKind.filter((event) => event.endMs === undefined).length,
     first: Math.min(...ofKind.map((event) => event.startMs)),
     last: Math.max(...ofKind.map((event) => event.endMs ?? 0)),

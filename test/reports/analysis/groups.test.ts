@@ -1,11 +1,15 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 
 function names(results: readonly Result[]): string[] {
-  return subjectsOf(results, ["a", "b"]).map(({ name }) => name);
+  return listReportSubjects(results, ["a", "b"]).map(({ name }) => name);
 }
 
 function factored(factors: Row["factors"], over: Partial<Row> = {}): Row {
@@ -43,7 +47,7 @@ describe("the subjects of a report", () => {
       { waitForCompactions: true },
     ];
     const results = conditions.map((over) => makeResult([makeQuorumRow({ r: 1, w: 1, over })]));
-    const sets = comparisonSets(results, subjectsOf(results, ["a", "b", "c"]));
+    const sets = buildComparisonSets(results, listReportSubjects(results, ["a", "b", "c"]));
     const titles = sets.map(({ title }) => title.split(" · ")[1]);
     expect(titles).toEqual(["pause 5", "pause 9", "writes wait for compactions"]);
   });
@@ -57,7 +61,7 @@ describe("the subjects of a report", () => {
       factored({}, { faults }),
     ];
     const results = [makeResult(rows)];
-    const sets = comparisonSets(results, subjectsOf(results, [""]));
+    const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
     expect(sets.map((set) => set.groups.flatMap((group) => group.rows))).toEqual([
       [rows[0]],
       [rows[2]],
@@ -81,7 +85,7 @@ test("the work for a row does not grow with their number", () => {
       });
     });
     const results = [makeResult(rows)];
-    comparisonSets(results, subjectsOf(results, labelResults(results)));
+    buildComparisonSets(results, listReportSubjects(results, labelResults(results)));
     return reads / count;
   };
   const sweeps: readonly ((i: number) => Partial<Row>)[] = [

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import {
-  operationsHistogram,
-  rateOfOperation,
-  totalLatency,
+  computeOperationRate,
+  getTotalLatencies,
+  mergeOperationHistograms,
 } from "../../../reports/analysis/latencies.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
@@ -20,13 +20,13 @@ test("what a scan took for each record is no operation beside it", () => {
   const perRecord = operation("SCAN-LATENCY-PER-RECORD", 90, { OK: 90 });
   const perOperation = [operation("INSERT", 10, { OK: 10 }), scans, perRecord];
   const row = makeRow({ over: { perOperation, operations: 100, succeeded: 100 } });
-  expect(operationsHistogram([row], "service", undefined)!.totalCount).toBe(100);
+  expect(mergeOperationHistograms([row], "service", undefined)!.totalCount).toBe(100);
 });
 
 test("the rate of an operation is of those that were answered", () => {
   const row = makeRow({ over: { elapsedNs: 2e9 } });
   const rate = (name: string, returns: Record<string, number>) =>
-    rateOfOperation(row, operation(name, 100, returns));
+    computeOperationRate(row, operation(name, 100, returns));
   expect(rate("READ", { OK: 50, NOT_FOUND: 10, ERROR: 40 })).toBe(30);
   expect(rate("READ", { ERROR: 100 })).toBeUndefined();
   expect(rate("READ-FAILED", {})).toBeUndefined();
@@ -38,9 +38,9 @@ test("histograms are decoded once for all figures of an open loop", () => {
   const { perOperation } = row;
   let reads = 0;
   Object.defineProperty(row, "perOperation", { get: () => ++reads && perOperation });
-  const first = totalLatency(row);
+  const first = getTotalLatencies(row);
   const readsOfOne = reads;
   expect(first.service!.p50).toBeLessThan(first.response!.p50);
-  expect(totalLatency(row)).toEqual(first);
+  expect(getTotalLatencies(row)).toEqual(first);
   expect(reads).toBe(readsOfOne);
 });

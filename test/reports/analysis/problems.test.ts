@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { METRICS } from "../../../reports/analysis/metrics.ts";
-import { mediansCsv, rowsCsv } from "../../../reports/files/csv.ts";
+import { formatMediansCsv, formatRowsCsv } from "../../../reports/files/csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { parseCsv } from "../files/parse-csv.ts";
@@ -19,7 +19,7 @@ function readOverall(csv: string): Record<string, string>[] {
 }
 
 test("rows.csv gives each problem with the metrics that it affects", () => {
-  const lines = readOverall(rowsCsv([makeResult([row("good"), BLIND, BEHIND])], [""]));
+  const lines = readOverall(formatRowsCsv([makeResult([row("good"), BLIND, BEHIND])], [""]));
   expect(lines.map(({ problems }) => problems)).toEqual([
     "",
     "not comparable: it found 0 keys (affects all but errors)",
@@ -30,7 +30,7 @@ test("rows.csv gives each problem with the metrics that it affects", () => {
 
 test("medians.csv has the problem of any run, also of one that failed", () => {
   const rows = [row("a"), row("a", { failure: "killed" }, 2), row("a", {}, 3)];
-  const [line] = readOverall(mediansCsv([makeResult(rows)], [""]));
+  const [line] = readOverall(formatMediansCsv([makeResult(rows)], [""]));
   expect(line!.problems).toBe("run 2 failed: killed");
 });
 
@@ -41,7 +41,7 @@ test("rows.csv has a column with the value of each metric", () => {
     bytesWritten: { table: 3, compaction: 8 },
   };
   const full = row("a", { stats, reopenMs: 17, settled: { ms: 1, opsPerSec: 33 } });
-  const cells = Object.values(readOverall(rowsCsv([makeResult([full])], [""]))[0]!);
+  const cells = Object.values(readOverall(formatRowsCsv([makeResult([full])], [""]))[0]!);
   const missing = METRICS.filter(({ read }) => {
     return read(full) !== undefined && !cells.includes(String(read(full)));
   });

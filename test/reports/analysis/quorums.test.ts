@@ -1,6 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
-import { predictionError, quorumLines, stalenessChart } from "../../../reports/analysis/quorums.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
+import {
+  buildQuorumLines,
+  computePredictionRmse,
+  createStalenessChart,
+} from "../../../reports/analysis/quorums.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult, makeRow } from "../fixture.ts";
@@ -11,8 +15,8 @@ const FAILURE = "CLUSTER_TIMEOUT: no node answered";
 
 function linesOf(rows: readonly Row[]) {
   const results = [makeResult(rows)];
-  const subjects = subjectsOf(results, [""]);
-  return quorumLines(results, comparisonSets(results, subjects), subjects);
+  const subjects = listReportSubjects(results, [""]);
+  return buildQuorumLines(results, buildComparisonSets(results, subjects), subjects);
 }
 
 /** Texts of the cells of a table's line, without the ranges below the figures. */
@@ -37,15 +41,15 @@ describe("what each quorum costs and gives", () => {
     expect(first!.stale!.max, "the interval of the highest run").toBeCloseTo(9.18, 1);
     expect(first!.predicted).toBe(5);
     // Off by 0 and by 3 points.
-    expect(predictionError(lines)).toBeCloseTo(Math.sqrt(4.5), 10);
-    const [bar] = stalenessChart(lines)!.bars;
+    expect(computePredictionRmse(lines)).toBeCloseTo(Math.sqrt(4.5), 10);
+    const [bar] = createStalenessChart(lines)!.bars;
     expect(bar).toMatchObject({ label: "memory r1 w1", value: 5, predicted: 5, runs: 3 });
   });
 
   test("a bar tells its conditions where its setting was measured under several", () => {
     const few = makeQuorumRow({ r: 1, w: 1, staleReads: 5, over: { records: 1000 } });
     const rows = [few, makeQuorumRow({ r: 1, w: 1, staleReads: 5 }), makeQuorumRow({ r: 2, w: 1 })];
-    expect(stalenessChart(linesOf(rows))!.bars.map(({ label }) => label)).toEqual([
+    expect(createStalenessChart(linesOf(rows))!.bars.map(({ label }) => label)).toEqual([
       "memory r1, write-read · 1,000 records",
       "memory r1, write-read · 100,000 records",
       "memory r2",
@@ -55,7 +59,7 @@ describe("what each quorum costs and gives", () => {
   test("without judged reads there is none, and without predictions no error", () => {
     expect(linesOf([makeRow()])).toEqual([]);
     const lines = linesOf([makeQuorumRow({ r: 1, w: 1, staleReads: 10 })]);
-    expect(predictionError(lines)).toBeUndefined();
+    expect(computePredictionRmse(lines)).toBeUndefined();
     expect(reportHtml([makeResult([makeRow()])]).includes('id="quorums"')).toBe(false);
   });
 
@@ -67,7 +71,7 @@ describe("what each quorum costs and gives", () => {
       [1, 1],
       [0, 1],
     ]);
-    expect(stalenessChart(lines)!.bars).toHaveLength(1);
+    expect(createStalenessChart(lines)!.bars).toHaveLength(1);
   });
 });
 

@@ -2,16 +2,25 @@
 // else.
 
 import { expect, test } from "vitest";
-import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
-import { type MixedAnswer, mixedAnswer } from "../../../reports/analysis/same-work.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
+import {
+  type MixedStoreSummary,
+  summarizeMixedStores,
+} from "../../../reports/analysis/same-work.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { CLUSTER, makeMixedRows, threeRuns } from "../mixed-fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 
-function answerOf(rows: readonly Row[]): MixedAnswer | undefined {
+function answerOf(rows: readonly Row[]): MixedStoreSummary | undefined {
   const results = [makeResult(rows)];
-  return mixedAnswer(comparisonSets(results, subjectsOf(results, labelResults(results))));
+  return summarizeMixedStores(
+    buildComparisonSets(results, listReportSubjects(results, labelResults(results))),
+  );
 }
 
 const NAME = "The cluster lsm x3 n3 QUORUM processes";
@@ -24,7 +33,7 @@ test("our cluster beside all others, whether it wins or loses, and how sure that
     `${NAME} was slower than redis (4.00 times, 4.00 to 4.00) and ${ENGINE}. ${LOSS}`,
   );
   expect(slow.notes).toEqual([expect.stringContaining("95 % confidence")]);
-  expect(slow.works.map(({ set }) => set.groups.length)).toEqual([3]);
+  expect(slow.workloads.map(({ set }) => set.groups.length)).toEqual([3]);
   expect(answerOf(makeMixedRows({ redis: 1000 }))!.text).toContain(
     `slower than ${ENGINE}; faster than redis (2.00 times, 2.00 to 2.00)`,
   );
@@ -40,8 +49,8 @@ test("our cluster beside all others, whether it wins or loses, and how sure that
 test("a cache belongs to the store, and not to the work", () => {
   const rows = makeMixedRows({});
   const large = threeRuns("lsm", 200_000, { target: "engine", cacheBytes: 2 ** 30 });
-  const { works } = answerOf([...rows, ...large])!;
-  const names = works.flatMap(({ set }) => set.groups.map(({ subject }) => subject.name));
+  const { workloads } = answerOf([...rows, ...large])!;
+  const names = workloads.flatMap(({ set }) => set.groups.map(({ subject }) => subject.name));
   expect(names.toSorted()).toEqual([
     "lsm x3 n3 QUORUM processes",
     "lsm, cache 1.00\u202fGiB",
@@ -60,10 +69,10 @@ test.each<[string, Partial<Row>, string]>([
   ],
   ["with more records", { records: 200_000 }, "200,000 records"],
 ])("%s nothing is ranked, and what differs is said", (_, over, told) => {
-  const { text, notes, works } = answerOf(makeMixedRows({}, over))!;
+  const { text, notes, workloads } = answerOf(makeMixedRows({}, over))!;
   expect(text).toBe(`${NAME} was slower than ${ENGINE}. ${LOSS}`);
   expect(notes.at(-1)).toContain(`redis (workloada · ${told})`);
-  expect(works.map(({ set }) => set.groups.length)).toEqual([2, 1]);
+  expect(workloads.map(({ set }) => set.groups.length)).toEqual([2, 1]);
   const two = makeMixedRows({}, over).filter(({ target }) => target !== "engine");
   expect(answerOf(two)!.text).toMatch(/^No ranking: only the same work .* compares/);
   expect(answerOf(two)!.text).toContain(told);

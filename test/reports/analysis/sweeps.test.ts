@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { subjectsOf } from "../../../reports/analysis/groups.ts";
-import { sweepsOf } from "../../../reports/analysis/sweeps.ts";
+import { listReportSubjects } from "../../../reports/analysis/groups.ts";
+import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
@@ -12,7 +12,7 @@ function varied(factors: Factors, over: Partial<Row> = {}): Row {
 }
 
 function sweepsIn(rows: readonly Row[]) {
-  return sweepsOf(subjectsOf([makeResult(rows)], [""]));
+  return findSweeps(listReportSubjects([makeResult(rows)], [""]));
 }
 
 /** Each line as its label and the x values, with the number of runs of each. */

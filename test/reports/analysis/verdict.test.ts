@@ -1,12 +1,20 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, labelResults, subjectsOf } from "../../../reports/analysis/groups.ts";
-import { listContenders, overallVerdict, setVerdict } from "../../../reports/analysis/verdict.ts";
+import {
+  buildComparisonSets,
+  labelResults,
+  listReportSubjects,
+} from "../../../reports/analysis/groups.ts";
+import {
+  computeSetVerdict,
+  formatOverallVerdict,
+  listContenders,
+} from "../../../reports/analysis/verdict.ts";
 import type { Loop, Result, Row } from "../../../reports/model/result.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
 
 function verdicts(results: readonly Result[], labels?: readonly string[]) {
-  const subjects = subjectsOf(results, labelResults(results, labels));
-  return comparisonSets(results, subjects).map(setVerdict);
+  const subjects = listReportSubjects(results, labelResults(results, labels));
+  return buildComparisonSets(results, subjects).map(computeSetVerdict);
 }
 
 /** A row for each of the rates, run 1, 2, ... */
@@ -21,7 +29,7 @@ function places(rows: readonly Row[]): string[][] {
 }
 
 function text(rows: readonly Row[]): string {
-  return overallVerdict(verdicts([makeResult(rows)])).replaceAll("\u202f", " ");
+  return formatOverallVerdict(verdicts([makeResult(rows)])).replaceAll("\u202f", " ");
 }
 
 describe("a ranking", () => {

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import {
-  eventsCsv,
-  intervalsCsv,
-  mediansCsv,
-  rowsCsv,
-  samplesCsv,
+  formatEventsCsv,
+  formatIntervalsCsv,
+  formatMediansCsv,
+  formatRowsCsv,
+  formatSamplesCsv,
 } from "../../../reports/files/csv.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
@@ -12,7 +12,7 @@ import { makeQuorumRow } from "../quorum-fixture.ts";
 import { parseCsv } from "./parse-csv.ts";
 
 function rows(list: readonly Row[]): Record<string, string>[] {
-  return parseCsv(rowsCsv([makeResult(list)], ["label"]));
+  return parseCsv(formatRowsCsv([makeResult(list)], ["label"]));
 }
 
 describe("rows.csv", () => {
@@ -134,7 +134,7 @@ describe("rows.csv", () => {
 describe("intervals.csv", () => {
   test("a line for each interval, warm-up included", () => {
     const row = makeRow({ intervals: 3 });
-    const lines = parseCsv(intervalsCsv([makeResult([row])], ["label"]));
+    const lines = parseCsv(formatIntervalsCsv([makeResult([row])], ["label"]));
     expect(lines.map((line) => line.warmup)).toEqual(["true", "false", "false"]);
     const interval = row.intervals[1]!;
     expect(Number(lines[1]!.operations)).toBe(interval.operations);
@@ -147,7 +147,7 @@ describe("intervals.csv", () => {
   test("without latencies the cells are empty", () => {
     const row = makeRow({ intervals: 1 });
     delete row.intervals[0]!.latencyNs;
-    const [line] = parseCsv(intervalsCsv([makeResult([row])], ["label"]));
+    const [line] = parseCsv(formatIntervalsCsv([makeResult([row])], ["label"]));
     expect(line).toMatchObject({ clock: "", p50Ns: "", maxNs: "" });
   });
 });
@@ -157,7 +157,13 @@ test("every file tells runs apart that have the same number, in its last columns
   const list = [1, 8].flatMap((concurrency) =>
     [0.5, 0.99].map((theta) => makeRow({ over: { ...over, concurrency, factors: { theta } } })),
   );
-  for (const write of [rowsCsv, intervalsCsv, eventsCsv, samplesCsv, mediansCsv]) {
+  for (const write of [
+    formatRowsCsv,
+    formatIntervalsCsv,
+    formatEventsCsv,
+    formatSamplesCsv,
+    formatMediansCsv,
+  ]) {
     const text = write([makeResult(list)], ["label"]);
     expect(text.split("\n")[0], write.name).toMatch(/,conditions$/);
     const names = parseCsv(text).map(({ setting, conditions }) => `${setting}: ${conditions}`);
@@ -171,7 +177,7 @@ test("every file tells runs apart that have the same number, in its last columns
 describe("medians.csv", () => {
   test("the lowest and the highest run stand behind all other columns", () => {
     const list = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, over: { opsPerSec } }));
-    const [line] = parseCsv(mediansCsv([makeResult(list)], ["label"]));
+    const [line] = parseCsv(formatMediansCsv([makeResult(list)], ["label"]));
     const p99s = list.map(({ latencyNs }) => latencyNs!.p99);
     expect(line).toMatchObject({
       opsPerSec: "20",
@@ -192,7 +198,7 @@ describe("medians.csv", () => {
     });
     const failed = makeQuorumRow({ ...quorum, run: 4, over: { failure: "CLUSTER_TIMEOUT: none" } });
     const other = makeQuorumRow({ r: 2, w: 2, predicted: 0.03 });
-    const lines = parseCsv(mediansCsv([makeResult([...runs, failed, other])], ["label"]));
+    const lines = parseCsv(formatMediansCsv([makeResult([...runs, failed, other])], ["label"]));
     expect(lines.map(({ setting, operation, runs: count }) => [setting, operation, count])).toEqual(
       ["memory r1 w1", "memory r2 w2"].flatMap((setting, i) =>
         ["OVERALL", "READ", "UPDATE"].map((operation) => [setting, operation, i === 0 ? "3" : "1"]),
@@ -220,7 +226,7 @@ describe("events.csv and samples.csv", () => {
 
   test("a line for each event, merged ones with their number", () => {
     const row = makeRow({ over: { events } });
-    const lines = parseCsv(eventsCsv([makeResult([row, makeRow({ run: 2 })])], ["label"]));
+    const lines = parseCsv(formatEventsCsv([makeResult([row, makeRow({ run: 2 })])], ["label"]));
     expect(lines).toHaveLength(3);
     expect(lines[0]).toEqual({
       result: "label",
@@ -247,7 +253,7 @@ describe("events.csv and samples.csv", () => {
     const of = (stats: Record<string, number>) => [{ atMs: 0, stats }];
     const first = makeRow({ over: { samples: of({ diskBytes: 5 }) } });
     const second = makeRow({ run: 2, over: { samples: of({ stalls: 1, engine: 9 }) } });
-    const lines = parseCsv(samplesCsv([makeResult([first, second])], ["label"]));
+    const lines = parseCsv(formatSamplesCsv([makeResult([first, second])], ["label"]));
     expect(lines.map(({ run, atMs, diskBytes, stalls }) => [run, atMs, diskBytes, stalls])).toEqual(
       [
         ["1", "0", "5", ""],
@@ -259,7 +265,7 @@ describe("events.csv and samples.csv", () => {
 
   test("without any there is a head alone", () => {
     const results = [makeResult([makeRow()])];
-    expect(eventsCsv(results, ["label"]).split("\n")).toHaveLength(2);
-    expect(samplesCsv(results, ["label"]).split("\n")).toHaveLength(2);
+    expect(formatEventsCsv(results, ["label"]).split("\n")).toHaveLength(2);
+    expect(formatSamplesCsv(results, ["label"]).split("\n")).toHaveLength(2);
   });
 });

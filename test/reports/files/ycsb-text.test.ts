@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ycsbJsonArray, ycsbText } from "../../../reports/files/ycsb-text.ts";
+import { formatYcsbJsonArray, formatYcsbText } from "../../../reports/files/ycsb-text.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { ReportError } from "../../../reports/model/document.ts";
@@ -35,7 +35,7 @@ describe("YCSB's text", () => {
       returns: { OK: 4, NOT_FOUND: 1 },
     });
     const update = operation("UPDATE", [500]);
-    expect(ycsbText(row([read, update]))).toBe(
+    expect(formatYcsbText(row([read, update]))).toBe(
       [
         "[OVERALL], RunTime(ms), 1234",
         "[OVERALL], Throughput(ops/sec), 1620.7455429497568",
@@ -75,14 +75,14 @@ describe("YCSB's text", () => {
     [99.9, "99.9"],
     [99.99, "99.99"],
   ])("percentile %d is %sPercentileLatency(us)", (percentile, name) => {
-    const text = ycsbText(row([operation("READ", [5000])]), { percentiles: [percentile] });
+    const text = formatYcsbText(row([operation("READ", [5000])]), { percentiles: [percentile] });
     expect(text).toContain(`[READ], ${name}PercentileLatency(us), 5\n`);
   });
 
   test("measurement.interval chooses between service, response and both", () => {
     const both = row([operation("READ", [1000], { responseHistogram: histogram([9000]) })]);
     const max = (interval: "op" | "intended" | "both") =>
-      ycsbText(both, { interval }).match(/^.*MaxLatency.*$/gm);
+      formatYcsbText(both, { interval }).match(/^.*MaxLatency.*$/gm);
     expect(max("op")).toEqual(["[READ], MaxLatency(us), 1"]);
     expect(max("intended")).toEqual(["[READ], MaxLatency(us), 9"]);
     expect(max("both")).toEqual([
@@ -93,16 +93,16 @@ describe("YCSB's text", () => {
 
   test("only failures: an empty block, as in YCSB; without latencies counts alone", () => {
     const failed: OperationResult = { operation: "READ", count: 3, returns: { ERROR: 3 } };
-    expect(ycsbText(row([failed]))).toContain(
+    expect(formatYcsbText(row([failed]))).toContain(
       "[READ], Operations, 0\n[READ], AverageLatency(us), 0.0\n[READ], MinLatency(us), 0\n",
     );
     const off = row([failed]);
     delete off.latencyNs;
-    expect(ycsbText(off)).toMatch(/\[READ\], Operations, 3\n\[READ\], Return=ERROR, 3\n$/);
+    expect(formatYcsbText(off)).toMatch(/\[READ\], Operations, 3\n\[READ\], Return=ERROR, 3\n$/);
   });
 
   test("a run below a millisecond has the row's own throughput", () => {
-    const text = ycsbText(row([], { elapsedNs: 500_000, opsPerSec: 2e7 }));
+    const text = formatYcsbText(row([], { elapsedNs: 500_000, opsPerSec: 2e7 }));
     expect(text).toBe("[OVERALL], RunTime(ms), 0\n[OVERALL], Throughput(ops/sec), 2.0E7\n");
   });
 
@@ -110,7 +110,7 @@ describe("YCSB's text", () => {
     const returns = { OK: 500, ERROR: 1500 };
     const read: OperationResult = { operation: "READ", count: 2000, returns };
     const counts = { operations: 2000, succeeded: 500, errors: 1500, opsPerSec: 500 / 1.2349 };
-    const text = ycsbText(row([read], counts));
+    const text = formatYcsbText(row([read], counts));
     expect(text).toContain(`Throughput(ops/sec), ${2_000_000 / 1234}\n`);
     expect(text).toContain("[READ], Return=OK, 500\n[READ], Return=ERROR, 1500\n");
   });
@@ -118,18 +118,18 @@ describe("YCSB's text", () => {
   test("an interrupted run is labelled, a whole one is not", () => {
     const options = { engine: "hashlog", intervals: 2, operations: ["READ"] };
     const whole = makeRow({ ...options, over: { partial: false } });
-    expect(ycsbText(whole)).not.toContain("Partial");
-    expect(ycsbText({ ...whole, partial: true })).toContain("[OVERALL], Partial, 1\n");
+    expect(formatYcsbText(whole)).not.toContain("Partial");
+    expect(formatYcsbText({ ...whole, partial: true })).toContain("[OVERALL], Partial, 1\n");
   });
 
   test("a damaged histogram is a typed error", () => {
     const bad = row([operation("READ", [], { serviceHistogram: "AAAA" })]);
-    expect(() => ycsbText(bad)).toThrow(ReportError);
+    expect(() => formatYcsbText(bad)).toThrow(ReportError);
   });
 });
 
 test("YCSB's JSON array, as Jackson spaces it", () => {
-  const text = ycsbJsonArray(row([]));
+  const text = formatYcsbJsonArray(row([]));
   expect(text).toBe(
     [
       "[ {",

@@ -1,7 +1,12 @@
 import { deflateSync } from "node:zlib";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { addBase64, decodeBase64, encodeBase64, maxOfBase64 } from "../../../reports/hdr/codec.ts";
+import {
+  addBase64,
+  decodeBase64,
+  decodeMaxValue,
+  encodeBase64,
+} from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
   cellOf,
@@ -58,7 +63,7 @@ describe("V2 bytes of the Java library", () => {
       for (const values of [[], [0], [42, 5e6, 7e9]]) {
         const histogram = recordAll(values, { significantDigits });
         const text = encodeBase64(histogram);
-        expect(maxOfBase64(text)).toBe(histogram.max);
+        expect(decodeMaxValue(text)).toBe(histogram.max);
         const [sum, expected] = [recordAll([3]), recordAll([3])];
         addBase64(sum, text);
         expected.add(histogram);

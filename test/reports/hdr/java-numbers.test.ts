@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { javaDouble } from "../../../reports/hdr/java-numbers.ts";
+import { formatJavaDouble } from "../../../reports/hdr/java-numbers.ts";
 
 // Expected texts: the documentation of Double.toString, and YCSB's published output.
 test.each([
@@ -30,5 +30,5 @@ test.each([
   [Number.POSITIVE_INFINITY, "Infinity"],
   [Number.NEGATIVE_INFINITY, "-Infinity"],
 ])("%d is %s", (value, text) => {
-  expect(javaDouble(value)).toBe(text);
+  expect(formatJavaDouble(value)).toBe(text);
 });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { percentileText } from "../../../reports/files/percentile-text.ts";
+import { formatPercentileDistribution } from "../../../reports/files/percentile-text.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { formatFixed } from "../../../reports/hdr/java-numbers.ts";
-import { percentileSteps, quantileCurve } from "../../../reports/hdr/percentiles.ts";
+import { computeQuantileCurve, iteratePercentiles } from "../../../reports/hdr/percentiles.ts";
 import { recordCorrected } from "./support.ts";
 
 function recordAll(values: readonly number[]): Histogram {
@@ -13,7 +13,7 @@ function recordAll(values: readonly number[]): Histogram {
 
 describe("percentile text, as the Java library prints it", () => {
   test("25, 50 and 75", () => {
-    expect(percentileText(recordAll([25, 50, 75]))).toBe(
+    expect(formatPercentileDistribution(recordAll([25, 50, 75]))).toBe(
       `       Value     Percentile TotalCount 1/(1-Percentile)
 
       25.000 0.000000000000          1           1.00
@@ -35,7 +35,7 @@ describe("percentile text, as the Java library prints it", () => {
   });
 
   test("as CSV", () => {
-    const text = percentileText(recordAll([25, 50, 75]), { format: "csv" });
+    const text = formatPercentileDistribution(recordAll([25, 50, 75]), { format: "csv" });
     expect(text).toBe(
       `"Value","Percentile","TotalCount","1/(1-Percentile)"
 25.000,0.000000000000,1,1.00
@@ -57,7 +57,7 @@ describe("percentile text, as the Java library prints it", () => {
     const histogram = new Histogram({ highestTrackableValue: 3.6e9, autoResize: false });
     for (let i = 0; i < 10_000; i++) recordCorrected(histogram, 1000, 10_000);
     recordCorrected(histogram, 100_000_000, 10_000);
-    const text = percentileText(histogram, { valueUnitRatio: 1000 });
+    const text = formatPercentileDistribution(histogram, { valueUnitRatio: 1000 });
     const lines = text.split("\n");
     expect(lines).toHaveLength(67);
     expect(lines[2]).toBe("       1.000 0.000000000000      10000           1.00");
@@ -73,7 +73,7 @@ describe("percentile text, as the Java library prints it", () => {
   });
 
   test("an empty one has a head and a foot", () => {
-    const text = percentileText(new Histogram({ highestTrackableValue: 2 }));
+    const text = formatPercentileDistribution(new Histogram({ highestTrackableValue: 2 }));
     expect(text.split("\n").slice(1, 4)).toEqual([
       "",
       "#[Mean    =        0.000, StdDeviation   =        0.000]",
@@ -89,9 +89,10 @@ describe("percentile text, as the Java library prints it", () => {
       { ticksPerHalfDistance: 0 },
       { ticksPerHalfDistance: 1.5 },
     ]) {
-      expect(() => percentileText(histogram, options), JSON.stringify(options)).toThrow(
-        expect.objectContaining({ code: "HDR_OPTION" }),
-      );
+      expect(
+        () => formatPercentileDistribution(histogram, options),
+        JSON.stringify(options),
+      ).toThrow(expect.objectContaining({ code: "HDR_OPTION" }));
     }
   });
 });
@@ -123,7 +124,7 @@ describe("numbers in fixed notation", () => {
 describe("percentile steps", () => {
   test("each level at the first cell that reaches it: 0, 50, 75, 87.5, ...", () => {
     const histogram = recordAll(Array.from({ length: 16 }, (_, i) => i + 1));
-    const steps = [...percentileSteps(histogram, 1)];
+    const steps = [...iteratePercentiles(histogram, 1)];
     expect(steps.map((step) => step.percentile)).toEqual([0, 50, 75, 87.5, 93.75, 96.875, 100]);
     expect(steps.map((step) => step.value)).toEqual([1, 8, 12, 14, 15, 16, 16]);
     expect(steps.map((step) => step.totalCount)).toEqual([1, 8, 12, 14, 15, 16, 16]);
@@ -132,20 +133,20 @@ describe("percentile steps", () => {
   test("end, even where a tick is finer than a double", () => {
     const histogram = recordAll([2]);
     histogram.recordCount(1, Number.MAX_SAFE_INTEGER - 1);
-    const steps = [...percentileSteps(histogram)];
+    const steps = [...iteratePercentiles(histogram)];
     expect(steps.length).toBeLessThan(400);
     expect(steps.at(-1)).toEqual({ value: 2, percentile: 100, totalCount: 2 ** 53 - 1 });
   });
 
   test("none when empty", () => {
-    expect([...percentileSteps(new Histogram())]).toEqual([]);
+    expect([...iteratePercentiles(new Histogram())]).toEqual([]);
   });
 });
 
 describe("quantile curve", () => {
   test("evenly spaced on the log axis, from the least value to the largest", () => {
     const histogram = recordAll(Array.from({ length: 1000 }, (_, i) => i + 1));
-    const curve = quantileCurve(histogram, 2);
+    const curve = computeQuantileCurve(histogram, 2);
     // 1000 values are 9.97 halvings: ticks 0 to 19, and the end.
     expect(curve).toHaveLength(21);
     expect(curve[0]).toEqual({ inverseTail: 1, percentile: 0, value: 1 });
@@ -160,7 +161,9 @@ describe("quantile curve", () => {
   });
 
   test("of one value, and of none", () => {
-    expect(quantileCurve(recordAll([7]))).toEqual([{ inverseTail: 1, percentile: 0, value: 7 }]);
-    expect(quantileCurve(new Histogram())).toEqual([]);
+    expect(computeQuantileCurve(recordAll([7]))).toEqual([
+      { inverseTail: 1, percentile: 0, value: 7 },
+    ]);
+    expect(computeQuantileCurve(new Histogram())).toEqual([]);
   });
 });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { Loop, Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
-import { barChart, percentileChart } from "../../../reports/page/charts.ts";
+import { createPercentileChart, createRankingBarChart } from "../../../reports/page/charts.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 const OPEN: Loop = {
@@ -17,7 +17,7 @@ const OPEN: Loop = {
 
 function setOf(rows: readonly Row[]) {
   const results = [makeResult(rows)];
-  return comparisonSets(results, subjectsOf(results, [""]))[0]!;
+  return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;
 }
 
 function shown(chart: LineChart, view: string) {
@@ -29,7 +29,10 @@ function percentilePoints(histogram: Histogram, floorNs: number): readonly numbe
   const count = histogram.totalCount;
   const serviceHistogram = encodeBase64(histogram);
   const read = { operation: "READ", count, returns: { OK: count }, serviceHistogram };
-  const chart = percentileChart(setOf([makeRow({ over: { perOperation: [read] } })]), floorNs);
+  const chart = createPercentileChart(
+    setOf([makeRow({ over: { perOperation: [read] } })]),
+    floorNs,
+  );
   return chart?.series[0]?.points ?? [];
 }
 
@@ -92,7 +95,7 @@ describe("the percentile curve", () => {
 
 describe("percentiles of a set", () => {
   test("closed loop: one solid line a store, a view for all and for each operation", () => {
-    const chart = percentileChart(setOf([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
+    const chart = createPercentileChart(setOf([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
     expect(chart.choices).toEqual([
       { name: "Operation", options: ["All operations", "READ", "UPDATE"], initial: 0 },
     ]);
@@ -108,7 +111,7 @@ describe("percentiles of a set", () => {
   });
 
   test("open loop: response solid, service dashed", () => {
-    const chart = percentileChart(setOf([makeRow({ loop: OPEN })]), 1)!;
+    const chart = createPercentileChart(setOf([makeRow({ loop: OPEN })]), 1)!;
     expect(shown(chart, "0").map((line) => [line.label, line.dash])).toEqual([
       ["hashlog, response", "solid"],
       ["hashlog, service", "dashed"],
@@ -117,7 +120,7 @@ describe("percentiles of a set", () => {
 
   test("repeats are merged", () => {
     const rows = [1, 2, 3].map((run) => makeRow({ run, operations: ["READ"] }));
-    const chart = percentileChart(setOf(rows), 1)!;
+    const chart = createPercentileChart(setOf(rows), 1)!;
     expect(chart.choices).toEqual([]);
     expect(shown(chart, "")[0]!.points.at(-2)).toBe(3 * 7500);
   });
@@ -128,17 +131,19 @@ describe("percentiles of a set", () => {
     const counted = row.perOperation.map((operation) => operation.count);
     // Two thirds of what the histograms hold were operations of clients.
     const rows = [{ ...row, elapsedNs: ((counted[0]! + counted[1]!) / row.opsPerSec) * 1e9 }];
-    const chart = percentileChart(setOf(rows), 1)!;
+    const chart = createPercentileChart(setOf(rows), 1)!;
     expect(shown(chart, "0")[0]!.points.at(-2)).toBe(counted[0]! + counted[1]!);
-    const plain = percentileChart(setOf([row]), 1)!;
+    const plain = createPercentileChart(setOf([row]), 1)!;
     expect(shown(plain, "0")[0]!.points.at(-2)).toBe(7500);
   });
 
   test("absent without histograms; a damaged one is named", () => {
-    expect(percentileChart(setOf([makeRow({ over: { perOperation: [] } })]), 1)).toBeUndefined();
+    expect(
+      createPercentileChart(setOf([makeRow({ over: { perOperation: [] } })]), 1),
+    ).toBeUndefined();
     const row = makeRow();
     row.perOperation[1]!.serviceHistogram = "HISTFAAA!";
-    const draw = () => percentileChart(setOf([row]), 1);
+    const draw = () => createPercentileChart(setOf([row]), 1);
     expect(draw).toThrow(
       /^the histogram of hashlog, workloada, run 1, UPDATE, service time cannot be decoded: /,
     );
@@ -148,15 +153,15 @@ describe("percentiles of a set", () => {
 describe("bars", () => {
   test("median, lowest and highest run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
-    expect(barChart(setOf(rows))!.bars).toEqual([
+    expect(createRankingBarChart(setOf(rows))!.bars).toEqual([
       { label: "hashlog", slot: 0, value: 20, low: 10, high: 30, runs: 3 },
     ]);
   });
 
   test("the harness has a bar only when it is alone", () => {
     const alone = makeRow({ engine: "null" });
-    expect(barChart(setOf([alone]))!.bars).toHaveLength(1);
-    const bars = barChart(setOf([alone, makeRow({ engine: "lmdb" })]))!.bars;
+    expect(createRankingBarChart(setOf([alone]))!.bars).toHaveLength(1);
+    const bars = createRankingBarChart(setOf([alone, makeRow({ engine: "lmdb" })]))!.bars;
     expect(bars.map((bar) => bar.label)).toEqual(["lmdb"]);
   });
 });

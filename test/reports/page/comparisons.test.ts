@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { describeVerdict, formatInterval } from "../../../reports/analysis/comparison-text.ts";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
-import { setVerdict } from "../../../reports/analysis/verdict.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
+import { computeSetVerdict } from "../../../reports/analysis/verdict.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { compareChart } from "../../../reports/page/comparisons.ts";
+import { createCompareChart } from "../../../reports/page/comparisons.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium } from "./browser.ts";
 import { reportPages } from "./browser-page.ts";
@@ -17,8 +17,8 @@ function runs(engine: string, rates: readonly number[], over: Partial<Row> = {})
 
 function chartOf(rows: readonly Row[], everyRun = true) {
   const results = [makeResult(rows)];
-  const sets = comparisonSets(results, subjectsOf(results, [""]));
-  return compareChart(sets.map(setVerdict), 1, everyRun, "engines");
+  const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
+  return createCompareChart(sets.map(computeSetVerdict), 1, everyRun, "engines");
 }
 
 describe("any two of what was measured", () => {
@@ -79,8 +79,8 @@ describe("any two of what was measured", () => {
     test("the comparison is that of the ranking, whose pairs share the error rate", async () => {
       const rates = { a: [100, 110, 104], b: [88, 92, 93], c: [50, 52, 49], d: [20, 22, 21] };
       const result = makeResult(Object.entries(rates).flatMap(([name, own]) => runs(name, own)));
-      const [set] = comparisonSets([result], subjectsOf([result], [""]));
-      const comparison = setVerdict(set!).compare(set!.groups[1]!, set!.groups[0]!)!;
+      const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
+      const comparison = computeSetVerdict(set!).compare(set!.groups[1]!, set!.groups[0]!)!;
       await pages.open([result]);
       expect(await cells(1)).toContain(
         `(${formatInterval(comparison)}) | ${describeVerdict(comparison)}`,

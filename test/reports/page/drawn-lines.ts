@@ -1,13 +1,13 @@
 // What tests of line charts read: the set of some rows, and the lines of a view.
 
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { makeResult } from "../fixture.ts";
 
 export function setOf(rows: readonly Row[]) {
   const results = [makeResult(rows)];
-  return comparisonSets(results, subjectsOf(results, [""]))[0]!;
+  return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;
 }
 
 export function shown(chart: LineChart, view: string) {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Choice } from "../../../reports/model/choice.ts";
-import { memorySections } from "../../../reports/page/memory-section.ts";
+import { renderMemorySections } from "../../../reports/page/memory-section.ts";
 
 const CHOICE: Choice = {
   answer: { engines: ["lsm"], text: "" },
@@ -21,7 +21,7 @@ const point = (
 
 test("throughput and what was read from the device stand beside each other", () => {
   const curve = [point("lsm", 2, 10, 4096), point("lsm", 0.5, 100, 0), point("lmdb", 2, 20, 8192)];
-  const { markup, charts } = memorySections([], { mix: { ...CHOICE, curve } });
+  const { markup, charts } = renderMemorySections([], { mix: { ...CHOICE, curve } });
   const [{ choices, series }] = charts as [(typeof charts)[number]];
   expect(choices[0]!.options).toEqual([
     ...["Operations per second", "Read from the device per operation"],
@@ -34,6 +34,6 @@ test("throughput and what was read from the device stand beside each other", () 
 });
 
 test("there is nothing to draw for a single bound", () => {
-  expect(memorySections([], { mix: CHOICE }).charts).toEqual([]);
-  expect(memorySections([]).charts).toEqual([]);
+  expect(renderMemorySections([], { mix: CHOICE }).charts).toEqual([]);
+  expect(renderMemorySections([]).charts).toEqual([]);
 });

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import type { Row } from "../../../reports/model/result.ts";
-import { methodSection } from "../../../reports/page/method-section.ts";
+import { renderMethodSection } from "../../../reports/page/method-section.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 /** The table of settings and the sentence under it, as text. */
 function settingsOf(rows: readonly Row[], command: string[]): string {
-  const page = methodSection([makeResult(rows, { command })], ["one"]).text;
+  const page = renderMethodSection([makeResult(rows, { command })], ["one"]).text;
   const top = page.slice(0, page.indexOf('id="command"'));
   return top.replaceAll(/<[^>]+>|\s+/g, " ").replaceAll(/ +/g, " ");
 }

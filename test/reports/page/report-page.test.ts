@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { describe, expect, test } from "vitest";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { html, raw, scriptJson } from "../../../reports/page/markup.ts";
+import { html, raw, toScriptJson } from "../../../reports/page/markup.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { allFailed, ENVIRONMENT, makeComparison, makeResult, makeRow } from "../fixture.ts";
 
@@ -17,7 +17,7 @@ describe("markup", () => {
   });
 
   test("JSON in a script cannot end it, and reads back the same", () => {
-    const text = scriptJson({ name: HOSTILE, comment: "<!-- -->" }).text;
+    const text = toScriptJson({ name: HOSTILE, comment: "<!-- -->" }).text;
     expect(/[<>&\u2028\u2029]/.exec(text)?.[0]).toBeUndefined();
     expect(JSON.parse(text)).toEqual({ name: HOSTILE, comment: "<!-- -->" });
   });

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import {
-  deviceChart,
-  ownChart,
-  processorChart,
-  readChart,
-  sampledChart,
-  writtenChart,
+  createCpuChart,
+  createDeviceIoChart,
+  createEngineStatsChart,
+  createReadAmplificationChart,
+  createSizeChart,
+  createWriteAmplificationChart,
 } from "../../../reports/page/sample-charts.ts";
 import { makeRow } from "../fixture.ts";
 import { pairs, setOf, shown } from "./drawn-lines.ts";
@@ -18,7 +18,9 @@ describe("what engines say of themselves", () => {
   }));
 
   test("bytes alone, a line for each figure that there is", () => {
-    const chart = sampledChart(setOf([makeRow({ over: { samples } }), makeRow({ engine: "b" })]))!;
+    const chart = createSizeChart(
+      setOf([makeRow({ over: { samples } }), makeRow({ engine: "b" })]),
+    )!;
     expect(chart.y).toBe("bytes");
     expect(chart.choices[0]!.options).toEqual(["all: on disk, in memory", "on disk", "in memory"]);
     const [disk, memory] = shown(chart, "0");
@@ -34,8 +36,8 @@ describe("what engines say of themselves", () => {
 
   test("absent where nobody said anything of bytes", () => {
     const mute = makeRow({ over: { samples: [{ atMs: 0, stats: { stalls: 1 } }] } });
-    expect(sampledChart(setOf([mute]))).toBeUndefined();
-    expect(sampledChart(setOf([makeRow()]))).toBeUndefined();
+    expect(createSizeChart(setOf([mute]))).toBeUndefined();
+    expect(createSizeChart(setOf([makeRow()]))).toBeUndefined();
   });
 
   const rowWith = (...stats: Readonly<Record<string, number>>[]) => {
@@ -52,7 +54,7 @@ describe("what engines say of themselves", () => {
       { userBytesWritten: 20, bytesWritten: 60, "bytesWritten.log": 20 },
       { userBytesWritten: 20, bytesWritten: 90, "bytesWritten.log": 20 },
     );
-    expect(linesOf(writtenChart(setOf([row])))).toEqual([
+    expect(linesOf(createWriteAmplificationChart(setOf([row])))).toEqual([
       ["total", 2, 5],
       ["log", 2, 1],
     ]);
@@ -64,17 +66,17 @@ describe("what engines say of themselves", () => {
       { userBytesRead: 4, bytesRead: 8, diskBytes: 200, cpuNs: 1e9, deviceBytesWritten: 0 },
       { userBytesRead: 8, bytesRead: 8, diskBytes: 120, cpuNs: 4e9, deviceBytesWritten: 4096 },
     );
-    expect(linesOf(readChart(setOf([row])))).toEqual([
+    expect(linesOf(createReadAmplificationChart(setOf([row])))).toEqual([
       ["read", 2, 2, 4, 0],
       ["space", 0, 1.5, 2, 2, 4, 1.2],
     ]);
-    expect(linesOf(processorChart(setOf([row])))).toEqual([["hashlog", 4, 1.5]]);
-    expect(linesOf(deviceChart(setOf([row])))).toEqual([["hashlog", 4, 2048]]);
+    expect(linesOf(createCpuChart(setOf([row])))).toEqual([["hashlog", 4, 1.5]]);
+    expect(linesOf(createDeviceIoChart(setOf([row])))).toEqual([["hashlog", 4, 2048]]);
   });
 
   test("a figure that only one engine has is drawn too", () => {
     const row = rowWith({ keys: 1, pagesSplit: 3 }, { keys: 2, pagesSplit: 5 });
-    expect(linesOf(ownChart(setOf([row])))).toEqual([["hashlog", 0, 3, 2, 5]]);
-    expect(ownChart(setOf([rowWith({ keys: 1 })]))).toBeUndefined();
+    expect(linesOf(createEngineStatsChart(setOf([row])))).toEqual([["hashlog", 0, 3, 2, 5]]);
+    expect(createEngineStatsChart(setOf([rowWith({ keys: 1 })]))).toBeUndefined();
   });
 });

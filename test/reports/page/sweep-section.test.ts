@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { subjectsOf } from "../../../reports/analysis/groups.ts";
+import { listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Loop, Row } from "../../../reports/model/result.ts";
-import { sweepSection } from "../../../reports/page/sweep-section.ts";
+import { renderSweepSection } from "../../../reports/page/sweep-section.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 function sectionOf(rows: readonly Row[]) {
-  return sweepSection(subjectsOf([makeResult(rows)], [""]));
+  return renderSweepSection(listReportSubjects([makeResult(rows)], [""]));
 }
 
 const sized = (valueBytes: number, run: number, opsPerSec: number, over: Partial<Row> = {}) => {

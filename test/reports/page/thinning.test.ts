@@ -1,14 +1,19 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Interval, Row } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import { type Detail, detailFor, detailNote, thinSet } from "../../../reports/page/thinning.ts";
+import {
+  chooseDetailLevel,
+  type Detail,
+  describeOmittedDetail,
+  thinSet,
+} from "../../../reports/page/thinning.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeHundredRuns } from "../quorum-fixture.ts";
 
 function setsOf(rows: readonly Row[]) {
   const results = [makeResult(rows)];
-  return comparisonSets(results, subjectsOf(results, [""]));
+  return buildComparisonSets(results, listReportSubjects(results, [""]));
 }
 
 describe("how much of its results a page holds", () => {
@@ -22,9 +27,9 @@ describe("how much of its results a page holds", () => {
 
   test("a small result has all of it, and nothing is said", () => {
     const sets = setsOf([makeRow(), makeRow({ run: 2 })]);
-    const full = detailFor(sets);
+    const full = chooseDetailLevel(sets);
     expect(full).toMatchObject({ everyRun: true, charts: "all" });
-    expect(detailNote(full)).toBeUndefined();
+    expect(describeOmittedDetail(full)).toBeUndefined();
     expect(thinSet(sets[0]!, full)).toEqual(sets[0]);
   });
 

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { comparisonSets, subjectsOf } from "../../../reports/analysis/groups.ts";
+import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import { encodeBase64 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import type { Interval, Loop, Row } from "../../../reports/model/result.ts";
 import {
-  answeredChart,
-  failedRuns,
-  heatChart,
-  latencyChart,
-  throughputChart,
+  createHeatChart,
+  createLatencyChart,
+  createSuccessRateChart,
+  createThroughputChart,
+  listFailedRuns,
 } from "../../../reports/page/time-charts.ts";
 import { allFailed, makeResult, makeRow } from "../fixture.ts";
 import { pairs, setOf, shown } from "./drawn-lines.ts";
@@ -24,7 +24,7 @@ const OPEN: Loop = {
 describe("charts over time", () => {
   test("points stand at the ends of intervals; the warm-up is part of the line, and marked", () => {
     const row = makeRow({ intervals: 4, warmupIntervals: 2 });
-    const chart = throughputChart(setOf([row]))!;
+    const chart = createThroughputChart(setOf([row]))!;
     const line = shown(chart, "")[0]!;
     expect(pairs(line.points)).toEqual(
       row.intervals.map((each, i) => [i + 1, Number(each.operations.toPrecision(6))]),
@@ -37,7 +37,7 @@ describe("charts over time", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0 });
     row.intervals[1] = { ...row.intervals[1]!, durationMs: 500, operations: 10, errors: 3 };
     row.intervals[2] = { ...row.intervals[2]!, durationMs: 0 };
-    const line = shown(throughputChart(setOf([row]))!, "")[0]!;
+    const line = shown(createThroughputChart(setOf([row]))!, "")[0]!;
     // Seven of ten succeeded in half a second.
     expect(pairs(line.points)[1]).toEqual([1.5, 14]);
     expect(line.points).toHaveLength(4);
@@ -47,7 +47,7 @@ describe("charts over time", () => {
 
   test("with repeats the median run of each store is shown at first, then run by run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
-    const chart = throughputChart(setOf(rows))!;
+    const chart = createThroughputChart(setOf(rows))!;
     expect(chart.choices).toEqual([
       { name: "Run", options: ["median run of each", "run 1", "run 2", "run 3"], initial: 0 },
     ]);
@@ -56,7 +56,7 @@ describe("charts over time", () => {
   });
 
   test("the offered rate of an open loop is a line of its own", () => {
-    const chart = throughputChart(setOf([makeRow({ loop: OPEN })]))!;
+    const chart = createThroughputChart(setOf([makeRow({ loop: OPEN })]))!;
     const offered = shown(chart, "").find((line) => line.label === "offered")!;
     expect(pairs(offered.points)).toEqual([
       [0, 5000],
@@ -70,12 +70,12 @@ describe("charts over time", () => {
     ["in steps", { overMs: 4000, steps: 2 }, [0, 5000, 2, 5000, 2, 9000, 6, 9000]],
   ])("an offered rate that changes %s is drawn so", (_, change, points) => {
     const loop = { ...OPEN, change: { toPerSec: 9000, ...change } };
-    const chart = throughputChart(setOf([makeRow({ loop })]))!;
+    const chart = createThroughputChart(setOf([makeRow({ loop })]))!;
     expect(shown(chart, "").find((line) => line.label === "offered")!.points).toEqual(points);
   });
 
   test("latency: all figures for one store, p99 alone for many; every view has its series", () => {
-    const one = latencyChart(setOf([makeRow()]), 1)!;
+    const one = createLatencyChart(setOf([makeRow()]), 1)!;
     expect(one.choices[0]!.initial).toBe(0);
     expect(shown(one, "0").map((line) => line.label)).toEqual([
       "hashlog, p99",
@@ -83,7 +83,7 @@ describe("charts over time", () => {
       "hashlog, max",
     ]);
     const rows = ["a", "b", "c"].flatMap((engine) => [1, 2].map((run) => makeRow({ engine, run })));
-    const many = latencyChart(setOf(rows), 1)!;
+    const many = createLatencyChart(setOf(rows), 1)!;
     expect(many.choices.map((choice) => choice.initial)).toEqual([0, 1]);
     expect(shown(many, "0,1").map((line) => line.label)).toEqual(["a, p99", "b, p99", "c, p99"]);
     expect(Object.keys(many.views)).toHaveLength(3 * 4);
@@ -95,23 +95,23 @@ describe("charts over time", () => {
       allFailed(makeRow({ engine, run, opsPerSec: 0 }));
     const rows = [makeRow({ engine: "a", run: 1 }), failing("a", 2), failing("a", 3)];
     const set = setOf([...rows, ...[1, 2, 3].map((run) => failing("b", run))]);
-    for (const chart of [throughputChart(set)!, latencyChart(set, 1)!]) {
+    for (const chart of [createThroughputChart(set)!, createLatencyChart(set, 1)!]) {
       expect(new Set(chart.series.map((line) => line.slot)).size, "only a is drawn").toBe(1);
       const views = Object.keys(chart.views).filter((key) => chart.views[key]!.length > 0);
       expect(new Set(views.map((key) => key.split(",")[0])), "the median run, run 1").toEqual(
         new Set(["0", "1"]),
       );
     }
-    expect(failedRuns(set)).toEqual(["a run 2", "a run 3", "b"]);
+    expect(listFailedRuns(set)).toEqual(["a run 2", "a run 3", "b"]);
     const nothing = setOf([failing("b", 1)]);
-    expect(throughputChart(nothing)).toBeUndefined();
-    expect(latencyChart(nothing, 1)).toBeUndefined();
+    expect(createThroughputChart(nothing)).toBeUndefined();
+    expect(createLatencyChart(nothing, 1)).toBeUndefined();
   });
 
   test("absent without intervals", () => {
     const set = setOf([makeRow({ over: { intervals: [] } })]);
-    expect(throughputChart(set)).toBeUndefined();
-    expect(latencyChart(set, 1)).toBeUndefined();
+    expect(createThroughputChart(set)).toBeUndefined();
+    expect(createLatencyChart(set, 1)).toBeUndefined();
   });
 });
 
@@ -124,7 +124,7 @@ describe("events under the charts over time", () => {
 
   test("a lane for each store and kind, cut to the row", () => {
     const rows = [makeRow({ over: { events } }), makeRow({ engine: "lmdb" })];
-    const { lanes } = throughputChart(setOf(rows))!;
+    const { lanes } = createThroughputChart(setOf(rows))!;
     expect(lanes).toEqual({
       list: [
         // Start, end, number, milliseconds within, bytes; six intervals of a second are the row.
@@ -143,7 +143,7 @@ describe("events under the charts over time", () => {
       ],
       views: { "": [0, 1] },
     });
-    expect(latencyChart(setOf(rows), 1)!.lanes!.list).toEqual(lanes!.list);
+    expect(createLatencyChart(setOf(rows), 1)!.lanes!.list).toEqual(lanes!.list);
   });
 
   test("each view has those of its runs", () => {
@@ -151,7 +151,7 @@ describe("events under the charts over time", () => {
       const told = [{ kind: "merge", startMs: 100 * i, endMs: 100 * i + 50 }];
       return makeRow({ run: i + 1, opsPerSec, over: { events: told } });
     });
-    const { lanes } = throughputChart(setOf(rows))!;
+    const { lanes } = createThroughputChart(setOf(rows))!;
     const starts = (view: string) => lanes!.views[view]!.map((i) => lanes!.list[i]!.marks[0]);
     expect([starts("0"), starts("1"), starts("2"), starts("3")]).toEqual([
       [0.2],
@@ -165,7 +165,7 @@ describe("events under the charts over time", () => {
     const many = Array.from({ length: 4000 }, (_, i) => {
       return { kind: "stall", startMs: i, endMs: i + 0.5 };
     });
-    const [lane] = throughputChart(setOf([makeRow({ over: { events: many } })]))!.lanes!.list;
+    const [lane] = createThroughputChart(setOf([makeRow({ over: { events: many } })]))!.lanes!.list;
     expect(lane!.details.length).toBeLessThanOrEqual(120);
     let count = 0;
     for (let i = 2; i < lane!.marks.length; i += 5) count += lane!.marks[i]!;
@@ -180,7 +180,7 @@ describe("events under the charts over time", () => {
     const rows = [1, 2].flatMap((run) =>
       ["a", "b"].map((engine) => makeRow({ engine, run, over: { faults } })),
     );
-    const { lanes } = throughputChart(setOf(rows))!;
+    const { lanes } = createThroughputChart(setOf(rows))!;
     expect(lanes!.list).toEqual([
       { label: "fault: dc-loss", kind: "fault", marks: [4, 6, 1, -1, -1], details: ["dc1"] },
       { label: "fault: kill", kind: "fault", marks: [1, 1.5, 1, 500, -1], details: ["n1, n2"] },
@@ -189,7 +189,7 @@ describe("events under the charts over time", () => {
   });
 
   test("absent without events", () => {
-    expect(throughputChart(setOf([makeRow()]))!.lanes).toBeUndefined();
+    expect(createThroughputChart(setOf([makeRow()]))!.lanes).toBeUndefined();
   });
 });
 
@@ -198,7 +198,7 @@ describe("what was answered over time", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0, over: { errors: 1 } });
     row.intervals[1] = { ...row.intervals[1]!, operations: 40, errors: 10 };
     row.intervals[2] = { ...row.intervals[2]!, operations: 0 };
-    const chart = answeredChart(setOf([row]))!;
+    const chart = createSuccessRateChart(setOf([row]))!;
     expect(pairs(shown(chart, "")[0]!.points)).toEqual([
       [1, 100],
       [2, 75],
@@ -206,14 +206,14 @@ describe("what was answered over time", () => {
   });
 
   test("of a row in which all failed it is nothing, which is a figure too", () => {
-    const chart = answeredChart(setOf([allFailed(makeRow({ intervals: 2 }))]))!;
+    const chart = createSuccessRateChart(setOf([allFailed(makeRow({ intervals: 2 }))]))!;
     expect(shown(chart, "")[0]!.points).toEqual([1, 0, 2, 0]);
   });
 
   test("only where something failed, or was done to the store", () => {
-    expect(answeredChart(setOf([makeRow()]))).toBeUndefined();
+    expect(createSuccessRateChart(setOf([makeRow()]))).toBeUndefined();
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
-    expect(answeredChart(setOf([makeRow({ over: { faults } })]))).toBeDefined();
+    expect(createSuccessRateChart(setOf([makeRow({ over: { faults } })]))).toBeDefined();
   });
 });
 
@@ -233,7 +233,10 @@ function rowOf(latencies: readonly (readonly number[])[], over: Partial<Row> = {
 
 function chartOf(rows: readonly Row[], floorNs = 1) {
   const results = [makeResult(rows)];
-  return heatChart(comparisonSets(results, subjectsOf(results, [""]))[0]!, floorNs);
+  return createHeatChart(
+    buildComparisonSets(results, listReportSubjects(results, [""]))[0]!,
+    floorNs,
+  );
 }
 
 describe("the heat map of latencies", () => {
@@ -241,7 +244,7 @@ describe("the heat map of latencies", () => {
     const thousand = Array.from({ length: 999 }, () => 1000);
     const chart = chartOf([rowOf([[100, 1000], thousand, [10_000]])])!;
     // Eight bands a decade: 100 ns is the 16th, 1 us the 24th, 10 us the 32nd.
-    expect([chart.firstBand, chart.lastBand, chart.bandsADecade]).toEqual([16, 32, 8]);
+    expect([chart.firstBand, chart.lastBand, chart.bandsPerDecade]).toEqual([16, 32, 8]);
     expect(chart.maps).toEqual([
       {
         edges: [0, 1, 2, 3],

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { type FigureTrend, trendHtml } from "../../../reports/page/trend-page.ts";
+import { type MetricTrend, renderTrendPage } from "../../../reports/page/trend-page.ts";
 import { findChromium, readCanvases } from "./browser.ts";
 import { reportPages } from "./browser-page.ts";
 
 const HOSTILE = "</script><script>alert(1)</script>";
-const SLOWER: FigureTrend = {
+const SLOWER: MetricTrend = {
   name: "lsm readrandom opsPerSec",
   y: "rate",
   caption: "regressed",
@@ -18,7 +18,7 @@ const SLOWER: FigureTrend = {
 test("no name of a metric or a commit becomes markup", () => {
   const points = [{ commit: HOSTILE, value: 1 }];
   const hostile = { ...SLOWER, name: HOSTILE, caption: HOSTILE, points };
-  const page = trendHtml(HOSTILE, [hostile]);
+  const page = renderTrendPage(HOSTILE, [hostile]);
   expect(page.match(/<script/g)).toHaveLength(4);
   expect(page.includes(HOSTILE)).toBe(false);
 });
@@ -29,7 +29,7 @@ describe.skipIf(!executable)("trends in Chromium (skipped where it is not instal
   const pages = reportPages(executable);
 
   test("the values and their levels are drawn, and the table names the commits", async () => {
-    await pages.open(trendHtml("regressed", [SLOWER]));
+    await pages.open(renderTrendPage("regressed", [SLOWER]));
     const [canvas] = await pages.page.evaluate(readCanvases);
     expect(canvas!.datasets).toHaveLength(2);
     for (const { pixels } of canvas!.datasets) expect(pixels).toBeGreaterThan(100);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
-import { faultText, verdictOf } from "../../../reports/text/fault-text.ts";
+import { describeFaultVerdict, formatFaultResult } from "../../../reports/text/fault-text.ts";
 
 const counts = { detected: 0, recovered: 0, prefix: 0, wrongValue: 0, missingKey: 0 };
 const row: FaultRow = {
@@ -20,13 +20,13 @@ const row: FaultRow = {
 
 test("a row without cases says why", () => {
   const rows = [row, { ...row, engine: "y" }];
-  const text = faultText({ rows, skipped: [], seed: 7 } as unknown as FaultResult);
+  const text = formatFaultResult({ rows, skipped: [], seed: 7 } as unknown as FaultResult);
   expect(text).toBe("No case was tried.\nSeed: 7\n\nNote: x, y: full disk: not tried: why\n");
 });
 
 test("the verdict is on engines that had cases", () => {
   const tried = { ...row, engine: "y", cases: 3, recovered: 3 };
-  expect(verdictOf([row, tried])).toBe("No lie, crash or hang of y in these cases.");
+  expect(describeFaultVerdict([row, tried])).toBe("No lie, crash or hang of y in these cases.");
   const liar = { ...tried, engine: "z", missingKey: 1 };
-  expect(verdictOf([row, tried, liar])).toMatch(/: z\. Of y: none\.$/);
+  expect(describeFaultVerdict([row, tried, liar])).toMatch(/: z\. Of y: none\.$/);
 });

@@ -1,36 +1,38 @@
 import { expect, test } from "vitest";
 import {
-  markdownBlock,
-  markdownLine,
-  markupText,
-  oneLine,
-  visibleText,
+  escapeControlCharacters,
+  escapeMarkdownBlock,
+  escapeMarkdownLine,
+  escapeMarkup,
+  toSingleLine,
 } from "../../../reports/text/plain-text.ts";
 
 test("what would be a command is shown, in lines or in one", () => {
-  expect(visibleText("a\x1b[2Jb\x9b\x7f\u202ec\n\td\r\ne\rf")).toBe(
+  expect(escapeControlCharacters("a\x1b[2Jb\x9b\x7f\u202ec\n\td\r\ne\rf")).toBe(
     "a\\u001b[2Jb\\u009b\\u007f\\u202ec\n\td\ne\\rf",
   );
-  expect(oneLine("a\r\n\n::error::b\u2028c")).toBe("a ::error::b c");
-  expect(visibleText("µ – 你好 👩\u200d💻 é")).toBe("µ – 你好 👩\u200d💻 é");
+  expect(toSingleLine("a\r\n\n::error::b\u2028c")).toBe("a ::error::b c");
+  expect(escapeControlCharacters("µ – 你好 👩\u200d💻 é")).toBe("µ – 你好 👩\u200d💻 é");
 });
 
 test("JSON stays what it was", () => {
   const value = { "a\x9b": ["\x1b\x7f\u202e\u2028\uffff\r\n", "##["] };
   for (const indent of [0, 2]) {
-    const text = visibleText(JSON.stringify(value, null, indent));
+    const text = escapeControlCharacters(JSON.stringify(value, null, indent));
     expect(text).not.toMatch(/[^\n -~]/);
     expect(JSON.parse(text)).toEqual(value);
   }
 });
 
 test("Markdown and markup show the letters that they would act on", () => {
-  expect(markdownLine("<b>*a*</b>\n`b` | [c](d) _e_ ~f~ $g$ & \\")).toBe(
+  expect(escapeMarkdownLine("<b>*a*</b>\n`b` | [c](d) _e_ ~f~ $g$ & \\")).toBe(
     "&lt;b&gt;\\*a\\*&lt;/b&gt; \\`b\\` \\| \\[c\\](d) \\_e\\_ \\~f\\~ \\$g\\$ &amp; \\\\",
   );
-  const begun = ["# a", "- a", "12. a", "3) a", "=== a", "\n    a", "-5 %"].map(markdownBlock);
+  const begun = ["# a", "- a", "12. a", "3) a", "=== a", "\n    a", "-5 %"].map(
+    escapeMarkdownBlock,
+  );
   expect(begun).toEqual(["\\# a", "\\- a", "12\\. a", "3\\) a", "\\=== a", "a", "\\-5 %"]);
-  expect(markupText(`<a href="x" title='y'>\0&`)).toBe(
+  expect(escapeMarkup(`<a href="x" title='y'>\0&`)).toBe(
     "&lt;a href=&quot;x&quot; title=&#39;y&#39;&gt;\\u0000&amp;",
   );
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { overlapOf } from "../../../reports/analysis/acknowledgements.ts";
+import { findQuorumOverlap } from "../../../reports/analysis/acknowledgements.ts";
 import type { ClusterSettings } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult } from "../fixture.ts";
@@ -33,5 +33,5 @@ test.each<[Partial<ClusterSettings>, string]>([
   [{ r: 2, w: 2, pr: 2, pw: 2, sloppy: true }, "yes"],
 ])("whether the quorums %j of three replicas overlap: %s", (settings, expected) => {
   const row = makeQuorumRow({ r: 1, w: 1 });
-  expect(overlapOf({ ...row, cluster: { ...row.cluster!, ...settings } })).toBe(expected);
+  expect(findQuorumOverlap({ ...row, cluster: { ...row.cluster!, ...settings } })).toBe(expected);
 });

@@ -1,9 +1,9 @@
 // Names of clusters: the same on the page, in warnings and on the terminal.
 
 import { expect, test } from "vitest";
-import { subjectsOf } from "../../../reports/analysis/groups.ts";
-import { leftOutWords, shortStoreNames } from "../../../reports/text/store-names.ts";
-import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { listReportSubjects } from "../../../reports/analysis/groups.ts";
+import { formatOmittedTokens, shortenStoreNames } from "../../../reports/text/store-names.ts";
+import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 
@@ -12,10 +12,10 @@ test("a cluster beside other stores has one name in subjects and warnings", () =
     return row.target === "processes" ? { ...row, errors: 1 } : row;
   });
   const result = makeResult(rows);
-  const subjects = shortStoreNames(subjectsOf([result], ["label"]));
+  const subjects = shortenStoreNames(listReportSubjects([result], ["label"]));
   expect(subjects.map(({ name }) => name)).toContain("cluster of lsm");
-  expect(leftOutWords(subjects)).toBe("lsm x3 n3 QUORUM processes");
-  const failed = reportWarnings([result], ["label"]).find((text) => text.includes("failed"));
+  expect(formatOmittedTokens(subjects)).toBe("lsm x3 n3 QUORUM processes");
+  const failed = listReportWarnings([result], ["label"]).find((text) => text.includes("failed"));
   expect(failed).toMatch(/^Operations failed: cluster of lsm workloada run 1 \(1\)/);
 });
 
@@ -23,12 +23,12 @@ test("levels of reads and writes are words, and what all share is left out", () 
   const engines = ["memory x9 n9 rLOCAL_ONE wQUORUM lww", "memory x9 n9 rQUORUM wLOCAL_QUORUM lww"];
   const cluster = { nodes: 9, n: 9, conflicts: "lww" };
   const rows = engines.map((engine) => makeRow({ engine, over: { target: "sim", cluster } }));
-  const subjects = shortStoreNames(subjectsOf([makeResult(rows)], ["label"]));
+  const subjects = shortenStoreNames(listReportSubjects([makeResult(rows)], ["label"]));
   expect(subjects.map(({ name }) => name)).toEqual([
     "reads LOCAL_ONE writes QUORUM",
     "reads QUORUM writes LOCAL_QUORUM",
   ]);
-  expect(leftOutWords(subjects)).toBe("memory x9 n9 lww");
+  expect(formatOmittedTokens(subjects)).toBe("memory x9 n9 lww");
 });
 
 test("variants of an engine are named by what differs, and are told apart", () => {
@@ -37,8 +37,8 @@ test("variants of an engine are named by what differs, and are told apart", () =
       const words = Object.entries(settings).map(([name, value]) => ` ${name}=${value}`);
       return makeRow({ engine: `lsm${words.join("")}` });
     });
-    const all = subjectsOf([makeResult([...rows, makeRow({ engine: "lmdb" })])], ["label"]);
-    return shortStoreNames(all).map(({ name }) => name);
+    const all = listReportSubjects([makeResult([...rows, makeRow({ engine: "lmdb" })])], ["label"]);
+    return shortenStoreNames(all).map(({ name }) => name);
   };
   const shared = { memtableBytes: 65536, tableBytes: 262144 };
   const policies = ["leveled", "lazy-leveled", "./mine.ts"];

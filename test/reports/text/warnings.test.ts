@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import { reportWarnings } from "../../../reports/text/warnings.ts";
+import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 test("a level that is another for some stores is said once, with their names", () => {
@@ -8,7 +8,7 @@ test("a level that is another for some stores is said once, with their names", (
   const engines = ["leveldb", "lmdb", "leveldb"];
   const rows = engines.map((engine) => ({ ...makeRow({ engine }), durabilityNote }));
   const result = makeResult([...rows, makeRow({ engine: "hashlog" })]);
-  const said = reportWarnings([result], ["one"]).filter((text) => text.includes("cache of"));
+  const said = listReportWarnings([result], ["one"]).filter((text) => text.includes("cache of"));
   expect(said).toEqual([`leveldb, lmdb: ${durabilityNote}`]);
 });
 
@@ -17,7 +17,7 @@ test("a run that lost an agent is partial, and says which one, and of how many",
   const over = { partial: true, cores: 2, generators, lostAgents: ["b:1"] };
   const result = makeResult([makeRow({ over })], { partial: true });
   const why = "the agent at b:1 was lost";
-  expect(reportWarnings([result], ["one"])[0]).toBe(
+  expect(listReportWarnings([result], ["one"])[0]).toBe(
     `Partial result: hashlog workloada run 1: ${why}. ` +
       "The figures are those of 1 of 2 load generators.",
   );
@@ -30,7 +30,9 @@ test("a run that lost an agent is partial, and says which one, and of how many",
 test("generators that were the bottleneck are counted for each run", () => {
   const generators = [true, false].map((isBottleneck) => ({ opsPerSec: 1, busy: 1, isBottleneck }));
   const rows = [makeRow({ over: { cores: 2, generators } }), makeRow({ engine: "lsm" })];
-  const said = reportWarnings([makeResult(rows)], ["one"]).filter((it) => it.includes("time left"));
+  const said = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+    it.includes("time left"),
+  );
   expect(said).toEqual([
     "Load generators had no time left, so the store may do more with more cores: " +
       "hashlog workloada run 1 (1 of 2).",
@@ -39,7 +41,7 @@ test("generators that were the bottleneck are counted for each run", () => {
 
 test("a fault that was to come after the end of a run is named", () => {
   const faults = [1, 1e9].map((atMs) => ({ kind: "kill", atMs, of: ["redis-1"] }));
-  const said = reportWarnings([makeResult([makeRow({ over: { faults } })])], ["one"]);
+  const said = listReportWarnings([makeResult([makeRow({ over: { faults } })])], ["one"]);
   const late = said.filter((text) => text.includes("was over before"));
   expect(late).toEqual([expect.stringMatching(/^hashlog workloada run 1 .* kill redis-1 at /)]);
 });
@@ -55,15 +57,17 @@ test("short runs are named, but not those that a choice has judged, nor virtual 
     undecided: [],
   };
   const result = { ...makeResult(rows), choices: { judged: { ...choice, starts: 4 } } };
-  expect(reportWarnings([result], ["one"]).filter((text) => text.includes("too short"))).toEqual([
-    "1 of 3 runs took less than a quarter of a second: too short to be steady.",
-  ]);
+  expect(
+    listReportWarnings([result], ["one"]).filter((text) => text.includes("too short")),
+  ).toEqual(["1 of 3 runs took less than a quarter of a second: too short to be steady."]);
 });
 
 test("failed operations are counted, with the reason of the first", () => {
   const over = { errors: 1200, errorSamples: ["127.0.0.1:1: no answer\ncame", "another"] };
   const rows = [makeRow({ over }), makeRow({ engine: "lsm", over: { errors: 1 } })];
-  const said = reportWarnings([makeResult(rows)], ["one"]).filter((it) => it.includes("failed:"));
+  const said = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+    it.includes("failed:"),
+  );
   expect(said).toEqual([
     "Operations failed: hashlog workloada run 1 (1,200, the first: 127.0.0.1:1: no answer came), " +
       "lsm workloada run 1 (1).",
@@ -78,7 +82,7 @@ test("policies are not compared by runs that hardly wrote a memtable", () => {
       const over = { factors, stats: { writeAmplification: 1.4 }, events };
       return makeRow({ engine: `lsm compaction=${compaction}`, over });
     });
-    return reportWarnings([makeResult(rows)], ["one"]).find((it) => it.includes("policies"));
+    return listReportWarnings([makeResult(rows)], ["one"]).find((it) => it.includes("policies"));
   };
   expect(said(["leveled", "tiered"], 7)).toContain("no run wrote more than 7.");
   expect(said(["leveled", "tiered"], 30)).toBeUndefined();

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import {
+  countDbBenchOperations,
   DB_BENCHMARK_NAMES,
-  dbBenchOperations,
   findDbBenchmark,
 } from "../../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
@@ -123,7 +123,7 @@ describe("db_bench", () => {
     expect(Math.max(...keys)).toBe(49);
     expect(workload("fillsync", 10).keyCount).toBe(1);
     const operations = (name: string, asked: number) =>
-      dbBenchOperations(findDbBenchmark(name), asked);
+      countDbBenchOperations(findDbBenchmark(name), asked);
     expect(operations("fillsync", 1e6)).toBe(1000);
     expect(operations("fillsync", 999)).toBe(1);
     expect(operations("compact", 1e6)).toBe(1);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import {
+  drawMixgraphKind,
+  drawMixgraphScanLength,
+  drawMixgraphValueBytes,
   MixgraphKeys,
-  mixgraphKind,
-  mixgraphScanLength,
-  mixgraphValueBytes,
 } from "../../../workloads/db-bench/mixgraph.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
@@ -93,7 +93,7 @@ test("a key within its range follows the power law of its hashed rank", () => {
 
 test("0.83 gets, 0.14 puts, 0.03 scans", () => {
   const random = new Random(2);
-  const counts = drawn(() => mixgraphKind(random), 6);
+  const counts = drawn(() => drawMixgraphKind(random), 6);
   const law = new Array<number>(6).fill(0);
   law[OperationKind.read] = 0.83;
   law[OperationKind.update] = 0.14;
@@ -122,7 +122,7 @@ function cutLaw(k: number, sigma: number, max: number, keepsMax: boolean): numbe
 
 test("sizes of values follow the generalized Pareto law", () => {
   const random = new Random(21);
-  const counts = drawn(() => mixgraphValueBytes(random), 1025);
+  const counts = drawn(() => drawMixgraphValueBytes(random), 1025);
   expect(chiSquareP(counts, cutLaw(0.2615, 25.45, 1024, true))).toBeGreaterThan(1e-4);
   const mean = counts.reduce((sum, count, size) => sum + count * size, 0) / DRAWS;
   // The mean of the law is sigma / (1 - k) = 34.5, rounding up adds about a half.
@@ -132,7 +132,7 @@ test("sizes of values follow the generalized Pareto law", () => {
 
 test("lengths of scans follow the generalized Pareto law, modulo 10,000", () => {
   const random = new Random(22);
-  const counts = drawn(() => mixgraphScanLength(random), 10_001);
+  const counts = drawn(() => drawMixgraphScanLength(random), 10_001);
   const law = cutLaw(2.517, 14.236, 10_000, false);
   // None is of no records.
   law[1] = law[1]! + law[0]!;

@@ -2,7 +2,7 @@
 // seed.
 
 import { describe, expect, test } from "vitest";
-import { DISTRIBUTIONS, drawCounts } from "../../../workloads/generators/draw-counts.ts";
+import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
 import { chiSquareP } from "./chi-square.ts";
 import {
   exponentialLaw,
@@ -22,7 +22,7 @@ const ALPHA = 1e-4;
 
 function draw(distribution: string, seed: number, theta?: number): number[] {
   const options = { distribution, items: ITEMS, count: DRAWS, seed };
-  return drawCounts(theta === undefined ? options : { ...options, theta });
+  return countDraws(theta === undefined ? options : { ...options, theta });
 }
 
 function mean(counts: readonly number[]): number {
@@ -50,7 +50,7 @@ describe("generators follow their exact laws", () => {
 
   test("sequential gives every item in turn", () => {
     expect(draw("sequential", 1)).toEqual(new Array(ITEMS).fill(DRAWS / ITEMS));
-    const uneven = drawCounts({ distribution: "sequential", items: 3, count: 7, seed: 1 });
+    const uneven = countDraws({ distribution: "sequential", items: 3, count: 7, seed: 1 });
     expect(uneven).toEqual([3, 2, 2]);
   });
 
@@ -119,16 +119,16 @@ describe("arguments", () => {
   test("the same seed gives the same counts, another seed others", () => {
     for (const distribution of DISTRIBUTIONS) {
       const options = { distribution, items: 50, count: 2000, seed: 7 };
-      expect(drawCounts(options)).toEqual(drawCounts(options));
+      expect(countDraws(options)).toEqual(countDraws(options));
       if (distribution === "sequential") continue;
-      expect(drawCounts({ ...options, seed: 8 })).not.toEqual(drawCounts(options));
+      expect(countDraws({ ...options, seed: 8 })).not.toEqual(countDraws(options));
     }
   });
 
   test("every size from one item on keeps draws inside", () => {
     for (const distribution of DISTRIBUTIONS) {
       for (const items of [1, 2, 3, 4, 5]) {
-        const counts = drawCounts({ distribution, items, count: 500, seed: 1 });
+        const counts = countDraws({ distribution, items, count: 500, seed: 1 });
         expect(counts).toHaveLength(distribution === "exponential" ? items + 1 : items);
         expect(counts.reduce((sum, count) => sum + count, 0)).toBe(500);
       }
@@ -137,14 +137,14 @@ describe("arguments", () => {
 
   test("what is wrong is named", () => {
     const good = { distribution: "uniform", items: 10, count: 10, seed: 1 };
-    expect(() => drawCounts({ ...good, distribution: "zipfan" })).toThrow(
+    expect(() => countDraws({ ...good, distribution: "zipfan" })).toThrow(
       'unknown distribution "zipfan"; the nearest is "zipfian"',
     );
-    expect(() => drawCounts({ ...good, items: 0 })).toThrow("items must be");
-    expect(() => drawCounts({ ...good, count: -1 })).toThrow("count must be");
-    expect(() => drawCounts({ ...good, seed: 1.5 })).toThrow("seed must be");
-    expect(() => drawCounts({ ...good, theta: 0.5 })).toThrow("theta has no effect with uniform");
-    expect(() => drawCounts({ ...good, distribution: "zipfian", theta: 0 })).toThrow("theta");
+    expect(() => countDraws({ ...good, items: 0 })).toThrow("items must be");
+    expect(() => countDraws({ ...good, count: -1 })).toThrow("count must be");
+    expect(() => countDraws({ ...good, seed: 1.5 })).toThrow("seed must be");
+    expect(() => countDraws({ ...good, theta: 0.5 })).toThrow("theta has no effect with uniform");
+    expect(() => countDraws({ ...good, distribution: "zipfian", theta: 0 })).toThrow("theta");
   });
 
   test("the laws of this test: zeta as published", () => {

@@ -1,4 +1,4 @@
-// What the counts of `drawCounts` do not show: ranges that grow, lower bounds, large sizes, and the
+// What the counts of `countDraws` do not show: ranges that grow, lower bounds, large sizes, and the
 // generators that it has no name for.
 
 import { describe, expect, test } from "vitest";
@@ -43,7 +43,7 @@ describe("Zipfian", () => {
     for (const start of [0, 1, 2, 3]) {
       const zipfian = new Zipfian(new Random(start + 1), new ZipfianShape(start, 0.99));
       for (let count = 1; count < 3000; count++) {
-        const rank = zipfian.nextOf(count);
+        const rank = zipfian.nextRank(count);
         expect(rank >= 0 && rank < count, `rank ${rank} of ${count}`).toBe(true);
       }
     }
@@ -59,7 +59,7 @@ describe("TrueZipf", () => {
 
   test("a count that changes changes the law", () => {
     const zipf = new TrueZipf(new Random(4), 10, 1.1);
-    const counts = countsOf(300, 500_000, () => zipf.nextOf(300));
+    const counts = countsOf(300, 500_000, () => zipf.nextRank(300));
     expect(chiSquareP(counts, zipfLaw(300, 1.1))).toBeGreaterThan(ALPHA);
   });
 

@@ -1,11 +1,11 @@
 // Patterns over a thousand records, and how often they choose what.
 
-import { type WorkloadOptions, workloadNamed } from "../../../workloads/catalogue.ts";
+import { createWorkloadByName, type WorkloadOptions } from "../../../workloads/catalogue.ts";
 import type { Workload } from "../../../workloads/workload.ts";
 
 export function named(name: string, change: Partial<WorkloadOptions> = {}): Workload {
   const sizes = { records: 1000, operations: 1000, valueBytes: 20, seed: 1, clients: 8 };
-  return workloadNamed(name, { ...sizes, ...change });
+  return createWorkloadByName(name, { ...sizes, ...change });
 }
 
 /** How often each of the integers from 0 came; at least `cells` numbers. */

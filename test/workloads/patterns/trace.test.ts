@@ -251,7 +251,7 @@ test("keys are numbered as a Map would number them, and are copied back", () => 
     const key = ["é", "k", "", "𝄞"][random.nextBelow(4)]! + random.nextBelow(20_000);
     const number = numbers.get(key) ?? numbers.size;
     numbers.set(key, number);
-    expect(table.numberOf(key), `seed ${SEED}, key ${key}`).toBe(number);
+    expect(table.intern(key), `seed ${SEED}, key ${key}`).toBe(number);
   }
   expect(table.count).toBe(numbers.size);
   const target = Buffer.alloc(16);
@@ -262,9 +262,9 @@ test("keys are numbered as a Map would number them, and are copied back", () => 
 
 test(`${AMOUNT} keys fit into it`, () => {
   const { table } = new OperationTrace(Buffer.from("get,key0,1\n"));
-  for (let i = 0; i < AMOUNT; i++) table.numberOf(`key${i}`);
+  for (let i = 0; i < AMOUNT; i++) table.intern(`key${i}`);
   expect(table.count).toBe(AMOUNT);
-  expect([0, AMOUNT >> 1, AMOUNT - 1].map((i) => table.numberOf(`key${i}`))).toEqual([
+  expect([0, AMOUNT >> 1, AMOUNT - 1].map((i) => table.intern(`key${i}`))).toEqual([
     ...[0, AMOUNT >> 1, AMOUNT - 1],
   ]);
 });

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { type Operation, OperationKind } from "../../../workloads/workload.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { findPreset, PRESETS, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { chiSquareP } from "../generators/chi-square.ts";
 import { ycsbZipfianLaw } from "../generators/laws.ts";
 import { take, text } from "../operation.ts";
@@ -46,7 +46,7 @@ describe("the mix of kinds", () => {
 
   test("no preset leaves a proportion to YCSB's defaults", () => {
     for (const { name, properties } of PRESETS) {
-      expect(resolveProperties([], presetOverrides(findPreset(name))).warnings).toEqual([]);
+      expect(resolveProperties([], toPresetOverrides(findPreset(name))).warnings).toEqual([]);
       expect(Object.keys(properties).filter((key) => key.endsWith("proportion"))).toHaveLength(5);
     }
     expect(() => findPreset("workloadg")).toThrow('unknown workload "workloadg"; the nearest is');
@@ -156,7 +156,7 @@ describe("what operations carry", () => {
 });
 
 describe("replay", () => {
-  const settings = presetOverrides(findPreset("workloada"));
+  const settings = toPresetOverrides(findPreset("workloada"));
 
   test("the same seed and client give the same operations, the others different ones", () => {
     for (const others of [[], ["fieldlengthdistribution=uniform"], ["scanproportion=1"]]) {

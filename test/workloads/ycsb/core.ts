@@ -2,7 +2,7 @@
 
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { findPreset, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 
 export function core(...overrides: string[]): CoreWorkload {
   const base = ["recordcount=1000", "operationcount=1000"];
@@ -10,5 +10,5 @@ export function core(...overrides: string[]): CoreWorkload {
 }
 
 export function preset(name: string, ...overrides: string[]): CoreWorkload {
-  return core(...presetOverrides(findPreset(name)), ...overrides);
+  return core(...toPresetOverrides(findPreset(name)), ...overrides);
 }

@@ -1,6 +1,10 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { compressiblePool, poolViews, ycsbPool } from "../../../workloads/buffers.ts";
+import {
+  createCompressiblePool,
+  createPoolViews,
+  createYcsbPool,
+} from "../../../workloads/buffers.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -19,7 +23,7 @@ function workload(...overrides: string[]): CoreWorkload {
 
 describe("YCSB's random bytes", () => {
   test("byte k of a group is even over its mask, and groups start anew in each cell", () => {
-    const pool = ycsbPool(new Random(1), 100, 0);
+    const pool = createYcsbPool(new Random(1), 100, 0);
     expect(pool.length).toBeGreaterThanOrEqual(4 * 1024 * 1024);
     expect(pool.length % 100).toBe(0);
     const masks = [31, 63, 95, 31, 63, 95];
@@ -45,7 +49,7 @@ describe("YCSB's random bytes", () => {
 
 describe("compressibility", () => {
   test("db_bench's pieces: the first part random, then repeated", () => {
-    const pool = compressiblePool(new Random(2), 0.3, 0);
+    const pool = createCompressiblePool(new Random(2), 0.3, 0);
     for (const start of [0, 100, 5000]) {
       const piece = pool.subarray(start, start + 100);
       piece.forEach((byte, i) => {
@@ -54,7 +58,7 @@ describe("compressibility", () => {
       });
       expect(new Set(piece).size).toBeGreaterThan(10);
     }
-    expect(new Set(compressiblePool(new Random(2), 0, 0).subarray(0, 100)).size).toBe(1);
+    expect(new Set(createCompressiblePool(new Random(2), 0, 0).subarray(0, 100)).size).toBe(1);
   });
 
   test.each([0.25, 0.5, 0.75, 1])("lz4 gets near the ratio asked for, %f", (ratio) => {
@@ -81,7 +85,7 @@ describe("compressibility", () => {
 
 test("views of a pool lie inside it, at multiples of the unit", () => {
   const pool = new Uint8Array(1005);
-  const views = poolViews(new Random(3), pool, { length: 200, unit: 10, count: 500 });
+  const views = createPoolViews(new Random(3), pool, { length: 200, unit: 10, count: 500 });
   expect(views).toHaveLength(500);
   for (const view of views) {
     expect(view.length).toBe(200);

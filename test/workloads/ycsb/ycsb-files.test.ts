@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { PRESETS, presetOverrides } from "../../../workloads/ycsb/presets.ts";
+import { PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 import { take } from "../operation.ts";
 
 const vectors = process.env.RINGBENCH_VECTORS;
@@ -15,7 +15,7 @@ describe.skipIf(!vectors)("YCSB's workload files (skipped without RINGBENCH_VECT
     const file = readFileSync(join(vectors!, "ycsb", name), "latin1");
     const theirs = resolveProperties([file]);
     expect(theirs.warnings).toEqual([]);
-    const ours = resolveProperties([], presetOverrides(PRESETS.find((p) => p.name === name)!));
+    const ours = resolveProperties([], toPresetOverrides(PRESETS.find((p) => p.name === name)!));
     expect(theirs.core).toEqual(ours.core);
     const stream = (resolved: typeof theirs) =>
       take(new CoreWorkload(resolved, { name }).runClient(0, 1), 300);

@@ -14,7 +14,7 @@ import type { FileResult } from "../../../../reports/model/check-history.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 
-export interface JudgeOptions {
+export interface HistoryCheckOptions {
   readonly model: ModelName;
   readonly format: HistoryFormat;
   readonly statesMax: number;
@@ -22,16 +22,16 @@ export interface JudgeOptions {
   readonly initial: Scalar | undefined;
 }
 
-export interface JudgeTask {
+export interface HistoryCheckTask {
   readonly file: string;
-  readonly options: JudgeOptions;
+  readonly options: HistoryCheckOptions;
 }
 
 /** Throws UsageError if the file does not contain a valid history for the model. */
-export function judgeFile(file: string, options: JudgeOptions): FileResult {
+export function checkHistoryFile(file: string, options: HistoryCheckOptions): FileResult {
   const text = readInput(file);
   const startNs = systemClock.now();
-  const result = verdictOf(file, text, options);
+  const result = parseAndCheck(file, text, options);
   const { linearizable, operations, states, violations, undecided, unknownErrors } = result;
   return {
     file,
@@ -39,13 +39,13 @@ export function judgeFile(file: string, options: JudgeOptions): FileResult {
     operations,
     milliseconds: Math.round((systemClock.now() - startNs) / 1e3) / 1e3,
     states,
-    violations: violations.map((one) => ({ ...one, events: [...one.events] })),
+    violations: violations.map((violation) => ({ ...violation, events: [...violation.events] })),
     undecided: [...undecided],
     unknownErrors,
   };
 }
 
-function verdictOf(file: string, text: string, options: JudgeOptions) {
+function parseAndCheck(file: string, text: string, options: HistoryCheckOptions) {
   try {
     const history = parseHistory(text, options.format, options);
     const unknownErrors = history.events.filter(({ f, failure }) => {
@@ -53,15 +53,15 @@ function verdictOf(file: string, text: string, options: JudgeOptions) {
     }).length;
     const verdict = judgeLinearizability(history, options);
     for (const { key } of verdict.violations) {
-      const ofKey = history.events.filter((event) => event.key === key);
-      refuseMixedTypes(file, ofKey, options.initial);
+      const keyEvents = history.events.filter((event) => event.key === key);
+      rejectMixedTypes(file, keyEvents, options.initial);
     }
     return { ...verdict, unknownErrors };
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
-    const isText = error.code === "HISTORY_SYNTAX" || error.code === "HISTORY_EMPTY";
-    const hint = isText ? formatHint(text, options.format) : "";
-    throw new UsageError(`${error.code}: ${file}, ${error.message}${hint}`);
+    const isParseError = error.code === "HISTORY_SYNTAX" || error.code === "HISTORY_EMPTY";
+    const suggestion = isParseError ? suggestFormat(text, options.format) : "";
+    throw new UsageError(`${error.code}: ${file}, ${error.message}${suggestion}`);
   }
 }
 
@@ -69,30 +69,30 @@ function verdictOf(file: string, text: string, options: JudgeOptions) {
  * Throws UsageError if a value appears both as a number and as a string. The two never compare
  * equal, so the reported violation would only be caused by inconsistent quoting.
  */
-function refuseMixedTypes(
+function rejectMixedTypes(
   file: string,
   events: readonly RecordedEvent[],
   initial: Scalar | undefined,
 ): void {
-  const places = new Map<Scalar, string>();
-  if (initial !== undefined) places.set(initial, "--initial");
+  const locations = new Map<Scalar, string>();
+  if (initial !== undefined) locations.set(initial, "--initial");
   for (const { value, line } of events) {
-    for (const one of Array.isArray(value) ? value : [value]) {
-      if (!places.has(one)) places.set(one, `line ${line}`);
+    for (const scalar of Array.isArray(value) ? value : [value]) {
+      if (!locations.has(scalar)) locations.set(scalar, `line ${line}`);
     }
   }
-  for (const [value, place] of places) {
-    const textPlace = typeof value === "number" ? places.get(String(value)) : undefined;
-    if (textPlace === undefined) continue;
+  for (const [value, location] of locations) {
+    const stringLocation = typeof value === "number" ? locations.get(String(value)) : undefined;
+    if (stringLocation === undefined) continue;
     throw new UsageError(
-      `${file}: the number ${value} (${place}) never equals the string "${value}" ` +
-        `(${textPlace}): write both as numbers, or quote both`,
+      `${file}: the number ${value} (${location}) never equals the string "${value}" ` +
+        `(${stringLocation}): write both as numbers, or quote both`,
     );
   }
 }
 
 /** Patterns that match the beginning of each format. */
-const LOOKS: Readonly<Record<HistoryFormat, RegExp>> = {
+const FORMAT_PATTERNS: Readonly<Record<HistoryFormat, RegExp>> = {
   "jepsen-log": /^(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL|\d{4}-\d\d-\d\d|\d+\s+:\w+)\s/,
   edn: /^[[(\s]*(?:#[\w.]+\s*)?\{\s*:/,
   jsonl: /^[\s[]*\{\s*"/,
@@ -101,8 +101,8 @@ const LOOKS: Readonly<Record<HistoryFormat, RegExp>> = {
 /**
  * Suggests another format for input that failed to parse. Returns "" if no other format matches.
  */
-function formatHint(text: string, format: HistoryFormat): string {
+function suggestFormat(text: string, format: HistoryFormat): string {
   const start = text.slice(0, 1000);
-  const other = HISTORY_FORMATS.find((name) => LOOKS[name].test(start));
+  const other = HISTORY_FORMATS.find((name) => FORMAT_PATTERNS[name].test(start));
   return other === undefined || other === format ? "" : `; did you mean --format ${other}?`;
 }

@@ -11,14 +11,14 @@ import type { Scalar } from "../../../../cluster/checking/operation.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
 import type { CheckHistoryDocument, FileResult } from "../../../../reports/model/check-history.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
-import { type Failure, failureOf } from "../../../run/failure.ts";
+import { type Failure, toFailure } from "../../../run/failure.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount } from "../../../spec/numbers.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
-import type { JudgeOptions, JudgeTask } from "./check-file.ts";
+import type { HistoryCheckOptions, HistoryCheckTask } from "./check-file.ts";
 
 const EXAMPLE = `
 Examples:
@@ -51,7 +51,10 @@ interface CheckFlags {
   readonly json?: true;
 }
 
-export function checkHistoryVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createCheckHistoryCommand(
+  context: CliContext,
+  done: (exit: Exit) => void,
+): Command {
   return new Command("check-history")
     .argument("[file...]", "history files")
     .option("--model <name>", HISTORY_MODELS.join(", "))
@@ -76,8 +79,8 @@ async function checkHistories(
   files: readonly string[],
   flags: CheckFlags,
 ): Promise<Exit> {
-  const model = named("--model", flags.model, HISTORY_MODELS);
-  const format = named("--format", flags.format ?? formatOf(files), HISTORY_FORMATS);
+  const model = requireChoice("--model", flags.model, HISTORY_MODELS);
+  const format = requireChoice("--format", flags.format ?? inferFormat(files), HISTORY_FORMATS);
   const statesMax = parseCount("--max-states", flags.maxStates, { min: 1 });
   const independent = flags.independent === true;
   if (independent && format === "jsonl") {
@@ -88,21 +91,21 @@ async function checkHistories(
   const initial =
     flags.initial === undefined ? undefined : parseInitial(flags.initial, format, model);
   const options = { model, format, statesMax, independent, initial };
-  const judged = await judgeFiles(context, files, options, (result) => {
-    if (flags.json !== true) context.out(textOf(result));
+  const outcome = await checkFiles(context, files, options, (result) => {
+    if (flags.json !== true) context.out(formatFileResult(result));
   });
-  if (flags.json === true && judged.refused.length < files.length) {
-    context.out(documentOf(files, judged));
+  if (flags.json === true && outcome.refused.length < files.length) {
+    context.out(formatJsonDocument(files, outcome));
   }
-  for (const { message } of judged.refused) context.warn(message);
-  if (judged.failure !== undefined) {
-    context.warn(judged.failure.line);
-    return judged.failure.exit;
+  for (const { message } of outcome.refused) context.warn(message);
+  if (outcome.failure !== undefined) {
+    context.warn(outcome.failure.line);
+    return outcome.failure.exit;
   }
-  return summary(context, files.length, judged, statesMax);
+  return reportSummary(context, files.length, outcome, statesMax);
 }
 
-interface Judgements {
+interface CheckOutcome {
   readonly results: FileResult[];
   /** Files without a valid history, with the reason. */
   readonly refused: { readonly file: string; readonly message: string }[];
@@ -112,16 +115,16 @@ interface Judgements {
 }
 
 /** Checks files until all are done or Ctrl-C is pressed; `onResult` receives each verdict. */
-async function judgeFiles(
+async function checkFiles(
   context: CliContext,
   files: readonly string[],
-  options: JudgeOptions,
+  options: HistoryCheckOptions,
   onResult: (result: FileResult) => void,
-): Promise<Judgements> {
+): Promise<CheckOutcome> {
   const results: FileResult[] = [];
   const refused: { file: string; message: string }[] = [];
   let failure: Failure | undefined;
-  const thread = WorkThread.take<JudgeTask, never, FileResult>(
+  const thread = WorkThread.take<HistoryCheckTask, never, FileResult>(
     new URL("./thread.ts", import.meta.url),
     "a history did not fit in memory; shorten it, or lower --max-states",
   );
@@ -138,7 +141,7 @@ async function judgeFiles(
       display.print(() => onResult(result));
     } catch (error) {
       if (interrupt.signal.aborted) break;
-      const { exit, code, line } = failureOf(error);
+      const { exit, code, line } = toFailure(error);
       if (exit === Exit.usage) refused.push({ file, message: line });
       else {
         failure = { exit, code, line };
@@ -153,32 +156,36 @@ async function judgeFiles(
   return { results, refused, isPartial: results.length + refused.length < files.length, failure };
 }
 
-function summary(
+function reportSummary(
   context: CliContext,
   files: number,
-  { results, refused, isPartial }: Judgements,
+  { results, refused, isPartial }: CheckOutcome,
   statesMax: number,
 ): Exit {
-  const bad = results.filter(({ linearizable }) => linearizable === false).length;
+  const violating = results.filter(({ linearizable }) => linearizable === false).length;
   const unknown = results.filter(({ linearizable }) => linearizable === "unknown").length;
-  const among = results.length === 1 ? "the history" : `of ${results.length} histories`;
-  if (bad > 0) context.warn(`${among}${countOf(results, bad)} not linearizable`);
+  const subject = results.length === 1 ? "the history" : `of ${results.length} histories`;
+  if (violating > 0)
+    context.warn(`${subject}${formatCountClause(results, violating)} not linearizable`);
   if (unknown > 0) {
     context.warn(
-      `${among}${countOf(results, unknown)} undecided: raise --max-states above ${statesMax}`,
+      `${subject}${formatCountClause(results, unknown)} undecided: ` +
+        `raise --max-states above ${statesMax}`,
     );
   }
   if (isPartial) {
-    const left = files - results.length - refused.length;
-    context.warn(`interrupted: the result is partial, ${left} of ${files} files were not checked`);
+    const unchecked = files - results.length - refused.length;
+    context.warn(
+      `interrupted: the result is partial, ${unchecked} of ${files} files were not checked`,
+    );
     return Exit.interrupted;
   }
   if (refused.length > 0) return Exit.usage;
-  if (bad > 0) return Exit.bad;
-  return unknown > 0 ? Exit.cannotTell : Exit.ok;
+  if (violating > 0) return Exit.bad;
+  return unknown > 0 ? Exit.inconclusive : Exit.ok;
 }
 
-function countOf(results: readonly unknown[], count: number): string {
+function formatCountClause(results: readonly unknown[], count: number): string {
   return results.length === 1 ? " is" : `, ${count} ${count === 1 ? "is" : "are"}`;
 }
 
@@ -186,21 +193,25 @@ function countOf(results: readonly unknown[], count: number): string {
  * Infers the format from the file extensions. Returns undefined if they differ, or for extensions
  * such as .log and .txt, which could hold any format.
  */
-function formatOf(files: readonly string[]): HistoryFormat | undefined {
-  const ends = new Set(files.map((file) => path.extname(file).toLowerCase()));
-  const [end, another] = ends;
+function inferFormat(files: readonly string[]): HistoryFormat | undefined {
+  const extensions = new Set(files.map((file) => path.extname(file).toLowerCase()));
+  const [extension, another] = extensions;
   if (another !== undefined) return undefined;
-  if (end === ".edn") return "edn";
-  return end === ".jsonl" || end === ".json" ? "jsonl" : undefined;
+  if (extension === ".edn") return "edn";
+  return extension === ".jsonl" || extension === ".json" ? "jsonl" : undefined;
 }
 
-function named<T extends string>(flag: string, given: string | undefined, all: readonly T[]): T {
-  if (given !== undefined) return oneOf(flag.slice(2), given, all);
+function requireChoice<T extends string>(
+  flag: string,
+  given: string | undefined,
+  all: readonly T[],
+): T {
+  if (given !== undefined) return parseChoice(flag.slice(2), given, all);
   throw new UsageError(`check-history requires ${flag}, one of ${all.join(", ")}`);
 }
 
-function documentOf(files: readonly string[], judged: Judgements): string {
-  const { results, refused, isPartial } = judged;
+function formatJsonDocument(files: readonly string[], outcome: CheckOutcome): string {
+  const { results, refused, isPartial } = outcome;
   const document: CheckHistoryDocument =
     files.length === 1 && results.length === 1
       ? { schemaVersion: 1, ...results[0]! }
@@ -213,42 +224,47 @@ function documentOf(files: readonly string[], judged: Judgements): string {
   return `${JSON.stringify(document)}\n`;
 }
 
-const WORDS = { true: "linearizable", false: "NOT linearizable", unknown: "unknown" } as const;
+const VERDICT_LABELS = {
+  true: "linearizable",
+  false: "NOT linearizable",
+  unknown: "unknown",
+} as const;
 
-function textOf(result: FileResult): string {
+function formatFileResult(result: FileResult): string {
   const { file, linearizable, operations, milliseconds, violations, undecided } = result;
   const { unknownErrors } = result;
-  const word = WORDS[String(linearizable) as keyof typeof WORDS];
+  const label = VERDICT_LABELS[String(linearizable) as keyof typeof VERDICT_LABELS];
   const ms = milliseconds.toFixed(1);
-  const lines = [`${file}: ${word}, ${formatCount(operations)} operations, ${ms} ms`];
+  const lines = [`${file}: ${label}, ${formatCount(operations)} operations, ${ms} ms`];
   for (const { message } of violations) {
     for (const line of message.split("\n")) lines.push(`  ${line}`);
   }
-  if (undecided.length > 0) lines.push(`  undecided: ${undecided.map(keyName).join(", ")}`);
+  if (undecided.length > 0) lines.push(`  undecided: ${undecided.map(formatKey).join(", ")}`);
   if (unknownErrors > 0) {
-    const [whose, they] =
+    const [subjectPhrase, countPhrase] =
       unknownErrors === 1
         ? ["cas operation has", "it counts"]
         : ["cas operations have", "they count"];
     lines.push(
-      `  ${unknownErrors} failed ${whose} an unrecognised error: ${they} as never executed`,
+      `  ${unknownErrors} failed ${subjectPhrase} an unrecognised ` +
+        `error: ${countPhrase} as never executed`,
     );
   }
   return `${lines.join("\n")}\n`;
 }
 
-function keyName(key: string): string {
+function formatKey(key: string): string {
   return key === "" ? "the history's only object" : JSON.stringify(key);
 }
 
 /** Parses a value in the syntax of the format: 0 is a number, "0" a string. Throws UsageError. */
 function parseInitial(text: string, format: HistoryFormat, model: ModelName): Scalar {
-  const value = format === "jsonl" ? jsonScalar(text) : ednScalar(text);
+  const value = format === "jsonl" ? parseJsonScalar(text) : parseEdnScalar(text);
   if (value === undefined) {
-    const nothing = format === "jsonl" ? "null" : "nil";
+    const nullLiteral = format === "jsonl" ? "null" : "nil";
     throw new UsageError(
       `--initial ${text} is not a valid ${format} value: use a number, true, false, ` +
-        `${nothing}, or a quoted string, as in --initial '"${text.replaceAll(/["'\\]/g, "")}"'`,
+        `${nullLiteral}, or a quoted string, as in --initial '"${text.replaceAll(/["'\\]/g, "")}"'`,
     );
   }
   try {
@@ -259,7 +275,7 @@ function parseInitial(text: string, format: HistoryFormat, model: ModelName): Sc
   }
 }
 
-function jsonScalar(text: string): Scalar | undefined {
+function parseJsonScalar(text: string): Scalar | undefined {
   try {
     const value: unknown = JSON.parse(text);
     const isExact = typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER;
@@ -269,7 +285,7 @@ function jsonScalar(text: string): Scalar | undefined {
   }
 }
 
-function ednScalar(text: string): Scalar | undefined {
+function parseEdnScalar(text: string): Scalar | undefined {
   try {
     const values = readEdn(text);
     return values.length === 1 ? scalarOf(values[0], 1) : undefined;

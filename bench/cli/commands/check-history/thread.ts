@@ -3,6 +3,8 @@
 
 import type { FileResult } from "../../../../reports/model/check-history.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";
-import { type JudgeTask, judgeFile } from "./check-file.ts";
+import { checkHistoryFile, type HistoryCheckTask } from "./check-file.ts";
 
-serveTasks<JudgeTask, never, FileResult>(({ file, options }) => judgeFile(file, options));
+serveTasks<HistoryCheckTask, never, FileResult>(({ file, options }) =>
+  checkHistoryFile(file, options),
+);

@@ -22,11 +22,14 @@ Lists of values, such as 400,4KiB, produce one recommendation for each combinati
 Unassigned operations are reads, or updates if --reads is given. The default mix is 50% of each.
 --need takes operations, read p99, write p99, cpu, memory, disk, open or any metric, and < or >.`;
 
-export function chooseVerb(context: CliContext, done: (next: Exit | NextCommand) => void): Command {
+export function createChooseCommand(
+  context: CliContext,
+  done: (next: Exit | NextCommand) => void,
+): Command {
   const command = new Command("choose").argument("[file]", "an experiment file written by --save");
   const { all } = CHOOSE_FIELDS;
-  const lastOwn = all.indexOf(WITH_CODE);
-  addFields(command, all.slice(0, lastOwn))
+  const withCodeIndex = all.indexOf(WITH_CODE);
+  addFields(command, all.slice(0, withCodeIndex))
     .option("--dir <dir>", "folder for temporary data, removed afterwards (default: results)")
     .option(...KEEP)
     .option(...DRY_RUN)
@@ -34,10 +37,14 @@ export function chooseVerb(context: CliContext, done: (next: Exit | NextCommand)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write the report to this folder")
     .option("--json", "print the result as one JSON document");
-  return addFields(command, all.slice(lastOwn + 1))
+  return addFields(command, all.slice(withCodeIndex + 1))
     .addHelpText("after", EXAMPLE)
     .action(async (file: string | undefined) => {
-      const { choose, readSavedQuestion } = await import("./action.ts");
-      done(file === undefined ? await choose(context, command) : readSavedQuestion(file, command));
+      const { runChooseCommand, readSavedChooseCommand } = await import("./action.ts");
+      done(
+        file === undefined
+          ? await runChooseCommand(context, command)
+          : readSavedChooseCommand(file, command),
+      );
     });
 }

@@ -14,15 +14,20 @@ import type {
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { AddedNode } from "../../../../reports/model/cluster.ts";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
-import { addNodes, nodesIn, pidOf, removeNode } from "../../../stores/process-cluster.ts";
+import {
+  addNodes,
+  findNodePid,
+  readNodeList,
+  removeNode,
+} from "../../../stores/process-cluster.ts";
 import { UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { credentialsOf } from "../../flags/cluster-connection.ts";
-import { sleeper } from "./up.ts";
+import { readClientCredentials } from "../../flags/cluster-connection.ts";
+import { createSleepFunction } from "./up.ts";
 
-const ASK_EVERY_MS = 200;
+const POLL_INTERVAL_MS = 200;
 
 interface AddFlags {
   readonly dir: string;
@@ -32,7 +37,7 @@ interface AddFlags {
   readonly json?: true;
 }
 
-export function addCommand(context: CliContext): Command {
+export function createClusterAddCommand(context: CliContext): Command {
   return new Command("add")
     .description("add a node to the cluster in a folder, and wait until it has received its data")
     .requiredOption("--dir <dir>", "the folder of a running cluster")
@@ -40,38 +45,39 @@ export function addCommand(context: CliContext): Command {
     .option("--rack <name>", "rack of the node (default: a rack of its own)")
     .option("--capacity <n>", "the node's share of the data, relative to other nodes", "1")
     .option("--json", "print {id, address, pid, dc, cluster} once the node has its data")
-    .action((flags: AddFlags) => add(context, flags));
+    .action((flags: AddFlags) => addNode(context, flags));
 }
 
-async function add(context: CliContext, flags: AddFlags): Promise<void> {
+async function addNode(context: CliContext, flags: AddFlags): Promise<void> {
   const { dir, rack } = flags;
   const capacity = Number(flags.capacity);
   if (!(capacity > 0 && capacity < Number.POSITIVE_INFINITY)) {
     throw new UsageError(`--capacity must be a positive number, got ${flags.capacity}`);
   }
-  const nodes = nodesIn(dir);
-  const running = nodes.find(({ id }) => pidOf(dir, id) !== undefined);
+  const nodes = readNodeList(dir);
+  const running = nodes.find(({ id }) => findNodePid(dir, id) !== undefined);
   if (running === undefined) {
-    const cure = `start the cluster with \`${context.program} cluster up --dir ${shellWord(dir)}\``;
-    throw new UsageError(`cannot add a node, because no node in ${dir} is running: ${cure}`);
+    const advice =
+      `start the cluster with \`${context.program} cluster up ` + `--dir ${quoteShellArg(dir)}\``;
+    throw new UsageError(`cannot add a node, because no node in ${dir} is running: ${advice}`);
   }
   const { dc = nodes[0]!.dc } = flags;
-  const id = await start(context, dir, { dc, racks: rack === undefined ? [] : [rack] });
-  const { address } = nodesIn(dir).find((node) => node.id === id)!;
+  const id = await startNewNode(context, dir, { dc, racks: rack === undefined ? [] : [rack] });
+  const { address } = readNodeList(dir).find((node) => node.id === id)!;
   const program = `${context.program} cluster`;
   context.warn(`${id} is running at ${address}, and is joining through ${running.id}`);
-  const newcomer = adminOf(address);
+  const newNodeAdmin = createAdminClient(address);
   try {
-    const place = { id, dataCentre: dc, rack: rack ?? id, capacity };
-    const { moved, epoch } = await join(dir, running.address, place);
+    const newMember = { id, dataCentre: dc, rack: rack ?? id, capacity };
+    const { moved, epoch } = await join(dir, running.address, newMember);
     context.warn(`moving ${(100 * moved).toFixed(1)} % of the ring`);
-    const { cluster } = await untilStable(context, newcomer, { id, epoch });
-    const node: AddedNode = { id, address, pid: pidOf(dir, id), dc, cluster };
+    const { cluster } = await waitUntilStable(context, newNodeAdmin, { id, epoch });
+    const node: AddedNode = { id, address, pid: findNodePid(dir, id), dc, cluster };
     const text =
       `${id}  ${address}  ${dc}  pid ${node.pid}\nThe node ` + "now owns its part of the ring.";
     context.out(`${flags.json ? JSON.stringify(node) : text}\n`);
   } catch (error) {
-    if (pidOf(dir, id) !== undefined) {
+    if (findNodePid(dir, id) !== undefined) {
       context.warn(
         `${id} is still running; check whether it joined with ` +
           `\`${program} status --cluster ${address}\``,
@@ -79,7 +85,7 @@ async function add(context: CliContext, flags: AddFlags): Promise<void> {
     }
     throw error;
   } finally {
-    newcomer.close();
+    newNodeAdmin.close();
   }
 }
 
@@ -87,26 +93,26 @@ async function add(context: CliContext, flags: AddFlags): Promise<void> {
  * Starts a node and returns its name once it is serving. If it fails to start, its files are
  * removed.
  */
-async function start(
+async function startNewNode(
   { timer }: CliContext,
   dir: string,
-  wish: Parameters<typeof addNodes>[2],
+  placement: Parameters<typeof addNodes>[2],
 ): Promise<string> {
-  const before = nodesIn(dir).map(({ id }) => id);
+  const before = readNodeList(dir).map(({ id }) => id);
   const lock = await lockPorts(timer);
   try {
-    const [node] = await addNodes(dir, 1, wish, {});
+    const [node] = await addNodes(dir, 1, placement, {});
     return node!.id;
   } catch (error) {
-    for (const { id } of nodesIn(dir)) if (!before.includes(id)) await removeNode(dir, id);
+    for (const { id } of readNodeList(dir)) if (!before.includes(id)) await removeNode(dir, id);
     throw error;
   } finally {
     lock.release();
   }
 }
 
-function adminOf(address: string): AdminClient {
-  const { credentials, token } = credentialsOf({});
+function createAdminClient(address: string): AdminClient {
+  const { credentials, token } = readClientCredentials({});
   return new AdminClient(address, wallClockMs, credentials, token);
 }
 
@@ -115,17 +121,17 @@ function adminOf(address: string): AdminClient {
  */
 async function join(
   dir: string,
-  through: string,
-  place: NewcomerProto,
+  contactAddress: string,
+  newMember: NewcomerProto,
 ): Promise<{ readonly moved: number; readonly epoch: number }> {
-  const admin = adminOf(through);
+  const admin = createAdminClient(contactAddress);
   try {
     const { epoch } = await admin.status();
-    const { moved } = await admin.change({ join: [place] });
+    const { moved } = await admin.change({ join: [newMember] });
     return { moved, epoch };
   } catch (error) {
     // Only this error code guarantees that the node will not end up on the ring.
-    if ((error as ClusterError).code === "CLUSTER_CHANGE") await removeNode(dir, place.id);
+    if ((error as ClusterError).code === "CLUSTER_CHANGE") await removeNode(dir, newMember.id);
     throw error;
   } finally {
     admin.close();
@@ -136,21 +142,21 @@ async function join(
  * Resolves when every node uses a ring that includes the new node. `epoch` is the ring epoch before
  * the change.
  */
-async function untilStable(
+async function waitUntilStable(
   context: CliContext,
-  newcomer: AdminClient,
+  newNodeAdmin: AdminClient,
   { id, epoch }: { readonly id: string; readonly epoch: number },
 ): Promise<StatusResponse> {
-  const sleep = sleeper(context);
-  for (let told = ""; ; ) {
-    const status = await newcomer.status();
+  const sleep = createSleepFunction(context);
+  for (let lastReported = ""; ; ) {
+    const status = await newNodeAdmin.status();
     if (status.step === "stable" && status.epoch > epoch) {
       if (status.members.some((member) => member.id === id)) return status;
       throw new ClusterError("CLUSTER_CHANGE", `the change was abandoned, and ${id} did not join`);
     }
     const text = status.waitsFor.join(", ");
-    if (text !== told && text !== "") context.warn(`${status.step}: ${text}`);
-    told = text;
-    await sleep(ASK_EVERY_MS);
+    if (text !== lastReported && text !== "") context.warn(`${status.step}: ${text}`);
+    lastReported = text;
+    await sleep(POLL_INTERVAL_MS);
   }
 }

@@ -11,18 +11,22 @@ import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { ClusterStatus, RingChange } from "../../../../reports/model/cluster.ts";
 import { formatBytes, formatCount } from "../../../../reports/text/format.ts";
 import {
-  answering,
-  nodesIn,
+  findRespondingNodes,
+  readNodeList,
   setStopped,
   startNodeProcess,
   stopAll,
 } from "../../../stores/process-cluster.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { type AddressFlags, addClusterAddress, addressesOf } from "../../flags/cluster-address.ts";
-import { credentialsOf } from "../../flags/cluster-connection.ts";
-import { addCommand } from "./add.ts";
-import { sleeper, upCommand } from "./up.ts";
+import {
+  type AddressFlags,
+  addClusterAddress,
+  readClusterAddresses,
+} from "../../flags/cluster-address.ts";
+import { readClientCredentials } from "../../flags/cluster-connection.ts";
+import { createClusterAddCommand } from "./add.ts";
+import { createClusterUpCommand, createSleepFunction } from "./up.ts";
 
 const EXAMPLE = `
 Examples:
@@ -45,18 +49,18 @@ interface ChangeFlags extends AddressFlags {
   readonly json?: true;
 }
 
-export function clusterVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const verb = new Command("cluster").helpCommand(false).addHelpText("after", EXAMPLE);
-  verb.addCommand(upCommand(context, done));
-  verb.addCommand(startCommand(context));
-  verb.addCommand(addCommand(context));
-  verb.addCommand(downCommand(context));
-  verb.addCommand(statusCommand(context));
-  for (const command of changeCommands(context)) verb.addCommand(command);
-  return verb;
+export function createClusterCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const clusterCommand = new Command("cluster").helpCommand(false).addHelpText("after", EXAMPLE);
+  clusterCommand.addCommand(createClusterUpCommand(context, done));
+  clusterCommand.addCommand(createStartNodeCommand(context));
+  clusterCommand.addCommand(createClusterAddCommand(context));
+  clusterCommand.addCommand(createDownCommand(context));
+  clusterCommand.addCommand(createStatusCommand(context));
+  for (const command of createChangeCommands(context)) clusterCommand.addCommand(command);
+  return clusterCommand;
 }
 
-function startCommand(context: CliContext): Command {
+function createStartNodeCommand(context: CliContext): Command {
   return new Command("start")
     .description("restart a node that was stopped or killed")
     .argument("<id>", "name of the node")
@@ -69,42 +73,42 @@ function startCommand(context: CliContext): Command {
     });
 }
 
-function downCommand(context: CliContext): Command {
+function createDownCommand(context: CliContext): Command {
   return new Command("down")
     .description("shut down all nodes in a folder, and keep their data")
     .requiredOption("--dir <dir>", "the folder of the cluster")
     .action(async ({ dir }: { readonly dir: string }) => {
-      nodesIn(dir);
+      readNodeList(dir);
       setStopped(dir, true);
-      await stopAll(dir, sleeper(context));
-      const strangers = await answering(dir);
-      if (strangers.length === 0) {
+      await stopAll(dir, createSleepFunction(context));
+      const foreignNodes = await findRespondingNodes(dir);
+      if (foreignNodes.length === 0) {
         context.out(`all nodes in ${dir} are down; their data is kept\n`);
         return;
       }
-      const names = strangers.map(({ id, address }) => `${id} at ${address}`).join(", ");
-      const why =
+      const names = foreignNodes.map(({ id, address }) => `${id} at ${address}`).join(", ");
+      const reason =
         "they were not started from this folder, or the folder has since been moved or copied";
-      const cure =
+      const advice =
         "stop their processes manually, or run this command on the folder they were started from";
       throw new ClusterError(
         "CLUSTER_SETTINGS",
-        `nodes are still running: ${names}; ${why}: ${cure}`,
+        `nodes are still running: ${names}; ${reason}: ${advice}`,
       );
     });
 }
 
-function statusCommand(context: CliContext): Command {
+function createStatusCommand(context: CliContext): Command {
   const command = new Command("status")
     .description("show which nodes are up, and the state of the ring")
     .option("--json", "print the result as one JSON document");
   return addClusterAddress(command).action(async (flags: AddressFlags & { json?: true }) => {
-    const status: ClusterStatus = await ask(flags, (admin) => admin.status());
-    context.out(flags.json ? `${JSON.stringify(status)}\n` : statusText(status));
+    const status: ClusterStatus = await callAdmin(flags, (admin) => admin.status());
+    context.out(flags.json ? `${JSON.stringify(status)}\n` : formatStatus(status));
   });
 }
 
-function statusText(status: StatusResponse): string {
+function formatStatus(status: StatusResponse): string {
   const { cluster, node, epoch, step, members, waitsFor, lacking } = status;
   const { pendingHints, storedBytes, unreached, compactionFailures } = status;
   const width = Math.max(...members.map(({ id }) => id.length));
@@ -118,15 +122,18 @@ function statusText(status: StatusResponse): string {
     ...lacking.map((name) => {
       return `${node} is still rebuilding keyspace "${name}": other replicas serve its reads`;
     }),
-    ...compactionFailures.map((why) => `compactions failed on ${node}: ${why}`),
+    ...compactionFailures.map((reason) => `compactions failed on ${node}: ${reason}`),
     `${node} stores ${formatBytes(storedBytes)} and ${formatCount(pendingHints)} pending hints`,
   ].join("\n")}\n`;
 }
 
 /** Runs an admin request against the first address that responds. */
-async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<T>): Promise<T> {
-  const [first, ...others] = addressesOf(flags);
-  const { credentials, token } = credentialsOf(flags);
+async function callAdmin<T>(
+  flags: AddressFlags,
+  run: (admin: AdminClient) => Promise<T>,
+): Promise<T> {
+  const [first, ...others] = readClusterAddresses(flags);
+  const { credentials, token } = readClientCredentials(flags);
   for (const address of [first!, ...others]) {
     const admin = new AdminClient(address, wallClockMs, credentials, token);
     try {
@@ -141,19 +148,19 @@ async function ask<T>(flags: AddressFlags, run: (admin: AdminClient) => Promise<
   throw new UsageError("--cluster requires at least one address");
 }
 
-function newcomer(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
+function describeNewMember(id: string, { dc = "", rack = "", capacity = "0" }: ChangeFlags) {
   return { id, dataCentre: dc, rack, capacity: Number(capacity) };
 }
 
-function changeCommands(context: CliContext): Command[] {
+function createChangeCommands(context: CliContext): Command[] {
   const change = async (flags: ChangeFlags, request: Partial<ChangeProto>): Promise<void> => {
     const { force = false, dryRun = false } = flags;
-    const done: RingChange = await ask(flags, (admin) =>
+    const response: RingChange = await callAdmin(flags, (admin) =>
       admin.change({ ...request, force, dryRun }),
     );
-    const moved = `${(100 * done.moved).toFixed(1)} % of the ring`;
-    const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...done.warnings].join("\n");
-    context.out(`${flags.json ? JSON.stringify(done) : text}\n`);
+    const moved = `${(100 * response.moved).toFixed(1)} % of the ring`;
+    const text = [`${dryRun ? "would move" : "moves"} ${moved}`, ...response.warnings].join("\n");
+    context.out(`${flags.json ? JSON.stringify(response) : text}\n`);
   };
   const join = new Command("join")
     .description("add a running node that was started with seeds of this cluster")
@@ -161,7 +168,9 @@ function changeCommands(context: CliContext): Command[] {
     .option("--dc <name>", "data centre of the node", "dc1")
     .option("--rack <name>", "rack of the node (default: a rack of its own)")
     .option("--capacity <n>", "the node's share of the data, relative to other nodes", "1")
-    .action((id: string, flags: ChangeFlags) => change(flags, { join: [newcomer(id, flags)] }));
+    .action((id: string, flags: ChangeFlags) =>
+      change(flags, { join: [describeNewMember(id, flags)] }),
+    );
   const leave = new Command("leave")
     .description("remove a node, and move its data to the remaining nodes")
     .argument("<id>", "name of the node")
@@ -174,15 +183,15 @@ function changeCommands(context: CliContext): Command[] {
     .argument("<old>", "the node to replace")
     .argument("<new>", "the new node, which must be running")
     .option("--gone", "the old node is permanently lost: do not wait for it")
-    .action((old: string, by: string, flags: ChangeFlags) => {
+    .action((old: string, replacement: string, flags: ChangeFlags) => {
       const gone = flags.gone ? [old] : [];
-      return change(flags, { replace: { [old]: newcomer(by, flags) }, gone });
+      return change(flags, { replace: { [old]: describeNewMember(replacement, flags) }, gone });
     });
   const repair = addClusterAddress(
     new Command("repair").description(
       "compare a node's replicas with those on all other nodes, and repair them",
     ),
-  ).action(async (flags: AddressFlags) => void (await ask(flags, (admin) => admin.repair())));
+  ).action(async (flags: AddressFlags) => void (await callAdmin(flags, (admin) => admin.repair())));
   const snapshot = addClusterAddress(
     new Command("snapshot")
       .description("take a snapshot of the stores of a node")
@@ -191,17 +200,17 @@ function changeCommands(context: CliContext): Command[] {
         "name of the snapshot: a new folder in `snapshots`, next to the node's data",
       ),
   ).action(async (name: string, flags: AddressFlags) => {
-    await ask(flags, (admin) => admin.snapshot(name));
+    await callAdmin(flags, (admin) => admin.snapshot(name));
   });
   const ring = addClusterAddress(new Command("ring").description("print the ring as text")).action(
     async (flags: AddressFlags) => {
-      context.out(`${(await ask(flags, (admin) => admin.ring())).ring}\n`);
+      context.out(`${(await callAdmin(flags, (admin) => admin.ring())).ring}\n`);
     },
   );
   const abandon = addClusterAddress(
     new Command("abandon").description("abandon the current ring change"),
   ).action(async (flags: AddressFlags) => {
-    await ask(flags, (admin) => admin.change({ abandon: true }));
+    await callAdmin(flags, (admin) => admin.change({ abandon: true }));
     context.out("ring change abandoned: the previous ownership is restored\n");
   });
   const changes = [join, leave, replace].map((command) => {

@@ -7,14 +7,14 @@ import { decodeRing } from "../../../../cluster/ring/ring.ts";
 import { MARK_NAME } from "../../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../../engines/verify/verify-folder.ts";
-import { markOf } from "../../../stores/cluster-folder.ts";
+import { readFolderMarker } from "../../../stores/cluster-folder.ts";
 import { parseClusterMark, RING_NAME } from "../../../stores/cluster-mark.ts";
 import {
   isCluster,
   NODE_LIST_NAME,
-  nodesBySettings,
-  nodesIn,
+  readNodeList,
   readSettings,
+  reconstructNodeList,
   SETTINGS_NAME,
 } from "../../../stores/process-cluster.ts";
 
@@ -22,28 +22,30 @@ import {
  * Lists all store folders under a cluster's folder. Manifests count too, because a store may have
  * lost its marker file.
  */
-export function storesWithin(dir: string): string[] {
-  const files = [...filesIn(dir, MARK_NAME), ...filesIn(dir, MANIFEST_NAME)];
+export function listStoreFolders(dir: string): string[] {
+  const files = [...findFiles(dir, MARK_NAME), ...findFiles(dir, MANIFEST_NAME)];
   const stores = new Set(files.map((file) => path.dirname(file)));
   return [...stores].filter((store) => path.relative(dir, store) !== "").sort();
 }
 
 /** Lists all files with this name in the folder and its subfolders. */
-function filesIn(dir: string, name: string): string[] {
+function findFiles(dir: string, name: string): string[] {
   const names = fs.readdirSync(dir, { recursive: true, encoding: "utf8" }).sort();
-  return names.filter((each) => path.basename(each) === name).map((each) => path.join(dir, each));
+  return names
+    .filter((entry) => path.basename(entry) === name)
+    .map((entry) => path.join(dir, entry));
 }
 
 /** Whether the folder holds the stores of a cluster, or of one of its nodes. */
 export function isClusterFolder(dir: string): boolean {
-  const mark = markOf(dir);
+  const marker = readFolderMarker(dir);
   // Neither the folder created by `cluster up` nor its node folders have a marker file.
-  return mark === undefined ? hasStores(dir) : parseClusterMark(mark) !== undefined;
+  return marker === undefined ? hasStores(dir) : parseClusterMark(marker) !== undefined;
 }
 
 function hasStores(dir: string): boolean {
   const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
-  return isFolder && storesWithin(dir).length > 0;
+  return isFolder && listStoreFolders(dir).length > 0;
 }
 
 const DAMAGED_SETTINGS = {
@@ -52,33 +54,38 @@ const DAMAGED_SETTINGS = {
 };
 
 /** Describes damage to the metadata files (all but the stores) of a cluster or one of its nodes. */
-export function clusterProblems(dir: string): FolderProblem[] {
-  const { damaged, hasWhole } = ownershipsIn(dir);
-  const cure = hasWhole
+export function findClusterProblems(dir: string): FolderProblem[] {
+  const { damaged, hasIntactCopy } = checkOwnershipFiles(dir);
+  const advice = hasIntactCopy
     ? "start the node: it sets the damaged file aside, and fetches the ring from its peers"
     : "restore a backup; without one, the node starts from the initial ring and queries its peers";
-  const settings = filesIn(dir, SETTINGS_NAME).filter((file) => readSettings(file) === undefined);
+  const settings = findFiles(dir, SETTINGS_NAME).filter((file) => readSettings(file) === undefined);
   return [
-    ...markProblems(dir),
-    ...nodeListProblems(dir),
+    ...findMarkerProblems(dir),
+    ...findNodeListProblems(dir),
     ...settings.map((file) => ({ file, offset: 0, ...DAMAGED_SETTINGS })),
-    ...damaged.map((file) => ({ file, offset: 0, message: "the file fails verification", cure })),
+    ...damaged.map((file) => ({
+      file,
+      offset: 0,
+      message: "the file fails verification",
+      cure: advice,
+    })),
   ];
 }
 
-interface Ownerships {
+interface OwnershipFiles {
   readonly damaged: readonly string[];
-  readonly hasWhole: boolean;
+  readonly hasIntactCopy: boolean;
 }
 
 /** Checks the ownership files, in which the nodes under the folder persist the ring. */
-export function ownershipsIn(dir: string): Ownerships {
-  const files = filesIn(dir, OWNERSHIP_NAME);
+export function checkOwnershipFiles(dir: string): OwnershipFiles {
+  const files = findFiles(dir, OWNERSHIP_NAME);
   const damaged = files.filter((file) => !isOwnershipWhole(fs.readFileSync(file)));
-  return { damaged, hasWhole: damaged.length < files.length };
+  return { damaged, hasIntactCopy: damaged.length < files.length };
 }
 
-function nodeListProblems(dir: string): FolderProblem[] {
+function findNodeListProblems(dir: string): FolderProblem[] {
   const file = path.join(dir, NODE_LIST_NAME);
   // Every node started by `cluster up` has a pid file.
   const hadNodes = fs.readdirSync(dir).some((id) => {
@@ -86,36 +93,36 @@ function nodeListProblems(dir: string): FolderProblem[] {
   });
   if (!isCluster(dir) && !hadNodes) return [];
   try {
-    if (Array.isArray(nodesIn(dir))) return [];
+    if (Array.isArray(readNodeList(dir))) return [];
   } catch {
     // An unreadable node list is reported below, in the same way as one that lists no nodes.
   }
   const state = isCluster(dir) ? "the file does not list the nodes" : "the file is missing";
   const message = `${state}, and the cluster cannot start without it`;
-  const cure =
-    nodesBySettings(dir) === undefined
+  const advice =
+    reconstructNodeList(dir) === undefined
       ? "restore a backup, or adapt the node list of another cluster"
       : "run `ringbench repair DIR --out NEW` to rebuild it from the nodes' settings";
-  return [{ file, offset: 0, message, cure }];
+  return [{ file, offset: 0, message, cure: advice }];
 }
 
 /** Checks the marker file and the ring file of a cluster that was run by a benchmark. */
-function markProblems(dir: string): FolderProblem[] {
-  const mark = path.join(dir, MARK_NAME);
+function findMarkerProblems(dir: string): FolderProblem[] {
+  const marker = path.join(dir, MARK_NAME);
   const ring = path.join(dir, RING_NAME);
-  const isMarked = markOf(dir) !== undefined;
-  if (!isMarked && !fs.existsSync(mark) && !fs.existsSync(ring)) return [];
+  const hasMarker = readFolderMarker(dir) !== undefined;
+  if (!hasMarker && !fs.existsSync(marker) && !fs.existsSync(ring)) return [];
   const problems: FolderProblem[] = [];
-  if (!isMarked) {
+  if (!hasMarker) {
     const message = "cannot read the cluster's marker file";
-    const cure = "restore a backup, or load the cluster again";
-    problems.push({ file: mark, offset: 0, message, cure });
+    const advice = "restore a backup, or load the cluster again";
+    problems.push({ file: marker, offset: 0, message, cure: advice });
   }
   try {
     decodeRing(fs.readFileSync(ring, "utf8"));
   } catch (error) {
-    const cure = "restore a backup: only this file records which node owns which key";
-    problems.push({ file: ring, offset: 0, message: (error as Error).message, cure });
+    const advice = "restore a backup: only this file records which node owns which key";
+    problems.push({ file: ring, offset: 0, message: (error as Error).message, cure: advice });
   }
   return problems;
 }

@@ -9,31 +9,31 @@ import { loadEngine } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
 import { MARK_NAME } from "../../../../engines/storage/folder.ts";
 import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/cluster.ts";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
-import { parseBytes, parseCentres, parseCount, parseTimeIn } from "../../../spec/numbers.ts";
+import { parseBytes, parseCount, parseDataCentres, parseTimeIn } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
   checkPorts,
+  createClusterFolder,
+  findNodePid,
   isCluster,
   isStopped,
-  isThere,
-  layOut,
   movePorts,
-  nodesIn,
-  openWires,
-  type ProcessClusterShape,
-  pidOf,
-  portOf,
+  openDelayProxies,
+  type ProcessClusterLayout,
+  parsePort,
+  processExists,
+  readNodeList,
   serveProvider,
   setStopped,
   startNodeProcess,
   stopAll,
-  untilWhole,
+  waitForClusterReady,
 } from "../../../stores/process-cluster.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { CLUSTER_VARIABLE } from "../../flags/cluster-address.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
@@ -50,8 +50,8 @@ A cluster in an existing folder keeps its nodes and settings (DIR/ID/node.yaml);
 const CONFLICTS: readonly ConflictMode[] = ["dvv", "vector-clock", "lww", "linearizable"];
 const CALLS = ["stream", "unary"] as const;
 const NODES_MAX = 64;
-const PORT = 7101;
-const WATCH_EVERY_MS = 200;
+const DEFAULT_PORT = 7101;
+const WATCH_INTERVAL_MS = 200;
 
 interface UpFlags {
   readonly nodes: string;
@@ -70,7 +70,7 @@ interface UpFlags {
   readonly json?: true;
 }
 
-export function upCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createClusterUpCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("up")
     .description("start all nodes on this machine, and stop them on Ctrl-C")
     .option("--nodes <n>", "number of nodes", "3")
@@ -101,45 +101,49 @@ export function upCommand(context: CliContext, done: (exit: Exit) => void): Comm
     .option("--delay-ms <n>", "network delay between nodes, and from clients", "0")
     .option(
       "--port <port>",
-      `port of the first node; later nodes count up (default: ${PORT}, or the next free ports)`,
+      "port of the first node; later nodes count up (default: " +
+        `${DEFAULT_PORT}, or the next free ports)`,
     )
     .option(
       "--json",
       "print one line once all nodes are up: {dir, nodes: [{id, address, pid, dc, cluster}]}",
     )
     .addHelpText("after", EXAMPLE)
-    .action(async (flags: UpFlags) => done(await up(context, flags)));
+    .action(async (flags: UpFlags) => done(await runCluster(context, flags)));
 }
 
 /**
  * Builds the cluster configuration from the flags. Throws UsageError, or ClusterError with the code
  * CLUSTER_SETTINGS.
  */
-function shapeOf(flags: UpFlags): ProcessClusterShape {
-  const nodes = centresOf(flags);
-  const most = Math.min(...Object.values(nodes));
-  const n = flags.n === undefined ? Math.min(3, most) : parseCount("--n", flags.n, { min: 1 });
+function parseClusterShape(flags: UpFlags): ProcessClusterLayout {
+  const nodes = parseNodesPerCentre(flags);
+  const smallestCentreSize = Math.min(...Object.values(nodes));
+  const n =
+    flags.n === undefined
+      ? Math.min(3, smallestCentreSize)
+      : parseCount("--n", flags.n, { min: 1 });
   const replicas = Object.fromEntries(
     Object.entries(nodes).map(([dc, count]) => [dc, Math.min(n, count)]),
   );
-  const durability = oneOf("durability", flags.durability, DURABILITIES);
-  const conflicts = oneOf("value of --conflicts", flags.conflicts, CONFLICTS);
+  const durability = parseChoice("durability", flags.durability, DURABILITIES);
+  const conflicts = parseChoice("value of --conflicts", flags.conflicts, CONFLICTS);
   return {
     cluster: "ringbench",
     engine: flags.engine,
     cacheBytes: parseBytes("--cache-bytes", flags.cacheBytes, { min: 0 }),
     keyspaces: [{ name: "data", replicas, durability, conflicts }],
     nodes,
-    replicaCalls: oneOf("value of --replica-calls", flags.replicaCalls, CALLS),
-    ...autoscaleOf(flags),
+    replicaCalls: parseChoice("value of --replica-calls", flags.replicaCalls, CALLS),
+    ...parseAutoscale(flags),
     delayMs: parseTimeIn("ms", "--delay-ms", flags.delayMs, { min: 0, max: 10_000 }),
-    port: parseCount("--port", flags.port ?? String(PORT), { min: 1, max: 65_535 }),
+    port: parseCount("--port", flags.port ?? String(DEFAULT_PORT), { min: 1, max: 65_535 }),
     isPortFixed: flags.port !== undefined,
   };
 }
 
-async function up(context: CliContext, flags: UpFlags): Promise<Exit> {
-  const shape = shapeOf(flags);
+async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
+  const shape = parseClusterShape(flags);
   const lock = await lockPorts(context.timer, () => {
     context.warn(
       "another cluster is starting on this machine: waiting until it has bound its ports",
@@ -158,51 +162,51 @@ async function up(context: CliContext, flags: UpFlags): Promise<Exit> {
 async function serve(
   context: CliContext,
   flags: UpFlags,
-  shape: ProcessClusterShape,
+  shape: ProcessClusterLayout,
   lock: FolderLock,
 ): Promise<Exit> {
   const { dir } = flags;
   const isNew = !isCluster(dir);
-  let isToClear = isEmpty(dir);
+  let shouldClearFolder = isEmpty(dir);
   if (isNew) {
     if (fs.existsSync(path.join(dir, MARK_NAME))) {
       throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
     checkNodeEngine(await loadEngine(shape.engine));
   }
-  await layOut(dir, shape);
-  const running = nodesIn(dir).find(({ id }) => pidOf(dir, id) !== undefined);
+  await createClusterFolder(dir, shape);
+  const running = readNodeList(dir).find(({ id }) => findNodePid(dir, id) !== undefined);
   if (running !== undefined) {
-    const cure = `stop them with \`${context.program} cluster down --dir ${shellWord(dir)}\``;
-    throw new UsageError(`nodes in ${dir} are already running, including ${running.id}: ${cure}`);
+    const advice = `stop them with \`${context.program} cluster down --dir ${quoteShellArg(dir)}\``;
+    throw new UsageError(`nodes in ${dir} are already running, including ${running.id}: ${advice}`);
   }
-  const ports = nodesIn(dir).map(({ address }) => portOf(address));
+  const ports = readNodeList(dir).map(({ address }) => parsePort(address));
   if (isNew) {
     if (ports.some((port, i) => port !== shape.port + i)) {
-      const what = `some ports from ${shape.port} upwards are in use`;
-      context.warn(`${what}: using ports ${ports.join(", ")}`);
+      const problem = `some ports from ${shape.port} upwards are in use`;
+      context.warn(`${problem}: using ports ${ports.join(", ")}`);
     }
   } else if (shape.isPortFixed && ports[0] !== shape.port) await movePorts(dir, shape.port);
   else await checkPorts(dir);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });
-  const sleep = sleeper(context);
-  const wires = await openWires(dir, { ...context, random: new Random(1) });
+  const sleep = createSleepFunction(context);
+  const wires = await openDelayProxies(dir, { ...context, random: new Random(1) });
   try {
     const started = await Promise.all(
-      nodesIn(dir).map(({ id }) => {
+      readNodeList(dir).map(({ id }) => {
         return startNodeProcess(dir, id, { onChild: (child) => serveProvider(child, dir) });
       }),
     );
-    isToClear = false;
+    shouldClearFolder = false;
     lock.release();
-    await tellWhole(context, flags, started, interrupt.signal);
+    await waitUntilConnected(context, flags, started, interrupt.signal);
     await watchNodes(context, dir, interrupt.signal);
   } finally {
     await stopAll(dir, sleep);
     // A cluster that never served has no data, and its settings could make the next start fail too.
-    if (isToClear) {
+    if (shouldClearFolder) {
       for (const name of fs.readdirSync(dir)) fs.rmSync(path.join(dir, name), { recursive: true });
     }
     await Promise.all(wires.map((wire) => wire.close()));
@@ -214,7 +218,7 @@ async function serve(
 /**
  * Parses the autoscaling flags. Reaction times are short, since a local node starts within seconds.
  */
-function autoscaleOf({ autoscale, nodeRequests }: UpFlags) {
+function parseAutoscale({ autoscale, nodeRequests }: UpFlags) {
   if (autoscale === undefined) return {};
   const [min = "", max = ""] = autoscale.split("..");
   const range = { min: 1, max: NODES_MAX };
@@ -231,16 +235,16 @@ function autoscaleOf({ autoscale, nodeRequests }: UpFlags) {
 async function watchNodes(context: CliContext, dir: string, signal: AbortSignal): Promise<void> {
   const down = new Set<string>();
   /** Nodes that have been seen running. A node that is being added is listed before it starts. */
-  const started = new Set(nodesIn(dir).map(({ id }) => id));
+  const started = new Set(readNodeList(dir).map(({ id }) => id));
   /** Process ids of running nodes, cached since looking up a process is slow on some systems. */
   const pids = new Map<string, number>();
   while (!signal.aborted) {
-    await sleepUntil(context, WATCH_EVERY_MS, signal);
+    await sleepOrAbort(context, WATCH_INTERVAL_MS, signal);
     if (signal.aborted || isStopped(dir)) return;
-    for (const { id } of nodesIn(dir)) {
+    for (const { id } of readNodeList(dir)) {
       const known = pids.get(id);
-      if (known !== undefined && isThere(known)) continue;
-      const pid = pidOf(dir, id);
+      if (known !== undefined && processExists(known)) continue;
+      const pid = findNodePid(dir, id);
       const isDown = pid === undefined;
       if (!isDown) {
         pids.set(id, pid);
@@ -249,7 +253,7 @@ async function watchNodes(context: CliContext, dir: string, signal: AbortSignal)
       if (isDown === down.has(id) || !started.has(id) || signal.aborted) continue;
       if (isDown) down.add(id);
       else down.delete(id);
-      const start = `${context.program} cluster start ${id} --dir ${shellWord(dir)}`;
+      const start = `${context.program} cluster start ${id} --dir ${quoteShellArg(dir)}`;
       context.warn(
         isDown ? `${id} has exited; restart it with \`${start}\`` : `${id} is running again`,
       );
@@ -258,7 +262,11 @@ async function watchNodes(context: CliContext, dir: string, signal: AbortSignal)
 }
 
 /** Resolves after `ms` milliseconds, or as soon as the signal is aborted. */
-export function sleepUntil({ timer }: CliContext, ms: number, signal: AbortSignal): Promise<void> {
+export function sleepOrAbort(
+  { timer }: CliContext,
+  ms: number,
+  signal: AbortSignal,
+): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
       cancel();
@@ -270,7 +278,7 @@ export function sleepUntil({ timer }: CliContext, ms: number, signal: AbortSigna
   });
 }
 
-export function sleeper({ timer }: CliContext): (ms: number) => Promise<void> {
+export function createSleepFunction({ timer }: CliContext): (ms: number) => Promise<void> {
   return (ms) => new Promise<void>((resolve) => void timer.after(ms * 1e6, resolve));
 }
 
@@ -278,28 +286,32 @@ export function sleeper({ timer }: CliContext): (ms: number) => Promise<void> {
  * Waits until all nodes can reach each other, reporting those that cannot yet, and then announces
  * that the cluster is up.
  */
-async function tellWhole(
+async function waitUntilConnected(
   context: CliContext,
   flags: UpFlags,
   started: readonly StartedNode[],
   signal: AbortSignal,
 ): Promise<void> {
   const { dir } = flags;
-  const hasEnded = (id: string): boolean => pidOf(dir, id) === undefined;
+  const hasExited = (id: string): boolean => findNodePid(dir, id) === undefined;
   for (;;) {
-    const apart = await untilWhole(context.timer, started, hasEnded, signal);
+    const disconnected = await waitForClusterReady(context.timer, started, hasExited, signal);
     if (signal.aborted || isStopped(dir)) return;
-    if (apart.length === 0) break;
-    context.warn(`${apart.join(", ")}: see ${dir}/ID/log`);
+    if (disconnected.length === 0) break;
+    context.warn(`${disconnected.join(", ")}: see ${dir}/ID/log`);
   }
-  tellStarted(context, flags, started);
+  printStartedNodes(context, flags, started);
 }
 
 /**
  * Prints the connection string. It includes the cluster's name, so that clients refuse to connect
  * to a different cluster.
  */
-function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonly StartedNode[]) {
+function printStartedNodes(
+  context: CliContext,
+  { dir, json }: UpFlags,
+  nodes: readonly StartedNode[],
+) {
   const [{ cluster, address }] = nodes as [StartedNode];
   const line = `export ${CLUSTER_VARIABLE}=${cluster}@${address}\n`;
   if (json) {
@@ -315,13 +327,13 @@ function tellStarted(context: CliContext, { dir, json }: UpFlags, nodes: readonl
   context.out(`For clients in another shell:\n${line}`);
 }
 
-function centresOf({ nodes, dc }: UpFlags): Record<string, number> {
-  const all = parseCount("--nodes", nodes, { min: 1, max: NODES_MAX });
-  if (dc === undefined) return { dc1: all };
-  const centres = parseCentres(dc);
+function parseNodesPerCentre({ nodes, dc }: UpFlags): Record<string, number> {
+  const total = parseCount("--nodes", nodes, { min: 1, max: NODES_MAX });
+  if (dc === undefined) return { dc1: total };
+  const centres = parseDataCentres(dc);
   const sum = Object.values(centres).reduce((a, b) => a + b, 0);
-  if (sum === all) return centres;
+  if (sum === total) return centres;
   throw new UsageError(
-    `--dc lists ${sum} nodes in total, but --nodes is ${all}: the numbers must match`,
+    `--dc lists ${sum} nodes in total, but --nodes is ${total}: the numbers must match`,
   );
 }

@@ -15,10 +15,10 @@ import {
   formatCount,
   formatNanoseconds,
   formatRate,
-  shellWord,
+  quoteShellArg,
 } from "../../../../reports/text/format.ts";
-import { oneLine } from "../../../../reports/text/plain-text.ts";
-import { unknownName } from "../../../../workloads/nearest.ts";
+import { toSingleLine } from "../../../../reports/text/plain-text.ts";
+import { describeUnknownName } from "../../../../workloads/nearest.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";
@@ -51,7 +51,7 @@ interface ConformFlags {
   readonly json?: true;
 }
 
-export function conformVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createConformCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("conform")
     .argument("[module]", "the engine or compaction policy: a file, a package or a name")
     .option("--seed <n>", "seed of the random cases", "1")
@@ -89,25 +89,30 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
       seed,
       deadlineMs,
       signal: interrupt.signal,
-      onLoaded: (facts, cases) => {
+      onLoaded: (engineInfo, cases) => {
         isLoaded = true;
-        const chosen = chosenCases(cases, flags.filter);
-        progress.announce(titleOf(facts.policy, facts.name, facts.version), chosen.length);
+        const chosen = selectCases(cases, flags.filter);
+        progress.announce(
+          formatTitle(engineInfo.policy, engineInfo.name, engineInfo.version),
+          chosen.length,
+        );
         return chosen;
       },
       onBegin: (name) => progress.begin(name),
       onResult: (result) => progress.finish(result),
     }).catch((error) => {
       const waitedMs = (context.clock.now() - startNs) / 1e6;
-      throw isLoaded || waitedMs < deadlineMs ? error : openHangs(specifier, deadlineMs, error);
+      throw isLoaded || waitedMs < deadlineMs
+        ? error
+        : createOpenTimeoutError(specifier, deadlineMs, error);
     });
     display.clear();
-    const found = documentOf(context.program, specifier, seed, report);
+    const conformance = buildDocument(context.program, specifier, seed, report);
     // Policies are not benchmarked, because the short benchmark would hardly trigger compactions.
-    const isEngine = found.policy === undefined;
+    const isEngine = conformance.policy === undefined;
     const withBench = flags.bench && flags.filter === undefined && isEngine;
     const benchmark =
-      withBench && found.conforms && !found.partial
+      withBench && conformance.conforms && !conformance.partial
         ? await measureBriefly(context, {
             specifier,
             seed,
@@ -116,10 +121,10 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
             display,
           })
         : undefined;
-    const document = benchmark === undefined ? found : { ...found, benchmark };
+    const document = benchmark === undefined ? conformance : { ...conformance, benchmark };
     if (flags.json === true) context.out(`${JSON.stringify(document)}\n`);
-    else context.out(conformText(document, withBench));
-    return exitOf(context, document, interrupt.signal.aborted);
+    else context.out(formatConformReport(document, withBench));
+    return reportOutcome(context, document, interrupt.signal.aborted);
   } finally {
     display.clear();
     dataDir.close();
@@ -128,7 +133,11 @@ async function conform(context: CliContext, specifier: string, flags: ConformFla
 }
 
 /** Creates the error for an engine whose first `open` call, before any case has run, times out. */
-function openHangs(specifier: string, deadlineMs: number, cause: unknown): EngineError {
+function createOpenTimeoutError(
+  specifier: string,
+  deadlineMs: number,
+  cause: unknown,
+): EngineError {
   return new EngineError(
     "ENGINE_UNAVAILABLE",
     `engine ${specifier}: \`open\` or the import of the module hangs: no response within ` +
@@ -138,15 +147,15 @@ function openHangs(specifier: string, deadlineMs: number, cause: unknown): Engin
 }
 
 /** Returns the cases whose name contains `filter`. Throws UsageError if there are none. */
-function chosenCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
+function selectCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
   const chosen = cases.filter(({ name }) => name.includes(filter));
   if (chosen.length > 0) return chosen;
   const topics = [...new Set(cases.map(({ name }) => name.split(":")[0]!))];
-  const unknown = unknownName("case topic", filter, topics);
+  const unknown = describeUnknownName("case topic", filter, topics);
   throw new UsageError(`${unknown} (${topics.join(", ")})`);
 }
 
-function documentOf(
+function buildDocument(
   program: string,
   module: string,
   seed: number,
@@ -175,17 +184,20 @@ function documentOf(
       ...result,
       claims: [...result.claims],
       ...(result.outcome === "failed"
-        ? { repeat: repeatCommand(program, module, seed, result.name) }
+        ? { repeat: formatReproCommand(program, module, seed, result.name) }
         : {}),
     })),
   };
 }
 
-function repeatCommand(program: string, module: string, seed: number, name: string): string {
-  return `${program} conform ${shellWord(module)} --seed ${seed} --filter ${shellWord(name)}`;
+function formatReproCommand(program: string, module: string, seed: number, name: string): string {
+  return (
+    `${program} conform ${quoteShellArg(module)} --seed ` +
+    `${seed} --filter ${quoteShellArg(name)}`
+  );
 }
 
-function exitOf(context: CliContext, document: ConformDocument, interrupted: boolean): Exit {
+function reportOutcome(context: CliContext, document: ConformDocument, interrupted: boolean): Exit {
   if (document.failed > 0) {
     const rules = document.brokenRules.join(", ");
     const name = document.policy ?? document.engine;
@@ -202,33 +214,40 @@ function exitOf(context: CliContext, document: ConformDocument, interrupted: boo
   return Exit.bad;
 }
 
-function titleOf(policy: string | undefined, engine: string, version: string): string {
+function formatTitle(policy: string | undefined, engine: string, version: string): string {
   const name = `${engine} ${version}`;
   return policy === undefined ? name : `${policy}, a compaction policy of ${name}`;
 }
 
-const MARKS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
+const OUTCOME_LABELS = { passed: "pass", failed: "FAIL", "not-applicable": " -  " } as const;
 
-function conformText(document: ConformDocument, withBench: boolean): string {
+function formatConformReport(document: ConformDocument, withBench: boolean): string {
   const { engine, policy, version, passed, failed, notApplicable, partial } = document;
-  const title = titleOf(policy, engine, version);
-  const lines = [oneLine(policy === undefined ? `${title}: ${document.description}` : title), ""];
+  const title = formatTitle(policy, engine, version);
+  const lines = [
+    toSingleLine(policy === undefined ? `${title}: ${document.description}` : title),
+    "",
+  ];
   const width = Math.max(10, ...document.cases.map(({ rule }) => rule.length));
-  for (const one of document.cases) {
-    const claims = one.claims.map((claim) => `supports.${claim}`).join(", ");
-    const detail = one.outcome === "not-applicable" ? `: ${one.reason}` : "";
-    lines.push(`${MARKS[one.outcome]}  ${one.rule.padEnd(width)}  ${one.name}${detail}`);
-    if (one.outcome !== "failed") continue;
-    lines.push(`      rule ${one.rule}: ${one.ruleText}`);
+  for (const testCase of document.cases) {
+    const claims = testCase.claims.map((claim) => `supports.${claim}`).join(", ");
+    const detail = testCase.outcome === "not-applicable" ? `: ${testCase.reason}` : "";
+    lines.push(
+      `${OUTCOME_LABELS[testCase.outcome]}  ${testCase.rule.padEnd(width)}  ` +
+        `${testCase.name}${detail}`,
+    );
+    if (testCase.outcome !== "failed") continue;
+    lines.push(`      rule ${testCase.rule}: ${testCase.ruleText}`);
     if (claims !== "") lines.push(`      claimed by ${claims}`);
-    lines.push(`      observed: ${one.message}`);
-    lines.push(`      to reproduce: ${one.repeat}`);
+    lines.push(`      observed: ${testCase.message}`);
+    lines.push(`      to reproduce: ${testCase.repeat}`);
   }
   lines.push("");
   const verdict = document.conforms ? "conforms" : "does not conform";
   const counts = `${passed} passed, ${failed} failed, ${notApplicable} not claimed or not testable`;
   lines.push(
-    `${oneLine(policy ?? engine)} ${partial ? "was only partially tested" : verdict}: ${counts}`,
+    `${toSingleLine(policy ?? engine)} ` +
+      `${partial ? "was only partially tested" : verdict}: ${counts}`,
   );
   if (!document.conforms) {
     lines.push("Broken rules:");
@@ -237,7 +256,7 @@ function conformText(document: ConformDocument, withBench: boolean): string {
     if (withBench) lines.push("The benchmark was skipped, since the engine is incorrect.");
   }
   lines.push("");
-  if (document.benchmark !== undefined) lines.push(benchmarkText(document.benchmark), "");
+  if (document.benchmark !== undefined) lines.push(formatBenchmark(document.benchmark), "");
   return lines.join("\n");
 }
 
@@ -292,7 +311,7 @@ async function measureBriefly(
   return { indicative: true, records: RECORDS, rows: result.rows };
 }
 
-function benchmarkText({ records, rows }: ConformBenchmark): string {
+function formatBenchmark({ records, rows }: ConformBenchmark): string {
   const lines = [
     `Short benchmark with ${formatCount(records)} records of ` +
       `${dbBenchSuite.defaultValueBytes} bytes, durability ` +

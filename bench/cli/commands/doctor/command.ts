@@ -3,16 +3,16 @@
 import { Command } from "commander";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import type { DoctorDocument } from "../../../../reports/model/doctor.ts";
-import { type Fitness, fitnessOf, worstFirst } from "../../../doctor/check.ts";
-import { captureEnvironment, freeBytesAt } from "../../../doctor/environment.ts";
-import { examine } from "../../../doctor/examine.ts";
-import { spin } from "../../../doctor/measured-checks.ts";
+import { evaluateFitness, type Fitness, sortWorstFirst } from "../../../doctor/check.ts";
+import { captureEnvironment, readFreeBytes } from "../../../doctor/environment.ts";
+import { examineMachine } from "../../../doctor/examine.ts";
+import { burnCpu } from "../../../doctor/measured-checks.ts";
 import { DataDir } from "../../../system/data-dir.ts";
 import { checkDataFolder } from "../../../system/folders.ts";
 import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { doctorText } from "./text.ts";
+import { formatDoctorReport } from "./text.ts";
 
 const EXAMPLE = `
 Examples:
@@ -27,32 +27,32 @@ interface DoctorFlags {
   readonly json?: true;
 }
 
-export function doctorVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createDoctorCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("doctor")
     .option("--dir <dir>", "folder that will hold the benchmark data", "results")
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: DoctorFlags) => {
-      done(await doctor(context, flags));
+      done(await runDoctor(context, flags));
     });
 }
 
-async function doctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
+async function runDoctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
   const parent = checkDataFolder(context, "--dir", flags.dir);
   const interrupt = new Interrupt(context);
   const dataDir = new DataDir(parent);
   try {
     const { clock, timer } = context;
-    const found = await examine({
-      machine: { clock, timer, files: nodeFileSystem, work: spin },
+    const found = await examineMachine({
+      machine: { clock, timer, files: nodeFileSystem, work: burnCpu },
       environment: captureEnvironment(dataDir.path),
       dir: dataDir.path,
-      freeBytes: freeBytesAt(dataDir.path),
+      freeBytes: readFreeBytes(dataDir.path),
       signal: interrupt.signal,
-      onStep: (what) => context.stderr.write(`measuring ${what} ...\n`),
+      onStep: (step) => context.stderr.write(`measuring ${step} ...\n`),
     });
-    const checks = worstFirst(found);
-    const fitness = fitnessOf(checks);
+    const checks = sortWorstFirst(found);
+    const fitness = evaluateFitness(checks);
     const partial = interrupt.signal.aborted;
     const document: DoctorDocument = {
       schemaVersion: 1,
@@ -60,8 +60,8 @@ async function doctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
       partial,
       checks,
     };
-    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : doctorText(checks));
-    if (!partial) return EXITS[fitness];
+    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatDoctorReport(checks));
+    if (!partial) return EXIT_CODES[fitness];
     context.warn("interrupted: not everything was measured");
     return Exit.interrupted;
   } finally {
@@ -70,8 +70,8 @@ async function doctor(context: CliContext, flags: DoctorFlags): Promise<Exit> {
   }
 }
 
-const EXITS: Readonly<Record<Fitness, Exit>> = {
+const EXIT_CODES: Readonly<Record<Fitness, Exit>> = {
   fit: Exit.ok,
   unfit: Exit.bad,
-  "cannot tell": Exit.cannotTell,
+  "cannot tell": Exit.inconclusive,
 };

@@ -1,20 +1,25 @@
 // Formats the output of `doctor`: one line per check, with the suggested fix below it.
 
-import { type Check, type Fitness, fitnessOf, isDecisive } from "../../../doctor/check.ts";
+import {
+  type DoctorCheck,
+  evaluateFitness,
+  type Fitness,
+  isDisqualifying,
+} from "../../../doctor/check.ts";
 
 /** @param checks sorted with the worst result first. */
-export function doctorText(checks: readonly Check[]): string {
+export function formatDoctorReport(checks: readonly DoctorCheck[]): string {
   const width = Math.max(...checks.map(({ name }) => name.length));
   const lines = checks.flatMap((check) => {
     const { name, state, found, cure } = check;
-    const mark = isDecisive(check) ? "POOR" : MARKS[state];
-    const line = `${mark}  ${name.padEnd(width)}  ${found}`;
+    const label = isDisqualifying(check) ? "POOR" : STATE_LABELS[state];
+    const line = `${label}  ${name.padEnd(width)}  ${found}`;
     return cure === "" ? [line] : [line, `${" ".repeat(width + 8)}-> ${cure}`];
   });
-  return [...lines, "", VERDICTS[fitnessOf(checks)], ""].join("\n");
+  return [...lines, "", VERDICTS[evaluateFitness(checks)], ""].join("\n");
 }
 
-const MARKS = { good: "good", poor: "poor", unknown: " ?  " } as const;
+const STATE_LABELS = { good: "good", poor: "poor", unknown: " ?  " } as const;
 
 const VERDICTS: Readonly<Record<Fitness, string>> = {
   fit: "This machine is suitable for benchmarking.",

@@ -7,13 +7,13 @@ import { parseTimeIn } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { readSpec } from "../../flags/spec-flags.ts";
-import { printResult } from "../../terminal/conclude.ts";
 import { IntervalLines } from "../../terminal/interval-lines.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { checkFaultFlags, type EnginesFlags, enginesCommand } from "./flags.ts";
+import { printResult } from "../../terminal/print-result.ts";
+import { checkFaultFlags, defineEnginesFlags, type EnginesFlags } from "./flags.ts";
 
-export function enginesVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  return enginesCommand().action(async (flags: EnginesFlags, command: Command) => {
+export function createEnginesCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  return defineEnginesFlags().action(async (flags: EnginesFlags, command: Command) => {
     const spec = readSpec(command, ENGINES_FIELDS.all);
     if (flags.suite === FAULTS) {
       checkFaultFlags(command);

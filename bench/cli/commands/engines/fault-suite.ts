@@ -2,8 +2,8 @@
 // damage and which do not.
 
 import type { Command } from "commander";
-import { type FaultRow, liesOf } from "../../../../reports/model/fault-result.ts";
-import { faultText } from "../../../../reports/text/fault-text.ts";
+import { countIncorrectOutcomes, type FaultRow } from "../../../../reports/model/fault-result.ts";
+import { formatFaultResult } from "../../../../reports/text/fault-text.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
 import { saveFaults } from "../../../methods/engines/fault-report.ts";
 import { measureFaults, planFaults } from "../../../methods/engines/faults.ts";
@@ -39,9 +39,12 @@ export async function runFaultSuite(
   };
   const onRow = (row: FaultRow) => {
     const { engine, fault, cases } = row;
-    const found = cases === 0 ? "not tested" : `${formatCount(cases)} cases, ${liesOf(row)} wrong`;
+    const summary =
+      cases === 0
+        ? "not tested"
+        : `${formatCount(cases)} cases, ${countIncorrectOutcomes(row)} wrong`;
     done++;
-    display.showStep(`[${done}/${total}] ${engine} ${fault}: ${found}`, done / total);
+    display.showStep(`[${done}/${total}] ${engine} ${fault}: ${summary}`, done / total);
   };
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
@@ -51,8 +54,8 @@ export async function runFaultSuite(
       interrupt.close();
     },
   );
-  context.out(json ? `${JSON.stringify(result)}\n` : faultText(result));
+  context.out(json ? `${JSON.stringify(result)}\n` : formatFaultResult(result));
   if (out !== undefined) context.warn(`report: ${saveFaults(out, result).html}`);
   if (result.partial) return Exit.interrupted;
-  return result.rows.some(({ cases }) => cases > 0) ? Exit.ok : Exit.cannotTell;
+  return result.rows.some(({ cases }) => cases > 0) ? Exit.ok : Exit.inconclusive;
 }

@@ -67,9 +67,9 @@ export interface EnginesFlags {
 }
 
 /** Defines the command with its flags and help, but without an action. */
-export function enginesCommand(): Command {
-  const own = [...SUITE_FIELDS, ...DETAIL_FIELDS, WITH_CODE];
-  const settings = FIELDS_WITHOUT_CLUSTER.all.filter((field) => !own.includes(field));
+export function defineEnginesFlags(): Command {
+  const placedFields = [...SUITE_FIELDS, ...DETAIL_FIELDS, WITH_CODE];
+  const settings = FIELDS_WITHOUT_CLUSTER.all.filter((field) => !placedFields.includes(field));
   const cluster = ENGINES_FIELDS.all.filter(({ flag }) => {
     return !FIELDS_WITHOUT_CLUSTER.all.some((field) => field.flag === flag);
   });
@@ -95,14 +95,15 @@ export function enginesCommand(): Command {
 /** Throws UsageError for a flag that would have no effect. */
 export function checkFaultFlags(command: Command): void {
   if (command.getOptionValue("dryRun") === true) {
-    const why = "its cases are known only after a store has been created";
+    const reason = "its cases are known only after a store has been created";
     throw new UsageError(
-      `--suite faults does not support --dry-run, since ${why}: use --time to limit the run`,
+      `--suite faults does not support --dry-run, since ${reason}: use --time to limit the run`,
     );
   }
   const given = command.options.filter((option) => {
     return command.getOptionValueSource(option.attributeName()) === "cli";
   });
-  const idle = given.find((option) => !FAULT_FLAGS.has(option.attributeName()));
-  if (idle !== undefined) throw new UsageError(`${idle.long} has no effect with --suite faults`);
+  const ignored = given.find((option) => !FAULT_FLAGS.has(option.attributeName()));
+  if (ignored !== undefined)
+    throw new UsageError(`${ignored.long} has no effect with --suite faults`);
 }

@@ -3,20 +3,20 @@
 
 import path from "node:path";
 import { Command } from "commander";
-import { baseOf } from "../../../methods/gate/base-version.ts";
-import { wordsOfBase } from "../../../methods/gate/new-engines.ts";
+import { findBaseVersion } from "../../../methods/gate/base-version.ts";
+import { getBaseArgs } from "../../../methods/gate/new-engines.ts";
 import {
-  inTurn,
-  type Look,
+  createConcurrentMeasurer,
+  createSequentialMeasurer,
+  type InterimAnalysis,
   type MeasurePair,
   runTrial,
   type Side,
-  together,
 } from "../../../methods/gate/trial.ts";
 import {
   Checkout,
+  findRingbenchEntry,
   measureRun,
-  programIn,
   removeDeadWorktrees,
 } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
@@ -28,16 +28,16 @@ import { collect } from "../../flags/spec-flags.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
-  addOutputs,
-  addRules,
+  addGateOutputFlags,
+  addGateRuleFlags,
   checkOutputs,
-  DEFAULT_WORDS,
-  judgementOptions,
-  measuredWords,
+  DEFAULT_GATE_ARGS,
   type OutputFlags,
+  parseEvaluationOptions,
   type RulesFlags,
-  tellJudgement,
-  tellVerdict,
+  reportGateEvaluation,
+  resolveMeasuredArgs,
+  writeGithubVerdict,
 } from "./flags.ts";
 
 const EXAMPLE = `
@@ -49,7 +49,7 @@ Examples:
   $ ringbench gate ab --base . --head-env NODE_OPTIONS=--max-semi-space-size=64
 
 The command after -- runs in both versions, each time in a new process. Default:
-${DEFAULT_WORDS.join(" ")}.
+${DEFAULT_GATE_ARGS.join(" ")}.
 Paths in it are relative to each version. A folder is measured in place, a commit in a worktree.`;
 
 interface AbFlags extends RulesFlags, OutputFlags {
@@ -62,7 +62,7 @@ interface AbFlags extends RulesFlags, OutputFlags {
   readonly headEnv: string[];
 }
 
-export function abCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateAbCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ab")
     .description("compare two versions, and confirm differences in a second round")
     .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
@@ -81,18 +81,18 @@ export function abCommand(context: CliContext, done: (exit: Exit) => void): Comm
     .option("--base-env <name=value>", "environment variable for base; repeatable", collect, [])
     .option("--head-env <name=value>", "environment variable for head; repeatable", collect, [])
     .option("--save <file>", "save the command as an experiment file");
-  return addOutputs(addRules(command))
+  return addGateOutputFlags(addGateRuleFlags(command))
     .addHelpText("after", EXAMPLE)
     .action(async (given: string[], flags: AbFlags, command: Command) => {
-      const words = await measuredWords(context, given);
+      const args = await resolveMeasuredArgs(context, given);
       await saveCommand(context, command);
-      done(await compareVersions(context, words, flags));
+      done(await compareVersions(context, args, flags));
     });
 }
 
 async function compareVersions(
   context: CliContext,
-  words: readonly string[],
+  args: readonly string[],
   flags: AbFlags,
 ): Promise<Exit> {
   checkOutputs(flags);
@@ -101,86 +101,104 @@ async function compareVersions(
     base: parseEnv("--base-env", flags.baseEnv),
     head: parseEnv("--head-env", flags.headEnv),
   };
-  const options = judgementOptions(flags);
+  const options = parseEvaluationOptions(flags);
   const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
-  const judging = { ...options, rules };
-  const found = baseOf({ given: flags.base ?? "", head: flags.head, env: process.env });
-  if (found === undefined) {
+  const evaluationSettings = { ...options, rules };
+  const baseVersion = findBaseVersion({
+    given: flags.base ?? "",
+    head: flags.head,
+    env: process.env,
+  });
+  if (baseVersion === undefined) {
     context.warn("nothing to compare with: this commit has no parent");
-    tellVerdict("new");
+    writeGithubVerdict("new");
     return Exit.ok;
   }
-  const note = `base is ${found.version}, ${found.reason}`;
+  const note = `base is ${baseVersion.version}, ${baseVersion.reason}`;
   context.warn(note);
   const display = new ProgressDisplay(context, { mayEndEarly: true });
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
   const { signal } = interrupt;
   const parent = path.resolve("results");
   removeDeadWorktrees(parent);
-  const room = new DataDir(parent);
-  const open: Checkout[] = [];
+  const tempDir = new DataDir(parent);
+  const checkouts: Checkout[] = [];
   const checkout = (side: Side, version: string): Checkout => {
-    const made = new Checkout({ given: version, side, parent: room.path, onStep: context.warn });
-    open.push(made);
-    return made;
+    const created = new Checkout({
+      given: version,
+      side,
+      parent: tempDir.path,
+      onStep: context.warn,
+    });
+    checkouts.push(created);
+    return created;
   };
   try {
     // Head is built before base is checked out inside head's folder, since head's compiler could
     // otherwise pick up base's files.
     const head = checkout("head", flags.head);
     await head.build(flags.build, signal);
-    const base = checkout("base", found.version);
+    const base = checkout("base", baseVersion.version);
     const buildBase = () => base.build(flags.build, signal);
     const dirs = { base: base.dir, head: head.dir, signal, buildBase };
-    const old = await wordsOfBase(words, dirs);
-    if (old !== words) context.warn("base is missing an engine that head has: treating it as new");
-    const measure = measureOf({ base, head }, { words, old, env, signal, ...flags });
-    const judgement = await runTrial({
-      ...judging,
+    const baseArgs = await getBaseArgs(args, dirs);
+    if (baseArgs !== args)
+      context.warn("base is missing an engine that head has: treating it as new");
+    const measure = createPairMeasurer({ base, head }, { args, baseArgs, env, signal, ...flags });
+    const evaluation = await runTrial({
+      ...evaluationSettings,
       maxRuns,
-      ...(old !== words && { allowNew: true }),
+      ...(baseArgs !== args && { allowNew: true }),
       measure: withProgress(measure, display, maxRuns),
-      onLook: (look) => display.warn(formatLook(look)),
+      onAnalysis: (interim) => display.warn(formatInterimResult(interim)),
     });
     display.clear();
-    if (judgement !== undefined) {
-      const noted = { ...judgement, notes: [note, ...judgement.notes] };
-      return tellJudgement(context, noted, flags, { base: found });
+    if (evaluation !== undefined) {
+      const withNote = { ...evaluation, notes: [note, ...evaluation.notes] };
+      return reportGateEvaluation(context, withNote, flags, { base: baseVersion });
     }
     context.warn("interrupted: no verdict");
     return Exit.interrupted;
   } finally {
     display.clear();
-    for (const each of open) each.close();
-    room.close();
+    for (const opened of checkouts) opened.close();
+    tempDir.close();
     interrupt.close();
   }
 }
 
-interface Measuring {
-  readonly words: readonly string[];
+interface MeasureOptions {
+  readonly args: readonly string[];
   /** Arguments for base, restricted to the engines that exist in base; undefined if none does. */
-  readonly old: readonly string[] | undefined;
+  readonly baseArgs: readonly string[] | undefined;
   readonly env: Readonly<Record<Side, Readonly<Record<string, string>>>>;
   readonly signal: AbortSignal;
   readonly together?: true;
 }
 
-function measureOf(versions: Readonly<Record<Side, Checkout>>, measuring: Measuring): MeasurePair {
-  const { words, old, env, signal } = measuring;
-  const programs = [versions.base, versions.head].map(({ dir }) => programIn(dir));
-  const isOwn = programs.every((program) => program !== undefined);
-  const runOf = (side: Side) => {
+function createPairMeasurer(
+  versions: Readonly<Record<Side, Checkout>>,
+  options: MeasureOptions,
+): MeasurePair {
+  const { args, baseArgs, env, signal } = options;
+  const programs = [versions.base, versions.head].map(({ dir }) => findRingbenchEntry(dir));
+  const hasOwnProgram = programs.every((program) => program !== undefined);
+  const createRunOptions = (side: Side) => {
     const { dir } = versions[side];
-    const program = isOwn ? programIn(dir) : undefined;
-    return { dir, program, words, env: env[side], signal };
+    const program = hasOwnProgram ? findRingbenchEntry(dir) : undefined;
+    return { dir, program, args, env: env[side], signal };
   };
   // If base has none of the engines, a second copy of head runs in its place, so that head is
   // measured under the same machine load as in later comparisons.
-  const base = old === undefined ? runOf("head") : { ...runOf("base"), words: old };
-  const sides = { base, head: runOf("head") };
-  const measure = measuring.together ? together(sides) : inTurn((side) => measureRun(sides[side]));
-  if (old !== undefined) return measure;
+  const base =
+    baseArgs === undefined
+      ? createRunOptions("head")
+      : { ...createRunOptions("base"), args: baseArgs };
+  const sides = { base, head: createRunOptions("head") };
+  const measure = options.together
+    ? createConcurrentMeasurer(sides)
+    : createSequentialMeasurer((side) => measureRun(sides[side]));
+  if (baseArgs !== undefined) return measure;
   return async (order, round) => {
     const pair = await measure(order, round);
     return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
@@ -215,8 +233,8 @@ function withProgress(
   };
 }
 
-function formatLook({ runs, judgement }: Look): string {
-  const compared = judgement.metrics.filter(({ isNew }) => !isNew);
+function formatInterimResult({ runs, evaluation }: InterimAnalysis): string {
+  const compared = evaluation.metrics.filter(({ isNew }) => !isNew);
   const changes = compared.map(({ name, ratio, verdict }) => {
     if (ratio === undefined) return `${name} ${verdict}`;
     const percent = (100 * (ratio - 1)).toFixed(1);

@@ -2,45 +2,50 @@
 // gate can detect.
 
 import { Command } from "commander";
-import { spread } from "../../../../reports/analysis/groups.ts";
+import { computeSpread } from "../../../../reports/analysis/groups.ts";
 import type { CalibrationDocument } from "../../../../reports/model/gate.ts";
 import { alignCells } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { fewestRuns, findFamily, type GateRules, judge } from "../../../methods/gate/judge.ts";
 import {
-  formatFigure,
+  compareMetrics,
+  computeMinRuns,
+  findFamily,
+  type GateRules,
+} from "../../../methods/gate/evaluation.ts";
+import {
+  formatGateValue,
   getMetric,
   type MetricRuns,
   mergeRuns,
   type RunSet,
 } from "../../../methods/gate/run-set.ts";
-import { choose, type MetricPair } from "../../../methods/gate/selection.ts";
-import { measureRun, programIn } from "../../../methods/gate/versions.ts";
+import { type MetricPair, selectGateMetrics } from "../../../methods/gate/selection.ts";
+import { findRingbenchEntry, measureRun } from "../../../methods/gate/versions.ts";
 import { parseCount } from "../../../spec/numbers.ts";
 import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import {
-  addRules,
-  DEFAULT_WORDS,
-  judgementOptions,
-  measuredWords,
+  addGateRuleFlags,
+  DEFAULT_GATE_ARGS,
+  parseEvaluationOptions,
   type RulesFlags,
   readRunSet,
+  resolveMeasuredArgs,
 } from "./flags.ts";
 
 const RUN_COUNTS = [6, 10, 15, 20, 30];
 /** The noise cannot be estimated from fewer runs. */
 const RUNS_MIN = 8;
 
-const PAIRS = 200;
+const BOOTSTRAP_PAIRS = 200;
 const POWER = 0.95;
 /** Noise added to each bootstrap sample, as a fraction of the noise between runs. */
 const SMOOTHING = 0.25;
 /** Largest slowdown factor that is searched; larger changes are obvious without a gate. */
-const LARGEST = 4;
-const HALVINGS = 9;
+const SLOWDOWN_FACTOR_MAX = 4;
+const BISECTION_STEPS = 9;
 
 const EXAMPLE = `
 Examples:
@@ -49,7 +54,7 @@ Examples:
   $ ringbench gate calibrate --result base.json
 
 The table shows the smallest slowdown that gate compare detects 19 times in 20, by runs per version.
-\`ringbench doctor\` finds sources of noise. Default command: ${DEFAULT_WORDS.join(" ")}.`;
+\`ringbench doctor\` finds sources of noise. Default command: ${DEFAULT_GATE_ARGS.join(" ")}.`;
 
 interface CalibrateFlags extends RulesFlags {
   readonly runs: string;
@@ -57,33 +62,36 @@ interface CalibrateFlags extends RulesFlags {
   readonly json?: true;
 }
 
-export function calibrateCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateCalibrateCommand(
+  context: CliContext,
+  done: (exit: Exit) => void,
+): Command {
   const command = new Command("calibrate")
     .description("find the smallest change that can be detected on this machine")
     .argument("[command...]", "the command to measure, after --: engines or run, with its flags")
     .option("--runs <n>", "number of runs, each in a separate process", "20")
     .option("--result <file>", "use the runs of this result instead of measuring");
-  return addRules(command)
+  return addGateRuleFlags(command)
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
-    .action(async (words: string[], flags: CalibrateFlags) => {
-      const set = await runsOf(context, words, flags);
+    .action(async (args: string[], flags: CalibrateFlags) => {
+      const set = await collectRuns(context, args, flags);
       if (set === undefined) {
         context.warn("interrupted: too few runs to estimate the noise");
         done(Exit.interrupted);
         return;
       }
-      const { rules, wanted } = judgementOptions(flags);
-      const { pairs, notes } = choose(set, set, wanted);
+      const { rules, wanted } = parseEvaluationOptions(flags);
+      const { pairs, notes } = selectGateMetrics(set, set, wanted);
       for (const note of notes) context.warn(note);
       const metrics = pairs.map(({ base }) => base);
-      const zero = metrics.find(({ values }) => values.some((value) => value <= 0));
-      if (zero !== undefined) {
+      const metricWithZero = metrics.find(({ values }) => values.some((value) => value <= 0));
+      if (metricWithZero !== undefined) {
         context.warn(
-          `${zero.name} is 0 in some runs, so its relative noise is ` +
+          `${metricWithZero.name} is 0 in some runs, so its relative noise is ` +
             "undefined: exclude it with --metrics",
         );
-        done(Exit.cannotTell);
+        done(Exit.inconclusive);
         return;
       }
       const fewest = Math.min(...metrics.map(({ values }) => values.length));
@@ -92,32 +100,34 @@ export function calibrateCommand(context: CliContext, done: (exit: Exit) => void
           `too few runs: at least ${RUNS_MIN} are required, got ` +
             `${metrics.length === 0 ? 0 : fewest}`,
         );
-        done(Exit.cannotTell);
+        done(Exit.inconclusive);
         return;
       }
       const compared = pairs.map(({ isLimitOnly: _, ...pair }) => pair);
       const alpha = rules.alpha / findFamily(compared[0]!, compared).length;
-      const counts = RUN_COUNTS.filter((runs) => runs >= fewestRuns(alpha));
+      const counts = RUN_COUNTS.filter((runs) => runs >= computeMinRuns(alpha));
       const found = calibrate(compared, counts, rules, new Random(1));
       context.out(
-        flags.json === true ? `${JSON.stringify(documentOf(found))}\n` : textOf(found, counts),
+        flags.json === true
+          ? `${JSON.stringify(buildDocument(found))}\n`
+          : formatTable(found, counts),
       );
     });
 }
 
-async function runsOf(
+async function collectRuns(
   context: CliContext,
-  words: readonly string[],
+  args: readonly string[],
   flags: CalibrateFlags,
 ): Promise<RunSet | undefined> {
   if (flags.result !== undefined) {
-    if (words.length > 0)
+    if (args.length > 0)
       throw new UsageError(
         "--result cannot be combined with a command to measure: remove one of them",
       );
     return readRunSet(flags.result);
   }
-  const command = await measuredWords(context, words);
+  const command = await resolveMeasuredArgs(context, args);
   const count = parseCount("--runs", flags.runs, { min: RUNS_MIN, max: 10_000 });
   const display = new ProgressDisplay(context);
   const interrupt = new Interrupt({ clock: context.clock, warn: display.warn });
@@ -127,8 +137,8 @@ async function runsOf(
       display.showStatus(`${sets.length} of ${count} runs`, sets.length / count);
       const { signal } = interrupt;
       const dir = process.cwd();
-      const program = programIn(dir);
-      const set = await measureRun({ dir, program, words: command, env: {}, signal });
+      const program = findRingbenchEntry(dir);
+      const set = await measureRun({ dir, program, args: command, env: {}, signal });
       if (set === undefined) break;
       sets.push(set);
     }
@@ -139,37 +149,37 @@ async function runsOf(
   return sets.length < RUNS_MIN ? undefined : mergeRuns(sets);
 }
 
-function documentOf(found: readonly Calibration[]): CalibrationDocument {
+function buildDocument(found: readonly Calibration[]): CalibrationDocument {
   return {
     metrics: found.map(({ metric, variation, smallest }) => ({
       name: metric.name,
       runs: metric.values.length,
-      variationPercent: percent(variation),
+      variationPercent: toPercent(variation),
       smallestSlowdownPercent: Object.fromEntries(
         [...smallest].map(([runs, slowdown]) => [
           runs,
-          slowdown === undefined ? null : percent(slowdown),
+          slowdown === undefined ? null : toPercent(slowdown),
         ]),
       ),
     })),
   };
 }
 
-function textOf(found: readonly Calibration[], counts: readonly number[]): string {
+function formatTable(found: readonly Calibration[], counts: readonly number[]): string {
   const head = ["metric", "median", "variation", ...counts.map((runs) => `${runs} runs`)];
   const lines = found.map(({ metric, variation, smallest }) => [
     metric.name,
-    formatFigure(metric.unit, spread(metric.values)?.median),
-    `${percent(variation)} %`,
+    formatGateValue(metric.unit, computeSpread(metric.values)?.median),
+    `${toPercent(variation)} %`,
     ...counts.map((runs) => {
       const slowdown = smallest.get(runs);
-      return slowdown === undefined ? ">300 %" : `${percent(slowdown)} %`;
+      return slowdown === undefined ? ">300 %" : `${toPercent(slowdown)} %`;
     }),
   ]);
   return `${alignCells([head, ...lines]).join("\n")}\n`;
 }
 
-function percent(fraction: number): number {
+function toPercent(fraction: number): number {
   return Number((100 * fraction).toFixed(1));
 }
 
@@ -200,15 +210,15 @@ function calibrate(
   rules: GateRules,
   random: Random,
 ): Calibration[] {
-  return metrics.map((each) => {
-    const metric = each.base;
-    const familySize = findFamily(each, metrics).length;
+  return metrics.map((metricPair) => {
+    const metric = metricPair.base;
+    const familySize = findFamily(metricPair, metrics).length;
     const stream = random.split(metric.name);
     const smallest = runCounts.map((runs) => {
       const pairs = drawPairs(metric, runs, stream);
-      return [runs, smallestFound(metric, pairs, familySize, rules)] as const;
+      return [runs, findSmallestSlowdown(metric, pairs, familySize, rules)] as const;
     });
-    return { metric, variation: variationOf(metric.values), smallest: new Map(smallest) };
+    return { metric, variation: computeVariation(metric.values), smallest: new Map(smallest) };
   });
 }
 
@@ -216,40 +226,40 @@ type Pair = readonly [base: readonly number[], head: readonly number[]];
 
 /** Draws pairs of bootstrap samples (step 1 in the comment of `calibrate`). */
 function drawPairs({ values }: MetricRuns, runs: number, random: Random): Pair[] {
-  const spread = SMOOTHING * variationOf(values);
+  const spread = SMOOTHING * computeVariation(values);
   const draw = () =>
     Array.from({ length: runs }, () => {
       const value = values[Math.floor(random.nextDouble() * values.length)]!;
       return value * Math.exp(spread * (2 * random.nextDouble() - 1) * Math.sqrt(3));
     });
-  return Array.from({ length: PAIRS }, () => [draw(), draw()] as const);
+  return Array.from({ length: BOOTSTRAP_PAIRS }, () => [draw(), draw()] as const);
 }
 
 /** Searches for the smallest slowdown that is reliably detected (steps 2 and 3 of `calibrate`). */
-function smallestFound(
+function findSmallestSlowdown(
   metric: MetricRuns,
   pairs: readonly Pair[],
-  metrics: number,
+  familySize: number,
   rules: GateRules,
 ): number | undefined {
   // The gate's other metrics do not change; they only use up their share of alpha (Bonferroni).
-  const alpha = rules.alpha / metrics;
+  const alpha = rules.alpha / familySize;
   const isReliable = (factor: number): boolean => {
     const slower = getMetric(metric).better === "higher" ? 1 / factor : factor;
-    const found = pairs.filter(([base, head]) => {
+    const detected = pairs.filter(([base, head]) => {
       const after = head.map((value) => value * slower);
       const pair: MetricPair = {
         name: metric.name,
         base: { ...metric, values: base },
         head: { ...metric, values: after },
       };
-      return judge([pair], { ...rules, alpha })[0]!.verdict === "regressed";
+      return compareMetrics([pair], { ...rules, alpha })[0]!.verdict === "regressed";
     });
-    return found.length >= POWER * pairs.length;
+    return detected.length >= POWER * pairs.length;
   };
-  if (!isReliable(LARGEST)) return undefined;
-  let [low, high] = [0, Math.log(LARGEST)];
-  for (let step = 0; step < HALVINGS; step++) {
+  if (!isReliable(SLOWDOWN_FACTOR_MAX)) return undefined;
+  let [low, high] = [0, Math.log(SLOWDOWN_FACTOR_MAX)];
+  for (let step = 0; step < BISECTION_STEPS; step++) {
     const middle = (low + high) / 2;
     if (isReliable(Math.exp(middle))) high = middle;
     else low = middle;
@@ -257,7 +267,7 @@ function smallestFound(
   return Math.exp(high) - 1;
 }
 
-function variationOf(values: readonly number[]): number {
+function computeVariation(values: readonly number[]): number {
   const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
   const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0);
   return Math.sqrt(squares / (values.length - 1)) / mean;

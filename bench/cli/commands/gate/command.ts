@@ -1,23 +1,23 @@
 // `ringbench gate`: decides in CI whether performance has regressed.
 
 import { Command } from "commander";
-import { judgeSets } from "../../../methods/gate/judge.ts";
-import { baselineText, mergeRuns } from "../../../methods/gate/run-set.ts";
+import { evaluateRunSets } from "../../../methods/gate/evaluation.ts";
+import { formatBaseline, mergeRuns } from "../../../methods/gate/run-set.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { abCommand } from "./ab.ts";
-import { calibrateCommand } from "./calibrate.ts";
+import { createGateAbCommand } from "./ab.ts";
+import { createGateCalibrateCommand } from "./calibrate.ts";
 import {
-  addOutputs,
-  addRules,
+  addGateOutputFlags,
+  addGateRuleFlags,
   checkOutputs,
-  judgementOptions,
   type OutputFlags,
+  parseEvaluationOptions,
   type RulesFlags,
   readRunSet,
-  tellJudgement,
+  reportGateEvaluation,
 } from "./flags.ts";
-import { gateHistoryCommand } from "./history.ts";
+import { createGateHistoryCommand } from "./history.ts";
 
 const EXAMPLE = `
 Examples:
@@ -31,29 +31,29 @@ Examples:
 Verdicts: regressed (exit 1), improved and unchanged (0), insufficient (2: more runs are needed).
 Method, error rates, and use in CI: docs/gate.md.`;
 
-const ONE_PROCESS =
+const SINGLE_PROCESS_NOTE =
   "runs within one process are not independent; gate ab uses a " +
   "process per run, and is more reliable";
 
-export function gateVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const verb = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
-  verb.addCommand(compareCommand(context, done));
-  verb.addCommand(abCommand(context, done));
-  verb.addCommand(calibrateCommand(context, done));
-  verb.addCommand(gateHistoryCommand(context, done));
-  verb.addCommand(baselineCommand(context));
-  return verb;
+export function createGateCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const gate = new Command("gate").helpCommand(false).addHelpText("after", EXAMPLE);
+  gate.addCommand(createCompareCommand(context, done));
+  gate.addCommand(createGateAbCommand(context, done));
+  gate.addCommand(createGateCalibrateCommand(context, done));
+  gate.addCommand(createGateHistoryCommand(context, done));
+  gate.addCommand(createBaselineCommand(context));
+  return gate;
 }
 
-function compareCommand(context: CliContext, done: (exit: Exit) => void): Command {
+function createCompareCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("compare")
     .description("compare two sets of runs: results of engines or run, or baselines")
     .argument("<base>", "old version: a result.json, its folder, or a baseline")
     .argument("[head]", "new version; if omitted, only the limits in --metrics are checked");
-  return addOutputs(addRules(command)).action(
+  return addGateOutputFlags(addGateRuleFlags(command)).action(
     (base: string, head: string | undefined, flags: RulesFlags & OutputFlags) => {
       checkOutputs(flags);
-      const options = judgementOptions(flags);
+      const options = parseEvaluationOptions(flags);
       if (head === undefined && !options.wanted?.every(({ limit }) => limit !== undefined)) {
         throw new UsageError(
           'compare requires <head>, unless every metric has a limit, as in --metrics "p99 < 5 ms"',
@@ -61,19 +61,19 @@ function compareCommand(context: CliContext, done: (exit: Exit) => void): Comman
       }
       const before = readRunSet(base);
       const after = head === undefined ? before : readRunSet(head);
-      const judgement = judgeSets(before, after, options);
-      const notes = [...judgement.notes, ONE_PROCESS];
-      done(tellJudgement(context, { ...judgement, notes }, flags));
+      const evaluation = evaluateRunSets(before, after, options);
+      const notes = [...evaluation.notes, SINGLE_PROCESS_NOTE];
+      done(reportGateEvaluation(context, { ...evaluation, notes }, flags));
     },
   );
 }
 
-function baselineCommand(context: CliContext): Command {
+function createBaselineCommand(context: CliContext): Command {
   return new Command("baseline")
     .description("condense results into a baseline that is small enough to commit, and print it")
     .argument("<result...>", "a result.json or its folder; with several, each counts as one run")
     .action((given: string[]) => {
       const sets = given.map(readRunSet);
-      context.out(baselineText(sets.length === 1 ? sets[0]! : mergeRuns(sets)));
+      context.out(formatBaseline(sets.length === 1 ? sets[0]! : mergeRuns(sets)));
     });
 }

@@ -8,40 +8,41 @@ import { saveFile } from "../../../../engines/storage/save-file.ts";
 import { parseResult } from "../../../../reports/index.ts";
 import { ReportError } from "../../../../reports/model/document.ts";
 import type { GateAbDocument, GateDocument, GateVerdict } from "../../../../reports/model/gate.ts";
-import { GateError } from "../../../methods/gate/gate-error.ts";
 import {
   DEFAULT_RULES,
-  type Judgement,
-  type JudgementOptions,
-} from "../../../methods/gate/judge.ts";
+  type GateEvaluation,
+  type GateEvaluationOptions,
+} from "../../../methods/gate/evaluation.ts";
 import {
-  annotations,
-  gateDocument,
-  judgementJunit,
-  judgementMarkdown,
-  judgementText,
-} from "../../../methods/gate/judgement-text.ts";
+  formatGateAnnotations,
+  formatGateJunit,
+  formatGateMarkdown,
+  formatGateText,
+  toGateDocument,
+} from "../../../methods/gate/evaluation-text.ts";
+import { GateError } from "../../../methods/gate/gate-error.ts";
 import {
-  explainMetric,
+  explainInvalidMetric,
   isBaseline,
+  type MetricRequest,
   parseBaseline,
-  parseWanted,
+  parseMetricRequest,
   type RunSet,
-  runSetOf,
-  type Wanted,
+  toRunSet,
 } from "../../../methods/gate/run-set.ts";
 import { parseNumber } from "../../../spec/numbers.ts";
-import { checkOutputFile, resultFile } from "../../../system/folders.ts";
+import { checkOutputFile, resolveResultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
-import { Exit, oneOf, parseList, UsageError } from "../../../system/usage.ts";
+import { Exit, parseChoice, parseList, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { mergeRepeatedFlags } from "../../flags/repeated-flags.ts";
 
-const HOW = "create a result with `ringbench engines --repeat 10 --json`, or `ringbench run`";
+const CREATE_RESULT_ADVICE =
+  "create a result with `ringbench engines --repeat 10 --json`, or `ringbench run`";
 
-const EXITS: Readonly<Record<GateVerdict, Exit>> = {
+const EXIT_CODES: Readonly<Record<GateVerdict, Exit>> = {
   regressed: Exit.bad,
-  insufficient: Exit.cannotTell,
+  insufficient: Exit.inconclusive,
   improved: Exit.ok,
   unchanged: Exit.ok,
   new: Exit.ok,
@@ -50,11 +51,11 @@ const EXITS: Readonly<Record<GateVerdict, Exit>> = {
 /**
  * Values of `--fail-on`, by increasing severity. The chosen verdict and later ones fail the gate.
  */
-const FAILING = ["insufficient", "regressed"] as const;
+const FAIL_ON_VERDICTS = ["insufficient", "regressed"] as const;
 
-const VERBS = ["engines", "run"];
+const MEASURABLE_COMMANDS = ["engines", "run"];
 
-export const DEFAULT_WORDS: readonly string[] = [
+export const DEFAULT_GATE_ARGS: readonly string[] = [
   ...["engines", "--engines", "lsm", "--benchmarks", "fillrandom,readrandom"],
   ...["--records", "100000"],
 ];
@@ -66,7 +67,7 @@ export interface RulesFlags {
   readonly allowDifferent?: true;
 }
 
-export function addRules(command: Command): Command {
+export function addGateRuleFlags(command: Command): Command {
   return command
     .option(
       "--metrics <metric,...>",
@@ -83,7 +84,7 @@ export function addRules(command: Command): Command {
     .option("--allow-different", "allow results from different machines or settings");
 }
 
-export function judgementOptions(flags: RulesFlags): JudgementOptions {
+export function parseEvaluationOptions(flags: RulesFlags): GateEvaluationOptions {
   const { metrics } = flags;
   const wanted =
     metrics === undefined ? undefined : parseMetrics(parseList("--metrics", metrics), "--metrics");
@@ -105,25 +106,27 @@ export function judgementOptions(flags: RulesFlags): JudgementOptions {
  * @throws GateError for a result with corrupt values or unexpected units
  */
 export function readRunSet(given: string): RunSet {
-  if (!fs.existsSync(given)) throw new UsageError(`${given} does not exist: ${HOW}`);
-  const file = resultFile(given);
+  if (!fs.existsSync(given))
+    throw new UsageError(`${given} does not exist: ${CREATE_RESULT_ADVICE}`);
+  const file = resolveResultFile(given);
   const text = readInput(file);
-  if (text.trim() === "") throw new UsageError(`${path.relative("", file)} is empty: ${HOW}`);
+  if (text.trim() === "")
+    throw new UsageError(`${path.relative("", file)} is empty: ${CREATE_RESULT_ADVICE}`);
   // Some programs write NaN, which is not valid JSON; it is read as a missing value.
   const clean = text.replace(/([:[,]\s*)(?:NaN|-?Infinity)(?=\s*[,\]}])/g, "$1null");
   try {
-    const value = jsonOf(clean);
-    return isBaseline(value) ? parseBaseline(value, file) : runSetOf(parseResult(clean, file));
+    const value = tryParseJson(clean);
+    return isBaseline(value) ? parseBaseline(value, file) : toRunSet(parseResult(clean, file));
   } catch (error) {
     if (!(error instanceof ReportError)) throw error;
-    const isDamaged = error.code === "REPORT_SCHEMA" && isOfOurs(error.field);
+    const isDamaged = error.code === "REPORT_SCHEMA" && isResultField(error.field);
     if (isDamaged) throw new GateError("GATE_INCOMPARABLE", `${error.message}; measure it again`);
-    throw new UsageError(`${error.message}: ${HOW}`);
+    throw new UsageError(`${error.message}: ${CREATE_RESULT_ADVICE}`);
   }
 }
 
 /** Returns undefined for invalid JSON; `parseResult` then reports the error. */
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -135,16 +138,16 @@ function jsonOf(text: string): unknown {
  * Whether the field occurs only in ringbench's results and baselines, and so identifies the file as
  * one of them.
  */
-function isOfOurs(field = ""): boolean {
+function isResultField(field = ""): boolean {
   return /^(?:rows\[|groups\.\d|latencyUnit|baselineVersion)/.test(field);
 }
 
 /** Parses texts such as `p99 < 5 ms` and `opsPerSec within 3 %`. */
-export function parseMetrics(texts: readonly string[], where: string): Wanted[] {
+export function parseMetrics(texts: readonly string[], flag: string): MetricRequest[] {
   return texts.map((text) => {
-    const wanted = parseWanted(text);
+    const wanted = parseMetricRequest(text);
     if (wanted !== undefined) return wanted;
-    throw new UsageError(`${where} ${explainMetric(text)}`);
+    throw new UsageError(`${flag} ${explainInvalidMetric(text)}`);
   });
 }
 
@@ -155,21 +158,21 @@ export interface OutputFlags {
   readonly failOn: string;
 }
 
-export function addOutputs(command: Command): Command {
+export function addGateOutputFlags(command: Command): Command {
   return command
     .option("--summary <file>", "append a Markdown summary (default: GITHUB_STEP_SUMMARY, if set)")
     .option("--junit <file>", "write the verdicts as a JUnit test report")
     .option(
       "--fail-on <verdict>",
       "insufficient, or regressed (which passes when there is too little data)",
-      FAILING[0],
+      FAIL_ON_VERDICTS[0],
     )
     .option("--json", "print the result as one JSON document");
 }
 
 /** Checks the output files before a long measurement. */
 export function checkOutputs({ summary, junit, failOn }: OutputFlags): void {
-  oneOf("verdict for --fail-on", failOn, FAILING);
+  parseChoice("verdict for --fail-on", failOn, FAIL_ON_VERDICTS);
   checkOutputFile("--summary", summary);
   checkOutputFile("--junit", junit);
 }
@@ -179,28 +182,28 @@ export function checkOutputs({ summary, junit, failOn }: OutputFlags): void {
  *
  * @param more additional fields of the JSON document
  */
-export function tellJudgement(
+export function reportGateEvaluation(
   context: CliContext,
-  judgement: Judgement,
+  evaluation: GateEvaluation,
   flags: OutputFlags,
   more?: Omit<GateAbDocument, keyof GateDocument>,
 ): Exit {
-  const document = { ...gateDocument(judgement), ...more };
-  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : judgementText(judgement));
+  const document = { ...toGateDocument(evaluation), ...more };
+  context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatGateText(evaluation));
   // GitHub provides this file for the summary page, and other steps append to it too.
   const summary = flags.summary ?? (process.env.GITHUB_STEP_SUMMARY || undefined);
-  if (summary !== undefined) fs.appendFileSync(summary, judgementMarkdown(judgement));
-  if (flags.junit !== undefined) saveFile(flags.junit, judgementJunit(judgement));
+  if (summary !== undefined) fs.appendFileSync(summary, formatGateMarkdown(evaluation));
+  if (flags.junit !== undefined) saveFile(flags.junit, formatGateJunit(evaluation));
   if (process.env.GITHUB_ACTIONS === "true") {
-    for (const line of annotations(judgement)) context.stderr.write(`${line}\n`);
+    for (const line of formatGateAnnotations(evaluation)) context.stderr.write(`${line}\n`);
   }
-  tellVerdict(judgement.verdict);
-  const isPassed = judgement.verdict === "insufficient" && flags.failOn === "regressed";
-  return isPassed ? Exit.ok : EXITS[judgement.verdict];
+  writeGithubVerdict(evaluation.verdict);
+  const isPassed = evaluation.verdict === "insufficient" && flags.failOn === "regressed";
+  return isPassed ? Exit.ok : EXIT_CODES[evaluation.verdict];
 }
 
 /** Sets the verdict as a step output in GitHub Actions; does nothing elsewhere. */
-export function tellVerdict(verdict: GateVerdict): void {
+export function writeGithubVerdict(verdict: GateVerdict): void {
   const { GITHUB_OUTPUT: file } = process.env;
   if (file) fs.appendFileSync(file, `verdict=${verdict}\n`);
 }
@@ -210,26 +213,27 @@ export function tellVerdict(verdict: GateVerdict): void {
  * here, since the output of the measuring processes is hidden. Rejects with UsageError for a
  * command that does not produce a result.
  */
-export async function measuredWords(
+export async function resolveMeasuredArgs(
   context: CliContext,
   given: readonly string[],
 ): Promise<readonly string[]> {
-  const words = given.length > 0 ? given : DEFAULT_WORDS;
-  if (words[0] === "run" && words.some((word) => /^--out(?:=|$)/.test(word))) {
+  const commandArgs = given.length > 0 ? given : DEFAULT_GATE_ARGS;
+  if (commandArgs[0] === "run" && commandArgs.some((arg) => /^--out(?:=|$)/.test(arg))) {
     throw new UsageError(
       "--out is not supported in the measured command: each run uses its own temporary folder",
     );
   }
-  const [name = "", ...rest] = words;
-  if (!VERBS.includes(name)) {
+  const [name = "", ...rest] = commandArgs;
+  if (!MEASURABLE_COMMANDS.includes(name)) {
     throw new UsageError(
-      `"${name}" is not a command that can be measured: use -- ${VERBS.join(" ..., or -- ")} ...`,
+      `"${name}" is not a command that can be measured: use -- ` +
+        `${MEASURABLE_COMMANDS.join(" ..., or -- ")} ...`,
     );
   }
   const command =
     name === "run"
-      ? (await import("../run/command.ts")).runVerb(context, () => {})
-      : (await import("../engines/flags.ts")).enginesCommand();
+      ? (await import("../run/command.ts")).createRunCommand(context, () => {})
+      : (await import("../engines/flags.ts")).defineEnginesFlags();
   const { args, notes } = mergeRepeatedFlags(command, rest);
   for (const note of notes) context.warn(note);
   return [name, ...args];

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { trendHtml } from "../../../../reports/index.ts";
+import { renderTrendPage } from "../../../../reports/index.ts";
 import type { GateHistoryDocument } from "../../../../reports/model/gate.ts";
 import {
   analyzeSeries,
@@ -13,15 +13,15 @@ import {
 } from "../../../measure/change-points.ts";
 import { GateError } from "../../../methods/gate/gate-error.ts";
 import { addToHistory, readHistory } from "../../../methods/gate/run-history.ts";
-import { isSpeed, type RunSet, type Wanted } from "../../../methods/gate/run-set.ts";
+import { isSpeedMetric, type MetricRequest, type RunSet } from "../../../methods/gate/run-set.ts";
 import {
-  figureTrendOf,
-  headline,
-  overallOf,
+  findTrends,
+  formatTrendHeadline,
+  formatTrends,
+  getOverallTrendVerdict,
   type Trend,
-  trendDocument,
-  trendsOf,
-  trendText,
+  toTrendChart,
+  toTrendDocument,
 } from "../../../methods/gate/trend.ts";
 import { parseCount, parseNumber } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
@@ -51,7 +51,7 @@ interface HistoryFlags extends ChangeFlags {
   readonly json?: true;
 }
 
-export function gateHistoryCommand(context: CliContext, done: (exit: Exit) => void): Command {
+export function createGateHistoryCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("history")
     .description("find the commits at which performance changed")
     .option("--db <file>", "the history, an SQLite file; created by --add")
@@ -79,26 +79,30 @@ export function gateHistoryCommand(context: CliContext, done: (exit: Exit) => vo
         throw new UsageError("history requires exactly one of --db FILE and --series FILE");
       }
       if (series !== undefined) {
-        refuse(flags, ["add", "commit", "metrics", "recent", "out"], "with --series");
-        tellSeries(context, series, flags);
+        rejectUnusedFlags(flags, ["add", "commit", "metrics", "recent", "out"], "with --series");
+        reportSeries(context, series, flags);
       } else if (add !== undefined) {
-        refuse(
+        rejectUnusedFlags(
           flags,
           ["metrics", "recent", "out"],
           "with --add: query the history in a separate command",
         );
         addResults(context, db!, add, flags);
       } else {
-        refuse(flags, ["commit"], "without --add");
-        done(tellHistory(context, db!, flags));
+        rejectUnusedFlags(flags, ["commit"], "without --add");
+        done(reportHistory(context, db!, flags));
       }
     });
 }
 
 /** Throws UsageError for a flag that would have no effect. */
-function refuse(flags: HistoryFlags, names: readonly (keyof HistoryFlags)[], where: string): void {
-  const idle = names.find((name) => flags[name] !== undefined);
-  if (idle !== undefined) throw new UsageError(`--${idle} has no effect ${where}`);
+function rejectUnusedFlags(
+  flags: HistoryFlags,
+  names: readonly (keyof HistoryFlags)[],
+  condition: string,
+): void {
+  const ignored = names.find((name) => flags[name] !== undefined);
+  if (ignored !== undefined) throw new UsageError(`--${ignored} has no effect ${condition}`);
 }
 
 function addResults(
@@ -114,52 +118,53 @@ function addResults(
   });
   const added = addToHistory(db, sets);
   const known = sets.length - added;
-  const told = known === 0 ? "" : `, ${known} already present`;
+  const duplicatesNote = known === 0 ? "" : `, ${known} already present`;
   const document: GateHistoryDocument = { added, known };
-  context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${told}\n`);
+  context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${duplicatesNote}\n`);
 }
 
 /** Throws GateError for a result without usable runs. */
 function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
   // Error counts exist even for runs whose speed is unusable, so they do not show that a run is
   // usable.
-  const usable = leftOut.length === 0 ? metrics : metrics.filter(({ figure }) => isSpeed(figure));
+  const usable =
+    leftOut.length === 0 ? metrics : metrics.filter(({ metricName }) => isSpeedMetric(metricName));
   if (usable.some(({ values }) => values.length > 0)) return;
   const [reason = "it contains no runs"] = leftOut;
-  const what = `${given} has no usable runs (${reason}), so nothing was added`;
-  throw new GateError("GATE_INCOMPARABLE", `${what}: measure it again`);
+  const problem = `${given} has no usable runs (${reason}), so nothing was added`;
+  throw new GateError("GATE_INCOMPARABLE", `${problem}: measure it again`);
 }
 
-function tellHistory(context: CliContext, db: string, flags: HistoryFlags): Exit {
+function reportHistory(context: CliContext, db: string, flags: HistoryFlags): Exit {
   checkFolder("--out", flags.out);
   const trends = readTrends(db, flags);
   if (flags.out !== undefined) {
     fs.mkdirSync(flags.out, { recursive: true });
-    const page = trendHtml(headline(trends), trends.map(figureTrendOf));
+    const page = renderTrendPage(formatTrendHeadline(trends), trends.map(toTrendChart));
     saveFile(path.join(flags.out, "trends.html"), page);
   }
-  context.out(flags.json ? `${JSON.stringify(trendDocument(trends))}\n` : trendText(trends));
-  const verdict = overallOf(trends);
-  if (verdict === "insufficient") return Exit.cannotTell;
+  context.out(flags.json ? `${JSON.stringify(toTrendDocument(trends))}\n` : formatTrends(trends));
+  const verdict = getOverallTrendVerdict(trends);
+  if (verdict === "insufficient") return Exit.inconclusive;
   return verdict === "regressed" ? Exit.bad : Exit.ok;
 }
 
 function readTrends(db: string, flags: HistoryFlags): Trend[] {
-  const settings = settingsOf(flags);
+  const settings = parseChangePointSettings(flags);
   const recent = parseCount("--recent", flags.recent ?? "10", { min: 1 });
-  const wanted = flags.metrics === undefined ? undefined : wantedOf(flags.metrics);
+  const wanted = flags.metrics === undefined ? undefined : parseMetricNames(flags.metrics);
   if (!fs.existsSync(db)) {
     throw new UsageError(`${db} does not exist: create it with --db ${db} --add result.json`);
   }
-  return trendsOf(readHistory(db), { settings, recent, ...(wanted && { wanted }) });
+  return findTrends(readHistory(db), { settings, recent, ...(wanted && { wanted }) });
 }
 
-function wantedOf(list: string): Wanted[] {
+function parseMetricNames(list: string): MetricRequest[] {
   const wanted = parseMetrics(parseList("--metrics", list), "--metrics");
   const limited = wanted.find(({ limit, minChange }) => (limit ?? minChange) !== undefined);
   if (limited === undefined) return wanted;
-  const cure = "history accepts only metric names; use --min-magnitude for a common threshold";
-  throw new UsageError(`--metrics "${limited.text}" has a limit: ${cure}`);
+  const advice = "history accepts only metric names; use --min-magnitude for a common threshold";
+  throw new UsageError(`--metrics "${limited.text}" has a limit: ${advice}`);
 }
 
 /** Largest accepted value in a series; larger values could overflow when squared. */
@@ -190,20 +195,20 @@ function addChangeFlags(command: Command): Command {
     .option("--otava", "find the same change points as Apache Otava 0.8");
 }
 
-function settingsOf(flags: ChangeFlags): ChangePointSettings {
+function parseChangePointSettings(flags: ChangeFlags): ChangePointSettings {
   const likeOtava = flags.otava === true;
   if (likeOtava && flags.minSegment !== undefined) {
     throw new UsageError(
       "--min-segment has no effect with --otava, which allows segments of any length",
     );
   }
-  const usual = CHANGE_POINT_DEFAULTS;
+  const standard = CHANGE_POINT_DEFAULTS;
   const defaults = likeOtava
     ? { p: "0.001", minMagnitude: "0", minSegment: "1" }
     : {
-        p: `${usual.maxP}`,
-        minMagnitude: `${usual.minMagnitude}`,
-        minSegment: `${usual.minSegment}`,
+        p: `${standard.maxP}`,
+        minMagnitude: `${standard.minMagnitude}`,
+        minSegment: `${standard.minSegment}`,
       };
   const { p, minMagnitude, minSegment } = { ...defaults, ...flags };
   return {
@@ -215,13 +220,13 @@ function settingsOf(flags: ChangeFlags): ChangePointSettings {
   };
 }
 
-function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void {
-  const settings = settingsOf(flags);
+function reportSeries(context: CliContext, file: string, flags: SeriesFlags): void {
+  const settings = parseChangePointSettings(flags);
   const values = readSeries(file);
-  const least = Math.max(3, 2 * settings.minSegment);
-  if (values.length < least) {
+  const valuesMin = Math.max(3, 2 * settings.minSegment);
+  if (values.length < valuesMin) {
     context.warn(
-      `too few values to detect a change: at least ${least} are required, got ${values.length}`,
+      `too few values to detect a change: at least ${valuesMin} are required, got ${values.length}`,
     );
   }
   const { points: changes, outliers } = analyzeSeries(values, settings);
@@ -244,25 +249,26 @@ function tellSeries(context: CliContext, file: string, flags: SeriesFlags): void
 
 function readSeries(file: string): number[] {
   const text = readInput(file);
-  const wanted = "--series expects a JSON array of numbers, such as [1.02, 0.98, 1.01]";
+  const expectation = "--series expects a JSON array of numbers, such as [1.02, 0.98, 1.01]";
   let values: unknown;
   try {
     values = JSON.parse(text);
   } catch {
-    const what = text.trim() === "" ? "is empty" : "is not valid JSON";
-    const cure = /\b(NaN|Infinity)\b/.test(text) ? "; remove NaN and Infinity" : "";
-    throw new UsageError(`${file} ${what}: ${wanted}${cure}`);
+    const problem = text.trim() === "" ? "is empty" : "is not valid JSON";
+    const advice = /\b(NaN|Infinity)\b/.test(text) ? "; remove NaN and Infinity" : "";
+    throw new UsageError(`${file} ${problem}: ${expectation}${advice}`);
   }
-  if (!Array.isArray(values)) throw new UsageError(`${file} does not contain an array: ${wanted}`);
-  const wrong = values.findIndex((value) => {
+  if (!Array.isArray(values))
+    throw new UsageError(`${file} does not contain an array: ${expectation}`);
+  const invalidIndex = values.findIndex((value) => {
     return typeof value !== "number" || Math.abs(value) > VALUE_MAX;
   });
-  if (wrong === -1) return values as number[];
-  const value = values[wrong];
-  const told =
+  if (invalidIndex === -1) return values as number[];
+  const value = values[invalidIndex];
+  const description =
     typeof value === "number"
       ? `a number above ${VALUE_MAX}`
       : `${JSON.stringify(value).slice(0, 40)}, which is not a number,`;
-  const what = `${file} has ${told} at index ${wrong}`;
-  throw new UsageError(`${what}: remove it, or replace it with the measured value`);
+  const problem = `${file} has ${description} at index ${invalidIndex}`;
+  throw new UsageError(`${problem}: remove it, or replace it with the measured value`);
 }

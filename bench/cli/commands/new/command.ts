@@ -8,17 +8,17 @@ import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { makeFolders } from "../../../system/data-dir.ts";
 import { checkFolder } from "../../../system/folders.ts";
-import { ringbenchVersion } from "../../../system/package-info.ts";
+import { getRingbenchVersion } from "../../../system/package-info.ts";
 import { removeFolders } from "../../../system/resources.ts";
-import { oneOf, UsageError } from "../../../system/usage.ts";
+import { parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { engineStarter } from "./engine.ts";
-import { type GateStarterFlags, gateStarter } from "./gate.ts";
-import { fileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
+import { createEngineStarter } from "./engine.ts";
+import { createGateStarter, type GateStarterFlags } from "./gate.ts";
+import { formatFileList, MODULE_TYPES, type ModuleType, type Starter } from "./starter.ts";
 import { packRingbench, type Tarball } from "./tarball.ts";
 
 const EXAMPLE = `
@@ -29,21 +29,21 @@ Examples:
 
 Existing files are never changed. Generated files and next steps: docs/starting-a-project.md.`;
 
-const FROM = "tarball or URL of the ringbench version to pin (default: the running version)";
+const FROM_HELP = "tarball or URL of the ringbench version to pin (default: the running version)";
 
 interface NewFlags {
   readonly type?: string;
   readonly from?: string;
 }
 
-export function newVerb(context: CliContext): Command {
+export function createNewCommand(context: CliContext): Command {
   const engine = new Command("engine")
     .description("create a project with an engine, its conformance test, a benchmark and CI")
     .argument("<dir>", "folder of the project; the engine is named after it")
     .option("--type <type>", "module, or commonjs compiled with tsc (default: module)")
     .action((dir: string, flags: NewFlags) => {
-      const type = typeOf(flags) ?? "module";
-      create(context, dir, flags, (tarball) => engineStarter(dir, type, tarball));
+      const type = parseModuleType(flags) ?? "module";
+      createProject(context, dir, flags, (tarball) => createEngineStarter(dir, type, tarball));
     });
   const gate = new Command("gate")
     .description("add a performance gate to an existing repository")
@@ -58,21 +58,23 @@ export function newVerb(context: CliContext): Command {
       "module type of the adapter: module or commonjs (default: the repository's)",
     )
     .action((dir: string, flags: NewFlags & Omit<GateStarterFlags, "type">) => {
-      const asked = { ...flags, type: typeOf(flags) };
-      create(context, dir, flags, (tarball) => gateStarter(dir, asked, tarball));
+      const gateFlags = { ...flags, type: parseModuleType(flags) };
+      createProject(context, dir, flags, (tarball) => createGateStarter(dir, gateFlags, tarball));
     });
-  const verb = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
+  const newCommand = new Command("new").helpCommand(false).addHelpText("after", EXAMPLE);
   for (const command of [engine, gate]) {
-    verb.addCommand(command.option("--from <source>", FROM).addHelpText("after", EXAMPLE));
+    newCommand.addCommand(
+      command.option("--from <source>", FROM_HELP).addHelpText("after", EXAMPLE),
+    );
   }
-  return verb;
+  return newCommand;
 }
 
-function typeOf({ type }: NewFlags): ModuleType | undefined {
-  return type === undefined ? undefined : oneOf("--type", type, MODULE_TYPES);
+function parseModuleType({ type }: NewFlags): ModuleType | undefined {
+  return type === undefined ? undefined : parseChoice("--type", type, MODULE_TYPES);
 }
 
-function create(
+function createProject(
   context: CliContext,
   dir: string,
   { from }: NewFlags,
@@ -80,7 +82,7 @@ function create(
 ): void {
   checkFolder("the project", dir);
   // Packing takes seconds, so check for errors first, with an empty placeholder tarball.
-  checkAbsent(dir, plan({ version: ringbenchVersion(), bytes: Buffer.alloc(0) }));
+  checkAbsent(dir, plan({ version: getRingbenchVersion(), bytes: Buffer.alloc(0) }));
   if (from === undefined) context.warn("packing ringbench for the project");
   // With this handler Ctrl-C ends only the packing subprocess, so that this process survives to
   // remove the temp directory.
@@ -94,8 +96,8 @@ function create(
   checkAbsent(dir, starter);
   writeAll(dir, starter);
   const home = path.join(dir, starter.home);
-  const steps = [...(home === "." ? [] : [`cd ${shellWord(home)}`]), ...starter.steps];
-  context.out(`Wrote to ${path.resolve(dir)}:\n${fileList(starter.files, "  ")}\n\n`);
+  const steps = [...(home === "." ? [] : [`cd ${quoteShellArg(home)}`]), ...starter.steps];
+  context.out(`Wrote to ${path.resolve(dir)}:\n${formatFileList(starter.files, "  ")}\n\n`);
   context.out(`Next:\n${steps.map((step) => `  ${step}\n`).join("")}`);
   for (const note of starter.notes) context.out(`\n${note}\n`);
 }
@@ -108,9 +110,9 @@ function checkAbsent(dir: string, { files }: Starter): void {
     return fs.lstatSync(path.join(dir, name), { throwIfNoEntry: false }) !== undefined;
   });
   if (found.length === 0) return;
-  const them = found.length === 1 ? "it" : "them";
+  const pronoun = found.length === 1 ? "it" : "them";
   throw new UsageError(
-    `${dir} already contains ${found.join(", ")}, so nothing was written: move ${them} away, ` +
+    `${dir} already contains ${found.join(", ")}, so nothing was written: move ${pronoun} away, ` +
       "or choose another folder",
   );
 }
@@ -120,10 +122,10 @@ function writeAll(dir: string, { files }: Starter): void {
   try {
     for (const { path: name, content } of files) {
       const file = path.join(dir, name);
-      const made = makeFolders(path.dirname(file));
+      const createdFolders = makeFolders(path.dirname(file));
       undo.unshift(() => {
         fs.rmSync(file, { force: true });
-        removeFolders(made);
+        removeFolders(createdFolders);
       });
       saveDerivedFile(file, content);
     }

@@ -4,15 +4,21 @@
 import fs from "node:fs";
 import path from "node:path";
 import { engineNames } from "../../../../engines/registry.ts";
-import { packageDir } from "../../../system/package-info.ts";
-import { type ModuleType, packageFiles, type Starter, starterText, withReadme } from "./starter.ts";
+import { getPackageDir } from "../../../system/package-info.ts";
+import {
+  createPackageFiles,
+  type ModuleType,
+  renderStarterTemplate,
+  type Starter,
+  withReadme,
+} from "./starter.ts";
 import type { Tarball } from "./tarball.ts";
 
 const SOURCE = "src/engine.ts";
 const NAME_LENGTH_MAX = 40;
 
-export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
-  const name = nameOf(dir);
+export function createEngineStarter(dir: string, type: ModuleType, tarball: Tarball): Starter {
+  const name = deriveEngineName(dir);
   // Node strips types, but does not turn `import` into `require`.
   const isCompiled = type === "commonjs";
   const engine = isCompiled ? "./dist/engine.js" : `./${SOURCE}`;
@@ -46,9 +52,9 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
     {
       path: SOURCE,
       about: "the engine (in-memory records plus a log); replace it with your own",
-      content: exampleNamed(name),
+      content: renderExampleEngine(name),
     },
-    ...packageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
+    ...createPackageFiles({ home: ".", name, type, scripts, tools, ignored }, tarball),
     {
       path: "tsconfig.json",
       about: isCompiled
@@ -59,10 +65,11 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
     {
       path: ".github/workflows/ci.yml",
       about: "runs the test and the benchmark on GitHub, and uploads the report",
-      content: starterText("engine-workflow.yml"),
+      content: renderStarterTemplate("engine-workflow.yml"),
     },
   ];
-  const readme = (list: string) => starterText("engine-readme.txt", { name, engine, files: list });
+  const readme = (list: string) =>
+    renderStarterTemplate("engine-readme.txt", { name, engine, files: list });
   return {
     home: ".",
     files: withReadme(files, ".", readme),
@@ -74,15 +81,15 @@ export function engineStarter(dir: string, type: ModuleType, tarball: Tarball): 
 /**
  * Derives a valid package name from the folder name, avoiding names that ringbench already uses.
  */
-function nameOf(dir: string): string {
+function deriveEngineName(dir: string): string {
   const given = path.basename(path.resolve(dir)).toLowerCase().slice(0, NAME_LENGTH_MAX);
   const name = given.match(/[a-z\d]+/g)?.join("-") ?? "mine";
   return [...engineNames(), "ringbench", "node"].includes(name) ? `my-${name}` : name;
 }
 
-function exampleNamed(name: string): string {
+function renderExampleEngine(name: string): string {
   return fs
-    .readFileSync(path.join(packageDir(), "docs/examples/tiny-engine.ts"), "utf8")
+    .readFileSync(path.join(getPackageDir(), "docs/examples/tiny-engine.ts"), "utf8")
     .replaceAll(/^ *\/\/ biome-ignore format: a line .*\n|biome-ignore format: /gm, "")
     .replaceAll("openTiny", "openStore")
     .replaceAll(/\btiny\b/g, name);

@@ -3,23 +3,23 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { shellWord } from "../../../../reports/text/format.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { UsageError } from "../../../system/usage.ts";
 import {
+  createPackageFiles,
   type ModuleType,
-  packageFiles,
+  renderStarterTemplate,
   type Starter,
   type StarterFile,
-  starterText,
   withReadme,
 } from "./starter.ts";
 import type { Tarball } from "./tarball.ts";
 
-const HOME = "perf-gate";
-const ADAPTER = `${HOME}/gated-engine.js`;
-const WORKFLOW = `.github/workflows/${HOME}.yml`;
-const OTHER_LOCKS = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
+const PACKAGE_DIR = "perf-gate";
+const ADAPTER = `${PACKAGE_DIR}/gated-engine.js`;
+const WORKFLOW = `.github/workflows/${PACKAGE_DIR}.yml`;
+const NON_NPM_LOCK_FILES = ["pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"];
 
 export interface GateStarterFlags {
   readonly engine?: string;
@@ -35,53 +35,59 @@ interface RepositoryManifest {
 }
 
 /** @throws UsageError when a gate cannot be set up in the repository with these flags */
-export function gateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
+export function createGateStarter(dir: string, flags: GateStarterFlags, tarball: Tarball): Starter {
   if (!fs.existsSync(path.join(dir, ".git"))) {
     throw new UsageError(
       `${dir} is not the root of a git repository, which a gate requires to compare commits: ` +
         "pass the root folder, or run `git init` first",
     );
   }
-  const manifest = manifestOf(dir);
+  const manifest = readManifest(dir);
   const type = flags.type ?? (manifest.type === "module" ? "module" : "commonjs");
-  const build = flags.build ?? buildOf(dir, manifest);
-  const isBuilt = flags.build !== undefined || manifest.scripts?.build !== undefined;
-  const isOwn = flags.engine !== undefined;
-  const engine = isOwn ? engineIn(dir, flags.engine, isBuilt) : ADAPTER;
+  const build = flags.build ?? inferBuildCommand(dir, manifest);
+  const hasBuildStep = flags.build !== undefined || manifest.scripts?.build !== undefined;
+  const hasCustomEngine = flags.engine !== undefined;
+  const engine = hasCustomEngine ? resolveEnginePath(dir, flags.engine, hasBuildStep) : ADAPTER;
   const scripts = { gate: "sh gate.sh", ringbench: "cd .. && ringbench" };
-  const words = { build: shellWord(build || "true"), engine: shellWord(`./${engine}`) };
+  const templateValues = {
+    build: quoteShellArg(build || "true"),
+    engine: quoteShellArg(`./${engine}`),
+  };
   const files = [
-    ...(isOwn ? [] : [adapterOf(type)]),
+    ...(hasCustomEngine ? [] : [createAdapterFile(type)]),
     {
-      path: `${HOME}/gate.sh`,
+      path: `${PACKAGE_DIR}/gate.sh`,
       about: "defines how a version is built, and what is measured",
-      content: starterText("gate.sh", words),
+      content: renderStarterTemplate("gate.sh", templateValues),
     },
-    ...packageFiles({ home: HOME, name: HOME, type, scripts, tools: [], ignored: [] }, tarball),
+    ...createPackageFiles(
+      { home: PACKAGE_DIR, name: PACKAGE_DIR, type, scripts, tools: [], ignored: [] },
+      tarball,
+    ),
     {
       path: WORKFLOW,
       about: "runs the gate for each pull request on GitHub",
-      content: starterText("gate-workflow.yml"),
+      content: renderStarterTemplate("gate-workflow.yml"),
     },
   ];
-  const untilEdited = isOwn
+  const placeholderNotes = hasCustomEngine
     ? []
     : [`The gate measures a placeholder Map until you connect your store in ${ADAPTER}.`];
   return {
-    home: HOME,
-    files: withReadme(files, HOME, (list) =>
-      starterText("gate-readme.txt", { files: [list, ...untilEdited].join("\n\n") }),
+    home: PACKAGE_DIR,
+    files: withReadme(files, PACKAGE_DIR, (list) =>
+      renderStarterTemplate("gate-readme.txt", { files: [list, ...placeholderNotes].join("\n\n") }),
     ),
     // `git add` is needed because the gate uses git to detect that the adapter is new.
     steps: ["npm install", `git add . ../${WORKFLOW}`, "npm run gate"],
     notes: [
-      ...untilEdited,
+      ...placeholderNotes,
       "Commit these files with the package-lock.json that `npm install` writes.",
     ],
   };
 }
 
-function manifestOf(dir: string): RepositoryManifest {
+function readManifest(dir: string): RepositoryManifest {
   const file = path.join(dir, "package.json");
   if (!fs.existsSync(file)) return {};
   const text = readInput(file);
@@ -93,15 +99,15 @@ function manifestOf(dir: string): RepositoryManifest {
 }
 
 /** Returns the command that makes a fresh checkout ready to run, or "" if none is needed. */
-function buildOf(dir: string, manifest: RepositoryManifest): string {
+function inferBuildCommand(dir: string, manifest: RepositoryManifest): string {
   const has = (name: string) => fs.existsSync(path.join(dir, name));
   const steps: string[] = [];
-  const other = OTHER_LOCKS.find(has);
+  const otherLockFile = NON_NPM_LOCK_FILES.find(has);
   if (has("package-lock.json") || has("npm-shrinkwrap.json")) steps.push("npm ci");
-  else if (other !== undefined) {
+  else if (otherLockFile !== undefined) {
     throw new UsageError(
-      `${dir} has ${other}, which npm does not support: use --build to set the command that ` +
-        "installs and builds the project",
+      `${dir} has ${otherLockFile}, which npm does not support: use --build to set the ` +
+        "command that installs and builds the project",
     );
   } else if (manifest.dependencies ?? manifest.devDependencies) {
     steps.push("npm install --no-package-lock");
@@ -114,7 +120,7 @@ function buildOf(dir: string, manifest: RepositoryManifest): string {
  * Returns the engine's path relative to the repository root, so that each version loads its own
  * copy.
  */
-function engineIn(dir: string, given: string, isBuilt: boolean): string {
+function resolveEnginePath(dir: string, given: string, hasBuildStep: boolean): string {
   const file = path.resolve(dir, given);
   const engine = path.relative(dir, file);
   if (engine.split(path.sep)[0] === "..") {
@@ -129,14 +135,14 @@ function engineIn(dir: string, given: string, isBuilt: boolean): string {
     );
   }
   const found = fs.statSync(file, { throwIfNoEntry: false });
-  if (found === undefined ? isBuilt : found.isFile()) return engine;
+  if (found === undefined ? hasBuildStep : found.isFile()) return engine;
   throw new UsageError(
     `--engine ${given}: ${file} does not exist; use a path relative to the repository root, ` +
       "or use --build to set the command that creates it",
   );
 }
 
-function adapterOf(type: ModuleType): StarterFile {
+function createAdapterFile(type: ModuleType): StarterFile {
   const syntax =
     type === "module"
       ? {
@@ -152,6 +158,6 @@ function adapterOf(type: ModuleType): StarterFile {
   return {
     path: ADAPTER,
     about: "the adapter that is measured; connect your store here",
-    content: starterText("gate-adapter.txt", syntax),
+    content: renderStarterTemplate("gate-adapter.txt", syntax),
   };
 }

@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { packageDir } from "../../../system/package-info.ts";
+import { getPackageDir } from "../../../system/package-info.ts";
 import type { Tarball } from "./tarball.ts";
 
 /** The values of `type` in a package.json. */
@@ -27,12 +27,18 @@ export interface Starter {
 }
 
 /** Reads a template from the `starters` folder, and replaces each `{{name}}` with its value. */
-export function starterText(name: string, values: Readonly<Record<string, string>> = {}): string {
+export function renderStarterTemplate(
+  name: string,
+  values: Readonly<Record<string, string>> = {},
+): string {
   const text = fs.readFileSync(path.join(import.meta.dirname, "starters", name), "utf8");
   return text.replaceAll(/\{\{(\w+)\}\}/g, (_, key: string) => values[key]!);
 }
 
-export function fileList(files: readonly Omit<StarterFile, "content">[], indent: string): string {
+export function formatFileList(
+  files: readonly Omit<StarterFile, "content">[],
+  indent: string,
+): string {
   const width = Math.max(...files.map((file) => file.path.length));
   return files.map((file) => `${indent}${file.path.padEnd(width)}  ${file.about}`).join("\n");
 }
@@ -47,7 +53,7 @@ export function withReadme(
     path: path.join(home, "README.md"),
     about: "the commands to run, and this file list",
   };
-  return [...files, { ...readme, content: text(fileList([...files, readme], "    ")) }];
+  return [...files, { ...readme, content: text(formatFileList([...files, readme], "    ")) }];
 }
 
 interface PackageOptions {
@@ -61,7 +67,7 @@ interface PackageOptions {
   readonly ignored: readonly string[];
 }
 
-interface OwnManifest {
+interface RingbenchManifest {
   readonly devDependencies: Readonly<Record<string, string>>;
   readonly allowScripts: Readonly<Record<string, boolean>>;
 }
@@ -70,14 +76,14 @@ interface OwnManifest {
  * Creates the files with which `npm install` installs the pinned ringbench and a Node that can run
  * it.
  */
-export function packageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
+export function createPackageFiles(options: PackageOptions, tarball: Tarball): StarterFile[] {
   const { home, name, type, scripts, tools, ignored } = options;
-  const own: OwnManifest = JSON.parse(
-    fs.readFileSync(path.join(packageDir(), "package.json"), "utf8"),
+  const ringbenchManifest: RingbenchManifest = JSON.parse(
+    fs.readFileSync(path.join(getPackageDir(), "package.json"), "utf8"),
   );
   const vendored = `vendor/ringbench-${tarball.version}.tgz`;
   const pinned = ["node", ...tools].map((tool) => {
-    return [tool, own.devDependencies[tool]!.replace("^", "")] as const;
+    return [tool, ringbenchManifest.devDependencies[tool]!.replace("^", "")] as const;
   });
   // Sorted, because npm writes them in that order.
   const packages = [...pinned, ["ringbench", `file:${vendored}`] as const].sort();
@@ -89,7 +95,7 @@ export function packageFiles(options: PackageOptions, tarball: Tarball): Starter
     devDependencies: Object.fromEntries(packages),
     // Since version 12, npm runs only the install scripts listed here. The script of the `node`
     // package downloads the Node binary.
-    allowScripts: own.allowScripts,
+    allowScripts: ringbenchManifest.allowScripts,
   };
   const rules = [
     ...["node_modules", ...ignored].map((folder) => `${folder}/`),

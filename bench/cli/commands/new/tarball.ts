@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { EngineError } from "../../../../engines/errors.ts";
 import { saveDerivedFile } from "../../../../engines/storage/save-file.ts";
-import { packageDir } from "../../../system/package-info.ts";
+import { getPackageDir } from "../../../system/package-info.ts";
 import { UsageError } from "../../../system/usage.ts";
 
 export interface Tarball {
@@ -15,8 +15,9 @@ export interface Tarball {
   readonly bytes: Buffer;
 }
 
-const ADDRESS = /^(?:https?|git|git\+\w+):\/\//;
-const FROM_CURE = "use the tarball that `npm pack` creates in a ringbench clone, or a git+... URL";
+const URL_PATTERN = /^(?:https?|git|git\+\w+):\/\//;
+const FROM_ADVICE =
+  "use the tarball that `npm pack` creates in a ringbench clone, or a git+... URL";
 
 /**
  * @param from a tarball, or a URL that npm can fetch; undefined for the running ringbench
@@ -24,52 +25,53 @@ const FROM_CURE = "use the tarball that `npm pack` creates in a ringbench clone,
  * @throws EngineError ENGINE_IO when the running ringbench cannot be packed
  */
 export function packRingbench(from: string | undefined): Tarball {
-  const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-"));
+  const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-"));
   try {
-    const source = from === undefined ? copyOwnPackage(room) : sourceOf(from);
-    const problem = problemOf("npm", ["pack", "--loglevel=error", source], room);
+    const source = from === undefined ? copyOwnPackage(tempDir) : resolvePackageSource(from);
+    const problem = tryRunProgram("npm", ["pack", "--loglevel=error", source], tempDir);
     if (problem !== undefined) {
-      if (from === undefined) throw cannotPack(problem);
-      throw new UsageError(`npm cannot read --from ${from} (${problem}): ${FROM_CURE}`);
+      if (from === undefined) throw createPackError(problem);
+      throw new UsageError(`npm cannot read --from ${from} (${problem}): ${FROM_ADVICE}`);
     }
     // npm names the file after the package in it.
-    const file = fs.readdirSync(room).find((name) => name.endsWith(".tgz")) ?? "";
+    const file = fs.readdirSync(tempDir).find((name) => name.endsWith(".tgz")) ?? "";
     const version = /^ringbench-(\d+\.\d+\.\d+.*)\.tgz$/.exec(file)?.[1];
     if (version === undefined) {
-      throw new UsageError(`--from ${from} is not the ringbench package (${file}): ${FROM_CURE}`);
+      throw new UsageError(`--from ${from} is not the ringbench package (${file}): ${FROM_ADVICE}`);
     }
-    return { version, bytes: fs.readFileSync(path.join(room, file)) };
+    return { version, bytes: fs.readFileSync(path.join(tempDir, file)) };
   } finally {
-    fs.rmSync(room, { recursive: true, force: true });
+    fs.rmSync(tempDir, { recursive: true, force: true });
   }
 }
 
 /**
  * Accepts only a URL or an existing file, since npm would look up anything else in its registry.
  */
-function sourceOf(from: string): string {
-  if (ADDRESS.test(from)) return from;
+function resolvePackageSource(from: string): string {
+  if (URL_PATTERN.test(from)) return from;
   const isFile = fs.statSync(from, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile) return path.resolve(from);
-  throw new UsageError(`--from ${from} is neither a file nor a URL: ${FROM_CURE}`);
+  throw new UsageError(`--from ${from} is neither a file nor a URL: ${FROM_ADVICE}`);
 }
 
 /**
  * Copies the published files of the running ringbench into the temp directory, and returns the path
  * of the copy.
  */
-function copyOwnPackage(room: string): string {
-  const [own, copy] = [packageDir(), path.join(room, "package")];
-  const manifest = JSON.parse(fs.readFileSync(path.join(own, "package.json"), "utf8"));
-  const build = path.join(own, "scripts", "build.ts");
+function copyOwnPackage(tempDir: string): string {
+  const [ownDir, copy] = [getPackageDir(), path.join(tempDir, "package")];
+  const manifest = JSON.parse(fs.readFileSync(path.join(ownDir, "package.json"), "utf8"));
+  const build = path.join(ownDir, "scripts", "build.ts");
   const isClone = fs.existsSync(build);
-  for (const name of fs.globSync([...manifest.files, "README.md", "LICENSE"], { cwd: own })) {
+  for (const name of fs.globSync([...manifest.files, "README.md", "LICENSE"], { cwd: ownDir })) {
     // The build in a clone may be out of date.
     if (isClone && name === "dist") continue;
-    fs.cpSync(path.join(own, name), path.join(copy, name), { recursive: true });
+    fs.cpSync(path.join(ownDir, name), path.join(copy, name), { recursive: true });
   }
-  const problem = isClone && problemOf(process.execPath, [build, path.join(copy, "dist")], own);
-  if (problem) throw cannotPack(problem);
+  const problem =
+    isClone && tryRunProgram(process.execPath, [build, path.join(copy, "dist")], ownDir);
+  if (problem) throw createPackError(problem);
   // The scripts are removed, because they work only in a clone, and npm before version 11 runs
   // `prepare` despite --ignore-scripts.
   const text = JSON.stringify({ ...manifest, scripts: undefined }, null, 2);
@@ -78,18 +80,18 @@ function copyOwnPackage(room: string): string {
 }
 
 /** Runs a program. Returns the first lines of its output if it fails, and undefined otherwise. */
-function problemOf(program: string, words: readonly string[], cwd: string): string | undefined {
-  const { status, error, stdout, stderr } = spawnSync(program, words, { cwd, encoding: "utf8" });
+function tryRunProgram(program: string, args: readonly string[], cwd: string): string | undefined {
+  const { status, error, stdout, stderr } = spawnSync(program, args, { cwd, encoding: "utf8" });
   if (status === 0) return undefined;
   if (error !== undefined) {
-    const what = `cannot start ${program} (${error.message}): make sure that it is on the PATH`;
-    throw new EngineError("ENGINE_IO", what, { cause: error });
+    const message = `cannot start ${program} (${error.message}): make sure that it is on the PATH`;
+    throw new EngineError("ENGINE_IO", message, { cause: error });
   }
   return `${stdout}\n${stderr}`.trim().split(/\n+/).slice(0, 3).join("; ");
 }
 
-function cannotPack(problem: string): EngineError {
-  const what =
+function createPackError(problem: string): EngineError {
+  const message =
     `cannot pack the running ringbench (${problem}): pass a ` + "ringbench tarball with --from";
-  return new EngineError("ENGINE_IO", what);
+  return new EngineError("ENGINE_IO", message);
 }

@@ -9,14 +9,19 @@ import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { saveCommand } from "../../flags/save-command.ts";
 import { printSchema } from "../../schema-flag.ts";
-import { sayClaims } from "../../terminal/claims-text.ts";
+import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { checkPredictionFlags, declareCommand, type QuorumFlags, readQuorumSpec } from "./flags.ts";
+import {
+  checkPredictionFlags,
+  defineQuorumFlags,
+  type QuorumFlags,
+  readQuorumSpec,
+} from "./flags.ts";
 import { formatAnswer, formatOverview } from "./output.ts";
 import { printPrediction } from "./predict.ts";
 
-export function quorumVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  return declareCommand().action(async (flags: QuorumFlags, command: Command) => {
+export function createQuorumCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  return defineQuorumFlags().action(async (flags: QuorumFlags, command: Command) => {
     const { predict, schema } = flags;
     if (predict) checkPredictionFlags(command);
     if (schema) return printSchema(context, predict ? "quorum --predict" : "quorum");
@@ -43,7 +48,7 @@ function measure(
     },
     print: ({ result, details: { document, answers } }) => {
       context.out(json ? `${JSON.stringify(document)}\n` : formatOverview(answers));
-      const exit = sayClaims(context, result, json);
+      const exit = reportClaims(context, result, json);
       return exit === Exit.ok ? (Math.max(...answers.map(chooseExitCode)) as Exit) : exit;
     },
   });
@@ -54,6 +59,6 @@ function chooseExitCode({ question, advice }: Findings): Exit {
   if (!hasRequirements(question) || advice?.best !== undefined) return Exit.ok;
   const { nearest } = advice ?? {};
   return nearest !== undefined && isUndecided(nearest, question.requirements)
-    ? Exit.cannotTell
+    ? Exit.inconclusive
     : Exit.bad;
 }

@@ -7,7 +7,7 @@ import { type LatencyModel, PUBLISHED_MODELS } from "../../../staleness/latency-
 import { UsageError } from "../../../system/usage.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
 
-const modelLine = ([name, { description }]: [string, LatencyModel]) =>
+const formatModelLine = ([name, { description }]: [string, LatencyModel]) =>
   `  ${name.padEnd(9)}  ${description}`;
 
 const EXAMPLE = `
@@ -31,7 +31,7 @@ How to choose: docs/quorums.md. The model: docs/pbs.md.
 
 Latencies:
   lan        machines in a rack
-${[...PUBLISHED_MODELS].map(modelLine).join("\n")}
+${[...PUBLISHED_MODELS].map(formatModelLine).join("\n")}
 or a CSV file of measured one-way latencies in milliseconds, each leg sorted from quantile 0 to 1:
   leg,quantile,latencyMs
   W,0,0.2
@@ -50,7 +50,7 @@ export interface QuorumFlags {
 }
 
 /** Declares the command without its action. */
-export function declareCommand(): Command {
+export function defineQuorumFlags(): Command {
   const { all } = QUORUM_FIELDS;
   const withCodeIndex = all.indexOf(WITH_CODE);
   const command = addFields(new Command("quorum"), all.slice(0, withCodeIndex)).option(...SAVE);

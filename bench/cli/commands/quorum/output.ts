@@ -1,8 +1,12 @@
 // Formats the output of `quorum`: one recommendation, or one for each combination of listed values.
 
 import { alignCells } from "../../../../reports/text/format.ts";
-import { type Advice, isDurable, type QuorumRequirements } from "../../../methods/quorum/advice.ts";
-import { quorumName } from "../../../methods/quorum/answer.ts";
+import {
+  isDurable,
+  type QuorumAdvice,
+  type QuorumRequirements,
+} from "../../../methods/quorum/advice.ts";
+import { formatQuorumName } from "../../../methods/quorum/answer.ts";
 import { type Findings, hasRequirements, nameQuestion } from "../../../methods/quorum/findings.ts";
 import { formatPartialSweep, formatSweep, QUORUM_HINT } from "./table.ts";
 
@@ -36,9 +40,9 @@ export function formatOverview(answers: readonly Findings[]): string {
   return `${alignCells([[...names, "answer"], ...lines]).join("\n")}\n`;
 }
 
-function formatAdvice(advice: Advice | undefined, requirements: QuorumRequirements): string {
+function formatAdvice(advice: QuorumAdvice | undefined, requirements: QuorumRequirements): string {
   if (advice === undefined) return "measurement incomplete";
   if (advice.best === undefined) return "none";
   const risk = isDurable(advice.best, requirements) ? "" : " (can lose acknowledged writes)";
-  return `${quorumName(advice.best)}${risk}`;
+  return `${formatQuorumName(advice.best)}${risk}`;
 }

@@ -4,7 +4,7 @@ import type { QuorumPrediction } from "../../../../reports/model/quorum.ts";
 import { alignCells, formatCount } from "../../../../reports/text/format.ts";
 import { type PredictionState, predictQuorums, VERSIONS } from "../../../methods/quorum/predict.ts";
 import type { Spec } from "../../../spec/fields.ts";
-import { missesVersions, type PredictionRow } from "../../../staleness/prediction.ts";
+import { computeKStalenessProbability, type PredictionRow } from "../../../staleness/prediction.ts";
 import type { CliContext } from "../../context.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import type { QuorumFlags } from "./flags.ts";
@@ -27,7 +27,7 @@ function formatProgress({ samplesDrawn, samples, rowsDone, rows }: PredictionSta
     : `${rowsDone} of ${rows} rows predicted`;
 }
 
-const HEAD = [
+const HEADER = [
   ...["R", "W", "read p99.9", "write p99.9", "P(t=0)", "t for 99.9 %"],
   ...VERSIONS.map((k) => `k=${k}`),
 ];
@@ -46,26 +46,26 @@ function formatPrediction(document: QuorumPrediction): string {
     `Predicted for ${latency} (${description}), N = ${rows[0]!.n}: reads go to all N ` +
     "replicas, without repair or hedging.";
   const source = `${formatCount(samples)} samples, seed ${seed}.`;
-  const table = alignCells([HEAD, ...rows.map(formatCells)]);
+  const table = alignCells([HEADER, ...rows.map(formatCells)]);
   return `${[title, source, "", ...table].join("\n")}\n${LEGEND}`;
 }
 
 function formatCells({ n, r, w, ...row }: PredictionRow): string[] {
   return [
-    ...[`${r}`, `${w}`, milliseconds(row.readP999Ms), milliseconds(row.writeP999Ms)],
-    ...[percent(1 - row.pConsistentAtZero), milliseconds(row.t999Ms)],
-    ...VERSIONS.map((k) => percent(missesVersions(n, r, w, k))),
+    ...[`${r}`, `${w}`, formatMilliseconds(row.readP999Ms), formatMilliseconds(row.writeP999Ms)],
+    ...[formatHitPercent(1 - row.pConsistentAtZero), formatMilliseconds(row.t999Ms)],
+    ...VERSIONS.map((k) => formatHitPercent(computeKStalenessProbability(n, r, w, k))),
   ];
 }
 
 /** Uses up to three decimals, fewer for larger times. */
-function milliseconds(ms: number): string {
+function formatMilliseconds(ms: number): string {
   if (ms === 0) return "0";
   return ms.toFixed(ms < 10 ? 3 : ms < 1000 ? 1 : 0);
 }
 
 /** Converts a miss probability to the percentage of hits, which is never rounded up to 100. */
-function percent(miss: number): string {
+function formatHitPercent(miss: number): string {
   if (miss === 0) return "100";
   const text = (100 * (1 - miss)).toFixed(2);
   return text === "100.00" ? ">99.99" : text;

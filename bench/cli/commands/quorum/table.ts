@@ -9,14 +9,14 @@ import {
   formatPercent,
   formatRate,
 } from "../../../../reports/text/format.ts";
-import type { Advice } from "../../../methods/quorum/advice.ts";
+import type { QuorumAdvice } from "../../../methods/quorum/advice.ts";
 
 interface Column {
   readonly name: string;
   readonly text: (row: QuorumRow) => string;
 }
 
-const COSTS: readonly Column[] = [
+const COST_COLUMNS: readonly Column[] = [
   { name: "ops/s", text: ({ opsPerSec }) => formatRate(opsPerSec) },
   { name: "read p50", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p50) },
   { name: "p99", text: ({ readLatencyNs }) => formatNanoseconds(readLatencyNs.p99) },
@@ -29,27 +29,27 @@ const PREDICTED: Column = {
   text: ({ predictedStaleFraction: fraction }) =>
     fraction === null ? "–" : formatPercent(fraction),
 };
-const LOSSES: readonly Column[] = [
+const FAILURE_COLUMNS: readonly Column[] = [
   { name: "lost updates", text: ({ lostUpdates }) => `${lostUpdates}` },
   { name: "available", text: ({ availability }) => formatPercent(availability) },
 ];
 
-const AGE: Column = {
+const STALENESS_P50: Column = {
   name: "staleness p50",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.p50)),
 };
-const AGE_MAX: Column = {
+const STALENESS_MAX: Column = {
   name: "max",
   text: ({ staleForMs }) => (staleForMs === undefined ? "–" : formatDuration(staleForMs.max)),
 };
-const PROMISED: Column = {
+const FRESHNESS_GUARANTEE: Column = {
   name: "fresh reads",
   text: ({ promisesFresh, staleReadFraction }) => {
     if (promisesFresh === true) return "guaranteed";
     return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
 };
-const LOSS: Column = {
+const STALE_IN_OUTAGE: Column = {
   name: "stale in an outage",
   text: ({ withLoss }) => {
     if (withLoss === undefined) return "–";
@@ -63,10 +63,12 @@ const LOSS: Column = {
  * Returns the table's columns. Rows with consistency levels instead of R and W also get a column
  * for each data centre.
  */
-function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
-  const seen = [
-    ...(rows.some(({ staleForMs }) => staleForMs !== undefined) ? [AGE, AGE_MAX] : []),
-    ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [LOSS] : []),
+function selectColumns(rows: readonly QuorumRow[]): readonly Column[] {
+  const observed = [
+    ...(rows.some(({ staleForMs }) => staleForMs !== undefined)
+      ? [STALENESS_P50, STALENESS_MAX]
+      : []),
+    ...(rows.some(({ withLoss }) => withLoss !== undefined) ? [STALE_IN_OUTAGE] : []),
   ];
   const [first] = rows;
   if (first?.readLevel === undefined) {
@@ -74,7 +76,7 @@ function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
       { name: "R", text: ({ r }: QuorumRow) => `${r}` },
       { name: "W", text: ({ w }: QuorumRow) => `${w}` },
     ];
-    return [...counts, ...COSTS, PREDICTED, ...seen, ...LOSSES];
+    return [...counts, ...COST_COLUMNS, PREDICTED, ...observed, ...FAILURE_COLUMNS];
   }
   const levels = [
     { name: "reads", text: ({ readLevel }: QuorumRow) => readLevel! },
@@ -85,7 +87,15 @@ function columnsFor(rows: readonly QuorumRow[]): readonly Column[] {
     text: (row: QuorumRow) => formatPercent(row.centres![dc]!.staleReadFraction),
   }));
   const predicted = rows.some((row) => row.predictedStaleFraction !== null) ? [PREDICTED] : [];
-  return [...levels, ...COSTS, ...predicted, ...centres, ...seen, PROMISED, ...LOSSES];
+  return [
+    ...levels,
+    ...COST_COLUMNS,
+    ...predicted,
+    ...centres,
+    ...observed,
+    FRESHNESS_GUARANTEE,
+    ...FAILURE_COLUMNS,
+  ];
 }
 
 export const QUORUM_HINT =
@@ -96,7 +106,7 @@ export const QUORUM_HINT =
  * @param answer printed before the table; absent if the user set no requirements.
  */
 export function formatSweep(
-  { checked }: Advice,
+  { checked }: QuorumAdvice,
   warnings: readonly string[],
   answer?: Result["answer"],
 ): string {
@@ -111,13 +121,13 @@ export function formatSweep(
 /** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
 export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
   const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
-  const said =
+  const note =
     `only ${rows.length} of ${settings} settings were ` + "measured: too few for a recommendation";
-  return `${[...table, said].join("\n")}\n`;
+  return `${[...table, note].join("\n")}\n`;
 }
 
 function formatTable(rows: readonly QuorumRow[]): string[] {
-  const columns = columnsFor(rows);
+  const columns = selectColumns(rows);
   const head = columns.map(({ name }) => name);
   return alignCells([head, ...rows.map((row) => columns.map(({ text }) => text(row)))]);
 }

@@ -17,22 +17,22 @@ import path from "node:path";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import type { RepairedStore } from "../../../../engines/verify/repair-store.ts";
 import type { FolderNote, FolderProblem } from "../../../../engines/verify/verify-folder.ts";
-import { markOf } from "../../../stores/cluster-folder.ts";
+import { readFolderMarker } from "../../../stores/cluster-folder.ts";
 import { parseClusterMark } from "../../../stores/cluster-mark.ts";
 import {
   NODE_LIST_NAME,
-  nodesBySettings,
   readSettings,
+  reconstructNodeList,
   SETTINGS_NAME,
   writeNodes,
 } from "../../../stores/process-cluster.ts";
-import { clusterProblems, ownershipsIn } from "../cluster/problems.ts";
+import { checkOwnershipFiles, findClusterProblems } from "../cluster/problems.ts";
 
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;
-const LEFT_OUT = /^LOCK|\.tmp$/;
+const SKIPPED_FILE = /^LOCK|\.tmp$/;
 const VOTER = path.join("identity", "VOTER");
 /** Files next to a store's folder that become invalid once the store has lost a record. */
-const VOUCHING = [
+const COMPLETENESS_FILES = [
   ...["WHOLE", "REBUILD", "TREES"],
   ...[path.join("index", "TREES"), path.join("epochs", "EPOCHS")],
 ];
@@ -69,24 +69,24 @@ interface ClusterTask {
 export async function repairCluster(task: ClusterTask): Promise<RepairedCluster> {
   const stores: ClusterStore[] = [];
   const notes: FolderNote[] = [];
-  const mark = markOf(task.dir);
-  const engine = task.engine ?? (mark && parseClusterMark(mark)?.engine);
-  const visit = async (inner: string): Promise<void> => {
-    const dir = path.join(task.dir, inner);
-    const out = path.join(task.out, inner);
+  const marker = readFolderMarker(task.dir);
+  const engine = task.engine ?? (marker && parseClusterMark(marker)?.engine);
+  const visit = async (relativePath: string): Promise<void> => {
+    const dir = path.join(task.dir, relativePath);
+    const out = path.join(task.out, relativePath);
     const names = fs.readdirSync(dir);
-    if (inner !== "" && names.some((name) => STORE_FILE.test(name))) {
+    if (relativePath !== "" && names.some((name) => STORE_FILE.test(name))) {
       const omitsOlder = fs.existsSync(path.join(dir, "..", VOTER));
-      const known = engine === undefined ? {} : { engine };
-      stores.push({ dir, store: await task.repair({ dir, out, omitsOlder, ...known }) });
+      const engineOption = engine === undefined ? {} : { engine };
+      stores.push({ dir, store: await task.repair({ dir, out, omitsOlder, ...engineOption }) });
       return;
     }
     fs.mkdirSync(out, { recursive: true });
     for (const name of names) {
-      const file = path.join(inner, name);
+      const file = path.join(relativePath, name);
       const stat = fs.lstatSync(path.join(dir, name));
       if (stat.isDirectory()) await visit(file);
-      else if (stat.isFile() && !LEFT_OUT.test(name)) copyFile(task, file);
+      else if (stat.isFile() && !SKIPPED_FILE.test(name)) copyFile(task, file);
       else if (stat.isSymbolicLink()) {
         const message = "symbolic links are not followed: repair the target separately";
         notes.push({ file: path.join(dir, name), message });
@@ -97,14 +97,14 @@ export async function repairCluster(task: ClusterTask): Promise<RepairedCluster>
   await visit("");
   for (const { dir, store } of stores) {
     if (!hasLoss(store)) continue;
-    const beside = path.dirname(path.relative(task.dir, dir));
-    if (withdraw(path.join(task.out, beside))) {
+    const parentDir = path.dirname(path.relative(task.dir, dir));
+    if (removeCompletenessFiles(path.join(task.out, parentDir))) {
       const message = "the node will copy the lost data from its peers";
       notes.push({ file: dir, message });
     }
   }
-  notes.push(...mendFiles(task));
-  const problems = clusterProblems(task.out).map((problem) => {
+  notes.push(...repairMetadataFiles(task));
+  const problems = findClusterProblems(task.out).map((problem) => {
     return { ...problem, file: path.join(task.dir, path.relative(task.out, problem.file)) };
   });
   return { stores, problems, notes };
@@ -115,14 +115,14 @@ export function hasLoss({ losses, older, suspects }: RepairedStore): boolean {
 }
 
 /** Lists the node's files in `folder` that assume that its store has lost no data. */
-export function vouchersIn(folder: string): string[] {
-  const files = [...VOUCHING, VOTER].map((name) => path.join(folder, name));
+export function listCompletenessFiles(folder: string): string[] {
+  const files = [...COMPLETENESS_FILES, VOTER].map((name) => path.join(folder, name));
   return files.filter((file) => fs.existsSync(file));
 }
 
 /** Implements step 2 of the file comment. Returns whether any file was removed. */
-function withdraw(folder: string): boolean {
-  const found = vouchersIn(folder);
+function removeCompletenessFiles(folder: string): boolean {
+  const found = listCompletenessFiles(folder);
   for (const file of found) {
     fs.rmSync(file);
     nodeFileSystem.syncDirSync(path.dirname(file));
@@ -130,10 +130,10 @@ function withdraw(folder: string): boolean {
   return found.length > 0;
 }
 
-function copyFile({ dir, out, target }: ClusterTask, inner: string): void {
-  const copy = path.join(out, inner);
-  fs.copyFileSync(path.join(dir, inner), copy);
-  if (path.basename(inner) === SETTINGS_NAME) moveSettings(copy, dir, target);
+function copyFile({ dir, out, target }: ClusterTask, relativePath: string): void {
+  const copy = path.join(out, relativePath);
+  fs.copyFileSync(path.join(dir, relativePath), copy);
+  if (path.basename(relativePath) === SETTINGS_NAME) redirectSettings(copy, dir, target);
   const file = nodeFileSystem.openSync(copy, "write");
   try {
     file.syncSync();
@@ -143,28 +143,28 @@ function copyFile({ dir, out, target }: ClusterTask, inner: string): void {
 }
 
 /** Redirects the data path in a node's settings to the new folder (step 3 of the file comment). */
-function moveSettings(file: string, dir: string, target: string): void {
+function redirectSettings(file: string, dir: string, target: string): void {
   const given = readSettings(file)?.dir;
   if (typeof given !== "string") return;
-  const inner = path.relative(path.resolve(dir), path.resolve(given));
-  if (inner.startsWith("..") || path.isAbsolute(inner)) return;
+  const relativePath = path.relative(path.resolve(dir), path.resolve(given));
+  if (relativePath.startsWith("..") || path.isAbsolute(relativePath)) return;
   const text = fs.readFileSync(file, "utf8");
-  fs.writeFileSync(file, text.replace(given, path.join(path.resolve(target), inner)));
+  fs.writeFileSync(file, text.replace(given, path.join(path.resolve(target), relativePath)));
 }
 
 /** Regenerates or drops damaged metadata files (step 4 of the file comment). */
-function mendFiles({ dir, out }: ClusterTask): FolderNote[] {
+function repairMetadataFiles({ dir, out }: ClusterTask): FolderNote[] {
   const notes: FolderNote[] = [];
   const list = path.join(out, NODE_LIST_NAME);
-  const nodes = nodesBySettings(out);
-  if (nodes !== undefined && clusterProblems(out).some(({ file }) => file === list)) {
+  const nodes = reconstructNodeList(out);
+  if (nodes !== undefined && findClusterProblems(out).some(({ file }) => file === list)) {
     writeNodes(out, nodes);
     const message =
       "the file was damaged or missing, and has been regenerated from the nodes' settings";
     notes.push({ file: path.join(dir, NODE_LIST_NAME), message });
   }
-  const { damaged, hasWhole } = ownershipsIn(out);
-  for (const file of hasWhole ? damaged : []) {
+  const { damaged, hasIntactCopy } = checkOwnershipFiles(out);
+  for (const file of hasIntactCopy ? damaged : []) {
     fs.rmSync(file);
     nodeFileSystem.syncDirSync(path.dirname(file));
     const message =

@@ -13,15 +13,15 @@ import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
 import { type RepairedStore, repairStore } from "../../../../engines/verify/repair-store.ts";
 import type { RepairDocument } from "../../../../reports/model/repair.ts";
-import { formatBytes, formatCount, shellWord } from "../../../../reports/text/format.ts";
+import { formatBytes, formatCount, quoteShellArg } from "../../../../reports/text/format.ts";
 import { DataDir } from "../../../system/data-dir.ts";
-import { checkReadable, warnOfLeftovers } from "../../../system/folders.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { checkReadable, warnAboutLeftovers } from "../../../system/folders.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
 import { isClusterFolder } from "../cluster/problems.ts";
-import { hasLoss, type RepairedCluster, repairCluster, vouchersIn } from "./cluster.ts";
+import { hasLoss, listCompletenessFiles, type RepairedCluster, repairCluster } from "./cluster.ts";
 
 const EXAMPLE = `
 Examples:
@@ -41,7 +41,7 @@ interface RepairFlags {
   readonly json?: true;
 }
 
-export function repairVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createRepairCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("repair")
     .argument("[dir]", "the data folder, which is not changed")
     .option("--out <new>", "the folder to write, which must not exist")
@@ -51,7 +51,7 @@ export function repairVerb(context: CliContext, done: (exit: Exit) => void): Com
     .action(async (dir: string | undefined, flags: RepairFlags) => {
       if (dir === undefined) throw new UsageError("repair requires <dir>, a data folder");
       if (flags.out === undefined) throw new UsageError("repair requires --out, a new folder");
-      if (flags.engine !== undefined) oneOf("engine for repair", flags.engine, ENGINES);
+      if (flags.engine !== undefined) parseChoice("engine for repair", flags.engine, ENGINES);
       done(await repair(context, dir, flags.out, flags));
     });
 }
@@ -63,30 +63,30 @@ async function repair(
   flags: RepairFlags,
 ): Promise<Exit> {
   checkReadable(dir);
-  checkNew(dir, out);
+  checkOutputIsNew(dir, out);
   const parent = path.dirname(path.resolve(out));
-  const home = deepestFolder(parent);
-  warnOfLeftovers(context, parent);
+  const existingAncestor = findExistingAncestor(parent);
+  warnAboutLeftovers(context, parent);
   const interrupt = new Interrupt({ warn: () => {}, clock: context.clock });
   const display = new ProgressDisplay(context);
-  const work = new DataDir(parent);
+  const tempDir = new DataDir(parent);
   try {
     const { signal } = interrupt;
-    const temporary = path.join(work.path, "repaired");
+    const temporary = path.join(tempDir.path, "repaired");
     const onRead = showBytesRead(dir, display);
     const repairOne = (options: Parameters<typeof repairStore>[0]): Promise<RepairedStore> =>
       repairStore({ ...options, onRead, signal });
     const found = await repairFolder(dir, temporary, out, flags.engine, repairOne);
-    const document = documentOf(dir, out, found);
+    const document = buildDocument(dir, out, found);
     if (document.saved !== "nothing") {
       signal.throwIfAborted();
-      publish(temporary, out, home);
+      publish(temporary, out, existingAncestor);
     }
     display.clear();
-    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : reportText(document));
+    context.out(flags.json === true ? `${JSON.stringify(document)}\n` : formatReport(document));
     if (document.saved === "all") return Exit.ok;
-    if (flags.json === true) context.warn(verdict(document));
-    return document.saved === "part" ? Exit.bad : Exit.cannotTell;
+    if (flags.json === true) context.warn(formatVerdict(document));
+    return document.saved === "part" ? Exit.bad : Exit.inconclusive;
   } catch (error) {
     if (!interrupt.signal.aborted) throw error;
     display.clear();
@@ -94,19 +94,19 @@ async function repair(
     return Exit.interrupted;
   } finally {
     display.clear();
-    work.close();
+    tempDir.close();
     interrupt.close();
   }
 }
 
 /** Throws UsageError if the new folder already exists, or would be inside the damaged folder. */
-function checkNew(dir: string, out: string): void {
+function checkOutputIsNew(dir: string, out: string): void {
   if (fs.lstatSync(out, { throwIfNoEntry: false }) !== undefined) {
     throw new UsageError(`--out ${out} already exists: choose a new folder`);
   }
   if (!fs.existsSync(dir)) return;
-  const home = fs.realpathSync(deepestFolder(path.resolve(out)));
-  const inner = path.relative(fs.realpathSync(dir), home);
+  const existingAncestor = fs.realpathSync(findExistingAncestor(path.resolve(out)));
+  const inner = path.relative(fs.realpathSync(dir), existingAncestor);
   if (inner.split(path.sep)[0] === ".." || path.isAbsolute(inner)) return;
   throw new UsageError(
     `--out ${out} is inside ${dir}, which must not be modified: choose another folder`,
@@ -114,7 +114,7 @@ function checkNew(dir: string, out: string): void {
 }
 
 /** Returns `dir` if it exists, or else its nearest existing ancestor. */
-function deepestFolder(dir: string): string {
+function findExistingAncestor(dir: string): string {
   let found = dir;
   while (!fs.existsSync(found)) found = path.dirname(found);
   return found;
@@ -145,55 +145,57 @@ async function repairFolder(
     return await repairCluster({ dir, out, target, engine, repair: repairOne });
   }
   const store = await repairOne({ dir, out, ...(engine === undefined ? {} : { engine }) });
-  const [voucher] = hasLoss(store) ? vouchersIn(path.dirname(path.resolve(dir))) : [];
+  const [completenessFile] = hasLoss(store)
+    ? listCompletenessFiles(path.dirname(path.resolve(dir)))
+    : [];
   const message =
     "this file still marks the damaged store as intact: repair the node's folder instead";
-  const notes = voucher === undefined ? [] : [{ file: voucher, message }];
+  const notes = completenessFile === undefined ? [] : [{ file: completenessFile, message }];
   return { stores: [{ dir, store }], problems: [], notes };
 }
 
 /**
- * Durably renames the finished folder to `out`. Parent folders are synced up to `home`, the nearest
- * ancestor that existed before the repair.
+ * Durably renames the finished folder to `out`. Parent folders are synced up to `existingAncestor`,
+ * the nearest ancestor that existed before the repair.
  */
-function publish(temporary: string, out: string, home: string): void {
+function publish(temporary: string, out: string, existingAncestor: string): void {
   if (fs.existsSync(out))
     throw new UsageError(`--out ${out} was created during the repair: choose another folder`);
   fs.renameSync(temporary, out);
-  for (let each = path.dirname(path.resolve(out)); ; each = path.dirname(each)) {
-    nodeFileSystem.syncDirSync(each);
-    if (each === home) return;
+  for (let folder = path.dirname(path.resolve(out)); ; folder = path.dirname(folder)) {
+    nodeFileSystem.syncDirSync(folder);
+    if (folder === existingAncestor) return;
   }
 }
 
-function documentOf(dir: string, out: string, found: RepairedCluster): RepairDocument {
+function buildDocument(dir: string, out: string, found: RepairedCluster): RepairDocument {
   const stores = found.stores.map(({ store }) => store);
-  const isWhole = !stores.some(hasLoss) && found.problems.length === 0;
-  const isNothing = !isWhole && stores.every(({ recordsFound }) => recordsFound === 0);
+  const isComplete = !stores.some(hasLoss) && found.problems.length === 0;
+  const isNothingSaved = !isComplete && stores.every(({ recordsFound }) => recordsFound === 0);
   return {
     schemaVersion: 1,
     dir,
-    ...(isNothing ? {} : { out }),
-    saved: isWhole ? "all" : isNothing ? "nothing" : "part",
+    ...(isNothingSaved ? {} : { out }),
+    saved: isComplete ? "all" : isNothingSaved ? "nothing" : "part",
     recordsSaved: stores.reduce((sum, { recordsSaved }) => sum + recordsSaved, 0),
-    stores: found.stores.map(({ dir: each, store: { engine, recordsSaved } }) => {
-      return { dir: each, engine, recordsSaved };
+    stores: found.stores.map(({ dir: folder, store: { engine, recordsSaved } }) => {
+      return { dir: folder, engine, recordsSaved };
     }),
     lost: [
       ...found.problems.map(({ file, offset, message, cure }) => {
-        const nothing = { bytes: 0, keyCount: 0, keys: [], hasNameless: false };
-        return { file, offset, message: `${message}; ${cure}`, ...nothing };
+        const emptyLoss = { bytes: 0, keyCount: 0, keys: [], hasNameless: false };
+        return { file, offset, message: `${message}; ${cure}`, ...emptyLoss };
       }),
-      ...stores.flatMap(({ losses }) => losses.map(lossOf)),
+      ...stores.flatMap(({ losses }) => losses.map(toLossEntry)),
     ],
     older: found.stores
       .filter(({ store }) => store.older.count > 0)
-      .map(({ dir: each, store }) => ({ dir: each, ...keysOf(store.older) })),
+      .map(({ dir: folder, store }) => ({ dir: folder, ...toKeyFields(store.older) })),
     suspect: stores.flatMap(({ suspects }) => (suspects === undefined ? [] : [{ ...suspects }])),
     notes: [
       ...stores.flatMap(({ notes }) =>
         notes.map(({ keys, ...note }) => {
-          return keys === undefined ? note : { ...note, keys: keys.map(keyName) };
+          return keys === undefined ? note : { ...note, keys: keys.map(formatKey) };
         }),
       ),
       ...found.notes,
@@ -201,73 +203,75 @@ function documentOf(dir: string, out: string, found: RepairedCluster): RepairDoc
   };
 }
 
-function lossOf({ lost, from, to, ...place }: Loss): RepairDocument["lost"][number] {
+function toLossEntry({ lost, from, to, ...location }: Loss): RepairDocument["lost"][number] {
   const bounds = {
-    ...(from === undefined ? {} : { from: keyName(from) }),
-    ...(to === undefined ? {} : { to: keyName(to) }),
+    ...(from === undefined ? {} : { from: formatKey(from) }),
+    ...(to === undefined ? {} : { to: formatKey(to) }),
   };
-  return { ...place, ...keysOf(lost), ...bounds };
+  return { ...location, ...toKeyFields(lost), ...bounds };
 }
 
-const keysOf = ({ count, keys }: KeyList) => ({ keyCount: count, keys: keys.map(keyName) });
+const toKeyFields = ({ count, keys }: KeyList) => ({ keyCount: count, keys: keys.map(formatKey) });
 
-function keyName(key: Uint8Array): string {
+function formatKey(key: Uint8Array): string {
   const bytes = Buffer.from(key);
   const text = bytes.toString();
   const isText = !text.startsWith("0x") && Buffer.from(text).equals(bytes);
   return isText ? text : `0x${bytes.toString("hex")}`;
 }
 
-function reportText(document: RepairDocument): string {
+function formatReport(document: RepairDocument): string {
   const { lost, older, suspect, notes } = document;
   const lines = [
     ...document.stores.map(
       ({ dir, engine, recordsSaved }) => `${dir}: ${engine}, ${formatCount(recordsSaved)} saved`,
     ),
-    ...lost.flatMap(lossLines),
+    ...lost.flatMap(formatLoss),
     ...older.flatMap(({ dir, ...keys }) => [
       `OLDER ${dir}: ${formatCount(keys.keyCount)} values may have been overwritten or ` +
         "deleted by lost writes",
-      ...keyLines(keys),
+      ...formatKeys(keys),
     ]),
     ...suspect.map(({ file, offset, count, atMost }) => {
-      const what =
+      const values =
         `${formatCount(atMost)} of ${formatCount(count)} other ` +
         "values written before the damage";
-      return `OLDER ${file}, offset ${offset}: up to ${what} may also be out of date`;
+      return `OLDER ${file}, offset ${offset}: up to ${values} may also be out of date`;
     }),
     ...notes.map(({ file, message, keys = [] }) => {
-      const names = keyLines({ keyCount: keys.length, keys }).join("");
+      const names = formatKeys({ keyCount: keys.length, keys }).join("");
       return `note: ${file}: ${message}${names === "" ? "" : `;${names.slice(1)}`}`;
     }),
-    verdict(document),
+    formatVerdict(document),
   ];
   return `${lines.join("\n")}\n`;
 }
 
-function lossLines(loss: RepairDocument["lost"][number]): string[] {
+function formatLoss(loss: RepairDocument["lost"][number]): string[] {
   const { file, offset, message, from, to, hasNameless } = loss;
   const range =
     from === undefined && to === undefined
       ? []
       : [`  keys from ${from ?? "the first key"} to ${to ?? "the last key"}`];
-  const nameless = hasNameless ? ["  more keys may be lost, but they cannot be identified"] : [];
-  const place = [`LOST ${file}, offset ${offset}`, `  ${message}`];
-  return [...place, ...range, ...keyLines(loss), ...nameless];
+  const unidentified = hasNameless
+    ? ["  more keys may be lost, but they cannot be identified"]
+    : [];
+  const location = [`LOST ${file}, offset ${offset}`, `  ${message}`];
+  return [...location, ...range, ...formatKeys(loss), ...unidentified];
 }
 
-const NAMED_MAX = 10;
+const LISTED_KEYS_MAX = 10;
 
-function keyLines({ keyCount, keys }: { readonly keyCount: number; readonly keys: string[] }) {
+function formatKeys({ keyCount, keys }: { readonly keyCount: number; readonly keys: string[] }) {
   if (keyCount === 0) return [];
-  const names = keys.slice(0, NAMED_MAX).join(", ");
-  const others = keyCount - Math.min(NAMED_MAX, keys.length);
+  const names = keys.slice(0, LISTED_KEYS_MAX).join(", ");
+  const others = keyCount - Math.min(LISTED_KEYS_MAX, keys.length);
   const rest = others === 0 ? "" : ` and ${formatCount(others)} more (use --json to list them)`;
   return [`  keys: ${names}${rest}`];
 }
 
-function verdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
+function formatVerdict({ dir, out, saved, recordsSaved }: RepairDocument): string {
   if (out === undefined) return `nothing could be read from ${dir}`;
-  const where = `${formatCount(recordsSaved)} records are in ${shellWord(out)}`;
-  return saved === "all" ? `all saved: ${where}` : `partially saved: ${where}`;
+  const summary = `${formatCount(recordsSaved)} records are in ${quoteShellArg(out)}`;
+  return saved === "all" ? `all saved: ${summary}` : `partially saved: ${summary}`;
 }

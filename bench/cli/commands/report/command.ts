@@ -12,11 +12,11 @@ import type { Result } from "../../../../reports/model/result.ts";
 import type { ReportDocument } from "../../../../reports/model/written-files.ts";
 import { FAULTS_FILE, saveFaults } from "../../../methods/engines/fault-report.ts";
 import { WorkThread } from "../../../run/worker/work-thread.ts";
-import { checkFolder, resultFile } from "../../../system/folders.ts";
+import { checkFolder, resolveResultFile } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { claimsExit, claimsTable } from "../../terminal/claims-text.ts";
+import { computeClaimsExitCode, formatClaimsTable } from "../../terminal/claims-text.ts";
 import type { HistogramsTask } from "./histograms-thread.ts";
 
 const EXAMPLE = `
@@ -29,7 +29,7 @@ Examples:
  * Total size of the results, in characters, above which writing histograms/ on a worker thread
  * saves more time than starting the thread costs.
  */
-const THREAD_FROM = 10e6;
+const THREAD_THRESHOLD_CHARS = 10e6;
 
 interface ReportFlags {
   readonly out?: string;
@@ -38,7 +38,7 @@ interface ReportFlags {
   readonly schema?: true;
 }
 
-export function reportVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createReportCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("report")
     .argument("[dir...]", "result folders, or their JSON files")
     .option("--out <dir>", "folder for the report (default for a single result: its folder)")
@@ -58,19 +58,19 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
         throw new UsageError("comparing several results requires --out DIR");
       }
       checkFolder("--out", flags.out);
-      const files = dirs.map(documentFile);
-      const found = files.map((file) => readInput(file));
+      const files = dirs.map(resolveDocumentFile);
+      const sourceTexts = files.map((file) => readInput(file));
       const { claims } = flags;
-      const read = found.map((text, i) => parseDocument(text, files[i]!));
+      const parsed = sourceTexts.map((text, i) => parseDocument(text, files[i]!));
       const documents = await (claims === undefined
-        ? withCurrentMethod(read)
-        : withClaims(read, claims));
+        ? withCurrentMethod(parsed)
+        : withClaims(parsed, claims));
       const texts =
-        claims === undefined ? found : documents.map((each) => `${JSON.stringify(each)}\n`);
-      if (flags.out !== undefined) warnOfOther(context, flags.out, documents, texts[0]!);
+        claims === undefined ? sourceTexts : documents.map((item) => `${JSON.stringify(item)}\n`);
+      if (flags.out !== undefined) warnIfReplacing(context, flags.out, documents, texts[0]!);
       const out = flags.out ?? path.dirname(files[0]!);
       const labels = dirs.map((dir) => path.basename(path.resolve(dir)));
-      const paths = await write(out, documents, texts, labels, (file, text) => {
+      const paths = await writeDocuments(out, documents, texts, labels, (file, text) => {
         // Never overwrite the source result: it may be the only copy, and may have been reformatted
         // by hand.
         const isSource = files.length === 1 && path.resolve(file) === path.resolve(files[0]!);
@@ -78,8 +78,8 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
       });
       for (const result of documents) {
         if (claims === undefined || result.kind === "faults") continue;
-        if (!flags.json) context.out(`${claimsTable(result).join("\n")}\n`);
-        done(claimsExit(result));
+        if (!flags.json) context.out(`${formatClaimsTable(result).join("\n")}\n`);
+        done(computeClaimsExitCode(result));
       }
       context.out(flags.json ? `${JSON.stringify(paths)}\n` : `${paths.html}\n`);
     });
@@ -90,9 +90,9 @@ export function reportVerb(context: CliContext, done: (exit: Exit) => void): Com
  * result is not changed.
  */
 async function withCurrentMethod(documents: readonly (Result | FaultResult)[]) {
-  if (documents.every((each) => each.kind === "faults" || !each.claims)) return documents;
-  const { updateClaims } = await import("../../../methods/claims/evaluate.ts");
-  return documents.map((each) => (each.kind === "faults" ? each : updateClaims(each)));
+  if (documents.every((item) => item.kind === "faults" || !item.claims)) return documents;
+  const { updateClaims } = await import("../../../methods/claims/reevaluate.ts");
+  return documents.map((item) => (item.kind === "faults" ? item : updateClaims(item)));
 }
 
 /**
@@ -103,16 +103,16 @@ async function withClaims(
   documents: readonly (Result | FaultResult)[],
   file: string,
 ): Promise<Result[]> {
-  const { judgeByRows } = await import("../../../methods/experiment/claims.ts");
-  const { inFile } = await import("../../../spec/experiment-input.ts");
+  const { evaluateClaimsAgainstRows } = await import("../../../methods/experiment/claims.ts");
+  const { withFileContext } = await import("../../../spec/experiment-input.ts");
   const text = readInput(file);
-  return inFile(file, () =>
+  return withFileContext(file, () =>
     documents.map((document) => {
       if (document.kind === "faults")
         throw new UsageError(
           "--claims is not supported for results of --suite faults, which have no metrics",
         );
-      return { ...document, claims: judgeByRows(text, document.rows) };
+      return { ...document, claims: evaluateClaimsAgainstRows(text, document.rows) };
     }),
   );
 }
@@ -120,30 +120,31 @@ async function withClaims(
 /**
  * Resolves a path to its result file, or to the faults file that `engines --suite faults` writes.
  */
-function documentFile(given: string): string {
+function resolveDocumentFile(given: string): string {
   const faults = path.join(given, FAULTS_FILE);
   const isFaults = fs.existsSync(faults) && !fs.existsSync(path.join(given, "result.json"));
-  return isFaults ? faults : resultFile(given);
+  return isFaults ? faults : resolveResultFile(given);
 }
 
 /**
  * Writes the report. Throws UsageError if a result of `engines --suite faults` is one of several
  * documents.
  */
-async function write(
+async function writeDocuments(
   out: string,
   documents: readonly (Result | FaultResult)[],
   texts: readonly string[],
   labels: string[],
   save: typeof saveFile,
 ): Promise<ReportDocument> {
-  const faults = documents.find((each) => each.kind === "faults");
+  const faults = documents.find((item) => item.kind === "faults");
   if (faults === undefined) {
     const options = documents.length > 1 ? { labels } : {};
     const copy = (file: string, result: Result) => save(file, texts[documents.indexOf(result)]!);
     const results = documents as Result[];
     const size = texts.reduce((sum, text) => sum + text.length, 0);
-    if (size < THREAD_FROM) return writeReport(out, results, [copy, saveDerivedFile], options);
+    if (size < THREAD_THRESHOLD_CHARS)
+      return writeReport(out, results, [copy, saveDerivedFile], options);
     const thread = WorkThread.take<HistogramsTask, never, HistogramPaths>(
       new URL("./histograms-thread.ts", import.meta.url),
     );
@@ -153,15 +154,15 @@ async function write(
     );
   }
   if (documents.length === 1) return saveFaults(out, faults, save);
-  const which = labels[documents.indexOf(faults)];
+  const label = labels[documents.indexOf(faults)];
   throw new UsageError(
-    `${which} is a result of --suite faults and cannot be compared; report it separately, or ` +
+    `${label} is a result of --suite faults and cannot be compared; report it separately, or ` +
       "test all engines in one run: ringbench engines --suite faults --engines A,B",
   );
 }
 
 /** Warns if the new report replaces the report of a different result. */
-function warnOfOther(
+function warnIfReplacing(
   context: CliContext,
   out: string,
   results: readonly (Result | FaultResult)[],
@@ -169,9 +170,15 @@ function warnOfOther(
 ): void {
   const file = path.join(out, "result.json");
   if (!fs.existsSync(file)) return;
-  const isAlone = results.length === 1 && results[0]!.kind !== "faults";
-  const held = isAlone ? readInput(file) : "";
-  if (isAlone && (held === text || isDeepStrictEqual(JSON.parse(held), results[0]))) return;
-  const what = isAlone ? "another result, which is replaced" : "a result, whose report is replaced";
-  context.warn(`--out ${out} already contains ${what}; to keep both, use a new folder`);
+  const isSingleResult = results.length === 1 && results[0]!.kind !== "faults";
+  const existingText = isSingleResult ? readInput(file) : "";
+  if (
+    isSingleResult &&
+    (existingText === text || isDeepStrictEqual(JSON.parse(existingText), results[0]))
+  )
+    return;
+  const contents = isSingleResult
+    ? "another result, which is replaced"
+    : "a result, whose report is replaced";
+  context.warn(`--out ${out} already contains ${contents}; to keep both, use a new folder`);
 }

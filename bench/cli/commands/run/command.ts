@@ -5,26 +5,26 @@ import path from "node:path";
 import { Command } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { LiveExperiment, openLivePage } from "../../../live/live-page.ts";
-import { timestampName } from "../../../measure/result.ts";
+import { formatTimestampName } from "../../../measure/result.ts";
 import {
   type EarlierResult,
-  earlierResult,
-  namedIn,
+  listCodeAndAddresses,
+  readEarlierResult,
   refuseAddresses,
   refuseCode,
 } from "../../../methods/experiment/earlier-result.ts";
 import { type ExperimentOptions, prepareExperiment } from "../../../methods/experiment/method.ts";
 import { restoreCode } from "../../../methods/experiment/restore-code.ts";
-import { runAdvice } from "../../../methods/quorum/run-advice.ts";
-import { changedDefaults, withDefaults } from "../../../plan/engine-defaults.ts";
+import { listRunAdvice } from "../../../methods/quorum/run-advice.ts";
+import { applyEngineDefaults, findChangedDefaults } from "../../../plan/engine-defaults.ts";
 import type { Session } from "../../../run/benchmark.ts";
 import type { ExecuteRun } from "../../../run/execute-run.ts";
 import { checkRepeatFolder } from "../../../run/row-origins.ts";
 import { experimentJsonSchema } from "../../../spec/experiment-file.ts";
 import {
-  PUBLISHED,
-  presetList,
-  presetNames,
+  formatPresetList,
+  listPresetNames,
+  PUBLISHED_PRESETS_DIR,
   readExperiment,
 } from "../../../spec/experiment-input.ts";
 import { SpecFields, WITH_CODE } from "../../../spec/fields.ts";
@@ -33,11 +33,11 @@ import type { CliContext } from "../../context.ts";
 import { SavedCommand } from "../../flags/saved-command.ts";
 import { addFields, KEEP, SAVE } from "../../flags/spec-flags.ts";
 import type { NextCommand } from "../../program.ts";
-import { printResult } from "../../terminal/conclude.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { commandAgain, isOfCommand } from "./command-again.ts";
+import { printResult } from "../../terminal/print-result.ts";
 import { RunHistories } from "./histories.ts";
 import { connectLoadSource, type LoadFlags } from "./load-source.ts";
+import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
 import { runEach } from "./run-each.ts";
 
 const EXAMPLE = `
@@ -47,13 +47,13 @@ Examples:
   $ ringbench run mine.yaml --out results/mine
   $ ringbench run --schema > experiment.schema.json
 
-Presets: ${presetNames().join(", ")}.
-Published results (\`run published\` reruns them all): ${presetNames(PUBLISHED).join(", ")}.
+Presets: ${listPresetNames().join(", ")}.
+Published results (\`run published\` reruns them all): ${listPresetNames(PUBLISHED_PRESETS_DIR).join(", ")}.
 For clusters it prints the fraction of stale reads, and recommends a setting.
 To resume an interrupted run, repeat the command with the same --out.
 Format of the file: docs/experiments.md.`;
 
-const FIELDS = new SpecFields("run", [], { repeat: { otherwise: "as set in the file" } });
+const FIELDS = new SpecFields("run", [], { repeat: { defaultDescription: "as set in the file" } });
 
 interface RunFlags extends LoadFlags {
   readonly out?: string;
@@ -71,7 +71,10 @@ interface RunFlags extends LoadFlags {
   readonly store?: string;
 }
 
-export function runVerb(context: CliContext, done: (next: Exit | NextCommand) => void): Command {
+export function createRunCommand(
+  context: CliContext,
+  done: (next: Exit | NextCommand) => void,
+): Command {
   const command = new Command("run").argument(
     "[file]",
     "an experiment file (YAML), a preset, or a result to rerun",
@@ -105,23 +108,23 @@ export function runVerb(context: CliContext, done: (next: Exit | NextCommand) =>
         return;
       }
       if (flags.list === true) {
-        context.out(presetList());
+        context.out(formatPresetList());
         return;
       }
       if (file === undefined) {
-        const presets = presetNames().join(", ");
+        const presets = listPresetNames().join(", ");
         throw new UsageError(`run requires a file, or one of the presets: ${presets}`);
       }
-      if (file === PUBLISHED && !fs.existsSync(file)) {
+      if (file === PUBLISHED_PRESETS_DIR && !fs.existsSync(file)) {
         done(await runPublished(context, flags, command));
         return;
       }
       const out = chooseOutFolder(flags);
-      const earlier = prepareRepeat(context, file, { ...flags, out });
-      if (earlier !== undefined && isOfCommand(earlier)) {
+      const earlier = prepareRerun(context, file, { ...flags, out });
+      if (earlier !== undefined && isCommandResult(earlier)) {
         const text = JSON.stringify(earlier.experiment);
-        const defaults = await changedDefaults(earlier.engineDefaults);
-        done(commandAgain(file, earlier, { text, by: command, out, defaults }));
+        const defaults = await findChangedDefaults(earlier.engineDefaults);
+        done(createRerunCommand(file, earlier, { text, by: command, out, defaults }));
         return;
       }
       const saved = earlier === undefined ? SavedCommand.read(file, command) : undefined;
@@ -130,18 +133,18 @@ export function runVerb(context: CliContext, done: (next: Exit | NextCommand) =>
 }
 
 function chooseOutFolder({ out }: RunFlags): string {
-  return out ?? path.join("results", timestampName(wallClockMs()));
+  return out ?? path.join("results", formatTimestampName(wallClockMs()));
 }
 
 /**
  * Reads the result to rerun, and restores the code embedded in it. Returns undefined if the file is
  * not a result.
  */
-function prepareRepeat(context: CliContext, file: string, flags: RunFlags) {
-  const earlier = earlierResult(file);
+function prepareRerun(context: CliContext, file: string, flags: RunFlags) {
+  const earlier = readEarlierResult(file);
   if (earlier === undefined) return undefined;
   const out = chooseOutFolder(flags);
-  if (flags.dryRun !== true && !isOfCommand(earlier)) checkRepeatFolder(out, earlier);
+  if (flags.dryRun !== true && !isCommandResult(earlier)) checkRepeatFolder(out, earlier);
   return restoreCode(earlier, { isAllowed: flags.allowCode === true, out, show: context.out });
 }
 
@@ -149,15 +152,20 @@ function prepareRepeat(context: CliContext, file: string, flags: RunFlags) {
  * Returns the experiment of a result, with the engine defaults that applied when it was recorded.
  */
 async function restoreExperiment({ experiment, engineDefaults }: EarlierResult): Promise<string> {
-  return JSON.stringify(withDefaults(experiment, await changedDefaults(engineDefaults)));
+  return JSON.stringify(applyEngineDefaults(experiment, await findChangedDefaults(engineDefaults)));
 }
 
 /** Runs every published experiment, each in its own folder. */
 function runPublished(context: CliContext, flags: RunFlags, command: Command): Promise<Exit> {
   const out = chooseOutFolder(flags);
-  return runEach(context, presetNames(PUBLISHED), flags.json === true, (name, its) => {
-    return run(its, name, { ...flags, out: path.join(out, name) }, command);
-  });
+  return runEach(
+    context,
+    listPresetNames(PUBLISHED_PRESETS_DIR),
+    flags.json === true,
+    (name, presetContext) => {
+      return run(presetContext, name, { ...flags, out: path.join(out, name) }, command);
+    },
+  );
 }
 
 async function run(
@@ -175,7 +183,7 @@ async function run(
     ...(earlier && { text: await restoreExperiment(earlier) }),
   });
   if (earlier !== undefined) {
-    const { code, addresses } = namedIn(experiment);
+    const { code, addresses } = listCodeAndAddresses(experiment);
     if (flags.store === undefined) refuseAddresses(file, addresses);
     if (flags.allowCode !== true) refuseCode(code);
   }
@@ -205,7 +213,7 @@ async function run(
     },
     print: (outcome) => {
       const { result, details } = outcome;
-      const advice = runAdvice(result, (row) => details.runs[result.rows.indexOf(row)]);
+      const advice = listRunAdvice(result, (row) => details.runs[result.rows.indexOf(row)]);
       const { isAllAbsent } = details;
       const exit = printResult(context, outcome, {
         json: flags.json === true,
@@ -227,7 +235,7 @@ async function showLive(
   const page = await openLivePage(live);
   session.defer(() => page.close());
   session.emit({ type: "info", message: `live: ${page.url}` });
-  return live.watching(execute);
+  return live.observe(execute);
 }
 
 function listResumeArgs(file: string, flags: RunFlags, out: string): string[] {

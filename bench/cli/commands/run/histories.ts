@@ -10,7 +10,7 @@ import type { CliContext } from "../../context.ts";
 export class RunHistories {
   readonly #dir: string;
   /** Files of linearizable keyspaces, which must pass the check. */
-  readonly #strict: string[] = [];
+  readonly #linearizableFiles: string[] = [];
 
   constructor(out: string) {
     this.#dir = path.join(out, "histories");
@@ -23,7 +23,7 @@ export class RunHistories {
       onHistory: (events) => {
         fs.mkdirSync(this.#dir, { recursive: true });
         saveFile(file, events.map((event) => `${JSON.stringify(event)}\n`).join(""));
-        if (cluster?.conflicts === "linearizable") this.#strict.push(file);
+        if (cluster?.conflicts === "linearizable") this.#linearizableFiles.push(file);
       },
     };
   }
@@ -31,7 +31,7 @@ export class RunHistories {
   /** Returns lines that give the location of the files, and the command that checks them. */
   describe({ program }: CliContext): string[] {
     const check = `${program} check-history FILE --model register --format jsonl`;
-    if (this.#strict.length === 0) return [`histories: ${this.#dir}`];
+    if (this.#linearizableFiles.length === 0) return [`histories: ${this.#dir}`];
     return [
       `histories: ${this.#dir}; each history of a linearizable keyspace must pass \`${check}\``,
     ];

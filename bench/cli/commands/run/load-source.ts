@@ -4,7 +4,7 @@ import type { ExperimentPlan } from "../../../plan/plan.ts";
 import type { PlannedRun } from "../../../plan/planned-run.ts";
 import type { LoadSource } from "../../../run/execute-trial.ts";
 import { UsageError } from "../../../system/usage.ts";
-import { addressesIn } from "../../flags/cluster-address.ts";
+import { parseAddressList } from "../../flags/cluster-address.ts";
 
 export interface LoadFlags {
   readonly agents?: string;
@@ -18,19 +18,19 @@ export async function connectLoadSource(
 ): Promise<LoadSource> {
   const { agents, tls } = flags;
   if (agents === undefined && tls === undefined) return {};
-  const { credentialsOf } = await import("../../flags/cluster-connection.ts");
-  const credentials = credentialsOf(flags);
+  const { readClientCredentials } = await import("../../flags/cluster-connection.ts");
+  const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
-  const isElsewhere = ({ target, store }: PlannedRun) => {
+  const isRemote = ({ target, store }: PlannedRun) => {
     return target === "remote" || (store?.address !== undefined && !store.address.includes("#"));
   };
-  const other = runs.find((run) => !isElsewhere(run));
-  if (other !== undefined) {
-    const what =
+  const localRun = runs.find((run) => !isRemote(run));
+  if (localRun !== undefined) {
+    const problem =
       "--agents requires a running cluster or database, but the " +
-      `file has target ${other.target}`;
-    const fix = "use `target: remote` with the cluster's addresses, or the address of a store";
-    throw new UsageError(`${what}: ${fix}`);
+      `file has target ${localRun.target}`;
+    const advice = "use `target: remote` with the cluster's addresses, or the address of a store";
+    throw new UsageError(`${problem}: ${advice}`);
   }
   if (runs.some(({ workload }) => workload.trace !== undefined)) {
     throw new UsageError(
@@ -38,11 +38,11 @@ export async function connectLoadSource(
         "file: remove --agents",
     );
   }
-  const addresses = addressesIn("--agents", agents);
-  const few = runs.find(({ clients }) => clients < addresses.length);
-  if (few !== undefined) {
-    const what = `--agents: ${addresses.length} agents require at least as many clients`;
-    throw new UsageError(`${what}, but the file has ${few.clients}`);
+  const addresses = parseAddressList("--agents", agents);
+  const runWithTooFewClients = runs.find(({ clients }) => clients < addresses.length);
+  if (runWithTooFewClients !== undefined) {
+    const problem = `--agents: ${addresses.length} agents require at least as many clients`;
+    throw new UsageError(`${problem}, but the file has ${runWithTooFewClients.clients}`);
   }
   const { Agents } = await import("../../../agents/agents.ts");
   return { credentials, agents: await Agents.connect(addresses, credentials) };

@@ -4,7 +4,7 @@ import { Exit } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 
 /** Exit codes by priority: the overall code is the first of these that any experiment returned. */
-const WORST_FIRST = [Exit.interrupted, Exit.failed, Exit.bad, Exit.cannotTell];
+const WORST_FIRST = [Exit.interrupted, Exit.failed, Exit.bad, Exit.inconclusive];
 
 /**
  * Runs the experiments in sequence, and stops if one is interrupted.

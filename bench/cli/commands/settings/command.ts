@@ -16,7 +16,12 @@ import type {
 import { parseBytes } from "../../../spec/numbers.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { profileWords, settingDefaultText, settingRangeText, settingValueText } from "./text.ts";
+import {
+  formatProfileArgs,
+  formatSettingDefault,
+  formatSettingRange,
+  formatSettingValue,
+} from "./text.ts";
 
 const EXAMPLE = `
 Examples:
@@ -31,7 +36,7 @@ interface SettingsFlags {
   readonly json?: true;
 }
 
-export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): Command {
+export function createSettingsCommand(context: CliContext, _done: (exit: Exit) => void): Command {
   return new Command("settings")
     .argument(
       "[engines...]",
@@ -44,16 +49,16 @@ export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): 
       const cacheBytes = parseBytes("--cache", flags.cache, { min: 0 });
       const modules: EngineModule[] = [];
       for (const name of given.length > 0 ? given : engineNames()) {
-        modules.push(await loadFor(name, cacheBytes));
+        modules.push(await loadAndValidate(name, cacheBytes));
       }
       if (flags.json) {
-        const engines = modules.map((module) => documentOf(module, cacheBytes));
+        const engines = modules.map((module) => describeEngine(module, cacheBytes));
         const document: SettingsDocument = { cacheBytes, engines };
         context.out(`${JSON.stringify(document)}\n`);
         return;
       }
-      const title = `Defaults and profiles for ${settingValueText("Bytes", cacheBytes)} of cache`;
-      const parts = modules.map((module) => linesOf(module, cacheBytes).join("\n"));
+      const title = `Defaults and profiles for ${formatSettingValue("Bytes", cacheBytes)} of cache`;
+      const parts = modules.map((module) => formatEngine(module, cacheBytes).join("\n"));
       context.out(`${[title, ...parts].join("\n\n").replaceAll("`", "")}\n`);
     });
 }
@@ -62,14 +67,14 @@ export function settingsVerb(context: CliContext, _done: (exit: Exit) => void): 
  * Loads an engine, and validates its declarations for this cache size. `loadEngine` validates a
  * user's module only for the default size.
  */
-async function loadFor(name: string, cacheBytes: number): Promise<EngineModule> {
+async function loadAndValidate(name: string, cacheBytes: number): Promise<EngineModule> {
   const module = await loadEngine(name);
-  const wrong = malformedDeclaration(module, cacheBytes);
-  if (wrong === undefined) return module;
-  throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${wrong}`);
+  const problem = malformedDeclaration(module, cacheBytes);
+  if (problem === undefined) return module;
+  throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${problem}`);
 }
 
-function documentOf(module: EngineModule, cacheBytes: number): DeclaredEngine {
+function describeEngine(module: EngineModule, cacheBytes: number): DeclaredEngine {
   const settings = Object.entries(declaredSettings(module, cacheBytes)).map(([name, spec]) => {
     return [name, { ...spec, default: settingDefault(spec) }] as const;
   });
@@ -81,17 +86,17 @@ function documentOf(module: EngineModule, cacheBytes: number): DeclaredEngine {
   };
 }
 
-function linesOf(module: EngineModule, cacheBytes: number): string[] {
+function formatEngine(module: EngineModule, cacheBytes: number): string[] {
   const lines = [`${module.name}: ${module.description}`];
   const specs = Object.entries(declaredSettings(module, cacheBytes));
   if (specs.length === 0) lines.push("  declares no settings");
   for (const [name, spec] of specs) {
-    const range = settingRangeText(name, spec);
-    lines.push(`  ${name}: ${spec.meaning}`, `      default  ${settingDefaultText(name, spec)}`);
+    const range = formatSettingRange(name, spec);
+    lines.push(`  ${name}: ${spec.meaning}`, `      default  ${formatSettingDefault(name, spec)}`);
     if (range !== "") lines.push(`      range    ${range}`);
   }
   for (const profile of declaredProfiles(module, cacheBytes)) {
-    lines.push(`  profile ${profile.name}: ${profileWords(profile).join(" ")}`);
+    lines.push(`  profile ${profile.name}: ${formatProfileArgs(profile).join(" ")}`);
     lines.push(`      ${profile.why}`);
   }
   return lines;

@@ -10,7 +10,7 @@ const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
  * Formats a size exactly, in the largest unit that divides it, so that it can be passed back as a
  * flag.
  */
-export function settingValueText(name: string, value: boolean | number | string): string {
+export function formatSettingValue(name: string, value: boolean | number | string): string {
   if (typeof value !== "number") return `\`${value}\``;
   if (!Number.isInteger(value)) return String(value);
   if (!name.endsWith("Bytes") || value === 0) return formatCount(value);
@@ -19,15 +19,15 @@ export function settingValueText(name: string, value: boolean | number | string)
 }
 
 /** Formats the default for the declaration's cache size, and how it derives from other values. */
-export function settingDefaultText(name: string, spec: SettingSpec): string {
-  const value = settingValueText(name, settingDefault(spec));
+export function formatSettingDefault(name: string, spec: SettingSpec): string {
+  const value = formatSettingValue(name, settingDefault(spec));
   const { defaultText = value } = spec;
   return defaultText.split(";")[0] === value ? defaultText : `${value} (${defaultText})`;
 }
 
 /** Formats the allowed values. Returns "" for a boolean or module setting without a range note. */
-export function settingRangeText(name: string, spec: SettingSpec): string {
-  const text = (value: number | string) => settingValueText(name, value);
+export function formatSettingRange(name: string, spec: SettingSpec): string {
+  const text = (value: number | string) => formatSettingValue(name, value);
   const parts = [
     ...(spec.kind === "integer" ? [`${text(spec.min)} to ${text(spec.max)}`] : []),
     ...(spec.kind === "choice" ? [spec.values.map(text).join(" or ")] : []),
@@ -37,9 +37,9 @@ export function settingRangeText(name: string, spec: SettingSpec): string {
 }
 
 /** Formats each setting as a command-line argument, such as `blockBytes=16KiB`. */
-export function profileWords({ settings }: EngineProfile): string[] {
+export function formatProfileArgs({ settings }: EngineProfile): string[] {
   return Object.entries(settings).map(([name, value]) => {
     if (typeof value !== "number") return `${name}=${value}`;
-    return `${name}=${settingValueText(name, value).replaceAll(/[ ,]/g, "")}`;
+    return `${name}=${formatSettingValue(name, value).replaceAll(/[ ,]/g, "")}`;
   });
 }

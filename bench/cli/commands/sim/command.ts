@@ -23,12 +23,12 @@ import { WorkThread } from "../../../run/worker/work-thread.ts";
 import { parseCount, parseIndexes, parseTimeIn } from "../../../spec/numbers.ts";
 import { checkFolder } from "../../../system/folders.ts";
 import { readInput } from "../../../system/input-file.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
-import { onlyFlags, simDocument, simText } from "./document.ts";
-import type { SimNote, SimTask } from "./thread.ts";
+import { buildSimDocument, formatSimDocument, formatSubsetFlags } from "./document.ts";
+import type { SimTask, SimThreadMessage } from "./thread.ts";
 
 /**
  * The history of a seed stays in memory until it is checked, and the checkers need memory and time
@@ -41,11 +41,11 @@ const ROWS_MAX = 12;
 
 const MS_PER_MINUTE = 60_000;
 const HOURS_PER_YEAR = 24 * 365.25;
-const STATUS_EVERY_NS = 2e9;
+const STATUS_INTERVAL_NS = 2e9;
 
 const EXAMPLE = `
 Scenarios:
-${SCENARIOS.map(scenarioText).join("\n")}
+${SCENARIOS.map(formatScenario).join("\n")}
 
 Examples:
   $ ringbench sim --seed 7
@@ -79,7 +79,7 @@ interface SimFlags {
   readonly json?: true;
 }
 
-export function simVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createSimCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("sim")
     .option("--seed <n>", "the seed to run (default: 1)")
     .option("--seeds <n>", "number of seeds to run, starting from 1")
@@ -99,19 +99,19 @@ export function simVerb(context: CliContext, done: (exit: Exit) => void): Comman
     .option("--json", "print the result as one JSON document")
     .addHelpText("after", EXAMPLE)
     .action(async (flags: SimFlags) => {
-      done(await sim(context, flags));
+      done(await runSimCommand(context, flags));
     });
 }
 
-async function sim(context: CliContext, flags: SimFlags): Promise<Exit> {
+async function runSimCommand(context: CliContext, flags: SimFlags): Promise<Exit> {
   const names = SCENARIOS.map(({ name }) => name);
-  const name = oneOf("--scenario", flags.scenario, names);
-  const scenario = SCENARIOS.find((it) => it.name === name)!;
-  const planted = plantedOf(scenario, flags.plant);
-  const minutes = minutesOf(flags.minutes);
-  const ledger = ledgerOf(flags);
-  const { firstSeed, seeds } = seedsOf(flags, ledger?.nextSeed(name, minutes));
-  const kept = keptOf(flags, scenario, { firstSeed, seeds, minutes });
+  const name = parseChoice("--scenario", flags.scenario, names);
+  const scenario = SCENARIOS.find((candidate) => candidate.name === name)!;
+  const planted = parsePlantedBug(scenario, flags.plant);
+  const minutes = parseMinutes(flags.minutes);
+  const ledger = openLedger(flags);
+  const { firstSeed, seeds } = parseSeeds(flags, ledger?.nextSeed(name, minutes));
+  const kept = parsePlanSubset(flags, scenario, { firstSeed, seeds, minutes });
   const shrinkAttemptsMax = parseCount("--shrink", flags.shrink, { min: 0, max: 1_000_000 });
   checkHistories(flags.histories, firstSeed, seeds);
   const task: SimTask = {
@@ -131,22 +131,22 @@ async function sim(context: CliContext, flags: SimFlags): Promise<Exit> {
   const { result, rows } = await runSimulation(context, task);
   const realSeconds = (context.clock.now() - startNs) / 1e9;
   const command = `${context.program} sim --scenario ${name} --minutes ${minutes}`;
-  const planting = planted === undefined ? "" : ` --plant ${planted}`;
-  const only = kept === undefined ? "" : onlyFlags(kept);
-  const around = { realSeconds, command, flags: `${planting}${only}`, task };
-  const document = simDocument(scenario, result, around);
-  context.out(flags.json ? `${JSON.stringify(document)}\n` : simText(document));
+  const plantFlag = planted === undefined ? "" : ` --plant ${planted}`;
+  const subsetFlags = kept === undefined ? "" : formatSubsetFlags(kept);
+  const invocation = { realSeconds, command, flags: `${plantFlag}${subsetFlags}`, task };
+  const document = buildSimDocument(scenario, result, invocation);
+  context.out(flags.json ? `${JSON.stringify(document)}\n` : formatSimDocument(document));
   ledger?.add(document);
   if (flags.out !== undefined) {
     const page = await saveSimReport(context, flags.out, rows, document, startedAtMs);
     context.warn(`report: ${page}`);
   }
-  if (ledger !== undefined) context.stderr.write(`${ledger.text(name)}\n`);
+  if (ledger !== undefined) context.stderr.write(`${ledger.formatSummary(name)}\n`);
   if (document.partial) return Exit.interrupted;
   if (document.violations.length > 0) return Exit.bad;
   if (document.operations > 0) return Exit.ok;
   context.warn("nothing to check: no client sent a request");
-  return Exit.cannotTell;
+  return Exit.inconclusive;
 }
 
 /**
@@ -156,7 +156,7 @@ async function runSimulation(
   context: CliContext,
   task: SimTask,
 ): Promise<{ readonly result: SimulationResult; readonly rows: readonly Row[] }> {
-  const thread = WorkThread.take<SimTask, SimNote, SimulationResult>(
+  const thread = WorkThread.take<SimTask, SimThreadMessage, SimulationResult>(
     new URL("./thread.ts", import.meta.url),
     "the run did not fit in memory; use fewer --minutes and more --seeds instead",
   );
@@ -185,7 +185,7 @@ async function runSimulation(
   }
 }
 
-function minutesOf(text: string): number {
+function parseMinutes(text: string): number {
   const minutes = parseTimeIn("min", "--minutes", text, { min: 0.01 });
   if (minutes <= MINUTES_MAX) return minutes;
   throw new UsageError(
@@ -194,7 +194,7 @@ function minutesOf(text: string): number {
   );
 }
 
-function ledgerOf({ ledger, seed, firstSeed, plant, ...rest }: SimFlags): SimLedger | undefined {
+function openLedger({ ledger, seed, firstSeed, plant, ...rest }: SimFlags): SimLedger | undefined {
   if (ledger === undefined) return undefined;
   const others = [seed, firstSeed, plant, rest.onlyFaults, rest.onlyOperations];
   if (others.every((flag) => flag === undefined)) return new SimLedger(ledger);
@@ -205,7 +205,7 @@ function ledgerOf({ ledger, seed, firstSeed, plant, ...rest }: SimFlags): SimLed
 }
 
 /** @param next the first seed, unless `--seed` or `--first-seed` is given */
-function seedsOf(
+function parseSeeds(
   { seed, seeds, firstSeed }: SimFlags,
   next = 1,
 ): { firstSeed: number; seeds: number } {
@@ -223,11 +223,11 @@ function seedsOf(
   return { firstSeed: first, seeds: count };
 }
 
-function plantedOf(scenario: Scenario, name: string | undefined): string | undefined {
+function parsePlantedBug(scenario: Scenario, name: string | undefined): string | undefined {
   if (name === undefined) return undefined;
   const names = scenario.bugs.map((bug) => bug.name);
   const others = SCENARIOS.filter(({ bugs }) => bugs.some((bug) => bug.name === name));
-  if (names.includes(name) || others.length === 0) return oneOf("--plant", name, names);
+  if (names.includes(name) || others.length === 0) return parseChoice("--plant", name, names);
   const all = others.map((other) => other.name).join(" or ");
   const message =
     `--plant ${name} is not a bug of scenario ` + `${scenario.name}: add --scenario ${all}`;
@@ -238,7 +238,7 @@ function plantedOf(scenario: Scenario, name: string | undefined): string | undef
  * Parses `--only-faults` and `--only-operations`. Throws UsageError for an index outside the seed's
  * plan.
  */
-function keptOf(
+function parsePlanSubset(
   { onlyFaults, onlyOperations }: SimFlags,
   scenario: Scenario,
   { firstSeed, seeds, minutes }: Pick<SimTask, "firstSeed" | "seeds" | "minutes">,
@@ -247,14 +247,14 @@ function keptOf(
   if (seeds > 1)
     throw new UsageError("--only-faults and --only-operations require a single --seed");
   const all = keepAll(drawPlan(scenario, new Random(firstSeed), minutes));
-  const pick = (flag: string, text: string | undefined, of: readonly number[]) => {
-    if (text === undefined) return of;
+  const pick = (flag: string, text: string | undefined, available: readonly number[]) => {
+    if (text === undefined) return available;
     const indexes = parseIndexes(flag, text);
     const last = indexes.at(-1) ?? -1;
-    if (last < of.length) return indexes;
-    const has = `the plan of seed ${firstSeed} has only ${of.length}, numbered from 0`;
+    if (last < available.length) return indexes;
+    const limit = `the plan of seed ${firstSeed} has only ${available.length}, numbered from 0`;
     throw new UsageError(
-      `${flag} contains index ${last}, but ${has}: use the same ` +
+      `${flag} contains index ${last}, but ${limit}: use the same ` +
         "--minutes and --scenario as the printed command",
     );
   };
@@ -264,7 +264,7 @@ function keptOf(
   };
 }
 
-function scenarioText({ name, description, bugs }: Scenario): string {
+function formatScenario({ name, description, bugs }: Scenario): string {
   const lines = [`  ${name}: ${description}`];
   for (const bug of bugs) lines.push(`    --plant ${bug.name}: ${bug.description}`);
   return lines.join("\n");
@@ -293,7 +293,7 @@ class SimProgress {
   readonly #task: SimTask;
   #reached = { seed: 0, virtualMs: 0 };
   #shownMs = 0;
-  #share = 0;
+  #fraction = 0;
   #cancel: () => void;
 
   constructor(display: ProgressDisplay, timer: Timer, task: SimTask) {
@@ -303,7 +303,7 @@ class SimProgress {
     this.#cancel = this.#scheduleStatus();
   }
 
-  receive(note: Exclude<SimNote, { readonly kind: "row" }>): void {
+  receive(note: Exclude<SimThreadMessage, { readonly kind: "row" }>): void {
     const { seeds } = this.#task;
     if (note.kind === "time") this.#reached = note;
     else if (note.kind === "attempt") this.#display.printLine(note.line);
@@ -325,7 +325,7 @@ class SimProgress {
    * The status line is updated by a timer, since the thread sends nothing while its checkers run.
    */
   #scheduleStatus(): () => void {
-    return this.#timer.after(STATUS_EVERY_NS, () => {
+    return this.#timer.after(STATUS_INTERVAL_NS, () => {
       this.#showStatus();
       this.#cancel = this.#scheduleStatus();
     });
@@ -343,17 +343,17 @@ class SimProgress {
       reached <= minutes
         ? `at ${reached.toFixed(2)} of ${minutes} virtual minutes`
         : `after its ${minutes} virtual minutes, waiting for the last responses`;
-    const place = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
-    const share = this.#advance(seed - firstSeed + Math.min(1, reached / minutes));
-    this.#display.showStatus(`seed ${seed}${place}: ${at}${activity}`, share);
+    const seedCounter = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
+    const fraction = this.#advance(seed - firstSeed + Math.min(1, reached / minutes));
+    this.#display.showStatus(`seed ${seed}${seedCounter}: ${at}${activity}`, fraction);
   }
 
   /**
    * Returns the completed fraction. It never decreases, since that would reset the time estimate.
    */
   #advance(seedsDone: number): number {
-    this.#share = Math.max(this.#share, seedsDone / this.#task.seeds);
-    return this.#share;
+    this.#fraction = Math.max(this.#fraction, seedsDone / this.#task.seeds);
+    return this.#fraction;
   }
 }
 
@@ -403,8 +403,10 @@ class SimLedger {
 
   /** The first seed that the scenario has not yet run with this many minutes. */
   nextSeed(scenario: string, minutes: number): number {
-    const same = this.#runs.filter((it) => it.scenario === scenario && it.minutes === minutes);
-    return Math.max(1, ...same.map(({ firstSeed, seeds }) => firstSeed + seeds));
+    const matching = this.#runs.filter(
+      (entry) => entry.scenario === scenario && entry.minutes === minutes,
+    );
+    return Math.max(1, ...matching.map(({ firstSeed, seeds }) => firstSeed + seeds));
   }
 
   /**
@@ -420,14 +422,14 @@ class SimLedger {
     fs.appendFileSync(this.#file, `${JSON.stringify({ ...run, violations })}\n`);
   }
 
-  text(scenario: string): string {
-    const runs = this.#runs.filter((it) => it.scenario === scenario);
+  formatSummary(scenario: string): string {
+    const runs = this.#runs.filter((entry) => entry.scenario === scenario);
     const hours = runs.reduce((sum, { virtualHours }) => sum + virtualHours, 0);
     const violations = runs.reduce((sum, run) => sum + run.violations.length, 0);
     const percent = ((100 * hours) / HOURS_PER_YEAR).toFixed(2);
-    const of = `in ${runs.length} run${runs.length === 1 ? "" : "s"}, ${percent} % of a year`;
+    const coverage = `in ${runs.length} run${runs.length === 1 ? "" : "s"}, ${percent} % of a year`;
     const found = `${violations} violation${violations === 1 ? "" : "s"}`;
-    return `ledger      ${hours.toFixed(1)} virtual hours ${of}; ${found}`;
+    return `ledger      ${hours.toFixed(1)} virtual hours ${coverage}; ${found}`;
   }
 }
 

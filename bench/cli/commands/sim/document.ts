@@ -14,7 +14,7 @@ import { formatCount } from "../../../../reports/text/format.ts";
 import { formatIndexes } from "../../../spec/numbers.ts";
 import type { SimTask } from "./thread.ts";
 
-interface SimCommand {
+interface SimInvocation {
   readonly realSeconds: number;
   /** `command` is the command line of this run up to its seed; `flags` are those after the seed. */
   readonly command: string;
@@ -23,12 +23,12 @@ interface SimCommand {
   readonly task: Pick<SimTask, "firstSeed" | "seeds" | "minutes" | "planted">;
 }
 
-export function simDocument(
+export function buildSimDocument(
   scenario: Scenario,
   result: SimulationResult,
-  around: SimCommand,
+  invocation: SimInvocation,
 ): SimDocument {
-  const { realSeconds, task } = around;
+  const { realSeconds, task } = invocation;
   const { firstSeed, minutes, planted } = task;
   const runSeconds = result.runNs / 1e9;
   return {
@@ -45,14 +45,14 @@ export function simDocument(
     faultsByKind: result.faultsByKind,
     envelope: result.envelope,
     used: { ...result.used },
-    violations: result.violations.map((violation) => violationOf(violation, around)),
+    violations: result.violations.map((violation) => toViolationEntry(violation, invocation)),
     seedsWithoutReads: [...result.seedsWithoutReads],
     figures: {
       // A scenario's metrics require at least one completed seed.
       ...(result.seeds === 0 ? {} : scenario.figures?.(result.measures.counts ?? {})),
       checked: result.checked,
       marks: result.marks,
-      ...measuredOf(result.measures),
+      ...summarizeAnomalies(result.measures),
       eventsPerSec: runSeconds === 0 ? 0 : Math.round(result.events / runSeconds),
       realSeconds,
       runSeconds,
@@ -61,7 +61,7 @@ export function simDocument(
   };
 }
 
-function measuredOf({
+function summarizeAnomalies({
   guarantees,
   lostUpdates,
 }: Measures): Pick<SimDocument["figures"], "guarantees" | "lostUpdates"> {
@@ -74,14 +74,14 @@ function measuredOf({
   };
 }
 
-function violationOf(
+function toViolationEntry(
   { checker, seed, message, plan, kept, isShrinkStopped, shown }: SimulationViolation,
-  { command, flags }: SimCommand,
+  { command, flags }: SimInvocation,
 ): SimDocument["violations"][number] {
   const replay = `${command} --seed ${seed}${flags}`;
   const violation = { checker, seed, message, replay };
   if (shown === undefined) return violation;
-  const history = [...historyLines(shown.history, shown.events)];
+  const history = [...formatHistory(shown.history, shown.events)];
   if (kept === undefined) return { ...violation, history };
   return {
     ...violation,
@@ -90,7 +90,7 @@ function violationOf(
       ofFaults: plan.faults.length,
       operations: kept.operations.length,
       ofOperations: plan.operations.length,
-      replay: `${replay}${onlyFlags(kept)}`,
+      replay: `${replay}${formatSubsetFlags(kept)}`,
       schedule: reduce(plan, kept).faults.map(describeFault),
       stopped: isShrinkStopped,
       message: shown.message,
@@ -100,13 +100,13 @@ function violationOf(
 }
 
 /** Formats the flags that run only this subset of a plan. */
-export function onlyFlags({ faults, operations }: KeptPart): string {
+export function formatSubsetFlags({ faults, operations }: KeptPart): string {
   const list = formatIndexes(operations);
   return ` --only-faults ${formatIndexes(faults)} --only-operations ${list}`;
 }
 
 /** Maximum number of history lines to show. */
-const SHOWN_MAX = 60;
+const HISTORY_LINES_MAX = 60;
 
 /**
  * Formats history events with their line numbers. For a long history, only the events that show the
@@ -114,45 +114,49 @@ const SHOWN_MAX = 60;
  *
  * @param events 1-based numbers of the events that show the violation
  */
-function historyLines(
+function formatHistory(
   history: readonly HistoryEvent[],
   events: readonly number[],
 ): readonly string[] {
   const all = [...history.keys()].map((position) => position + 1);
-  const numbers = history.length <= SHOWN_MAX ? all : [...events].slice(0, SHOWN_MAX);
-  const left = history.length - numbers.length;
-  const lines = numbers.map((number) => `line ${number}: ${eventText(history[number - 1]!)}`);
-  return left === 0 ? lines : [...lines, `and ${left} more`];
+  const numbers =
+    history.length <= HISTORY_LINES_MAX ? all : [...events].slice(0, HISTORY_LINES_MAX);
+  const omitted = history.length - numbers.length;
+  const lines = numbers.map((number) => `line ${number}: ${formatEvent(history[number - 1]!)}`);
+  return omitted === 0 ? lines : [...lines, `and ${omitted} more`];
 }
 
-function eventText(event: HistoryEvent): string {
+function formatEvent(event: HistoryEvent): string {
   const { time, process, type, f, key, value, siblings, node } = event;
   const values = siblings ?? (Array.isArray(value) ? value : [value]);
-  const isSeen = type === (f === "get" ? "ok" : "invoke");
-  const shown = values.map((it) => it ?? "nothing").join(", ");
-  const what = isSeen ? ` ${shown === "" ? "nothing" : shown}` : "";
-  const by = node === undefined || type === "invoke" ? "" : ` by ${node}`;
-  return `${Math.round(time / 1e6)} ms, process ${process} ${type} ${f} ${key}${what}${by}`;
+  const hasValue = type === (f === "get" ? "ok" : "invoke");
+  const shown = values.map((item) => item ?? "nothing").join(", ");
+  const valueText = hasValue ? ` ${shown === "" ? "nothing" : shown}` : "";
+  const nodeText = node === undefined || type === "invoke" ? "" : ` by ${node}`;
+  return (
+    `${Math.round(time / 1e6)} ms, process ${process} ${type} ${f} ` +
+    `${key}${valueText}${nodeText}`
+  );
 }
 
-export function simText(document: SimDocument): string {
-  const { scenario, seeds, virtualHours, events, operations, digest, figures } = document;
+export function formatSimDocument(document: SimDocument): string {
+  const { scenario, seeds, virtualHours, events, operations, digest, figures: metrics } = document;
   const hours = virtualHours.toFixed(virtualHours < 1 ? 3 : 1);
-  const rate = formatCount(figures.eventsPerSec);
+  const rate = formatCount(metrics.eventsPerSec);
   const lines = [
     `${scenario}: ${seeds} seed${seeds === 1 ? "" : "s"}, ${hours} virtual hours in ` +
-      `${figures.runSeconds.toFixed(1)} s, ${formatCount(events)} events (${rate} per second)`,
+      `${metrics.runSeconds.toFixed(1)} s, ${formatCount(events)} events (${rate} per second)`,
     `clients     ${formatCount(operations)} operations, including the final reads`,
-    `faults      ${counts(document.faultsByKind)}`,
-    `envelope    ${envelope(document)}`,
-    `checked     ${counts(figures.checked)}`,
-    ...untested(document),
-    ...measured(figures),
-    ...own(figures),
+    `faults      ${formatCounts(document.faultsByKind)}`,
+    `envelope    ${formatEnvelope(document)}`,
+    `checked     ${formatCounts(metrics.checked)}`,
+    ...formatUntestedSeeds(document),
+    ...formatAnomalies(metrics),
+    ...formatScenarioMetrics(metrics),
     `digest      ${digest}`,
   ];
   if (document.partial) lines.push("interrupted: some seeds were not run");
-  for (const violation of document.violations) lines.push("", ...violationLines(violation));
+  for (const violation of document.violations) lines.push("", ...formatViolation(violation));
   if (document.violations.length === 0 && operations > 0) lines.push("all guarantees held");
   return `${lines.join("\n")}\n`;
 }
@@ -160,19 +164,19 @@ export function simText(document: SimDocument): string {
 /** Maximum number of seeds to name in a line. */
 const SEEDS_SHOWN_MAX = 10;
 
-function untested({ seeds, seedsWithoutReads }: SimDocument): string[] {
+function formatUntestedSeeds({ seeds, seedsWithoutReads }: SimDocument): string[] {
   const { length } = seedsWithoutReads;
   if (length === 0) return [];
   const shown = seedsWithoutReads.slice(0, SEEDS_SHOWN_MAX).join(", ");
   const list = `seed${length === 1 ? "" : "s"} ${shown}${length > SEEDS_SHOWN_MAX ? ", ..." : ""}`;
-  const share = `${formatCount(length)} of ${formatCount(seeds)}`;
-  return [`untested    ${share} seeds had no successful read during the faults (${list})`];
+  const portion = `${formatCount(length)} of ${formatCount(seeds)}`;
+  return [`untested    ${portion} seeds had no successful read during the faults (${list})`];
 }
 
-function violationLines(violation: SimDocument["violations"][number]): string[] {
+function formatViolation(violation: SimDocument["violations"][number]): string[] {
   const { checker, seed, message, replay, history, shrunk } = violation;
   const lines = [`VIOLATED    ${checker}, seed ${seed}: ${message}`, `replay      ${replay}`];
-  if (history !== undefined) lines.push("history", ...history.map(indented));
+  if (history !== undefined) lines.push("history", ...history.map(indent));
   // The history of an unshrunk run is too long to print.
   else lines.push("            (line numbers refer to the file that --histories DIR writes)");
   if (shrunk === undefined) return lines;
@@ -182,12 +186,12 @@ function violationLines(violation: SimDocument["violations"][number]): string[] 
   if (shrunk.stopped) {
     lines.push("            (stopped at the --shrink limit: a smaller subset may also fail)");
   }
-  lines.push(...shrunk.schedule.map(indented), `            ${shrunk.replay}`);
+  lines.push(...shrunk.schedule.map(indent), `            ${shrunk.replay}`);
   const [first = "", ...more] = shrunk.message.split("\n");
-  return [...lines, `violation   ${first}`, ...more.map(indented), ...shrunk.history.map(indented)];
+  return [...lines, `violation   ${first}`, ...more.map(indent), ...shrunk.history.map(indent)];
 }
 
-function indented(line: string): string {
+function indent(line: string): string {
   return `              ${line}`;
 }
 
@@ -195,7 +199,7 @@ function indented(line: string): string {
  * Formats the fault limits within which the guarantees are claimed, with the peak use of each:
  * "diskLosses 1 of 2".
  */
-function envelope({ envelope: claimed, used }: SimDocument): string {
+function formatEnvelope({ envelope: claimed, used }: SimDocument): string {
   const parts = Object.entries(claimed).map(([name, value]) => {
     return name in used ? `${name} ${used[name]} of ${value}` : `${name} ${value}`;
   });
@@ -203,7 +207,7 @@ function envelope({ envelope: claimed, used }: SimDocument): string {
 }
 
 /** Formats anomalies that were counted although no guarantee rules them out. */
-function measured({ guarantees, lostUpdates }: SimDocument["figures"]): string[] {
+function formatAnomalies({ guarantees, lostUpdates }: SimDocument["figures"]): string[] {
   const lines: string[] = [];
   if (guarantees !== undefined) {
     const rates = Object.entries(guarantees).map(([name, { checked, violated, rate }]) => {
@@ -213,38 +217,38 @@ function measured({ guarantees, lostUpdates }: SimDocument["figures"]): string[]
     lines.push(`sessions    not guaranteed with these settings; violations: ${rates.join(", ")}`);
   }
   if (lostUpdates !== undefined) {
-    const why = lostUpdates === 0 ? "" : ", which last-write-wins permits";
-    lines.push(`lost        ${formatCount(lostUpdates)} updates${why}`);
+    const reason = lostUpdates === 0 ? "" : ", which last-write-wins permits";
+    lines.push(`lost        ${formatCount(lostUpdates)} updates${reason}`);
   }
   return lines;
 }
 
 /** Formats the scenario-specific metrics: one line per metric, or per entry of a group. */
-function own(figures: SimDocument["figures"]): string[] {
-  const { checked, marks, guarantees, lostUpdates, ...rest } = figures;
-  const { eventsPerSec, realSeconds, runSeconds, ...ofScenario } = rest;
-  return Object.entries(ofScenario).flatMap(([name, value]) => figureLines(name, value));
+function formatScenarioMetrics(metrics: SimDocument["figures"]): string[] {
+  const { checked, marks, guarantees, lostUpdates, ...rest } = metrics;
+  const { eventsPerSec, realSeconds, runSeconds, ...scenarioMetrics } = rest;
+  return Object.entries(scenarioMetrics).flatMap(([name, value]) => formatMetricLines(name, value));
 }
 
-function figureLines(name: string, value: SimDocument["figures"][string]): string[] {
-  if (typeof value !== "object") return [`${name.padEnd(11)} ${figureText(value)}`];
+function formatMetricLines(name: string, value: SimDocument["figures"][string]): string[] {
+  if (typeof value !== "object") return [`${name.padEnd(11)} ${formatMetricValue(value)}`];
   const entries = Object.entries(value);
-  const numbers = entries.filter(([, it]) => typeof it !== "object");
-  const groups = entries.filter(([, it]) => typeof it === "object");
-  const line = numbers.map(([part, it]) => `${part} ${figureText(it)}`).join(", ");
+  const numbers = entries.filter(([, item]) => typeof item !== "object");
+  const groups = entries.filter(([, item]) => typeof item === "object");
+  const line = numbers.map(([part, item]) => `${part} ${formatMetricValue(item)}`).join(", ");
   return [
     ...(numbers.length === 0 ? [] : [`${name.padEnd(11)} ${line}`]),
-    ...groups.flatMap(([part, it]) => figureLines(`${name} ${part}`, it)),
+    ...groups.flatMap(([part, item]) => formatMetricLines(`${name} ${part}`, item)),
   ];
 }
 
-function figureText(value: SimDocument["figures"][string]): string {
+function formatMetricValue(value: SimDocument["figures"][string]): string {
   if (typeof value !== "number" || Number.isInteger(value)) return formatCount(Number(value));
   return value.toFixed(4);
 }
 
-function counts(of: Readonly<Record<string, string | number>>): string {
-  const parts = Object.entries(of).map(([name, value]) => {
+function formatCounts(values: Readonly<Record<string, string | number>>): string {
+  const parts = Object.entries(values).map(([name, value]) => {
     return `${name} ${typeof value === "number" ? formatCount(value) : value}`;
   });
   return parts.length === 0 ? "none" : parts.join(", ");

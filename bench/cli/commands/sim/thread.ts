@@ -13,15 +13,15 @@ import {
   simulate,
 } from "../../../../cluster/simulation/simulate.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
-import { succeededOf } from "../../../../reports/analysis/latencies.ts";
+import { countSucceeded } from "../../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { Recorder } from "../../../measure/recorder.ts";
-import { latenciesOf } from "../../../measure/result.ts";
+import { toLatencyFields } from "../../../measure/result.ts";
 import { Outcome } from "../../../measure/target.ts";
 import { serveTasks } from "../../../run/worker/work-thread.ts";
-import { ringbenchVersion } from "../../../system/package-info.ts";
+import { getRingbenchVersion } from "../../../system/package-info.ts";
 
 export interface SimTask {
   /** Name of a scenario. */
@@ -39,7 +39,7 @@ export interface SimTask {
 }
 
 /** Messages that the thread sends during a run. */
-export type SimNote =
+export type SimThreadMessage =
   | { readonly kind: "violated"; readonly seed: number; readonly checkers: readonly string[] }
   | { readonly kind: "attempt"; readonly line: string }
   | { readonly kind: "seed"; readonly done: number }
@@ -52,12 +52,12 @@ const KINDS: Readonly<Record<HistoryFunction, OperationKind>> = {
   cas: OperationKind.readModifyWrite,
   delete: OperationKind.delete,
 };
-const BEAT_NS = 1e8;
+const TICK_INTERVAL_NS = 1e8;
 
 /** Only every tenth shrinking attempt, and every tenth seed, is reported. */
-const SHOWN_EVERY = 10;
+const REPORT_EVERY = 10;
 
-serveTasks<SimTask, SimNote, SimulationResult>((task, { signal, tell }) => {
+serveTasks<SimTask, SimThreadMessage, SimulationResult>((task, { signal, notify }) => {
   const { scenario, firstSeed, seeds, minutes, planted, kept, shrinkAttemptsMax, histories } = task;
   let done = 0;
   return simulate({
@@ -70,33 +70,33 @@ serveTasks<SimTask, SimNote, SimulationResult>((task, { signal, tell }) => {
     randomOf: (seed) => new Random(seed),
     onSeed: (seed, outcome) => {
       const { verdicts, history } = outcome;
-      if (done < task.rowsMax) tell({ kind: "row", row: seedRow(scenario, seed, outcome) });
+      if (done < task.rowsMax) notify({ kind: "row", row: buildSeedRow(scenario, seed, outcome) });
       if (histories !== undefined) writeHistory(histories, seed, history);
       const broken = verdicts.filter(({ violations }) => violations.length > 0);
       if (broken.length > 0) {
-        tell({ kind: "violated", seed, checkers: broken.map(({ checker }) => checker) });
+        notify({ kind: "violated", seed, checkers: broken.map(({ checker }) => checker) });
       }
-      if (++done % SHOWN_EVERY === 0 && seeds > 1) tell({ kind: "seed", done });
+      if (++done % REPORT_EVERY === 0 && seeds > 1) notify({ kind: "seed", done });
     },
     onAttempt: (attempt) => {
-      if (attempt.attempts % SHOWN_EVERY !== 0) return;
-      tell({ kind: "attempt", line: attemptLine(attempt, shrinkAttemptsMax) });
+      if (attempt.attempts % REPORT_EVERY !== 0) return;
+      notify({ kind: "attempt", line: formatShrinkAttempt(attempt, shrinkAttemptsMax) });
     },
-    onTime: (seed, virtualMs) => tell({ kind: "time", seed, virtualMs }),
+    onTime: (seed, virtualMs) => notify({ kind: "time", seed, virtualMs }),
     now: () => systemClock.now(),
     isInterrupted: () => signal.aborted,
   });
 });
 
 /** Formats the progress of shrinking a failing plan, which may take many runs. */
-function attemptLine(
+function formatShrinkAttempt(
   { seed, checker, attempts, plan, isFailing }: ShrinkAttempt,
   attemptsMax: number,
 ): string {
   const size = `${plan.faults.length} faults and ${plan.operations.length} operations`;
-  const what = isFailing ? "still fails" : "does not fail";
-  const of = `run ${attempts} of at most ${attemptsMax}`;
-  return `seed ${seed}: ${checker} with ${size} ${what}, ${of}`;
+  const result = isFailing ? "still fails" : "does not fail";
+  const counter = `run ${attempts} of at most ${attemptsMax}`;
+  return `seed ${seed}: ${checker} with ${size} ${result}, ${counter}`;
 }
 
 /** Writes one event per line, in the format of `check-history --format jsonl`. */
@@ -108,7 +108,7 @@ function writeHistory(dir: string, seed: number, history: readonly HistoryEvent[
 }
 
 /** One operation, with times in nanoseconds since the start of the run. */
-interface Asked {
+interface CompletedOperation {
   readonly kind: OperationKind;
   readonly outcome: Outcome;
   readonly sentNs: number;
@@ -119,23 +119,23 @@ interface Asked {
  * Converts the history of a seed to a row of a result, so that reports can show operations over
  * virtual time, with faults and events below.
  */
-function seedRow(scenario: string, seed: number, seen: SeedOutcome): Row {
-  const { history, timeline = [], virtualMs } = seen;
-  const asked = askedOf(history);
+function buildSeedRow(scenario: string, seed: number, seedOutcome: SeedOutcome): Row {
+  const { history, timeline = [], virtualMs } = seedOutcome;
+  const completed = listCompletedOperations(history);
   const options = { latency: true, openLoop: false, startNs: 0, notFoundFails: false };
   const recorder = new Recorder(options);
-  let beatNs = BEAT_NS;
-  for (const { kind, outcome, sentNs, doneNs } of asked) {
-    for (; beatNs <= doneNs; beatNs += BEAT_NS) recorder.beat(beatNs);
+  let nextTickNs = TICK_INTERVAL_NS;
+  for (const { kind, outcome, sentNs, doneNs } of completed) {
+    for (; nextTickNs <= doneNs; nextTickNs += TICK_INTERVAL_NS) recorder.onHeartbeat(nextTickNs);
     recorder.record(kind, outcome, sentNs, sentNs, doneNs);
   }
   const recording = recorder.finish(virtualMs * 1e6);
   const { operations, elapsedNs, latencyNs: _, latencies: __, errorSamples, ...rest } = recording;
-  const succeeded = succeededOf(recording);
+  const succeeded = countSucceeded(recording);
   const sessions = new Set(history.map(({ session, process }) => session ?? process));
   return {
     engine: "cluster",
-    engineVersion: ringbenchVersion(),
+    engineVersion: getRingbenchVersion(),
     benchmark: `seed ${seed}`,
     run: 1,
     durability: "group",
@@ -147,7 +147,7 @@ function seedRow(scenario: string, seed: number, seen: SeedOutcome): Row {
     elapsedNs,
     loop: { kind: "closed", clients: Math.max(1, sessions.size) },
     opsPerSec: elapsedNs > 0 ? (succeeded * 1e9) / elapsedNs : 0,
-    ...latenciesOf(recording),
+    ...toLatencyFields(recording),
     ...rest,
     succeeded,
     partial: false,
@@ -155,25 +155,25 @@ function seedRow(scenario: string, seed: number, seen: SeedOutcome): Row {
       `scenario ${scenario} in virtual time: throughput is the load that the clients offered`,
     ],
     events: timeline.map((event) => ({ ...event })),
-    stats: { ...seen.faultsByKind },
+    stats: { ...seedOutcome.faultsByKind },
   };
 }
 
 /** Returns the completed operations, ordered by completion time. */
-function askedOf(history: readonly HistoryEvent[]): Asked[] {
-  const open = new Map<number, HistoryEvent>();
-  const asked: Asked[] = [];
+function listCompletedOperations(history: readonly HistoryEvent[]): CompletedOperation[] {
+  const pending = new Map<number, HistoryEvent>();
+  const completed: CompletedOperation[] = [];
   for (const event of history) {
     if (event.type === "invoke") {
-      open.set(event.process, event);
+      pending.set(event.process, event);
       continue;
     }
-    const begin = open.get(event.process);
-    if (begin === undefined) continue;
-    open.delete(event.process);
+    const invocation = pending.get(event.process);
+    if (invocation === undefined) continue;
+    pending.delete(event.process);
     const outcome = event.type === "ok" ? Outcome.ok : Outcome.error;
-    const times = { sentNs: begin.time, doneNs: event.time };
-    asked.push({ kind: KINDS[event.f], outcome, ...times });
+    const times = { sentNs: invocation.time, doneNs: event.time };
+    completed.push({ kind: KINDS[event.f], outcome, ...times });
   }
-  return asked.sort((a, b) => a.doneNs - b.doneNs);
+  return completed.sort((a, b) => a.doneNs - b.doneNs);
 }

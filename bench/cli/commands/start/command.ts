@@ -3,9 +3,9 @@
 import path from "node:path";
 import { Command, Option } from "commander";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
-import { timestampName } from "../../../measure/result.ts";
-import { choicesText } from "../../../methods/choose/choice-text.ts";
-import { advise, quorumRows } from "../../../methods/quorum/advice.ts";
+import { formatTimestampName } from "../../../measure/result.ts";
+import { formatChoices } from "../../../methods/choose/format-choice.ts";
+import { recommendQuorum, summarizeQuorumRuns } from "../../../methods/quorum/advice.ts";
 import { listWarnings, ONE_RUN_NOTE } from "../../../methods/quorum/answer.ts";
 import {
   prepareStart,
@@ -14,11 +14,11 @@ import {
 } from "../../../methods/start/method.ts";
 import { START_FIELDS } from "../../../methods/start/spec.ts";
 import { WITH_CODE } from "../../../spec/fields.ts";
-import { modelOf } from "../../../spec/latency-model.ts";
+import { loadLatencyModel } from "../../../spec/latency-model.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { addFields, DRY_RUN, readSpec, SAVE } from "../../flags/spec-flags.ts";
-import { sayClaims } from "../../terminal/claims-text.ts";
+import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
 import { formatSweep, QUORUM_HINT } from "../quorum/table.ts";
 
@@ -29,12 +29,12 @@ Examples:
 
 Lists of values, such as --clients 1,16, produce one comparison for each combination.`;
 
-const NOT_KEPT =
+const KEEP_UNSUPPORTED =
   "--keep is not supported by start, whose workloads insert records, so a kept store would " +
   "have to be reloaded: remove it, or compare workloads without inserts using `engines " +
   "--suite ycsb --benchmarks workloada,workloadb,workloadc,workloadf --keep DIR`";
 
-export function startVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createStartCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const fields = START_FIELDS.all.filter((field) => field !== WITH_CODE);
   return addFields(new Command("start"), fields)
     .addOption(new Option("--keep <dir>").hideHelp())
@@ -48,20 +48,20 @@ export function startVerb(context: CliContext, done: (exit: Exit) => void): Comm
 
 function start(context: CliContext, command: Command): Promise<Exit> {
   const flags = command.opts<{ readonly keep?: string; readonly out?: string }>();
-  if (flags.keep !== undefined) throw new UsageError(NOT_KEPT);
-  const out = flags.out ?? path.join("results", timestampName(wallClockMs()));
+  if (flags.keep !== undefined) throw new UsageError(KEEP_UNSUPPORTED);
+  const out = flags.out ?? path.join("results", formatTimestampName(wallClockMs()));
   return runMeasuringCommand<StartDetails>(context, command, {
     out,
     printsReportPath: true,
     prepare: (session, terminal) => {
       const onChoices: StartOptions["onChoices"] = (choices, name) => {
-        terminal.out(`${name && `${name}:\n`}${choicesText(choices)}\n`);
+        terminal.out(`${name && `${name}:\n`}${formatChoices(choices)}\n`);
       };
       return prepareStart(readSpec(command, START_FIELDS.all), { out, onChoices }, session);
     },
     print: ({ result, details }) => {
       context.out(formatQuorums(details.sweep));
-      const exit = sayClaims(context, result, false);
+      const exit = reportClaims(context, result, false);
       for (const warning of result.environment.warnings) context.warn(warning);
       return exit;
     },
@@ -74,8 +74,11 @@ function formatQuorums({ runs, rows }: StartDetails["sweep"]): string {
     return row === undefined ? [] : [{ run, row }];
   });
   if (measured.length === 0) return "";
-  const { description } = modelOf(runs[0]!.cluster!.latency);
-  const text = formatSweep(advise(quorumRows(rows, runs), {}), listWarnings(measured));
+  const { description } = loadLatencyModel(runs[0]!.cluster!.latency);
+  const text = formatSweep(
+    recommendQuorum(summarizeQuorumRuns(rows, runs), {}),
+    listWarnings(measured),
+  );
   const title = `Every R and W in virtual time, with the latencies of ${description}:`;
   return `${title}\n${text}\n${ONE_RUN_NOTE}\n${QUORUM_HINT}\n\n`;
 }

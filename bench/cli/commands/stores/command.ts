@@ -4,27 +4,27 @@
 import { Command } from "commander";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import type { StartedStore } from "../../../../reports/model/cluster.ts";
-import { oneLine } from "../../../../reports/text/plain-text.ts";
+import { toSingleLine } from "../../../../reports/text/plain-text.ts";
 import { YCSB_SPACE } from "../../../run/store-address.ts";
 import { parseCount } from "../../../spec/numbers.ts";
-import { Lacking, STORE_CASES } from "../../../stores/served/conformance.ts";
+import { MissingFeatureError, STORE_CASES } from "../../../stores/served/conformance.ts";
 import { clearSpace, type StoreUse } from "../../../stores/served/served-store.ts";
 import { serveCommands } from "../../../stores/served/server-control.ts";
 import {
   LOCAL_KINDS,
   LOCAL_STORES,
   type LocalKind,
-  type LocalShape,
   type LocalStore,
+  type LocalStoreOptions,
 } from "../../../stores/served/start-local.ts";
 import { parseStoreAddress } from "../../../stores/served/store-kinds.ts";
 import type { StoreError } from "../../../system/store-error.ts";
-import { Exit, oneOf, UsageError } from "../../../system/usage.ts";
-import { withoutPasswords } from "../../../system/without-passwords.ts";
+import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
+import { redactPasswords } from "../../../system/without-passwords.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
-import { sleepUntil } from "../cluster/up.ts";
-import { CommandedServers, faultCommands } from "./faults.ts";
+import { sleepOrAbort } from "../cluster/up.ts";
+import { createServerFaultCommands, ServerFaultController } from "./faults.ts";
 
 const EXAMPLE = `
 Examples:
@@ -34,7 +34,7 @@ Examples:
   $ ringbench stores kill redis-2 --dir servers
   $ ringbench stores clear --store redis://127.0.0.1:7401`;
 
-const WATCH_EVERY_MS = 200;
+const WATCH_INTERVAL_MS = 200;
 
 interface UpFlags {
   readonly nodes?: string;
@@ -47,34 +47,34 @@ interface UpFlags {
 }
 
 /** Parses the topology flags. Throws UsageError for a topology that the store does not support. */
-function shapeOf(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalShape {
-  const { nodes: count, replicasMax, misfit }: LocalKind = LOCAL_KINDS[name];
+function parseTopology(name: LocalStore, { nodes, replicas, keep }: UpFlags): LocalStoreOptions {
+  const { nodes: count, replicasMax, findIncompatibility }: LocalKind = LOCAL_KINDS[name];
   if (replicas !== undefined && replicasMax === 0) {
     throw new UsageError(
       `${name} does not support --replicas: each of its --nodes holds all records`,
     );
   }
-  const shape: LocalShape = {
+  const shape: LocalStoreOptions = {
     nodes: parseCount("--nodes", nodes ?? `${count.default}`, { min: 1, max: count.max }),
     replicas: parseCount("--replicas", replicas ?? "0", { min: 0, max: replicasMax }),
     durability: "os",
     keeps: keep === true,
   };
-  const reason = misfit?.(shape);
+  const reason = findIncompatibility?.(shape);
   if (reason !== undefined) throw new UsageError(reason);
   return shape;
 }
 
-export function storesVerb(context: CliContext, done: (exit: Exit) => void): Command {
-  const verb = new Command("stores").helpCommand(false).addHelpText("after", EXAMPLE);
-  verb.addCommand(upCommand(context));
-  for (const command of faultCommands(context)) verb.addCommand(command);
-  verb.addCommand(clearCommand(context));
-  verb.addCommand(conformCommand(context, done));
-  return verb;
+export function createStoresCommand(context: CliContext, done: (exit: Exit) => void): Command {
+  const stores = new Command("stores").helpCommand(false).addHelpText("after", EXAMPLE);
+  stores.addCommand(createUpCommand(context));
+  for (const command of createServerFaultCommands(context)) stores.addCommand(command);
+  stores.addCommand(createClearCommand(context));
+  stores.addCommand(createAdapterConformCommand(context, done));
+  return stores;
 }
 
-function upCommand(context: CliContext): Command {
+function createUpCommand(context: CliContext): Command {
   return new Command("up")
     .description("start the servers of a database on this machine, and stop them on Ctrl-C")
     .argument("<store>", `${LOCAL_STORES.join(", ")}; its executables must be on the PATH`)
@@ -91,19 +91,19 @@ function upCommand(context: CliContext): Command {
     .option("--json", "print one line once all servers are up: {address, servers: [name]}")
     .addHelpText("after", EXAMPLE)
     .action(async (name: string, flags: UpFlags) => {
-      await serve(context, oneOf("store", name, LOCAL_STORES), flags);
+      await serve(context, parseChoice("store", name, LOCAL_STORES), flags);
     });
 }
 
 async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Promise<void> {
-  const durability = oneOf("durability", flags.durability, DURABILITIES);
-  const shape = { ...shapeOf(name, flags), durability, downloads: flags.download === true };
+  const durability = parseChoice("durability", flags.durability, DURABILITIES);
+  const shape = { ...parseTopology(name, flags), durability, downloads: flags.download === true };
   const warn = (): void => context.warn("stopping the servers");
   const interrupt = new Interrupt({ warn, clock: context.clock });
   try {
     const servers = await LOCAL_KINDS[name].start(flags.dir, shape, context);
-    const commanded = new CommandedServers(context, flags.dir, servers);
-    const endCommands = await openCommands(context, flags.dir, commanded);
+    const controller = new ServerFaultController(context, flags.dir, servers);
+    const stopListening = await listenForCommands(context, flags.dir, controller);
     try {
       const { address, names } = servers;
       const document: StartedStore = { address, servers: names };
@@ -114,11 +114,11 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
             `stop them.\n--store ${address}\n`,
         );
       while (!interrupt.signal.aborted) {
-        commanded.tellChanges();
-        await sleepUntil(context, WATCH_EVERY_MS, interrupt.signal);
+        controller.reportChanges();
+        await sleepOrAbort(context, WATCH_INTERVAL_MS, interrupt.signal);
       }
     } finally {
-      endCommands();
+      stopListening();
       await servers.close();
     }
   } finally {
@@ -131,16 +131,16 @@ async function serve(context: CliContext, name: LocalStore, flags: UpFlags): Pro
  * listening. A failure is only a warning, since the servers are still usable without these
  * commands.
  */
-async function openCommands(
+async function listenForCommands(
   context: CliContext,
   dir: string,
-  commanded: CommandedServers,
+  controller: ServerFaultController,
 ): Promise<() => void> {
   try {
-    return await serveCommands(dir, (command) => commanded.carryOut(command));
+    return await serveCommands(dir, (command) => controller.execute(command));
   } catch (error) {
-    const what = "`stores kill` and the other fault commands cannot reach these servers";
-    context.warn(`${what} (${(error as Error).message}): use a --dir with a shorter path`);
+    const message = "`stores kill` and the other fault commands cannot reach these servers";
+    context.warn(`${message} (${(error as Error).message}): use a --dir with a shorter path`);
     return () => {};
   }
 }
@@ -150,7 +150,7 @@ interface ClearFlags {
   readonly space: string;
 }
 
-function clearCommand(context: CliContext): Command {
+function createClearCommand(context: CliContext): Command {
   return new Command("clear")
     .description("remove only what ringbench wrote to a database")
     .requiredOption(
@@ -166,11 +166,11 @@ async function clear(context: CliContext, { store: address, space }: ClearFlags)
     throw new UsageError('--space must contain only letters, digits and "-"');
   }
   const store = await connect(address, { space, isHurt: true });
-  const place = withoutPasswords(address);
+  const displayAddress = redactPasswords(address);
   try {
-    const wasThere = await clearSpace(store, { space, place });
-    const what = wasThere ? `removed ringbench:${space}` : `ringbench:${space} does not exist`;
-    context.out(`${place}: ${what}\n`);
+    const existed = await clearSpace(store, { space, endpoint: displayAddress });
+    const message = existed ? `removed ringbench:${space}` : `ringbench:${space} does not exist`;
+    context.out(`${displayAddress}: ${message}\n`);
   } finally {
     await store.close();
   }
@@ -187,7 +187,7 @@ interface ConformFlags {
   readonly scans: boolean;
 }
 
-function conformCommand(context: CliContext, done: (exit: Exit) => void): Command {
+function createAdapterConformCommand(context: CliContext, done: (exit: Exit) => void): Command {
   return new Command("conform")
     .description("test whether a custom adapter follows the store contract")
     .requiredOption(
@@ -210,7 +210,7 @@ async function conform(context: CliContext, { store, scans }: ConformFlags): Pro
       await run({ connect: (use) => connect(store, use) });
       context.out(`pass  ${name}\n`);
     } catch (error) {
-      if (error instanceof Lacking) {
+      if (error instanceof MissingFeatureError) {
         context.out(`-     ${name}: ${error.message}\n`);
         continue;
       }
@@ -218,7 +218,7 @@ async function conform(context: CliContext, { store, scans }: ConformFlags): Pro
       const { code, message } = error as StoreError;
       // With an invalid or unreachable address, no other case can run either.
       if (code === "STORE_ADDRESS" || code === "STORE_UNREACHABLE") throw error;
-      context.out(`FAIL  ${name}\n      ${withoutPasswords(oneLine(message))}\n`);
+      context.out(`FAIL  ${name}\n      ${redactPasswords(toSingleLine(message))}\n`);
     }
   }
   return failed === 0 ? Exit.ok : Exit.bad;

@@ -3,8 +3,8 @@
 // commands, and also reports them on its own terminal.
 
 import { Command } from "commander";
-import { shellWord } from "../../../../reports/text/format.ts";
-import { knownNames, quoted } from "../../../../workloads/nearest.ts";
+import { quoteShellArg } from "../../../../reports/text/format.ts";
+import { quoteInput, suggestNames } from "../../../../workloads/nearest.ts";
 import type { LocalServers } from "../../../stores/served/local-servers.ts";
 import { type ServerCommand, sendCommand } from "../../../stores/served/server-control.ts";
 import { StoreError } from "../../../system/store-error.ts";
@@ -31,7 +31,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   resume: {
     help: "resume a paused server",
     done: "has resumed",
-    run: (servers, name) => servers.goOn(name),
+    run: (servers, name) => servers.resume(name),
   },
   restart: {
     help: "restart a server, shutting it down cleanly first if it is running",
@@ -45,7 +45,7 @@ const ACTIONS: Readonly<Record<string, Action>> = {
   },
 };
 
-export function faultCommands(context: CliContext): Command[] {
+export function createServerFaultCommands(context: CliContext): Command[] {
   return Object.entries(ACTIONS).map(([action, { help }]) => {
     return new Command(action)
       .description(help)
@@ -58,7 +58,7 @@ export function faultCommands(context: CliContext): Command[] {
 }
 
 /** Executes fault commands on the servers of `stores up`, and tracks their last reported state. */
-export class CommandedServers {
+export class ServerFaultController {
   readonly #context: CliContext;
   readonly #dir: string;
   readonly #servers: LocalServers;
@@ -74,19 +74,19 @@ export class CommandedServers {
   }
 
   /** Reports servers that have exited or come back up other than through a command. */
-  tellChanges(): void {
+  reportChanges(): void {
     for (const name of this.#servers.names) {
       const isDown = !this.#servers.isRunning(name);
       if (isDown === this.#down.has(name) || this.#busy.has(name)) continue;
-      this.#note(name);
-      const what = isDown ? `has exited; ${this.#restartOf(name)}` : "is running again";
-      this.#context.warn(`${name} ${what}`);
+      this.#recordState(name);
+      const change = isDown ? `has exited; ${this.#formatRestartAdvice(name)}` : "is running again";
+      this.#context.warn(`${name} ${change}`);
     }
   }
 
   /** Resolves to a description of the outcome. Rejects with StoreError if the command fails. */
-  async carryOut({ action, name }: ServerCommand): Promise<string> {
-    const reason = this.#whyNot(action, name);
+  async execute({ action, name }: ServerCommand): Promise<string> {
+    const reason = this.#findRejectionReason(action, name);
     if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
     const { run, done } = ACTIONS[action]!;
     const { address } = this.#servers;
@@ -95,43 +95,47 @@ export class CommandedServers {
       await run(this.#servers, name);
     } finally {
       this.#busy.delete(name);
-      this.#note(name);
+      this.#recordState(name);
     }
     if (action === "pause") this.#paused.add(name);
     else if (action !== "promote") this.#paused.delete(name);
     if (action === "restart" && this.#down.has(name)) {
-      const why = "its data is older than that of the primary, which is unreachable";
+      const cause = "its data is older than that of the primary, which is unreachable";
       throw new StoreError(
         "STORE_UNREACHABLE",
-        `${name} remains down: ${why}; restart the primary first`,
+        `${name} remains down: ${cause}; restart the primary first`,
       );
     }
-    const now = this.#servers.address;
-    const line = `${name} ${done}${now === address ? "" : `: --store ${now}`}`;
+    const newAddress = this.#servers.address;
+    const line = `${name} ${done}${newAddress === address ? "" : `: --store ${newAddress}`}`;
     this.#context.warn(line);
     return line;
   }
 
-  #whyNot(action: string, name: string): string | undefined {
+  #findRejectionReason(action: string, name: string): string | undefined {
     const { names } = this.#servers;
     if (!Object.hasOwn(ACTIONS, action))
-      return `these servers do not support ${quoted(action)}: rerun \`stores up\``;
-    if (!names.includes(name)) return `unknown server ${quoted(name)}; ${knownNames(name, names)}`;
+      return `these servers do not support ${quoteInput(action)}: rerun \`stores up\``;
+    if (!names.includes(name))
+      return `unknown server ${quoteInput(name)}; ${suggestNames(name, names)}`;
     if (this.#busy.has(name)) return `${name} is busy with another command: wait until it finishes`;
     if (action === "restart" || action === "promote") return undefined;
-    if (!this.#servers.isRunning(name)) return `${name} is already down; ${this.#restartOf(name)}`;
+    if (!this.#servers.isRunning(name))
+      return `${name} is already down; ${this.#formatRestartAdvice(name)}`;
     if (action === "pause" && this.#paused.has(name)) return `${name} is already paused`;
     if (action === "resume" && !this.#paused.has(name)) return `${name} is not paused`;
     return undefined;
   }
 
-  #note(name: string): void {
+  #recordState(name: string): void {
     if (this.#servers.isRunning(name)) this.#down.delete(name);
     else this.#down.add(name);
   }
 
-  #restartOf(name: string): string {
+  #formatRestartAdvice(name: string): string {
     const { program } = this.#context;
-    return `restart it with \`${program} stores restart ${name} --dir ${shellWord(this.#dir)}\``;
+    return (
+      `restart it with \`${program} stores restart ${name} ` + `--dir ${quoteShellArg(this.#dir)}\``
+    );
   }
 }

@@ -14,21 +14,21 @@ import {
   YCSB_FIELDS,
 } from "../../../methods/ycsb/spec.ts";
 import type { Emit } from "../../../run/events.ts";
-import { failureOf } from "../../../run/failure.ts";
-import { clearAdvice } from "../../../run/store-address.ts";
-import { flagName, WITH_CODE } from "../../../spec/fields.ts";
+import { toFailure } from "../../../run/failure.ts";
+import { formatClearAdvice } from "../../../run/store-address.ts";
+import { getFlagName, WITH_CODE } from "../../../spec/fields.ts";
 import { LOCAL_STORES } from "../../../stores/served/start-local.ts";
 import { type Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
-import { type AddressFlags, addressesOf } from "../../flags/cluster-address.ts";
+import { type AddressFlags, readClusterAddresses } from "../../flags/cluster-address.ts";
 import { addFields, readSpec, SAVE } from "../../flags/spec-flags.ts";
 import { explainBinding, explainBindingProperty } from "../../flags/ycsb-names.ts";
-import { limitCommand } from "../../memory-limits.ts";
-import { sayClaims } from "../../terminal/claims-text.ts";
+import { restartWithMemoryLimit } from "../../memory-limits.ts";
+import { reportClaims } from "../../terminal/claims-text.ts";
 import { runMeasuringCommand } from "../../terminal/measuring.ts";
-import { checkYcsbFiles, writeYcsbOutput, ycsbStatusLine } from "./files.ts";
+import { checkYcsbFiles, formatYcsbStatusLine, writeYcsbOutput } from "./files.ts";
 
-export function ycsbVerb(context: CliContext, done: (exit: Exit) => void): Command {
+export function createYcsbCommand(context: CliContext, done: (exit: Exit) => void): Command {
   const command = new Command("ycsb").helpCommand(false).addHelpText("after", EXAMPLE);
   for (const phase of ["load", "run"] as const) {
     command.addCommand(createPhaseCommand(phase, context, done));
@@ -89,7 +89,7 @@ function createPhaseCommand(
   addFields(command, [...RUN_SETTINGS[phase].all, ...ADDRESS_FIELDS]);
   // Only the cluster settings remain; they come last in the help.
   const added = new Set(command.options.map((option) => option.name()));
-  const rest = all.filter((field) => !added.has(flagName(field)));
+  const rest = all.filter((field) => !added.has(getFlagName(field)));
   return addFields(command, rest)
     .addHelpText("after", EXAMPLE)
     .action(async (flags: YcsbFlags) => {
@@ -97,14 +97,16 @@ function createPhaseCommand(
       if (db !== undefined) throw new UsageError(`-db is not supported; ${explainBinding(db)}`);
       const plan = planYcsb(phase, readSpec(command, all), explainBindingProperty);
       checkYcsbFiles(plan.runs[0].resolved.client);
-      const exit = plan.startsServer ? undefined : await limitCommand(plan.memoryBytes, dir);
+      const exit = plan.startsServer
+        ? undefined
+        : await restartWithMemoryLimit(plan.memoryBytes, dir);
       done(exit ?? (await measure(context, plan, flags, command)));
       if (phase !== "load" || store === undefined) return;
       context.warn(
         plan.startsServer
           ? `${store} has been stopped, and its records discarded: ycsb run --store ${store} ` +
               "loads its own records"
-          : `the records are kept for ycsb run; ${clearAdvice(context, store)}`,
+          : `the records are kept for ycsb run; ${formatClearAdvice(context, store)}`,
       );
     });
 }
@@ -128,11 +130,11 @@ function measure(
       const options: YcsbOptions = {
         program: context.program,
         connect: async (onPeer) => {
-          const { connectTo } = await import("../../flags/cluster-connection.ts");
-          const connection = await connectTo(context, flags, onPeer);
-          return { connection, addresses: addressesOf(flags) };
+          const { connectToCluster } = await import("../../flags/cluster-connection.ts");
+          const connection = await connectToCluster(context, flags, onPeer);
+          return { connection, addresses: readClusterAddresses(flags) };
         },
-        status: client.status ? printStatus(client, session.emit) : undefined,
+        status: client.status ? createStatusPrinter(client, session.emit) : undefined,
         ...(isQuiet && { onBegin: (label) => session.warn(`starting ${label}`) }),
       };
       return prepareYcsb(plan, options, session);
@@ -143,15 +145,15 @@ function measure(
       } catch (error) {
         // An earlier failure is the cause, and determines the exit code.
         if (failures.length === 0) throw error;
-        context.warn(failureOf(error).line);
+        context.warn(toFailure(error).line);
       }
       for (const line of details.findings) context.warn(line);
-      return sayClaims(context, result, isJson);
+      return reportClaims(context, result, isJson);
     },
   });
 }
 
-function printStatus(
+function createStatusPrinter(
   { statusIntervalSec, label }: ClientProperties,
   emit: Emit,
 ): YcsbOptions["status"] {
@@ -160,7 +162,7 @@ function printStatus(
     print: (progress, operations) => {
       // YCSB counts operations regardless of their outcome (see its ClientThread).
       const all = { ...progress, opsPerSec: progress.answeredPerSec };
-      emit({ type: "info", message: ycsbStatusLine(label, wallClockMs(), all, operations) });
+      emit({ type: "info", message: formatYcsbStatusLine(label, wallClockMs(), all, operations) });
     },
   };
 }

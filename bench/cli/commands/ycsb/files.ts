@@ -1,7 +1,11 @@
 // The output of `ycsb` in YCSB's own formats: measurements, histogram files and status lines.
 
 import { saveFile } from "../../../../engines/storage/save-file.ts";
-import { ycsbJsonArray, ycsbMeasurements, ycsbText } from "../../../../reports/files/ycsb-text.ts";
+import {
+  formatYcsbJsonArray,
+  formatYcsbText,
+  listYcsbMeasurements,
+} from "../../../../reports/files/ycsb-text.ts";
 import { decodeBase64 } from "../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../reports/hdr/histogram.ts";
 import { formatLogHeader, formatLogInterval } from "../../../../reports/hdr/interval-log.ts";
@@ -52,11 +56,11 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
   const options = { percentiles: client.percentiles, interval: client.measurementInterval };
   switch (client.exporter) {
     case "text":
-      return ycsbText(row, options);
+      return formatYcsbText(row, options);
     case "json-array":
-      return `${ycsbJsonArray(row, options)}\n`;
+      return `${formatYcsbJsonArray(row, options)}\n`;
     case "json":
-      return ycsbMeasurements(row, options)
+      return listYcsbMeasurements(row, options)
         .map(({ metric, measurement, value }) => JSON.stringify({ metric, measurement, value }))
         .map((line) => `${line}\n`)
         .join("");
@@ -69,7 +73,7 @@ function formatMeasurements(row: Row, client: ClientProperties): string {
  * log's intervals are those of the recorder, whereas YCSB uses its status interval.
  */
 function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: number): void {
-  const { measurementInterval: clocks, histogramOutputPath: pathPrefix } = client;
+  const { measurementInterval: latencyKind, histogramOutputPath: pathPrefix } = client;
   const names = new Set(row.intervals.flatMap((each) => Object.keys(each.serviceHistograms ?? {})));
   for (const name of names) {
     const service = (interval: Interval) => interval.serviceHistograms?.[name];
@@ -78,36 +82,36 @@ function writeYcsbHistograms(row: Row, client: ClientProperties, startedAtMs: nu
     const response = (interval: Interval) =>
       interval.responseHistograms?.[name] ?? service(interval);
     const files: [string, (interval: Interval) => string | undefined][] = [];
-    if (clocks !== "intended") files.push([name, service]);
-    if (clocks === "intended") files.push([name, response]);
-    if (clocks === "both") files.push([`Intended-${name}`, response]);
+    if (latencyKind !== "intended") files.push([name, service]);
+    if (latencyKind === "intended") files.push([name, response]);
+    if (latencyKind === "both") files.push([`Intended-${name}`, response]);
     for (const [label, encoded] of files) {
-      const text = logText(row, label, startedAtMs, encoded);
+      const text = formatHistogramLog(row, label, startedAtMs, encoded);
       saveFile(`${pathPrefix}${label}.hdr`, text);
     }
   }
 }
 
-function logText(
+function formatHistogramLog(
   row: Row,
   label: string,
   startTimeMs: number,
-  encodedOf: (interval: Interval) => string | undefined,
+  getEncoded: (interval: Interval) => string | undefined,
 ): string {
   const comments = [`[Logging for: ${label}]`];
   const lines = [formatLogHeader({ comments, startTimeMs, baseTimeMs: startTimeMs })];
   for (const interval of row.intervals) {
-    const encoded = encodedOf(interval);
+    const encoded = getEncoded(interval);
     if (encoded === undefined || interval.warmup) continue;
     const startSeconds = interval.startMs / 1000;
     const endSeconds = startSeconds + interval.durationMs / 1000;
-    const histogram = inMicroseconds(decodeBase64(encoded));
+    const histogram = toMicroseconds(decodeBase64(encoded));
     lines.push(formatLogInterval({ startSeconds, endSeconds, histogram }));
   }
   return lines.join("");
 }
 
-function inMicroseconds(histogram: Histogram): Histogram {
+function toMicroseconds(histogram: Histogram): Histogram {
   const scaled = new Histogram();
   for (const { lowestValue, highestValue, count } of histogram.recordedCells()) {
     scaled.recordCount(Math.floor((lowestValue + highestValue) / 2000), count);
@@ -120,7 +124,7 @@ function inMicroseconds(histogram: Histogram): Histogram {
 const PERCENTILES = [50, 90, 99, 99.9, 99.99] as const;
 
 /** @param nowMs milliseconds since the epoch, printed in local time like YCSB. */
-export function ycsbStatusLine(
+export function formatYcsbStatusLine(
   label: string,
   nowMs: number,
   progress: Progress,
@@ -129,10 +133,10 @@ export function ycsbStatusLine(
   const seconds = Math.trunc(progress.elapsedNs / 1e9);
   const rate = formatRate(progress.opsPerSec);
   const parts = [
-    `${label}${timestamp(nowMs)} ${seconds} sec: ${progress.finished} operations; `,
+    `${label}${formatTimestamp(nowMs)} ${seconds} sec: ${progress.finished} operations; `,
     `${rate} current ops/sec; `,
-    remaining(progress),
-    ...operations.map(block),
+    formatRemainingTime(progress),
+    ...operations.map(formatOperationStatus),
   ];
   return parts.join("").trimEnd();
 }
@@ -142,15 +146,15 @@ function formatRate(opsPerSec: number): string {
   return String(Number(opsPerSec.toFixed(2)));
 }
 
-function timestamp(ms: number): string {
+function formatTimestamp(ms: number): string {
   const date = new Date(ms);
-  const two = (value: number) => String(value).padStart(2, "0");
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  const padTwoDigits = (value: number) => String(value).padStart(2, "0");
+  const day = `${date.getFullYear()}-${padTwoDigits(date.getMonth() + 1)}-${padTwoDigits(date.getDate())}`;
+  const time = `${padTwoDigits(date.getHours())}:${padTwoDigits(date.getMinutes())}:${padTwoDigits(date.getSeconds())}`;
   return `${day} ${time}:${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
-function remaining(progress: Progress): string {
+function formatRemainingTime(progress: Progress): string {
   const { finished, total, elapsedNs } = progress;
   if (total === 0 || finished === 0) return "";
   const seconds = Math.ceil(((total - finished) * elapsedNs) / finished / 1e9);
@@ -159,28 +163,28 @@ function remaining(progress: Progress): string {
     [3600, "hour"],
     [60, "minute"],
   ] as const;
-  const words: string[] = [];
+  const parts: string[] = [];
   let rest = seconds;
   for (const [size, unit] of units) {
     const count = Math.floor(rest / size);
     rest -= count * size;
-    if (count > 0) words.push(`${count} ${unit}${count === 1 ? "" : "s"}`);
+    if (count > 0) parts.push(`${count} ${unit}${count === 1 ? "" : "s"}`);
   }
-  if (words.length === 0 || rest > 0) words.push(`${rest} second${rest === 1 ? "" : "s"}`);
-  return `est completion in ${words.join(" ")} `;
+  if (parts.length === 0 || rest > 0) parts.push(`${rest} second${rest === 1 ? "" : "s"}`);
+  return `est completion in ${parts.join(" ")} `;
 }
 
-function block({ operation, histogram }: OperationStatus): string {
+function formatOperationStatus({ operation, histogram }: OperationStatus): string {
   const us = (ns: number) => Math.trunc(ns / 1000);
   const values = histogram.valuesAtPercentiles(PERCENTILES);
   const percentiles = PERCENTILES.map((percentile, i) => `${percentile}=${us(values[i]!)}`);
   const mean = Number((histogram.mean / 1000).toFixed(2));
-  const facts = [
+  const fields = [
     `Count=${histogram.totalCount}`,
     `Max=${us(histogram.max)}`,
     `Min=${us(histogram.min)}`,
     `Avg=${mean}`,
     ...percentiles,
   ];
-  return `[${operation}: ${facts.join(", ")}] `;
+  return `[${operation}: ${fields.join(", ")}] `;
 }

@@ -6,9 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { engineStarter } from "../../../../bench/cli/commands/new/engine.ts";
-import { type GateStarterFlags, gateStarter } from "../../../../bench/cli/commands/new/gate.ts";
-import { type Starter, starterText } from "../../../../bench/cli/commands/new/starter.ts";
+import { createEngineStarter } from "../../../../bench/cli/commands/new/engine.ts";
+import {
+  createGateStarter,
+  type GateStarterFlags,
+} from "../../../../bench/cli/commands/new/gate.ts";
+import { renderStarterTemplate, type Starter } from "../../../../bench/cli/commands/new/starter.ts";
 import { newDir } from "../new-dir.ts";
 import { cli } from "../run-cli.ts";
 
@@ -82,7 +85,7 @@ describe("new engine", () => {
     ["ringbench", "my-ringbench"],
     ["___", "mine"],
   ])("in the folder %s the engine is %s", (dir, name) => {
-    const starter = engineStarter(dir, "module", EMPTY);
+    const starter = createEngineStarter(dir, "module", EMPTY);
     expect(textIn(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
     expect(JSON.parse(textIn(starter, "package.json")).name).toBe(name);
   });
@@ -91,7 +94,7 @@ describe("new engine", () => {
     ["module", "./src/engine.ts"],
     ["commonjs", "./dist/engine.js"],
   ] as const)("of type %s it runs %s", (type, engine) => {
-    const manifest = JSON.parse(textIn(engineStarter("mine", type, EMPTY), "package.json"));
+    const manifest = JSON.parse(textIn(createEngineStarter("mine", type, EMPTY), "package.json"));
     expect(manifest.type).toBe(type);
     expect(manifest.scripts.test).toContain(`conform ${engine} `);
     expect(manifest.scripts.bench).toContain(`,${engine} `);
@@ -100,7 +103,7 @@ describe("new engine", () => {
 
 describe("new gate", () => {
   const gateOf = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
-    gateStarter(dir, { type: undefined, ...flags }, EMPTY);
+    createGateStarter(dir, { type: undefined, ...flags }, EMPTY);
 
   test("adds files that git takes whatever the repository ignores, and changes none", async () => {
     const own = { "package.json": "{}", ".gitignore": "*.tgz\nvendor/\npackage-lock.json\n" };
@@ -202,6 +205,6 @@ describe("nothing is written", () => {
 
 // A merge queue waits for every required check, so a workflow without this event blocks it.
 test.each(["engine", "gate"])("the workflow of new %s also runs in a merge queue", (kind) => {
-  const { on } = parse(starterText(`${kind}-workflow.yml`));
+  const { on } = parse(renderStarterTemplate(`${kind}-workflow.yml`));
   expect(on).toEqual(expect.arrayContaining(["pull_request", "merge_group"]));
 });

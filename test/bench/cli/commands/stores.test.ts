@@ -3,7 +3,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { askRedis } from "../../../../bench/stores/served/local-redis.ts";
+import { sendRedisCommand } from "../../../../bench/stores/served/local-redis.ts";
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { answers, watchListener } from "../../../support/free-port.ts";
@@ -182,7 +182,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("who ends by itself is told, with the command that starts it again", async () => {
       const { address, said } = await up("redis");
-      await askRedis(Number(new URL(address).port), "SHUTDOWN NOSAVE");
+      await sendRedisCommand(Number(new URL(address).port), "SHUTDOWN NOSAVE");
       const told = /redis-1 has ended; `.* stores restart redis-1 --dir .*` starts it again\n/;
       await vi.waitFor(() => expect(said()).toMatch(told), { timeout: 600_000 });
       expect(await order("restart", "redis-1")).toEqual(done("redis-1 runs again"));

@@ -1,13 +1,16 @@
 import { expect, test } from "vitest";
-import { choiceOf, isClear } from "../../../../bench/methods/choose/choice.ts";
-import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
-import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import { buildChoice, isConclusive } from "../../../../bench/methods/choose/choice.ts";
+import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
+import {
+  parseRequirements,
+  type Requirement,
+} from "../../../../bench/methods/choose/requirements.ts";
 import type { EngineRecord, TrialSample } from "../../../../bench/methods/choose/trials.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import { METHOD_VERSION } from "../../../../reports/analysis/compare.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
 import type { Row } from "../../../../reports/model/result.ts";
-import { choicesAnswer, rivalsOf } from "../../../../reports/text/choice-sentences.ts";
+import { findRivalEngines, summariseChoices } from "../../../../reports/text/choice-sentences.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 
 const { supports } = await loadEngine("lsm");
@@ -62,7 +65,7 @@ const SUBJECT = { workload: "mix" };
 const SLOW = engine("slow", [100, 101, 100, 101]);
 
 test("the fastest is the answer, and what it leads by is said", () => {
-  const { answer, pairs } = choiceOf([SLOW, engine("fast", [200, 201, 201, 200])], SUBJECT);
+  const { answer, pairs } = buildChoice([SLOW, engine("fast", [200, 201, 201, 200])], SUBJECT);
   const text = expect.stringMatching(
     /^Take fast: 200 operations\/s\. fast was 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
   );
@@ -72,18 +75,18 @@ test("the fastest is the answer, and what it leads by is said", () => {
 
 test("an engine alone is not recommended, since nothing was compared", () => {
   const text = "slow did 100 operations/s. No other engine was measured.";
-  expect(choiceOf([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
+  expect(buildChoice([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
 });
 
 test("where another may be as fast, the first one led, and nobody is told to take it", () => {
   const shaky = engine("shaky", [130, 230, 120, 240]);
   const wild = engine("wild", [290, 150, 280, 140]);
-  const { answer, undecided } = choiceOf([shaky, wild, engine("last", [1, 1, 1, 1])], SUBJECT);
+  const { answer, undecided } = buildChoice([shaky, wild, engine("last", [1, 1, 1, 1])], SUBJECT);
   expect(undecided).toEqual([["shaky", "wild"]]);
   expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
-  const wishes = parseWishes("operations < 600") as readonly Wish[];
+  const wishes = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, engine("over", [900, 900, 900, 900])];
-  expect(choiceOf(all, { ...SUBJECT, wishes }).answer.text).toMatch(
+  expect(buildChoice(all, { ...SUBJECT, wishes }).answer.text).toMatch(
     /^wild led those that keep the limits, with 203 operations\/s, but shaky may be as fast: /,
   );
   expect(answer.text).toMatch(/ wild was 203 times as fast as last \([\d.]+ to [\d.]+\)\.$/);
@@ -91,31 +94,31 @@ test("where another may be as fast, the first one led, and nobody is told to tak
 
 test("an engine at another durability has it in its name, and no factor", () => {
   const safe = engine("safe", [50, 51, 50, 51], { durability: "group" });
-  const choice = choiceOf([SLOW, safe, engine("last", [10, 10, 10, 10])], SUBJECT);
+  const choice = buildChoice([SLOW, safe, engine("last", [10, 10, 10, 10])], SUBJECT);
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
-  const text = choiceText(choice);
+  const text = formatChoice(choice);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
   expect(text).toMatch(/^safe \(group\): slower than slow; works at durability group/m);
-  const ahead = choiceOf(
+  const ahead = buildChoice(
     [SLOW, engine("safe", [200, 201, 200, 201], { durability: "group" })],
     SUBJECT,
   );
   expect(ahead.answer).toEqual({ engines: ["safe"], text: "Take safe (group): 200 operations/s." });
-  expect(choiceText(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
+  expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
 });
 
 test("a significant lead of 5 % wins, also if its interval reaches into the margin", () => {
   const ahead = engine("ahead", [107, 109, 108, 107]);
-  const choice = choiceOf([SLOW, ahead], SUBJECT);
+  const choice = buildChoice([SLOW, ahead], SUBJECT);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
   expect(choice.answer.text).toMatch(/^Take ahead: 108 operations\/s\. /);
   // The stored text of an older choice doubts such a lead, and its marks must agree with the text.
-  expect(rivalsOf({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
+  expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
 });
 
 test("an inconclusive pair has its ratio, and the starts and seconds that would decide", () => {
   const near = engine("near", [104, 118, 106, 120]);
-  const choice = choiceOf([SLOW, near], { ...SUBJECT, startSeconds: 7 });
+  const choice = buildChoice([SLOW, near], { ...SUBJECT, roundSeconds: 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
     method: METHOD_VERSION,
     undecided: [["slow", "near"]],
@@ -123,27 +126,27 @@ test("an inconclusive pair has its ratio, and the starts and seconds that would 
   });
   const needed = "about 8 starts of each would decide (--seconds 60).";
   expect(choice.answer.text).toContain(`but slow may be as fast: ${needed}`);
-  expect(choicesAnswer(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
-  expect(choiceText(choice)).toMatch(
+  expect(summariseChoices(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
+  expect(formatChoice(choice)).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
-  expect(choiceOf([SLOW, near], SUBJECT).answer.text).toMatch(/would decide\.$/);
+  expect(buildChoice([SLOW, near], SUBJECT).answer.text).toMatch(/would decide\.$/);
 });
 
 test("compactions that were left count for traffic that writes", () => {
   const lazy = engine("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
-  expect(choiceOf([SLOW, lazy], SUBJECT).answer.engines).toEqual(["slow"]);
-  const [, row] = choiceOf([SLOW, lazy], SUBJECT).rows;
+  expect(buildChoice([SLOW, lazy], SUBJECT).answer.engines).toEqual(["slow"]);
+  const [, row] = buildChoice([SLOW, lazy], SUBJECT).rows;
   expect(row).toMatchObject({ engine: "lazy", opsPerSecBusy: expect.closeTo(150, 0) });
 });
 
 test("what an engine did not compact is told beside its figures", () => {
-  const choice = choiceOf(
+  const choice = buildChoice(
     [SLOW, engine("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
     SUBJECT,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
-  expect(choiceText(choice)).toMatch(/^behind: .*1\.00 GiB of compaction left$/m);
+  expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction left$/m);
 });
 
 test("who refuses quickly, loses records or keeps nothing is no answer", () => {
@@ -155,7 +158,7 @@ test("who refuses quickly, loses records or keeps nothing is no answer", () => {
     engine("stuck", [900, 0, 901, 900]),
     engine("null", quick, { persistent: false }),
   ];
-  const { answer, rows, harness } = choiceOf(records, SUBJECT);
+  const { answer, rows, harness } = buildChoice(records, SUBJECT);
   expect(answer.engines).toEqual(["slow"]);
   expect(rows.map(({ engine, failure }) => [engine, failure])).toEqual([
     ["slow", undefined],
@@ -168,52 +171,54 @@ test("who refuses quickly, loses records or keeps nothing is no answer", () => {
 
 test("an answer keeps the limits that the reader named", () => {
   const fast = engine("fast", [200, 201, 201, 200]);
-  const wishes = parseWishes("reopen < 1 s, operations < 150") as readonly Wish[];
-  const { answer, rows } = choiceOf([SLOW, fast], { ...SUBJECT, wishes });
+  const wishes = parseRequirements("reopen < 1 s, operations < 150") as readonly Requirement[];
+  const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, wishes });
   expect(answer).toEqual({
     engines: ["slow"],
     text: "Take slow: 100 operations/s. slow keeps reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
-  const both = choiceOf(twins, { ...SUBJECT, wishes }).answer.text;
+  const both = buildChoice(twins, { ...SUBJECT, wishes }).answer.text;
   expect(both).toContain("slow and twin keep reopen < 1 s and operations < 150.");
-  expect(choiceOf([fast], { ...SUBJECT, wishes }).answer.text).toBe(
+  expect(buildChoice([fast], { ...SUBJECT, wishes }).answer.text).toBe(
     "No engine keeps reopen < 1 s and operations < 150.",
   );
   const failed = [{ ...fast, failure: "no room" }];
-  expect(choiceOf(failed, { ...SUBJECT, wishes }).answer.text).toBe("No engine could be measured.");
+  expect(buildChoice(failed, { ...SUBJECT, wishes }).answer.text).toBe(
+    "No engine could be measured.",
+  );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
 });
 
 test("an engine that may keep a limit or not is neither taken nor refused", () => {
-  const wishes = parseWishes("operations > 150") as readonly Wish[];
+  const wishes = parseRequirements("operations > 150") as readonly Requirement[];
   const shaky = engine("shaky", [130, 230, 120, 240]);
-  const open = choiceOf([SLOW, shaky], { ...SUBJECT, wishes });
+  const open = buildChoice([SLOW, shaky], { ...SUBJECT, wishes });
   expect(open.answer).toEqual({
     engines: [],
     text: expect.stringMatching(
       /^Undecided: shaky may keep operations > 150, or may not: about \d+ starts of each/,
     ),
   });
-  expect(isClear(open)).toBe(false);
+  expect(isConclusive(open)).toBe(false);
   expect(open.rows.map(({ wishes, misses }) => [wishes![0]!.verdict, misses])).toEqual([
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
-  expect(choiceText(open)).toMatch(/^shaky: may keep operations > 150 or not: it is at \d/m);
+  expect(formatChoice(open)).toMatch(/^shaky: may keep operations > 150 or not: it is at \d/m);
 
-  const sure = choiceOf([engine("sure", [160, 161, 160, 161]), shaky], { ...SUBJECT, wishes });
+  const sure = buildChoice([engine("sure", [160, 161, 160, 161]), shaky], { ...SUBJECT, wishes });
   expect(sure.answer.engines).toEqual(["sure"]);
   expect(sure.answer.text).toContain("sure keeps operations > 150. shaky did more, and may keep");
 });
 
 test("a limit on what was not measured asks for no longer run", () => {
-  const wishes = parseWishes("write p99 < 1 ms") as readonly Wish[];
-  const choice = choiceOf([SLOW], { ...SUBJECT, wishes });
+  const wishes = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
+  const choice = buildChoice([SLOW], { ...SUBJECT, wishes });
   expect(choice.answer.text).toMatch(
     /^Undecided: slow may .*: this traffic gives no figure for it/,
   );
-  expect(isClear(choice)).toBe(true);
+  expect(isConclusive(choice)).toBe(true);
 });
 
 test("figures that still rise within each start are named, and ask for more time", () => {
@@ -222,13 +227,13 @@ test("figures that still rise within each start are named, and ask for more time
   const rising = engine("rising", [200, 201, 201, 200], {
     course: level.map((count, i) => (i < 6 ? count : 2 * count)),
   });
-  const { rows } = choiceOf([steady, rising, SLOW], SUBJECT);
+  const { rows } = buildChoice([steady, rising, SLOW], SUBJECT);
   expect(rows.map(({ engine, steady, unsteady }) => [engine, steady, unsteady])).toEqual([
     ["rising", false, ["rate"]],
     ["steady", true, undefined],
     ["slow", undefined, undefined],
   ]);
-  expect(isClear(choiceOf([steady, rising], SUBJECT))).toBe(false);
+  expect(isConclusive(buildChoice([steady, rising], SUBJECT))).toBe(false);
   const twice = engine("twice", [200, 201, 201, 200], { course: level });
-  expect(isClear(choiceOf([steady, twice], SUBJECT))).toBe(true);
+  expect(isConclusive(buildChoice([steady, twice], SUBJECT))).toBe(true);
 });

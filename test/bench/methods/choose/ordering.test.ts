@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { order as orderSamples } from "../../../../bench/methods/choose/ordering.ts";
+import { orderEngines as orderSamples } from "../../../../bench/methods/choose/ordering.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 function order(rates: ReadonlyMap<string, number[]>, errorRate: number) {

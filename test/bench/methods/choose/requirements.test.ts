@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import {
+  parseRequirements,
+  type Requirement,
+} from "../../../../bench/methods/choose/requirements.ts";
 import { METRICS } from "../../../../reports/analysis/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeRow } from "../../../reports/fixture.ts";
@@ -10,7 +13,7 @@ const ROW = makeRow({ intervals: 2, operations: ["READ"], medianNs: 4000 });
 /** Checks each limit against starts that differ from `ROW` in these fields. */
 function check(text: string, ...starts: readonly Partial<Row>[]) {
   const rows = starts.map((start, i) => ({ ...ROW, run: i + 1, ...start }));
-  return (parseWishes(text) as readonly Wish[]).map((wish) => wish.judge(rows, 10));
+  return (parseRequirements(text) as readonly Requirement[]).map((wish) => wish.evaluate(rows, 10));
 }
 
 function verdicts(text: string, ...starts: readonly Partial<Row>[]): string[] {
@@ -42,7 +45,7 @@ test("a limit is kept at equality, and the time to reopen is reported in millise
 test("every metric of the table can be limited", () => {
   for (const { name, unit } of METRICS) {
     const text = `${name} < 1${unit === "ns" ? " ms" : unit === "bytes" ? " MB" : ""}`;
-    expect(parseWishes(text)).toMatchObject([{ text }]);
+    expect(parseRequirements(text)).toMatchObject([{ text }]);
   }
   const row = { stats: { writeAmplification: 3, openFiles: 7 } };
   const text = "writeAmplification < 2x, stats.openFiles < 8, p99.9 < 1 s";
@@ -106,7 +109,7 @@ test.each([
   ["errors = 3", '"errors = 3" is no limit'],
   ["memory within 3 %", "it needs <, <=, > or >="],
 ])("%s is refused with the mistake", (text, mistake) => {
-  expect(parseWishes(text)).toEqual({ wrong: expect.stringContaining(mistake) });
+  expect(parseRequirements(text)).toEqual({ error: expect.stringContaining(mistake) });
 });
 
 test("a limit of zero is broken by a single event", () => {

@@ -1,7 +1,7 @@
 // The rounds of a comparison and their stopping rule, on a fake executor.
 
 import { expect, test } from "vitest";
-import { measure } from "../../../../bench/methods/choose/measure.ts";
+import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
 import { SideBySide } from "../../../../bench/methods/choose/trials.ts";
 import type { ExecuteTrial } from "../../../../bench/run/execute-trial.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
@@ -48,7 +48,7 @@ test.each([
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
   const looks: number[] = [];
-  const { records, errorShare } = await measure(run, {
+  const { records, errorFraction } = await measureUntilDecided(run, {
     seconds,
     isDecided: ([first], share) => {
       expect(share).toBe(0.2);
@@ -56,7 +56,7 @@ test.each([
       return isClear;
     },
   });
-  expect({ looks, rounds: records[0]!.starts.length, errorShare }).toEqual(expected);
+  expect({ looks, rounds: records[0]!.starts.length, errorShare: errorFraction }).toEqual(expected);
 });
 
 test("an interrupted round gives no sample, but keeps the failure of an engine", async () => {

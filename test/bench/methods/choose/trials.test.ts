@@ -3,15 +3,15 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { choiceOf } from "../../../../bench/methods/choose/choice.ts";
-import { choiceText } from "../../../../bench/methods/choose/choice-text.ts";
-import { measure } from "../../../../bench/methods/choose/measure.ts";
+import { buildChoice } from "../../../../bench/methods/choose/choice.ts";
+import { formatChoice } from "../../../../bench/methods/choose/format-choice.ts";
+import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
 import {
-  resultRows,
+  listResultRows,
   SideBySide,
   type SideBySideOptions,
 } from "../../../../bench/methods/choose/trials.ts";
-import { sizeOf } from "../../../../bench/run/data-files.ts";
+import { measureDiskUsage } from "../../../../bench/run/data-files.ts";
 import { stopAfter } from "../../../../bench/run/scheduler.ts";
 import { DISK_BYTES } from "../../../../reports/analysis/metrics.ts";
 import { choiceSchema } from "../../../../reports/model/choice.ts";
@@ -71,10 +71,10 @@ test("every start goes on with the records that the last one left after kill -9"
 });
 
 test("the rows have the size of the folder and the time to reopen that the choice shows", () => {
-  const { rows } = choiceOf(run.records, { workload: "mix" });
+  const { rows } = buildChoice(run.records, { workload: "mix" });
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
-  const own = resultRows(run.records.slice(0, 1), ["mix"]);
-  expect(DISK_BYTES.read(own.at(-1)!)).toBe(sizeOf(path.join(dir, "hashlog")));
+  const own = listResultRows(run.records.slice(0, 1), ["mix"]);
+  expect(DISK_BYTES.read(own.at(-1)!)).toBe(measureDiskUsage(path.join(dir, "hashlog")));
   expect(shown.diskBytes).toBe(DISK_BYTES.read(own.at(-1)!));
   expect(shown.reopenMs).toBeCloseTo((own[0]!.reopenMs! + own[1]!.reopenMs!) / 2);
 });
@@ -132,7 +132,7 @@ test("progress names the engine that is loaded, and then each trial", () => {
 
 test("records that an earlier command has left are not loaded", async () => {
   const { changes } = run.records[0]!;
-  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isWorn: true };
+  const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isPreconditioned: true };
   const shown: string[] = [];
   const later = new SideBySide({
     ...OPTIONS,
@@ -149,17 +149,17 @@ test("records that an earlier command has left are not loaded", async () => {
 });
 
 test("an engine that cannot take part says why, and the others go on", () => {
-  const { rows, answer } = choiceOf(run.records, { workload: "mix" });
+  const { rows, answer } = buildChoice(run.records, { workload: "mix" });
   expect(rows.find(({ engine }) => engine === "broken")!.failure).toContain("noSuchSetting");
   expect(answer.engines.length).toBeGreaterThan(0);
 });
 
 test("the choice has what its schema says, and its text names each engine", async () => {
-  const choice = choiceOf(run.records, { workload: "mix" });
+  const choice = buildChoice(run.records, { workload: "mix" });
   expect(choiceSchema.strict().parse(choice)).toEqual(choice);
-  const text = choiceText(choice);
+  const text = formatChoice(choice);
   for (const name of ["hashlog", "memory", "broken"]) expect(text).toContain(name);
-  const rows = resultRows(run.records, ["mix"]);
+  const rows = listResultRows(run.records, ["mix"]);
   expect(rows.map(({ engine, run }) => `${engine} ${run}`)).toEqual([
     ...["hashlog 1", "hashlog 2", "memory 1", "memory 2"],
   ]);
@@ -168,12 +168,12 @@ test("the choice has what its schema says, and its text names each engine", asyn
 
 test("the measurement ends when no engine is left", async () => {
   const lost = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
-  const { records } = await measure(lost, {
+  const { records } = await measureUntilDecided(lost, {
     seconds: 60,
     isDecided: () => false,
   });
   lost.close();
-  expect(choiceOf(records, { workload: "mix" }).answer.engines).toEqual([]);
+  expect(buildChoice(records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
 test("nothing stays behind", () => {

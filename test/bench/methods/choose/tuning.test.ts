@@ -1,5 +1,14 @@
 import { expect, test } from "vitest";
-import { parseWishes, type Wish } from "../../../../bench/methods/choose/requirements.ts";
+import {
+  formatTuning,
+  formatTuningAnswer,
+  formatTuningCells,
+  getChosenCandidate,
+} from "../../../../bench/methods/choose/format-tuning.ts";
+import {
+  parseRequirements,
+  type Requirement,
+} from "../../../../bench/methods/choose/requirements.ts";
 import type { EngineRecord } from "../../../../bench/methods/choose/trials.ts";
 import {
   findOutcome,
@@ -8,12 +17,6 @@ import {
   type TuningTask,
   tune,
 } from "../../../../bench/methods/choose/tuning.ts";
-import {
-  chosenOf,
-  tuningAnswer,
-  tuningCells,
-  tuningText,
-} from "../../../../bench/methods/choose/tuning-text.ts";
 import type { EngineOptions } from "../../../../engines/engine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -102,7 +105,7 @@ async function trialIn(world: World) {
       return { name, why: `${name} may help`, settings };
     }),
     workload: "mix",
-    wishes: need === undefined ? [] : (parseWishes(need) as Wish[]),
+    wishes: need === undefined ? [] : (parseRequirements(need) as Requirement[]),
     seconds: world.seconds ?? 120,
     signal: stop.signal,
     withStores,
@@ -131,7 +134,10 @@ async function answersOf(trials: number, deviation: number, gain: number, second
 }
 
 function shareOf(answers: readonly Tuning[], isCounted: (profiles: readonly string[]) => boolean) {
-  return answers.filter((tuning) => isCounted(chosenOf(tuning).profiles)).length / answers.length;
+  return (
+    answers.filter((tuning) => isCounted(getChosenCandidate(tuning).profiles)).length /
+    answers.length
+  );
 }
 
 test.each([CALM, ROUGH])("noise %f: at most 1 of 100 prefers equal settings", async (deviation) => {
@@ -155,7 +161,9 @@ test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", a
 
 test("on a rough one it is found as often in the time that the first answer names", async () => {
   const first = await answersOf(100, ROUGH, 1.15);
-  const named = first.flatMap((tuning) => /--seconds (\d+)/.exec(tuningAnswer(tuning))?.[1] ?? []);
+  const named = first.flatMap(
+    (tuning) => /--seconds (\d+)/.exec(formatTuningAnswer(tuning))?.[1] ?? [],
+  );
   expect(named.length).toBeGreaterThan(50);
   const seconds = named.map(Number).sort((a, b) => a - b)[named.length >> 1]!;
   const answers = await answersOf(200, ROUGH, 1.15, seconds);
@@ -174,8 +182,8 @@ test("winners are combined and loaded anew; of two for one setting, the faster",
     ["e", "e x=1", "e x=2", "e y=1", "e zBytes=3KiB"],
     ["e", "e x=2 y=1"],
   ]);
-  expect(chosenOf(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
-  expect(tuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
+  expect(getChosenCandidate(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
+  expect(formatTuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
     "Take e x=2 y=1",
     expect.stringMatching(/^Loaded anew, profiles b and c together were 1.8\d times as fast/),
     "That takes 200 MiB of memory instead of 200 MiB, and 3.00 KiB on disk instead of 2.00 KiB.",
@@ -188,8 +196,8 @@ test("a lead that the new stores do not repeat is no answer", async () => {
     behave: ({ a }, stage) => ({ factor: a && stage === "profiles" ? 2 : 1 }),
     noise: normal(0.001),
   });
-  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["as-good", {}]);
-  expect(tuningAnswer(tuning)).toMatch(
+  expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["as-good", {}]);
+  expect(formatTuningAnswer(tuning)).toMatch(
     /^Keep the defaults: no profile is 5 % faster\. Loaded anew, profile a was/,
   );
 });
@@ -201,7 +209,7 @@ test("a sure gain below 5 % does not count, and slower profiles need no proof", 
     behave: byFactors({ a: 1.02 }),
     noise: normal(1e-4),
   });
-  expect(tuningAnswer(small.tuning)).toMatch(
+  expect(formatTuningAnswer(small.tuning)).toMatch(
     /^Keep the defaults: no profile is 5 % faster\. .* 1\.02 times/,
   );
   const slow = await trialIn({ profiles: one, behave: byFactors({ a: 0.5 }) });
@@ -213,8 +221,8 @@ test("a wide interval is inconclusive, and the answer says what would decide", a
   const world = { profiles: { a: { a: true } }, behave: byFactors({}), noise: normal(ROUGH) };
   const { tuning } = await trialIn(world);
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "inconclusive"]);
-  expect(tuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* starts of each/);
-  expect(tuningCells(tuning)[0]).toBe("inconclusive");
+  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* starts of each/);
+  expect(formatTuningCells(tuning)[0]).toBe("inconclusive");
 });
 
 test("a proof without a gain does not rule out the other profiles", async () => {
@@ -228,14 +236,14 @@ test("a proof without a gain does not rule out the other profiles", async () => 
     },
   });
   expect(tuning.proof!.candidates[1]!.gain!.verdict).toBe("equivalent");
-  expect(tuningAnswer(tuning)).toMatch(/^Inconclusive: .* would decide \(--seconds \d+\)\.$/);
+  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* would decide \(--seconds \d+\)\.$/);
 });
 
 test("where every profile is out, the answer claims nothing about their speed", async () => {
   const behave = ({ a }: Settings) => (a ? { factor: 3, diskBytes: 5000 } : {});
   const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave, need: "disk < 2 kB" });
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
-  expect(tuningAnswer(tuning)).toBe("Keep the defaults. No profile is left to compare.");
+  expect(formatTuningAnswer(tuning)).toBe("Keep the defaults. No profile is left to compare.");
 });
 
 test.each<[string, Behaviour]>([
@@ -249,8 +257,8 @@ test.each<[string, Behaviour]>([
     need: "disk < 2 kB",
     behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
   });
-  expect(chosenOf(tuning).settings).toEqual({ b: true });
-  expect(tuningText(tuning, [])).toContain(`a (e a=true): out: ${reason}`);
+  expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
+  expect(formatTuning(tuning, [])).toContain(`a (e a=true): out: ${reason}`);
 });
 
 test("a profile whose files keep growing is out, and one that is only larger is not", async () => {
@@ -261,8 +269,8 @@ test("a profile whose files keep growing is out, and one that is only larger is 
     return { factor: 3, diskBytes: grownBytes };
   };
   const { tuning } = await trialIn({ profiles: EIGHT, behave });
-  expect(chosenOf(tuning).settings).toEqual({ b: true });
-  expect(tuningText(tuning, [])).toContain("out: it puts work off: its files grew");
+  expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
+  expect(formatTuning(tuning, [])).toContain("out: it puts work off: its files grew");
 });
 
 test("the rate with compactions decides", async () => {
@@ -277,7 +285,7 @@ test("winners that do not work together leave the fastest of them", async () => 
     behave: (given) =>
       given.a && given.b ? { failure: "no" } : byFactors({ a: 2, b: 3 })(given, ""),
   });
-  expect(chosenOf(tuning).settings).toEqual({ b: true });
+  expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
 });
 
 test("where the defaults break a limit, a slower profile that keeps it is the answer", async () => {
@@ -286,25 +294,29 @@ test("where the defaults break a limit, a slower profile that keeps it is the an
     need: "disk < 2 kB",
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
-  expect(tuningAnswer(tuning)).toMatch(/^Take e a=true\. The defaults do not keep disk < 2 kB\./);
+  expect(formatTuningAnswer(tuning)).toMatch(
+    /^Take e a=true\. The defaults do not keep disk < 2 kB\./,
+  );
 });
 
 test("without a profile that has figures, there is no answer", async () => {
   const behave = ({ a }: Settings) => (a ? { failure: "it does not open" } : {});
   const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave });
-  expect(tuningAnswer(tuning)).toBe("No answer: no profile could be measured beside the defaults.");
+  expect(formatTuningAnswer(tuning)).toBe(
+    "No answer: no profile could be measured beside the defaults.",
+  );
 });
 
 test("defaults that fail leave nothing to compare with", async () => {
   const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
   const { tuning } = await trialIn({ profiles: EIGHT, behave });
-  expect(tuningAnswer(tuning)).toBe("No answer: the defaults failed: out of memory");
+  expect(formatTuningAnswer(tuning)).toBe("No answer: the defaults failed: out of memory");
 });
 
 test.each([3, 7])("Ctrl-C in start %i gives what is known, as not proved", async (interruptAt) => {
   const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
-  expect([tuning.verdict, chosenOf(tuning).settings]).toEqual(["not-proved", {}]);
-  expect(tuningAnswer(tuning)).toMatch(/^Not proved.* profile a was \d/);
+  expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["not-proved", {}]);
+  expect(formatTuningAnswer(tuning)).toMatch(/^Not proved.* profile a was \d/);
 });
 
 test("Ctrl-C before the second start has ended leaves no figures", async () => {

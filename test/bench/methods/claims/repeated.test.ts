@@ -1,8 +1,11 @@
 import { expect, test } from "vitest";
-import { claimsExit, claimsTable } from "../../../../bench/cli/terminal/claims-text.ts";
-import { judgeAgain } from "../../../../bench/methods/claims/evaluate.ts";
+import {
+  computeClaimsExitCode,
+  formatClaimsTable,
+} from "../../../../bench/cli/terminal/claims-text.ts";
+import { evaluateReproduction } from "../../../../bench/methods/claims/reevaluate.ts";
 import { findAgreement } from "../../../../bench/methods/claims/repeated.ts";
-import { checkAgreement } from "../../../../bench/publish/agreement-soundness.ts";
+import { checkAgreement } from "../../../../bench/publish/validate-agreement.ts";
 import type { Result, Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
@@ -26,10 +29,10 @@ function makeRows(rates: Rates, over: (row: Row) => Partial<Row> = () => ({})): 
 
 function repeat(before: Rates | Row[], now: Rates | Row[]): Result {
   const [original, rows] = [before, now].map((it) => (Array.isArray(it) ? it : makeRows(it)));
-  return { ...makeResult(rows!), ...judgeAgain(makeResult(original!), rows!) };
+  return { ...makeResult(rows!), ...evaluateReproduction(makeResult(original!), rows!) };
 }
 
-const print = (result: Result) => claimsTable(result).join("\n");
+const print = (result: Result) => formatClaimsTable(result).join("\n");
 
 test("a reversed pair disagrees, although both entries still beat the slowest", () => {
   const result = repeat({ a: 36_800, b: 1000, c: 100 }, { a: 1000, b: 23_300, c: 100 });
@@ -39,7 +42,7 @@ test("a reversed pair disagrees, although both entries still beat the slowest", 
   );
   expect(result.claims).toMatchObject([{ verdict: "fails", holds: "here" }]);
   // Speeds belong to a machine.
-  expect(claimsExit(result)).toBe(0);
+  expect(computeClaimsExitCode(result)).toBe(0);
 });
 
 test.each<[string, Rates, Rates, string | undefined]>([
@@ -105,7 +108,7 @@ test("in open loop they are compared by p99, of which less is better", () => {
 test("two hundred entries fit on a screen, with the pair that disagrees first", () => {
   const rates = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`e${i}`, 1.3 ** i]));
   const result = repeat(rates, { ...rates, e70: rates.e71!, e71: rates.e70! });
-  const lines = claimsTable(result);
+  const lines = formatClaimsTable(result);
   expect(lines[1]).toMatch(/^e71 \/ e70 .* disagrees/);
   expect(lines.length).toBeLessThan(45);
   expect(lines.join("\n")).toMatch(/19.900 pairs: 1 disagrees/);

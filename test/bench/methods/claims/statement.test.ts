@@ -1,33 +1,33 @@
 // One grammar for claims, gates and `--need`: what a text means to each of them.
 
 import { expect, test } from "vitest";
-import { parseWishes } from "../../../../bench/methods/choose/requirements.ts";
+import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";
 import { parseStatement } from "../../../../bench/methods/claims/statement.ts";
-import { parseWanted } from "../../../../bench/methods/gate/run-set.ts";
+import { parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
 const NS = 1e6;
 
 test.each([
-  ["p99", { words: ["p99"] }],
-  ["p99 readrandom", { words: ["p99", "readrandom"] }],
-  ["p99 < 5 ms", { words: ["p99"], limit: { side: "below", value: 5 * NS } }],
-  ["p99<5ms", { words: ["p99"], limit: { side: "below", value: 5 * NS } }],
-  ["p99.9 < 1 s", { words: ["p999"], limit: { side: "below", value: 1000 * NS } }],
-  ["opsPerSec > 50_000", { words: ["opsPerSec"], limit: { side: "above", value: 50_000 } }],
-  ["readrandom opsPerSec within 3 %", { words: ["readrandom", "opsPerSec"], minChange: 0.03 }],
+  ["p99", { tokens: ["p99"] }],
+  ["p99 readrandom", { tokens: ["p99", "readrandom"] }],
+  ["p99 < 5 ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS } }],
+  ["p99<5ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS } }],
+  ["p99.9 < 1 s", { tokens: ["p999"], limit: { side: "below", value: 1000 * NS } }],
+  ["opsPerSec > 50_000", { tokens: ["opsPerSec"], limit: { side: "above", value: 50_000 } }],
+  ["readrandom opsPerSec within 3 %", { tokens: ["readrandom", "opsPerSec"], minChange: 0.03 }],
   [
     "p99 < 5 ms within 10 %",
-    { words: ["p99"], limit: { side: "below", value: 5 * NS }, minChange: 0.1 },
+    { tokens: ["p99"], limit: { side: "below", value: 5 * NS }, minChange: 0.1 },
   ],
 ])("a gate reads %s", (text, wanted) => {
-  expect(parseWanted(text)).toEqual({ text, ...wanted });
+  expect(parseMetricRequest(text)).toEqual({ text, ...wanted });
 });
 
 test.each([
   ...["", "000", "5 ms", "within 3 %", "p99 > 5 ms", "p99 < 5 MB", "p99 < 0 ms", "p99 within 0 %"],
   ...["opsPerSec > 1.000", "p99 < lmdb", "p99 within 3 % of lmdb", "opsPerSec falls with value"],
 ])("a gate refuses %j", (text) => {
-  expect(parseWanted(text)).toBeUndefined();
+  expect(parseMetricRequest(text)).toBeUndefined();
 });
 
 test.each([
@@ -39,13 +39,15 @@ test.each([
     "write  P99 < 1.000 ms",
   ],
 ])("--need takes %s", (...texts) => {
-  expect(parseWishes(texts.join(", "))).toMatchObject(texts.map((text) => ({ text })));
+  expect(parseRequirements(texts.join(", "))).toMatchObject(texts.map((text) => ({ text })));
 });
 
 test.each(["memory", "memory < 500", "memory within 3 %", "read p99 falls with value"])(
   "--need refuses %s",
   (text) => {
-    expect(parseWishes(text)).toMatchObject({ wrong: expect.stringContaining("is no limit") });
+    expect(parseRequirements(text)).toMatchObject({
+      error: expect.stringContaining("is no limit"),
+    });
   },
 );
 

@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
-import { judgeAgain } from "../../../../bench/methods/claims/evaluate.ts";
-import { checkClaims, judgeExperiment } from "../../../../bench/methods/experiment/claims.ts";
+import { evaluateReproduction } from "../../../../bench/methods/claims/reevaluate.ts";
+import {
+  checkClaims,
+  evaluateExperimentClaims,
+} from "../../../../bench/methods/experiment/claims.ts";
 import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
@@ -16,7 +19,7 @@ test("a claim about an entry whose engine is not installed is undecided", async 
   const experiment = parseExperiment(lines.join("\n"));
   const absent = [{ engine: "rocksdb", reason: "it is not installed" }];
   expect(checkClaims(experiment, runs, absent)).toContain("1 comparison:");
-  expect(judgeExperiment(experiment, runs, [], { absent })).toMatchObject([
+  expect(evaluateExperimentClaims(experiment, runs, [], { absent })).toMatchObject([
     { verdict: "undecided", reason: "it is not installed" },
     { verdict: "undecided", reason: "it has not run" },
   ]);
@@ -56,13 +59,15 @@ function resultWith(...staleReads: readonly number[]) {
 
 test("run RESULT notices stale reads where there were none", () => {
   const before = resultWith(0);
-  expect(judgeAgain(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
-  expect(judgeAgain(before, resultWith(2000).rows).claims).toMatchObject([{ verdict: "fails" }]);
+  expect(evaluateReproduction(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
+  expect(evaluateReproduction(before, resultWith(2000).rows).claims).toMatchObject([
+    { verdict: "fails" },
+  ]);
 });
 
 test("all that run RESULT compares shares the error", () => {
   const widthOf = (result: ReturnType<typeof resultWith>) => {
-    const [low, high] = judgeAgain(result, result.rows).claims[0]!.interval!;
+    const [low, high] = evaluateReproduction(result, result.rows).claims[0]!.interval!;
     return high - low;
   };
   expect(widthOf(resultWith(500, 500, 500, 500))).toBeGreaterThan(1.2 * widthOf(resultWith(500)));

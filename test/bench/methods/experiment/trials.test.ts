@@ -71,7 +71,7 @@ async function start({ plan, disk, execute, ...options }: Start) {
       clock: { now: () => 0 },
       emit: () => {},
       probe: execute,
-      virtualAtOnce: 2,
+      virtualConcurrency: 2,
       findCapacityBytes: () => roomBytes,
     });
     return await measureExperiment(plan, scheduler, execute);

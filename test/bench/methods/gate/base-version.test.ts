@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { baseOf } from "../../../../bench/methods/gate/base-version.ts";
+import { findBaseVersion } from "../../../../bench/methods/gate/base-version.ts";
 
 let dir = "";
 let home = "";
@@ -59,7 +59,7 @@ interface Where {
 function found(where: string, { given = "", head = ".", env = {} }: Where = {}) {
   process.chdir(path.join(dir, where));
   try {
-    const base = baseOf({ given, head, env });
+    const base = findBaseVersion({ given, head, env });
     const known = Object.entries(commits).find(([, id]) => id === base?.version);
     return base && [known?.[0] ?? base.version, base.reason];
   } finally {

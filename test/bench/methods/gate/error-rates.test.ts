@@ -8,7 +8,7 @@ import {
   findChangePoints,
 } from "../../../../bench/measure/change-points.ts";
 import type { StoredMetric } from "../../../../bench/methods/gate/run-history.ts";
-import { overallOf, trendsOf } from "../../../../bench/methods/gate/trend.ts";
+import { findTrends, getOverallTrendVerdict } from "../../../../bench/methods/gate/trend.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { normal } from "./noise.ts";
 
@@ -57,7 +57,9 @@ function alarmRate(values: Values, count: number, settings: ChangePointSettings)
   for (let i = 0; i < count; i++) {
     const metrics = values(100).map(metricOf);
     const verdicts = metrics.map((_, last) => {
-      return overallOf(trendsOf(metrics.slice(0, last + 1), { settings, recent: 10 }));
+      return getOverallTrendVerdict(
+        findTrends(metrics.slice(0, last + 1), { settings, recent: 10 }),
+      );
     });
     if (verdicts.includes("regressed")) alarmed++;
   }
@@ -72,7 +74,7 @@ function metricOf(value: number, day: number): StoredMetric {
     machine: "{}",
     configuration: "{}",
     conditions: "[]",
-    figure: "opsPerSec",
+    metricName: "opsPerSec",
     runs: [value],
   };
 }

@@ -6,30 +6,38 @@ import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 import { afterAll, describe, expect, test } from "vitest";
 import { CHANGE_POINT_DEFAULTS } from "../../../../bench/measure/change-points.ts";
-import { DEFAULT_RULES, type Judgement, judgeSets } from "../../../../bench/methods/gate/judge.ts";
 import {
-  gateDocument,
-  judgementJunit,
-  judgementMarkdown,
-  judgementText,
-} from "../../../../bench/methods/gate/judgement-text.ts";
+  DEFAULT_RULES,
+  evaluateRunSets,
+  type GateEvaluation,
+} from "../../../../bench/methods/gate/evaluation.ts";
+import {
+  formatGateJunit,
+  formatGateMarkdown,
+  formatGateText,
+  toGateDocument,
+} from "../../../../bench/methods/gate/evaluation-text.ts";
 import { addToHistory, readHistory } from "../../../../bench/methods/gate/run-history.ts";
 import {
-  baselineText,
-  explainMetric,
-  isSpeed,
+  explainInvalidMetric,
+  formatBaseline,
+  isSpeedMetric,
   parseBaseline,
-  parseWanted,
+  parseMetricRequest,
   type RunSet,
-  runSetOf,
+  toRunSet,
 } from "../../../../bench/methods/gate/run-set.ts";
 import {
-  figureTrendOf,
-  overallOf,
-  trendsOf,
-  trendText,
+  findTrends,
+  formatTrends,
+  getOverallTrendVerdict,
+  toTrendChart,
 } from "../../../../bench/methods/gate/trend.ts";
-import { inTurn, runTrial, type Side } from "../../../../bench/methods/gate/trial.ts";
+import {
+  createSequentialMeasurer,
+  runTrial,
+  type Side,
+} from "../../../../bench/methods/gate/trial.ts";
 import { METRICS } from "../../../../reports/analysis/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -74,16 +82,16 @@ function measure(seed: number, version: Version = {}): RunSet {
       };
     });
   });
-  return runSetOf(makeResult(rows));
+  return toRunSet(makeResult(rows));
 }
 
 const parseAll = (texts: readonly string[]) => {
-  return texts.length === 0 ? undefined : texts.map((text) => parseWanted(text)!);
+  return texts.length === 0 ? undefined : texts.map((text) => parseMetricRequest(text)!);
 };
 
-function gate(base: RunSet, head: RunSet, ...texts: string[]): Judgement {
+function gate(base: RunSet, head: RunSet, ...texts: string[]): GateEvaluation {
   const options = { rules: DEFAULT_RULES, allowDifferent: false };
-  return judgeSets(base, head, { ...options, wanted: parseAll(texts) });
+  return evaluateRunSets(base, head, { ...options, wanted: parseAll(texts) });
 }
 
 async function gateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
@@ -93,16 +101,18 @@ async function gateAb(version: (side: Side, count: number) => Version, ...texts:
     allowDifferent: false,
     maxRuns: 20,
     wanted: parseAll(texts),
-    measure: inTurn(async (side) => measure(++count, { ...version(side, count), runs: 1 })),
+    measure: createSequentialMeasurer(async (side) =>
+      measure(++count, { ...version(side, count), runs: 1 }),
+    ),
   });
   return judgement!;
 }
 
-const listGated = ({ metrics }: Judgement) => metrics.map(({ head }) => head.figure);
-const save = (set: RunSet) => parseBaseline(JSON.parse(baselineText(set)), "baseline.json");
+const listGated = ({ metrics }: GateEvaluation) => metrics.map(({ head }) => head.metricName);
+const save = (set: RunSet) => parseBaseline(JSON.parse(formatBaseline(set)), "baseline.json");
 /** Returns what an earlier release would have kept. */
 const keepSpeed = (set: RunSet): RunSet => {
-  return { ...set, metrics: set.metrics.filter(({ figure }) => isSpeed(figure)) };
+  return { ...set, metrics: set.metrics.filter(({ metricName }) => isSpeedMetric(metricName)) };
 };
 const readOnly = (found: number) => (): Partial<Row> => {
   const OK = found * READ!.count;
@@ -138,7 +148,7 @@ describe("a benchmark that writes", () => {
   test("postponing is no improvement of a named rate either, but a better tail alone is", () => {
     const named = gate(base, measure(2, POSTPONING), "opsPerSec");
     expect(named.verdict).toBe("unchanged");
-    expect(judgementText(named)).toContain("head postpones compactions");
+    expect(formatGateText(named)).toContain("head postpones compactions");
     const over = (run: number) => ({ latencyNs: { ...ROW.latencyNs!, p50: 1e6, p99: 2e6 + run } });
     expect(gate(base, measure(2, { over })).verdict).toBe("improved");
   });
@@ -152,9 +162,9 @@ describe("a benchmark that writes", () => {
     const benchmarks = [..."abcdefg"].slice(0, count);
     const [one, two] = [1, 2].map((nowMs) => measure(nowMs, { nowMs, benchmarks, runs }));
     const before = gate(keepSpeed(one!), keepSpeed(two!));
-    const after = gateDocument(gate(one!, two!)).metrics;
+    const after = toGateDocument(gate(one!, two!)).metrics;
     expect(before.verdict).toBe("regressed");
-    expect(after.slice(0, before.metrics.length)).toEqual(gateDocument(before).metrics);
+    expect(after.slice(0, before.metrics.length)).toEqual(toGateDocument(before).metrics);
     expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
       benchmarks.slice(0, 5).map((name) => `db ${name} settledOpsPerSec`),
     );
@@ -162,7 +172,7 @@ describe("a benchmark that writes", () => {
 
   test("a benchmark that only reads is gated as before", () => {
     const rows = [1, 2].map((run) => ({ ...ROW, run, perOperation: [READ!] }));
-    const set = runSetOf(makeResult(rows));
+    const set = toRunSet(makeResult(rows));
     expect(listGated(gate(set, set))).toEqual(["opsPerSec", "p99", "p50"]);
   });
 
@@ -183,8 +193,8 @@ describe("a named metric", () => {
     );
     expect(gate(base, { ...head, gate: ["memory within 20 %"] }).verdict).toBe("regressed");
     const found = gate(save(base), head, "memory within 20 %");
-    expect(judgementMarkdown(found)).toMatch(/regressed: db fillrandom peakAnonymousBytes \+/);
-    expect(judgementJunit(found)).toMatch(/<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/);
+    expect(formatGateMarkdown(found)).toMatch(/regressed: db fillrandom peakAnonymousBytes \+/);
+    expect(formatGateJunit(found)).toMatch(/<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/);
     expect(gate(head, head, "memory < 150 MB").verdict).toBe("regressed");
   });
 
@@ -192,7 +202,7 @@ describe("a named metric", () => {
     const { name, unit, aliases, better } = metric;
     const [low, high] = [0.1, 0.2].map((value): RunSet => {
       const values = [1, 2, 3, 4, 5, 6].map((run) => value + run / 1000);
-      const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, figure: name, unit };
+      const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, metricName: name, unit };
       return save({ ...base, metrics: [{ ...runs, values }] });
     });
     for (const each of [name, ...aliases]) {
@@ -213,7 +223,7 @@ describe("a named metric", () => {
     const old = keepSpeed(base);
     const found = gate(old, base, "p99", "memory");
     expect(found.verdict).toBe("insufficient");
-    expect(judgementText(found)).toContain("base has no peakAnonymousBytes");
+    expect(formatGateText(found)).toContain("base has no peakAnonymousBytes");
     expect(gate(base, old, "memory < 1 GB").verdict).toBe("insufficient");
     expect(gate(old, base, "memory < 1 GB").verdict).toBe("unchanged");
     expect(() => gate(old, old, "p99", "memory")).toThrow('no metric is "memory"');
@@ -254,8 +264,8 @@ describe("a named metric", () => {
     ["staleReads < 5", "write 5 %"],
     ["cpu < 5 MB", "which has the units ns"],
   ])("%s is refused", (text, reason) => {
-    expect(parseWanted(text)).toBeUndefined();
-    expect(explainMetric(text)).toContain(reason);
+    expect(parseMetricRequest(text)).toBeUndefined();
+    expect(explainInvalidMetric(text)).toContain(reason);
   });
 });
 
@@ -281,7 +291,7 @@ describe("a metric with zeros", () => {
   ] as const)("from %s to %s, %s is %s", (before, after, text, verdict) => {
     const found = gate(save(sets[before]), sets[after], text);
     expect(found.verdict).toBe(verdict);
-    expect(judgementText(found) + judgementJunit(found)).not.toMatch(/NaN|Infinity/);
+    expect(formatGateText(found) + formatGateJunit(found)).not.toMatch(/NaN|Infinity/);
   });
 
   test("one run with errors fails gate ab without a second round", async () => {
@@ -319,7 +329,7 @@ describe("a head that is faster by other work is not improved", () => {
 });
 
 test("a baseline has only the names that earlier releases accept in `figures`", () => {
-  const [{ figures, metrics }] = JSON.parse(baselineText(base)).groups;
+  const [{ figures, metrics }] = JSON.parse(formatBaseline(base)).groups;
   expect(Object.keys(figures).sort().join()).toBe("max,mean,opsPerSec,p50,p95,p99,p999");
   expect(metrics).toHaveProperty("settledOpsPerSec");
 });
@@ -343,7 +353,7 @@ describe("a history", () => {
   function analyze(file: string, ...texts: string[]) {
     const wanted = parseAll(texts);
     const options = { settings: CHANGE_POINT_DEFAULTS, recent: 10, ...(wanted && { wanted }) };
-    return trendsOf(readHistory(file), options);
+    return findTrends(readHistory(file), options);
   }
 
   test.each([
@@ -352,27 +362,27 @@ describe("a history", () => {
     ["a faster store", EAGER, { nowMs: 0.5 }, "improved"],
     ["no key found", { over: readOnly(1) }, { nowMs: 0.5, over: readOnly(0) }, "insufficient"],
   ])("%s", (_, before, after, verdict) => {
-    expect(overallOf(analyze(record(before, after)))).toBe(verdict);
+    expect(getOverallTrendVerdict(analyze(record(before, after)))).toBe(verdict);
   });
 
   test("finds doubled memory and the first errors, and draws them in their units", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
     const over = (errors: number) => () => ({ faults, errors });
     const file = record({ over: over(0) }, { memoryBytes: 2e8, over: over(3) });
-    expect(overallOf(analyze(file))).toBe("unchanged");
+    expect(getOverallTrendVerdict(analyze(file))).toBe("unchanged");
     const trends = analyze(file, "memory", "errors");
-    expect(trends.map((trend) => [trend.verdict, figureTrendOf(trend).y])).toEqual([
+    expect(trends.map((trend) => [trend.verdict, toTrendChart(trend).y])).toEqual([
       ["regressed", "bytes"],
       ["regressed", "count"],
     ]);
-    expect(trendText(trends)).toContain("  worse between c8 and c9: 0 to 3");
+    expect(formatTrends(trends)).toContain("  worse between c8 and c9: 0 to 3");
   });
 
   test("results that lack a metric are compared as before, unless it is named", () => {
     const file = record(EAGER, LAZY, (set, i) => (i < 9 ? keepSpeed(set) : set));
-    expect(overallOf(analyze(file))).toBe("improved");
-    expect(trendText(analyze(file))).toContain("9 of 14 results lack it");
-    expect(overallOf(analyze(file, "p99", "memory"))).toBe("insufficient");
+    expect(getOverallTrendVerdict(analyze(file))).toBe("improved");
+    expect(formatTrends(analyze(file))).toContain("9 of 14 results lack it");
+    expect(getOverallTrendVerdict(analyze(file, "p99", "memory"))).toBe("insufficient");
     expect(() => analyze(file, "p99", "lostWrites")).toThrow('is "lostWrites"');
   });
 

@@ -41,7 +41,7 @@ function runOf(figures: {
     return {
       name: `${of} ${figure}`,
       of,
-      figure,
+      metricName: figure,
       unit,
       conditions: [],
       values: [value],

@@ -1,17 +1,17 @@
 // The tests behind a verdict, against published tables, other programs, and plain enumeration.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES, judgeSets } from "../../../../bench/methods/gate/judge.ts";
+import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import {
-  holm,
-  lowestP,
-  lowestPairedP,
+  adjustHolm,
+  computeLowestP,
+  computeLowestPairedP,
+  computePairedShift,
+  computeUnpairedShift,
   mannWhitney,
-  pairedShift,
-  shiftOf,
   signedRank,
 } from "../../../../bench/methods/gate/rank-tests.ts";
-import { normalBelow, twoSidedP } from "../../../../reports/analysis/distributions.ts";
+import { normalCdf, twoSidedP } from "../../../../reports/analysis/distributions.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { seededRandom } from "../../../reports/fixture.ts";
 import { normal } from "./noise.ts";
@@ -138,7 +138,7 @@ describe("the rank-sum test", () => {
   test("the lowest p by runs a side", () => {
     const lowest = [1, 0.3333, 0.1, 0.02857, 0.00794, 0.00216, 0.000583, 0.000155, 4.11e-5];
     lowest.forEach((p, i) => {
-      expect(lowestP(i + 1, i + 1) / p).toBeCloseTo(1, 2);
+      expect(computeLowestP(i + 1, i + 1) / p).toBeCloseTo(1, 2);
     });
   });
 
@@ -147,7 +147,7 @@ describe("the rank-sum test", () => {
     const pairsBeyond = (sizeA: number, sizeB: number, tail: number): number => {
       const base = upTo(sizeA, (i) => Math.exp(-i / 10));
       const head = upTo(sizeB, (i) => Math.exp((i * sizeA) / 10));
-      return Math.round(10 * Math.log(shiftOf(base, head, 2 * tail).interval![0])) + 1;
+      return Math.round(10 * Math.log(computeUnpairedShift(base, head, 2 * tail).interval![0])) + 1;
     };
     for (const tail of [0.0005, 0.005, 0.025]) {
       const [exact, normal] = [pairsBeyond(50, 50, tail), pairsBeyond(51, 50, tail)];
@@ -162,8 +162,8 @@ describe("the shift", () => {
       [1, 2, 3, 4, 5, 6],
       [2, 4, 6, 8, 10, 12],
     ];
-    const there = shiftOf(base, head, 0.05);
-    const back = shiftOf(head, base, 0.05);
+    const there = computeUnpairedShift(base, head, 0.05);
+    const back = computeUnpairedShift(head, base, 0.05);
     expect(there.ratio).toBeCloseTo(2, 12);
     expect(there.ratio * back.ratio).toBeCloseTo(1, 12);
     expect(there.interval![0] * back.interval![1]).toBeCloseTo(1, 12);
@@ -176,7 +176,7 @@ describe("the shift", () => {
       const factor = 1 + 0.3 * random();
       const base = upTo(8, () => 1 + 0.2 * random());
       const head = upTo(9, () => factor * (1 + 0.2 * random()));
-      const { interval } = shiftOf(base, head, 0.01);
+      const { interval } = computeUnpairedShift(base, head, 0.01);
       const isFound = mannWhitney(base, head).twoSided <= 0.01;
       expect(interval![0] > 1 || interval![1] < 1).toBe(isFound);
       if (isFound) found++;
@@ -186,21 +186,21 @@ describe("the shift", () => {
   });
 
   test("too few values have no interval", () => {
-    expect(shiftOf([1, 2, 3], [4, 5, 6], 0.05).interval).toBeUndefined();
+    expect(computeUnpairedShift([1, 2, 3], [4, 5, 6], 0.05).interval).toBeUndefined();
   });
 });
 
 test("Holm counts the lowest p most, and never turns their order", () => {
-  expect(holm([0.01, 0.04, 0.03, 0.005])).toEqual([0.03, 0.06, 0.06, 0.02]);
-  expect(holm([0.9, 0.8])).toEqual([1, 1]);
-  expect(holm([])).toEqual([]);
+  expect(adjustHolm([0.01, 0.04, 0.03, 0.005])).toEqual([0.03, 0.06, 0.06, 0.02]);
+  expect(adjustHolm([0.9, 0.8])).toEqual([1, 1]);
+  expect(adjustHolm([])).toEqual([]);
 });
 
 test("the normal law", () => {
-  expect(normalBelow(0)).toBe(0.5);
-  expect(normalBelow(1.959963984540054)).toBeCloseTo(0.975, 14);
-  expect(normalBelow(-3.090232306167813)).toBeCloseTo(0.001, 14);
-  expect(normalBelow(-40)).toBe(0);
+  expect(normalCdf(0)).toBe(0.5);
+  expect(normalCdf(1.959963984540054)).toBeCloseTo(0.975, 14);
+  expect(normalCdf(-3.090232306167813)).toBeCloseTo(0.001, 14);
+  expect(normalCdf(-40)).toBe(0);
 });
 
 test.each([
@@ -258,7 +258,7 @@ test("small samples, with ties and without, are what enumeration gives", () => {
 test("the lowest p is that of pairs which all point one way", () => {
   for (const pairs of [1, 4, 8, 20]) {
     const ratios = Array.from({ length: pairs }, (_, i) => 1.1 + i / 100);
-    expect(signedRank(ratios)).toBeCloseTo(lowestPairedP(pairs), 12);
+    expect(signedRank(ratios)).toBeCloseTo(computeLowestPairedP(pairs), 12);
   }
   expect(signedRank([1, 1, 1])).toBe(1);
 });
@@ -271,7 +271,7 @@ test("the interval leaves out 1 exactly when the test finds a difference", () =>
     const ratios = Array.from({ length: 10 }, () => {
       return factor * Math.exp(0.05 * normal(() => random.nextDouble()));
     });
-    const { ratio, interval } = pairedShift(ratios, 0.01);
+    const { ratio, interval } = computePairedShift(ratios, 0.01);
     const isFound = signedRank(ratios) <= 0.01;
     expect(interval![0] > 1 || interval![1] < 1).toBe(isFound);
     expect(ratio).toBeGreaterThan(interval![0]);
@@ -298,7 +298,11 @@ test("a slowdown of a tenth shows through noise of a half that both sides share"
   });
   const verdictOf = (isPaired: boolean) => {
     const rules = { ...DEFAULT_RULES, ...(isPaired && { isPaired }) };
-    return judgeSets(sides[0]!, sides[1]!, { rules, wanted: undefined, allowDifferent: false });
+    return evaluateRunSets(sides[0]!, sides[1]!, {
+      rules,
+      wanted: undefined,
+      allowDifferent: false,
+    });
   };
   expect(verdictOf(true).verdict).toBe("regressed");
   const lame = {
@@ -306,7 +310,11 @@ test("a slowdown of a tenth shows through noise of a half that both sides share"
     metrics: sides[0]!.metrics.map((metric) => ({ ...metric, values: metric.values.slice(1) })),
   };
   const rules = { ...DEFAULT_RULES, isPaired: true } as const;
-  const found = judgeSets(lame, sides[1]!, { rules, wanted: undefined, allowDifferent: false });
+  const found = evaluateRunSets(lame, sides[1]!, {
+    rules,
+    wanted: undefined,
+    allowDifferent: false,
+  });
   expect(found.metrics[0]!.reason).toBe("of some pairs only one run counts");
   expect(verdictOf(false).verdict).not.toBe("regressed");
 });

@@ -4,8 +4,8 @@
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { DEFAULT_RULES, judgeSets } from "../../../../bench/methods/gate/judge.ts";
-import { parseBaseline, parseWanted } from "../../../../bench/methods/gate/run-set.ts";
+import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import { parseBaseline, parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
 function judged(name: string) {
   const [base, head] = ["base", "head"].map((side) => {
@@ -13,8 +13,8 @@ function judged(name: string) {
     return parseBaseline(JSON.parse(fs.readFileSync(file, "utf8")), file.pathname);
   });
   const rules = { ...DEFAULT_RULES, isPaired: true } as const;
-  const wanted = [parseWanted("opsPerSec")!];
-  return judgeSets(base!, head!, { rules, wanted, allowDifferent: false });
+  const wanted = [parseMetricRequest("opsPerSec")!];
+  return evaluateRunSets(base!, head!, { rules, wanted, allowDifferent: false });
 }
 
 test("the same version twice is unchanged", () => {

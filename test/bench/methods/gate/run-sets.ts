@@ -25,8 +25,14 @@ export function makeRunSet(options: SetOptions): RunSet {
   );
   const about = { of, conditions };
   const metrics: MetricRuns[] = [
-    { ...about, name: `${of} opsPerSec`, figure: "opsPerSec", unit: "ops/s", values: rates },
-    { ...about, name: `${of} p99`, figure: "p99", unit: "ns", values: rates.map((r) => 3e9 / r) },
+    { ...about, name: `${of} opsPerSec`, metricName: "opsPerSec", unit: "ops/s", values: rates },
+    {
+      ...about,
+      name: `${of} p99`,
+      metricName: "p99",
+      unit: "ns",
+      values: rates.map((r) => 3e9 / r),
+    },
   ];
   return {
     title: "made up",

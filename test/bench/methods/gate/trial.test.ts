@@ -2,8 +2,12 @@
 // has: `RINGBENCH_NIGHTLY=1 npx vitest run test/bench/methods/gate/trial.test.ts` prints its table.
 
 import { describe, expect, test } from "vitest";
-import { DEFAULT_RULES } from "../../../../bench/methods/gate/judge.ts";
-import { inTurn, type Look, runTrial } from "../../../../bench/methods/gate/trial.ts";
+import { DEFAULT_RULES } from "../../../../bench/methods/gate/evaluation.ts";
+import {
+  createSequentialMeasurer,
+  type InterimAnalysis,
+  runTrial,
+} from "../../../../bench/methods/gate/trial.ts";
 import type { GateVerdict } from "../../../../reports/model/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { type Noise, noisyRuns } from "./noise.ts";
@@ -12,8 +16,15 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 const rules = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
 
-function trial(measure: Parameters<typeof inTurn>[0], onLook?: (look: Look) => void) {
-  return runTrial({ ...rules, measure: inTurn(measure), ...(onLook && { onLook }) });
+function trial(
+  measure: Parameters<typeof createSequentialMeasurer>[0],
+  onLook?: (look: InterimAnalysis) => void,
+) {
+  return runTrial({
+    ...rules,
+    measure: createSequentialMeasurer(measure),
+    ...(onLook && { onAnalysis: onLook }),
+  });
 }
 
 async function count(trials: number, noise: Noise, slowdown: number) {
@@ -63,7 +74,7 @@ describe("a round", () => {
   const quiet: Noise = { variation: 0.02, outliers: 0 };
 
   test("ends at the first look when all is clear, and a difference must come twice", async () => {
-    const looks: Look[] = [];
+    const looks: InterimAnalysis[] = [];
     const found = await trial(noisyRuns(quiet, 2, new Random(1)), (look) => looks.push(look));
     expect(found!.verdict).toBe("regressed");
     expect(looks.map(({ round, runs }) => [round, runs])).toEqual([
@@ -78,8 +89,8 @@ describe("a round", () => {
       const found = await runTrial({
         ...rules,
         rules: { ...DEFAULT_RULES, isPaired: true },
-        measure: inTurn(noisyRuns(quiet, 1, new Random(seed))),
-        onLook: ({ runs }) => looks.push(runs),
+        measure: createSequentialMeasurer(noisyRuns(quiet, 1, new Random(seed))),
+        onAnalysis: ({ runs }) => looks.push(runs),
       });
       expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
       expect(looks.slice(0, 2)).toEqual([8, 12]);
@@ -87,11 +98,11 @@ describe("a round", () => {
   });
 
   test("all looks of both rounds together have the error that is allowed", async () => {
-    const looks: Look[] = [];
+    const looks: InterimAnalysis[] = [];
     await trial(noisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)), (look) => {
       looks.push(look);
     });
-    const alphas = looks.map(({ judgement }) => judgement.rules.alpha);
+    const alphas = looks.map(({ evaluation }) => evaluation.rules.alpha);
     expect(looks.map(({ runs }) => runs)).toEqual([8, 12, 16, 20]);
     expect(alphas.reduce((sum, alpha) => sum + alpha) ** 2).toBeCloseTo(DEFAULT_RULES.alpha, 12);
   });
@@ -122,7 +133,7 @@ describe("a round", () => {
         const factor = { opsPerSec: 2, p99: 1, p50: 1.25 } as Readonly<Record<string, number>>;
         const metrics = run.metrics.map((metric) => ({
           ...metric,
-          values: metric.values.map((v) => (side === "head" ? factor[metric.figure]! : 1) * v),
+          values: metric.values.map((v) => (side === "head" ? factor[metric.metricName]! : 1) * v),
         }));
         return { ...run, metrics };
       });

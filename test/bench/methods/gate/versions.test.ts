@@ -6,7 +6,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { wordsOfBase } from "../../../../bench/methods/gate/new-engines.ts";
+import { getBaseArgs } from "../../../../bench/methods/gate/new-engines.ts";
 import { Checkout, measureRun } from "../../../../bench/methods/gate/versions.ts";
 import { hasProc, hasProgram } from "../../../skips/skips.ts";
 import { cli } from "../../cli/run-cli.ts";
@@ -114,7 +114,7 @@ test("base is measured without the engines that came with head", async () => {
   let builds = 0;
   const buildBase = async () => void builds++;
   const options = { base, head, signal: new AbortController().signal, buildBase };
-  const old = (...words: string[]) => wordsOfBase(words, options);
+  const old = (...words: string[]) => getBaseArgs(words, options);
   const rest = ["--records", "9"];
   const all = ["engines", "--engines", "memory,./kept.ts,./added.ts", ...rest];
   expect(await old(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
@@ -134,7 +134,7 @@ test("every run of an experiment has its own folder, and leaves none", async () 
   const { signal } = new AbortController();
   const rates = [];
   for (const _ of [1, 2]) {
-    const set = await measureRun({ dir, words: ["run", file], env: {}, signal });
+    const set = await measureRun({ dir, args: ["run", file], env: {}, signal });
     rates.push(set!.metrics[0]!.values[0]);
   }
   // In one folder the second would have gone on where the first ended, and told its figures again.
@@ -144,7 +144,7 @@ test("every run of an experiment has its own folder, and leaves none", async () 
 
 test("a run that fails says why", async () => {
   const words = ["engines", "--engines", "nosuch"];
-  const run = measureRun({ dir, words, env: {}, signal: new AbortController().signal });
+  const run = measureRun({ dir, args: words, env: {}, signal: new AbortController().signal });
   await expect(run).rejects.toThrow(/ended with 64 .*nosuch/);
 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { advise, isUndecided } from "../../../../bench/methods/quorum/advice.ts";
+import { isUndecided, recommendQuorum } from "../../../../bench/methods/quorum/advice.ts";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 
 /** Each more replica that is waited for costs a millisecond; what is not strict is stale. */
@@ -27,8 +27,8 @@ function rowOf(r: number, w: number): QuorumRow {
 
 const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => rowOf(r, w)));
 
-const bestOf = (requirements: Parameters<typeof advise>[1]): string | undefined => {
-  const { best } = advise(ROWS, requirements);
+const bestOf = (requirements: Parameters<typeof recommendQuorum>[1]): string | undefined => {
+  const { best } = recommendQuorum(ROWS, requirements);
   return best && `${best.r} ${best.w}`;
 };
 
@@ -41,7 +41,7 @@ test("the one that waits least of those that give what is asked for", () => {
 });
 
 test("what the others lack is said, all of it", () => {
-  const { checked } = advise(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
+  const { checked } = recommendQuorum(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
   const ofPair = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
   expect(ofPair(2, 2)).toEqual([]);
   expect(ofPair(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
@@ -57,7 +57,7 @@ test("where few reads were stale and few were counted, it says how many may be",
     staleReadFraction: 0,
     staleReadInterval: [0, 0.02] as [number, number],
   };
-  const { checked } = advise([row], { staleness: 0.01 });
+  const { checked } = recommendQuorum([row], { staleness: 0.01 });
   expect(checked[0]!.shortfalls).toEqual([{ kind: "staleness", fraction: 0, atMost: 0.02 }]);
 });
 
@@ -75,7 +75,7 @@ test("what was seen to be fresh is checked with the loss, what is promised is no
   const withLoss = loss as QuorumRow["withLoss"];
   const seen: QuorumRow = { ...ROWS[0]!, ...fresh, promisesFresh: false, withLoss };
   const findShortfalls = (row: QuorumRow, staleness: number) => {
-    return advise([row], { staleness }).checked[0]!.shortfalls;
+    return recommendQuorum([row], { staleness }).checked[0]!.shortfalls;
   };
   expect(findShortfalls(seen, 0.01)).toEqual([
     { kind: "staleness", fraction: 0.108, without: ["ap"] },
@@ -86,13 +86,13 @@ test("what was seen to be fresh is checked with the loss, what is promised is no
 });
 
 test("if nothing fits, the one that misses the requirements by least is named", () => {
-  const nearestOf = (requirements: Parameters<typeof advise>[1]) => {
-    const { row, shortfalls } = advise(ROWS, requirements).nearest!;
+  const nearestOf = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+    const { row, shortfalls } = recommendQuorum(ROWS, requirements).nearest!;
     return [row.r, row.w, ...shortfalls.map(({ kind }) => kind)];
   };
   // 2 2 takes 4 ms where 3.9 ms are wanted; 1 1 would be stale.
   expect(nearestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([2, 2, "p99", "p99"]);
-  expect(advise(ROWS, { staleness: 0 }).nearest).toBeUndefined();
+  expect(recommendQuorum(ROWS, { staleness: 0 }).nearest).toBeUndefined();
 });
 
 test("a limit within the interval of a figure is undecided", () => {
@@ -103,8 +103,8 @@ test("a limit within the interval of a figure is undecided", () => {
     staleReadFraction: 0.02,
     staleReadInterval: [0.01, 0.03],
   };
-  const verdictOf = (requirements: Parameters<typeof advise>[1]) => {
-    const { best, nearest } = advise([ROWS[8]!, row], requirements);
+  const verdictOf = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+    const { best, nearest } = recommendQuorum([ROWS[8]!, row], requirements);
     if (best !== undefined) return best === row ? "kept" : "other";
     return isUndecided(nearest!, requirements) ? "undecided" : "broken";
   };
@@ -118,14 +118,15 @@ test("a limit within the interval of a figure is undecided", () => {
   expect(verdictOf({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
   // Fresh reads are promised or not, however few were stale.
   const fresh: QuorumRow = { ...row, staleReadFraction: 0, staleReadInterval: [0, 0.01] };
-  const { nearest } = advise([fresh], { staleness: 0 });
+  const { nearest } = recommendQuorum([fresh], { staleness: 0 });
   expect(isUndecided(nearest!, { staleness: 0 })).toBe(false);
 });
 
 test("the worse of measurement and prediction decides", () => {
   const lucky: QuorumRow = { ...ROWS[0]!, staleReadFraction: 0, staleReadInterval: [0, 0.007] };
   const check = (row: QuorumRow, predictedStaleFraction: number, staleness: number) => {
-    return advise([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!.shortfalls;
+    return recommendQuorum([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!
+      .shortfalls;
   };
   const far: QuorumRow = { ...lucky, farFromPrediction: true };
   expect(check(far, 0.3, 0.01)).toEqual([{ kind: "staleness", fraction: 0.3, isPredicted: true }]);
@@ -145,6 +146,6 @@ test("among near ties the smallest quorum is recommended", () => {
   };
   const large = withWrites(3, 100);
   const [near, far] = [withWrites(2, 104), withWrites(2, 106)];
-  expect(advise([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
-  expect(advise([large, far], {})).toMatchObject({ best: large, nearTies: [] });
+  expect(recommendQuorum([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
+  expect(recommendQuorum([large, far], {})).toMatchObject({ best: large, nearTies: [] });
 });

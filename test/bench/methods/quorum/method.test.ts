@@ -8,7 +8,7 @@ import { systemTimer } from "../../../../bench/measure/timer.ts";
 import { prepareQuorum } from "../../../../bench/methods/quorum/method.ts";
 import { QUORUM_FIELDS } from "../../../../bench/methods/quorum/spec.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
-import { onlyRow } from "../../../../bench/run/execute-run.ts";
+import { awaitSingleRow } from "../../../../bench/run/execute-run.ts";
 import { type ExecuteTrial, executeTrial } from "../../../../bench/run/execute-trial.ts";
 import { runBenchmark } from "../../../../bench/run/lifecycle.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
@@ -28,7 +28,8 @@ async function sweep(input: object, out?: string, interruptAt?: number) {
   const execute: ExecuteTrial = async function* (trial, observer, host) {
     const run = trial.runs[0]!;
     const key = JSON.stringify({ ...run, index: 0 });
-    if (!simulated.has(key)) simulated.set(key, await onlyRow(executeTrial(trial, observer, host)));
+    if (!simulated.has(key))
+      simulated.set(key, await awaitSingleRow(executeTrial(trial, observer, host)));
     if (executed.length === interruptAt) controller.abort();
     const partial = controller.signal.aborted;
     if (!partial) executed.push(run);

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import {
-  alongTheEdge,
-  inOrder,
-  levelsThatSurvive,
   listDurableLevels,
+  listSurvivingLevels,
   planLosses,
+  sortLevels,
+  walkStalenessBoundary,
 } from "../../../../bench/methods/quorum/pairs.ts";
 import type { Level } from "../../../../cluster/replication/consistency.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -15,16 +15,16 @@ const ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QU
 
 describe("levels that are tried", () => {
   test("go on after the loss, and others stand in for those of one data centre", () => {
-    expect(levelsThatSurvive(THREE, {})).toEqual(ORDER);
-    expect(levelsThatSurvive(THREE, { surviveCentres: 1 })).toEqual(ORDER.slice(0, 3));
-    expect(levelsThatSurvive(THREE, { surviveNodes: 2 })).toEqual([
+    expect(listSurvivingLevels(THREE, {})).toEqual(ORDER);
+    expect(listSurvivingLevels(THREE, { surviveCentres: 1 })).toEqual(ORDER.slice(0, 3));
+    expect(listSurvivingLevels(THREE, { surviveNodes: 2 })).toEqual([
       ...["LOCAL_ONE", "TWO", "THREE", "QUORUM"],
     ]);
-    expect(levelsThatSurvive({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
+    expect(listSurvivingLevels({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
   });
 
   test("are in the order of what they wait for", () => {
-    expect(inOrder(["ALL", "QUORUM", "ANY", "LOCAL_ONE"])).toEqual([
+    expect(sortLevels(["ALL", "QUORUM", "ANY", "LOCAL_ONE"])).toEqual([
       ...["ANY", "LOCAL_ONE", "QUORUM", "ALL"],
     ]);
   });
@@ -45,7 +45,7 @@ describe("levels that are tried", () => {
         return pairs.filter((pair) => isFresh(...pair)).map(([r, w]) => sum(r, 0) + sum(w, 1));
       };
       const tried: [Level, Level][] = [];
-      await alongTheEdge(ORDER, ORDER, ({ read, write }) => {
+      await walkStalenessBoundary(ORDER, ORDER, ({ read, write }) => {
         tried.push([read.level!, write.level!]);
         return isFresh(read.level!, write.level!);
       });

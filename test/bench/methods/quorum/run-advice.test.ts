@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runAdvice } from "../../../../bench/methods/quorum/run-advice.ts";
+import { listRunAdvice } from "../../../../bench/methods/quorum/run-advice.ts";
 import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
@@ -32,7 +32,7 @@ function getAdvice(settings: Readonly<Record<string, Setting>>): string {
       cluster: { replicas: { dc: 3 }, read, write },
     } as unknown as PlannedRun;
   };
-  return runAdvice(makeResult(rows), findRun).at(-1)!;
+  return listRunAdvice(makeResult(rows), findRun).at(-1)!;
 }
 
 test("a setting is recommended if it is significantly faster than each other", () => {

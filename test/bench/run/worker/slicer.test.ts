@@ -1,7 +1,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SILENT } from "../../../../bench/measure/progress.ts";
+import { SILENT_PROGRESS } from "../../../../bench/measure/progress.ts";
 import { Slicer } from "../../../../bench/run/worker/slicer.ts";
 import { memoryModule } from "../../../../engines/memory/memory.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
@@ -13,7 +13,7 @@ test("the syncs between slices are a part of what the store did after its writes
   await inTempDir(async (dir) => {
     const slicer = new Slicer(dir, AbortSignal.abort());
     const slice = slicer.run(new Promise(() => {}), false);
-    slicer.hearing(SILENT).begin("run", true);
+    slicer.wrapProgress(SILENT_PROGRESS).begin("run", true);
     fs.writeFileSync(path.join(dir, "log"), new Uint8Array(8192));
     const sync = vi.spyOn(fs, "fdatasyncSync").mockImplementationOnce(() => {
       const endNs = systemClock.now() + SYNC_NS;
@@ -40,8 +40,8 @@ test("a slice that is due in a compaction does not stop the clock of the next ru
     const slicer = new Slicer(dir, AbortSignal.abort());
     const compaction = Promise.withResolvers<void>();
     const first = slicer.run(compaction.promise, false);
-    const unfollow = slicer.time.follow(() => Number.POSITIVE_INFINITY);
-    slicer.hearing(SILENT).begin("compact", true);
+    const unfollow = slicer.time.trackInFlight(() => Number.POSITIVE_INFINITY);
+    slicer.wrapProgress(SILENT_PROGRESS).begin("compact", true);
     await vi.advanceTimersByTimeAsync(100);
     unfollow();
     const { supports } = memoryModule;

@@ -1,6 +1,6 @@
 import driver from "cassandra-driver";
 import { expect, test } from "vitest";
-import { cassandraError } from "../../../../bench/stores/served/cassandra-errors.ts";
+import { translateCassandraError } from "../../../../bench/stores/served/cassandra-errors.ts";
 import { StoreError } from "../../../../bench/system/store-error.ts";
 
 const { errors, types } = driver;
@@ -51,12 +51,12 @@ test.each([
   ["a node that joins", answer(responseErrorCodes.isBootstrapping), "STORE_UNREACHABLE"],
   ["anything else", answer(responseErrorCodes.overloaded), "STORE_REFUSED"],
 ])("%s is one line with a code", (_, error, code) => {
-  const made = cassandraError(error, "here:9042");
+  const made = translateCassandraError(error, "here:9042");
   expect(made).toBeInstanceOf(StoreError);
   expect(made).toMatchObject({ code, message: expect.stringMatching(/^here:9042: [^\n]+$/) });
 });
 
 test("a mistake of ringbench stays what it is", () => {
   const mistake = new TypeError("Not a valid blob");
-  expect(cassandraError(mistake, "here")).toBe(mistake);
+  expect(translateCassandraError(mistake, "here")).toBe(mistake);
 });

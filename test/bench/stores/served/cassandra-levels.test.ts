@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import {
-  canReach,
-  codeOfLevel,
-  READS,
+  CASSANDRA_READ_LEVELS,
+  CASSANDRA_WRITE_LEVELS,
+  getLevelCode,
+  hasEnoughReplicas,
   seesWrites,
-  WRITES,
 } from "../../../../bench/stores/served/cassandra-levels.ts";
 
-const ONE_CENTRE = { near: 3, each: [3] };
-const TWO_CENTRES = { near: 3, each: [3, 3] };
+const ONE_CENTRE = { near: 3, perCentre: [3] };
+const TWO_CENTRES = { near: 3, perCentre: [3, 3] };
 
 test("levels have the numbers of the driver", async () => {
   const { consistencies } = (await import("cassandra-driver")).types;
@@ -18,17 +18,22 @@ test("levels have the numbers of the driver", async () => {
       number,
     ]),
   );
-  for (const level of new Set([...READS, ...WRITES])) {
-    expect(codeOfLevel(level), level).toBe(numbers.get(level === "LWT" ? "QUORUM" : level));
+  for (const level of new Set([...CASSANDRA_READ_LEVELS, ...CASSANDRA_WRITE_LEVELS])) {
+    expect(getLevelCode(level), level).toBe(numbers.get(level === "LWT" ? "QUORUM" : level));
   }
 });
 
 test("a level needs as many replicas as it asks", () => {
   const reached = (count: number) =>
-    READS.filter((level) => canReach(level, { near: count, each: [count] }));
-  expect(READS.filter((level) => !reached(1).includes(level))).toEqual(["TWO", "THREE"]);
-  expect(READS.filter((level) => !reached(2).includes(level))).toEqual(["THREE"]);
-  expect(reached(3)).toEqual(READS);
+    CASSANDRA_READ_LEVELS.filter((level) =>
+      hasEnoughReplicas(level, { near: count, perCentre: [count] }),
+    );
+  expect(CASSANDRA_READ_LEVELS.filter((level) => !reached(1).includes(level))).toEqual([
+    "TWO",
+    "THREE",
+  ]);
+  expect(CASSANDRA_READ_LEVELS.filter((level) => !reached(2).includes(level))).toEqual(["THREE"]);
+  expect(reached(3)).toEqual(CASSANDRA_READ_LEVELS);
 });
 
 describe("a read sees the last acknowledged write", () => {

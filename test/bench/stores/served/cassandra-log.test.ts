@@ -2,8 +2,8 @@
 // that does not tell them promises nothing. local-cassandra.test.ts asks real nodes, and kills one.
 
 import { expect, test } from "vitest";
-import { commitLog } from "../../../../bench/stores/served/cassandra-log.ts";
-import { weakestOf } from "../../../../bench/stores/served/server-log.ts";
+import { describeCommitLog } from "../../../../bench/stores/served/cassandra-log.ts";
+import { findWeakestLog } from "../../../../bench/stores/served/server-log.ts";
 
 test.each([
   ["Cassandra", "batch", "QUORUM", "group"],
@@ -19,15 +19,17 @@ test.each([
   ["ScyllaDB", undefined, "LWT", "group"],
   ["ScyllaDB", "batch", "ANY", "memory"],
 ])("%s with commitlog_sync %s and writes at %s promises %s", (name, sync, write, durability) => {
-  expect(commitLog({ isScylla: name === "ScyllaDB", sync, write })).toMatchObject({ durability });
+  expect(describeCommitLog({ isScylla: name === "ScyllaDB", sync, write })).toMatchObject({
+    durability,
+  });
 });
 
 test("the weakest of several nodes counts, and all are named", () => {
   const logs = ["group", "periodic", "periodic"].map((sync) => {
-    return commitLog({ isScylla: false, sync, write: "QUORUM" });
+    return describeCommitLog({ isScylla: false, sync, write: "QUORUM" });
   });
   const log = "commitlog_sync group or commitlog_sync periodic; the weakest counts";
-  expect(weakestOf(logs)).toEqual({ durability: "memory", log });
+  expect(findWeakestLog(logs)).toEqual({ durability: "memory", log });
   const both = { durability: "memory", log: "commitlog_sync periodic" };
-  expect(weakestOf(logs.slice(1))).toEqual(both);
+  expect(findWeakestLog(logs.slice(1))).toEqual(both);
 });

@@ -156,7 +156,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     // One that is not paused answers long before these connections are open.
     for (let i = 0; i < 50; i++) await answers(Number(new URL(servers.address).port));
     events.push("goes on");
-    await servers.goOn("postgres-1");
+    await servers.resume("postgres-1");
     await read;
     expect(events).toEqual(["goes on", "answer"]);
   });

@@ -2,9 +2,9 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { networkMisfit } from "../../../../bench/faults/server-network.ts";
+import { findNamespaceProblem } from "../../../../bench/faults/server-network.ts";
 import { systemTimer } from "../../../../bench/measure/timer.ts";
-import { askRedis, startLocalRedis } from "../../../../bench/stores/served/local-redis.ts";
+import { sendRedisCommand, startLocalRedis } from "../../../../bench/stores/served/local-redis.ts";
 import { startLocalRedisCluster } from "../../../../bench/stores/served/local-redis-cluster.ts";
 import type { LocalServers } from "../../../../bench/stores/served/local-servers.ts";
 import { redisClusterKind } from "../../../../bench/stores/served/redis-cluster.ts";
@@ -99,7 +99,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
     expect(await getAll(store)).toEqual([2]);
   });
 
-  test.skipIf(networkMisfit() !== undefined)(
+  test.skipIf(findNamespaceProblem() !== undefined)(
     "with network namespaces: what a primary acknowledges while it is cut off is lost",
     async () => {
       const servers = await start({ replicas: 1, canCut: true });
@@ -107,7 +107,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
       await putAll(store, 1);
       const askAt = (address: string) => {
         const { hostname, port } = new URL(address);
-        return (command: string) => askRedis(Number(port), command, hostname);
+        return (command: string) => sendRedisCommand(Number(port), command, hostname);
       };
       const ask = askAt(servers.address);
       // On a busy machine it would else notice before it is asked.

@@ -85,7 +85,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
     // One that is not paused answers long before these connections are open.
     for (let i = 0; i < 50; i++) await answers(portOf(servers));
     events.push("goes on");
-    await servers.goOn("redis-1");
+    await servers.resume("redis-1");
     await read;
     expect(events).toEqual(["goes on", "answer"]);
   });

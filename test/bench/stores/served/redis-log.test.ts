@@ -2,7 +2,10 @@
 // knows of its log is no promise. redis.test.ts asks a real server.
 
 import { expect, test } from "vitest";
-import { productOf, redisLog } from "../../../../bench/stores/served/redis-log.ts";
+import {
+  deriveRedisDurability,
+  identifyProduct,
+} from "../../../../bench/stores/served/redis-log.ts";
 
 test.each([
   [{ redis_version: "7.2.4" }, "Redis 7.2.4"],
@@ -14,7 +17,7 @@ test.each([
   [{ redis_version: "7.0.0", kvrocks_version: "2.15.0" }, "Kvrocks 2.15.0"],
   [{}, "Redis ?"],
 ])("INFO %j is that of %s", (info, product) => {
-  expect(productOf(new Map(Object.entries(info)))).toBe(product);
+  expect(identifyProduct(new Map(Object.entries(info)))).toBe(product);
 });
 
 const SYNCED = { appendonly: "yes", appendfsync: "always", "no-appendfsync-on-rewrite": "no" };
@@ -32,11 +35,13 @@ test.each([
   ["Redis 7.2.4", { ...SYNCED, appendfsync: "sometimes" }, "memory"],
   ["Redis 7.2.4", {}, "memory"],
 ])("%s with %j promises %s", (product, settings, durability) => {
-  expect(redisLog(product, new Map(Object.entries(settings)))).toMatchObject({ durability });
+  expect(deriveRedisDurability(product, new Map(Object.entries(settings)))).toMatchObject({
+    durability,
+  });
 });
 
 test("a server that does not tell its settings is said to be unknown", () => {
   const log = { durability: "memory", log: expect.stringContaining("unknown") };
-  expect(redisLog("Redis 7.2.4", undefined)).toEqual(log);
-  expect(redisLog("Dragonfly 1.38.0", new Map())).toEqual(log);
+  expect(deriveRedisDurability("Redis 7.2.4", undefined)).toEqual(log);
+  expect(deriveRedisDurability("Dragonfly 1.38.0", new Map())).toEqual(log);
 });

@@ -1,7 +1,7 @@
 // Goal: what Redis refuses is told with a code and a cure, whoever speaks its protocol.
 
 import { expect, test } from "vitest";
-import { storeError } from "../../../../bench/stores/served/redis-server.ts";
+import { toRedisStoreError } from "../../../../bench/stores/served/redis-server.ts";
 import { StoreError } from "../../../../bench/system/store-error.ts";
 
 test.each([
@@ -17,13 +17,13 @@ test.each([
   ['Unknown RESP type 21 "\\u0015"', "STORE_UNREACHABLE"],
   ["WRONGTYPE Operation against a key holding the wrong kind of value", "STORE_FOREIGN"],
 ])("%s", (message, code) => {
-  const made = storeError(new Error(message), "here:6379") as StoreError;
+  const made = toRedisStoreError(new Error(message), "here:6379") as StoreError;
   expect(made).toBeInstanceOf(StoreError);
   expect(made.code).toBe(code);
   expect(made.message).toMatch(/^here:6379: [^;]+; [^\n]+$/);
 });
 
 test("a refusal of a single operation has the words of the store", () => {
-  const made = storeError(new Error("TRYAGAIN Multiple keys request"), "here:6379");
+  const made = toRedisStoreError(new Error("TRYAGAIN Multiple keys request"), "here:6379");
   expect(made).toMatchObject({ code: "STORE_REFUSED" });
 });

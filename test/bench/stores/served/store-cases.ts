@@ -2,11 +2,11 @@
 
 import { expect, test } from "vitest";
 import {
-  Lacking,
+  MissingFeatureError,
   STORE_CASES,
   type StoreCaseContext,
 } from "../../../../bench/stores/served/conformance.ts";
-import { enterSpace } from "../../../../bench/stores/served/served-store.ts";
+import { claimSpace } from "../../../../bench/stores/served/served-store.ts";
 
 interface Cases extends StoreCaseContext {
   /** Writes, as somebody else, what would be in the way of the space. */
@@ -22,7 +22,7 @@ export function storeCases({ connect, intrude, hasScans = true, lacks = [] }: Ca
     if (needs === undefined || hasScans) {
       test(name, async () => {
         const lacking = await run({ connect }).catch((error) => {
-          if (error instanceof Lacking) return error.message;
+          if (error instanceof MissingFeatureError) return error.message;
           throw error;
         });
         if (lacking !== undefined) expect(lacks).toContain(lacking);
@@ -32,10 +32,10 @@ export function storeCases({ connect, intrude, hasScans = true, lacks = [] }: Ca
 
   test("keys of somebody else are refused, and stay", async () => {
     const store = await connect({ space: "taken" });
-    const entry = { space: "taken", scans: false, place: "here" };
+    const entry = { space: "taken", scans: false, endpoint: "here" };
     await intrude("taken");
     expect(await store.owner()).toBe("somebody else");
-    await expect(enterSpace(store, { ...entry, isNew: true })).rejects.toMatchObject({
+    await expect(claimSpace(store, { ...entry, isNew: true })).rejects.toMatchObject({
       code: "STORE_FOREIGN",
     });
     const inTheWay = { connect: () => connect({ space: "taken" }) };

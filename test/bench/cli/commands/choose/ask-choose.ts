@@ -1,13 +1,13 @@
 // Reads the arguments of `choose` as the command does, without running it.
 
-import { chooseVerb } from "../../../../../bench/cli/commands/choose/command.ts";
-import { processContext } from "../../../../../bench/cli/context.ts";
+import { createChooseCommand } from "../../../../../bench/cli/commands/choose/command.ts";
+import { createProcessContext } from "../../../../../bench/cli/context.ts";
 import { readSpec } from "../../../../../bench/cli/flags/spec-flags.ts";
 import { listQuestions, type Question } from "../../../../../bench/methods/choose/questions.ts";
 import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/spec.ts";
 
 export function askChoose(args: readonly string[], dataParent: string): Question[] {
-  const command = chooseVerb(processContext([]), () => {}).action(() => {});
+  const command = createChooseCommand(createProcessContext([]), () => {}).action(() => {});
   command.parse(args, { from: "user" });
   return listQuestions(readSpec(command, CHOOSE_FIELDS.all), dataParent);
 }

@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
 import { formatAnswer, formatAnswerTable } from "../../../../../bench/cli/commands/choose/text.ts";
-import { type Answered, describeResult } from "../../../../../bench/methods/choose/answers.ts";
+import {
+  type AnsweredQuestion,
+  describeResult,
+} from "../../../../../bench/methods/choose/answers.ts";
 import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
@@ -37,7 +40,7 @@ test("factors are in the order of the command line, since they name the rows", (
   expect(Object.keys(first!.factors)).toEqual(["clients", "data"]);
 });
 
-function answered(value: string, over: Partial<Choice>): Answered {
+function answered(value: string, over: Partial<Choice>): AnsweredQuestion {
   const [asked] = ask();
   const rows = ["lsm", "lmdb"].map((engine) => ({ engine, opsPerSec: 90 }));
   const choice = { answer: { engines: ["lsm"], text: "Take it." }, rows, starts: 4 };

@@ -3,9 +3,9 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { estimateGrowth } from "../../../../../bench/methods/choose/growth-slopes.ts";
-import { checkDisk, withinDisk } from "../../../../../bench/methods/choose/limits.ts";
+import { checkDisk, scaleToFitDisk } from "../../../../../bench/methods/choose/limits.ts";
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
-import { growthTable } from "../../../../../reports/text/choice-growth.ts";
+import { buildGrowthTable } from "../../../../../reports/text/choice-growth.ts";
 import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";
@@ -24,14 +24,14 @@ function ask(...words: string[]) {
 
 test("data that the disk has no room for are scaled down with memory, cache and records", () => {
   const asked = ask("--data", "16GB", "--memory", "8GB,4GB");
-  const { dataBytes, bounds, workload, run, scale } = withinDisk(asked, 2);
+  const { dataBytes, bounds, workload, run, scale } = scaleToFitDisk(asked, 2);
   const share = dataBytes / (16 * GIB);
   expect(share).toBeCloseTo(0.1, 3);
   expect(bounds.map(({ memoryBytes }) => memoryBytes / dataBytes)).toEqual([0.5, 0.25]);
   expect(run.cacheBytes / dataBytes).toBe(0.125);
   expect(workload.records / asked.workload.records).toBeCloseTo(share, 6);
   expect(scale).toMatchObject({ asked: { dataBytes: 16 * GIB }, measured: { dataBytes } });
-  expect(withinDisk(ask("--data", "2GB", "--memory", "1GB"), 2).scale).toBeUndefined();
+  expect(scaleToFitDisk(ask("--data", "2GB", "--memory", "1GB"), 2).scale).toBeUndefined();
 });
 
 test.each([
@@ -39,7 +39,7 @@ test.each([
   [["--memory", "8GB", "--need", "disk < 20 GB"], '"disk < 20 GB"'],
   [["--memory", "8GB", "--store", "redis"], "leave --store out"],
 ])("with %j no smaller store stands for the data", (words, cure) => {
-  const asked = withinDisk(ask("--data", "16GB", ...words), 2);
+  const asked = scaleToFitDisk(ask("--data", "16GB", ...words), 2);
   expect(() => checkDisk(asked, 2)).toThrow("--data 2048MB would fit");
   expect(() => ask("--data", "16GB", "--scale-to", "1GB", ...words)).toThrow(cure);
 });
@@ -56,10 +56,11 @@ function sized(dataGiB: number, memoryMiB: readonly number[], reopenMs: readonly
     const peakMemoryBytes = each * 2 ** 20;
     return { engine: "e", peakMemoryBytes, diskBytes: 2 * dataBytes, reopenMs: reopenMs[i]! };
   });
-  return { dataBytes, rows: [startRows[0]!], startRows };
+  return { dataBytes, rows: [startRows[0]!], trialRows: startRows };
 }
 
-const lineOf = (choice: Choice) => growthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
+const lineOf = (choice: Choice) =>
+  buildGrowthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
 
 test("growth is a range of slopes between two sizes, and projects a scaled answer", () => {
   const whole = sized(3, [2048, 2038, 2058], [90, 90, 90]);

@@ -4,12 +4,15 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import type { CliContext } from "../../../../../bench/cli/context.ts";
 import { systemTimer } from "../../../../../bench/measure/timer.ts";
-import { choiceOf } from "../../../../../bench/methods/choose/choice.ts";
-import { clearServers, reachServers } from "../../../../../bench/methods/choose/servers.ts";
+import { buildChoice } from "../../../../../bench/methods/choose/choice.ts";
+import { clearServers, connectServers } from "../../../../../bench/methods/choose/servers.ts";
 import { SideBySide } from "../../../../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../../../../bench/run/scheduler.ts";
 import { StartedServers } from "../../../../../bench/run/started-servers.ts";
-import { askRedis, startLocalRedis } from "../../../../../bench/stores/served/local-redis.ts";
+import {
+  sendRedisCommand,
+  startLocalRedis,
+} from "../../../../../bench/stores/served/local-redis.ts";
 import type { LocalServers } from "../../../../../bench/stores/served/local-servers.ts";
 import { LOCAL_KINDS } from "../../../../../bench/stores/served/start-local.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
@@ -43,7 +46,8 @@ test("if a server does not end, the others do, and no data stays", async () => {
     return { address: "", close } as never;
   });
   const started = new StartedServers(context, folder);
-  for (const durability of ["os", "group"] as const) await started.addressOf("redis", durability);
+  for (const durability of ["os", "group"] as const)
+    await started.resolveAddress("redis", durability);
   start.mockRestore();
   await expect(started.close()).rejects.toThrow("it does not end");
   expect(ended).toEqual(["group"]);
@@ -65,7 +69,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
 
   test("a server keeps its records over all starts, and only answers have figures", async () => {
     const asked = { servers: [{ store: servers.address }], run: { durability: "os" } } as const;
-    const { found } = await reachServers(context, asked, new StartedServers(context, dir));
+    const { found } = await connectServers(context, asked, new StartedServers(context, dir));
     const properties = { readproportion: "50", insertproportion: "50" };
     const run = new SideBySide({
       engines: found,
@@ -82,11 +86,11 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
     await run.runRounds(stopAfter(2));
     run.close();
     expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
-    const [redis] = choiceOf(run.records, { workload: "mix" }).rows;
+    const [redis] = buildChoice(run.records, { workload: "mix" }).rows;
     expect(redis).toMatchObject({ address: servers.address, opsPerSec: expect.any(Number) });
     const unknown = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];
     expect(Object.keys(redis!).filter((name) => unknown.includes(name))).toEqual([]);
-    const size = () => askRedis(Number(new URL(servers.address).port), "DBSIZE");
+    const size = () => sendRedisCommand(Number(new URL(servers.address).port), "DBSIZE");
     expect(await size()).not.toMatch(/^:0\r/);
     await clearServers(context, found);
     expect(await size()).toMatch(/^:0\r/);
@@ -97,11 +101,11 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
     const world = { ...context, clock: systemClock, timer: systemTimer };
     const started = new StartedServers(world, folder);
     const asked = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
-    const [first] = (await reachServers(world, asked, started)).found;
-    const [second] = (await reachServers(world, asked, started)).found;
+    const [first] = (await connectServers(world, asked, started)).found;
+    const [second] = (await connectServers(world, asked, started)).found;
     const address = first!.server!.store.address!;
     expect(second!.server!.store.address).toBe(address);
-    const ping = () => askRedis(Number(new URL(address).port), "PING");
+    const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");
     expect(await ping()).toMatch(/^\+PONG/);
     await started.close();
     expect(await ping()).toBe("");

@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parse } from "yaml";
-import { cellsOf, settingOf } from "../../../../../bench/methods/claims/cells.ts";
+import { groupIntoCells, resolveSettingName } from "../../../../../bench/methods/claims/cells.ts";
 import { choiceSchema } from "../../../../../reports/model/choice.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
@@ -59,7 +59,7 @@ test("several values have an answer each, in the document and in the report", as
   );
   expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
   // A repetition names the answers by their flags.
-  expect(settingOf("value", cellsOf(kept.rows))).toBe("value");
+  expect(resolveSettingName("value", groupIntoCells(kept.rows))).toBe("value");
 });
 
 test("Ctrl-C while loading ends it at once, and leaves nothing behind", async () => {

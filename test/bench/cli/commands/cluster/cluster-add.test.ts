@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { nodesIn, pidOf } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid, readNodeList } from "../../../../../bench/stores/process-cluster.ts";
 import { allDown, down, up } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -31,7 +31,7 @@ test("a node that is added has its part of the ring, and ends with the others", 
   const added = await add("--json");
   expect(added, added.err).toMatchObject({ exit: 0 });
   const node = JSON.parse(added.out);
-  expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: pidOf(dir, "n3") });
+  expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: findNodePid(dir, "n3") });
   expect(added.err).toMatch(/% of the ring moves/);
   const status = JSON.parse((await cli("cluster", "status", "--cluster", address, "--json")).out);
   expect(status).toMatchObject({ step: "stable", cluster: node.cluster });
@@ -42,7 +42,7 @@ test("a node that is added has its part of the ring, and ends with the others", 
   const refused = await add("--dc", "elsewhere");
   expect(refused).toMatchObject({ exit: 70, out: "" });
   expect(refused.err).toContain("CLUSTER_CHANGE: n4 is in data centre elsewhere");
-  expect(nodesIn(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
+  expect(readNodeList(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
   expect(fs.existsSync(path.join(dir, "n4"))).toBe(false);
 
   // Under another name the folder does not know its processes, and says which go on.
@@ -50,11 +50,12 @@ test("a node that is added has its part of the ring, and ends with the others", 
   fs.cpSync(dir, moved, { recursive: true });
   const strangers = await cli("cluster", "down", "--dir", moved);
   expect(strangers).toMatchObject({ exit: 64 });
-  for (const { id, address: at } of nodesIn(dir)) expect(strangers.err).toContain(`${id} at ${at}`);
+  for (const { id, address: at } of readNodeList(dir))
+    expect(strangers.err).toContain(`${id} at ${at}`);
 
   const downed = await down(dir);
   expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
-  expect(nodesIn(dir).filter(({ id }) => pidOf(dir, id) !== undefined)).toEqual([]);
+  expect(readNodeList(dir).filter(({ id }) => findNodePid(dir, id) !== undefined)).toEqual([]);
   // Who watches the nodes took none that was being added for one that ended.
   expect((await ended).err).not.toContain("has ended");
 });

@@ -6,7 +6,7 @@ import net from "node:net";
 import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { pidOf } from "../../../../../bench/stores/process-cluster.ts";
+import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
 import { allDown, down, type Up, up } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -96,7 +96,7 @@ describe("ports of a cluster", () => {
     expect(here.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
     expect(new Set([...ports, ...portsOf(aside)]).size).toBe(4);
     expect(await aside.interrupt()).toBe(0);
-    expect(aside.nodes.filter(({ id }) => pidOf(b, id) !== undefined)).toEqual([]);
+    expect(aside.nodes.filter(({ id }) => findNodePid(b, id) !== undefined)).toEqual([]);
   });
 });
 

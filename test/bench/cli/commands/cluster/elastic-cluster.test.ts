@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { systemTimer } from "../../../../../bench/measure/timer.ts";
-import { realWorld } from "../../../../../bench/stores/real-runtime.ts";
+import { createRuntimeWithoutNetwork } from "../../../../../bench/stores/real-runtime.ts";
 import { connect } from "../../../../../cluster/transport/grpc/connect.ts";
 import { systemClock } from "../../../../../engines/storage/machine.ts";
 import { cli } from "../../run-cli.ts";
@@ -29,7 +29,10 @@ test.skipIf(!isNightly)("nightly: nodes follow a ramp of load, and no write is l
       up.stdout.once("data", (line) => resolve(JSON.parse(String(line))));
     });
     const { address } = nodes[0]!;
-    const world = realWorld("client-of-the-ramp", { clock: systemClock, timer: systemTimer });
+    const world = createRuntimeWithoutNetwork("client-of-the-ramp", {
+      clock: systemClock,
+      timer: systemTimer,
+    });
     const { client, close } = await connect(
       { ...world, turns: systemTimer },
       { addresses: [address] },

@@ -7,8 +7,8 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { IntervalLines } from "../../../../../bench/cli/terminal/interval-lines.ts";
 import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
-import { statsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
-import { latencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
+import { formatStatsLine } from "../../../../../bench/cli/terminal/stats-line.ts";
+import { getLatencyBuckets } from "../../../../../bench/measure/latency-buckets.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { encodeBase64 } from "../../../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../../../reports/hdr/histogram.ts";
@@ -55,7 +55,7 @@ describe("--histogram", () => {
     for (const value of values) histogram.record(value);
     const serviceHistogram = encodeBase64(histogram);
     const row = { perOperation: [{ operation: "READ", serviceHistogram }] } as unknown as Row;
-    const { buckets } = latencyBuckets(row)[0]!;
+    const { buckets } = getLatencyBuckets(row)[0]!;
     expect(buckets.map(({ fromNs, toNs, count }) => [fromNs, toNs, count])).toEqual([
       ...[
         [0, 1, 1],
@@ -149,10 +149,11 @@ describe("--stats-interval-seconds", () => {
 describe("figures of an engine", () => {
   const group = (...stats: Row["stats"][]) =>
     ({ rows: stats.map((each) => ({ stats: each, perOperation: [] })) }) as unknown as Parameters<
-      typeof statsLine
+      typeof formatStatsLine
     >[0];
 
-  const lineOf = (...stats: Row["stats"][]) => statsLine(group(...stats)).replaceAll("\u202f", " ");
+  const lineOf = (...stats: Row["stats"][]) =>
+    formatStatsLine(group(...stats)).replaceAll("\u202f", " ");
 
   test("as far as they are known, medians over the runs", () => {
     const one = {
@@ -184,16 +185,16 @@ describe("figures of an engine", () => {
         perOperation: [{ operation: "READ", count: 1000, returns }],
       };
     };
-    const read = { rows: [row(600), row(650)] } as unknown as Parameters<typeof statsLine>[0];
-    expect(statsLine(read).replaceAll("\u202f", " ")).toBe(
+    const read = { rows: [row(600), row(650)] } as unknown as Parameters<typeof formatStatsLine>[0];
+    expect(formatStatsLine(read).replaceAll("\u202f", " ")).toBe(
       "keys found: 62.5 %; returned: 2.00 KiB",
     );
   });
 
   test("what is not known is left out, and never 0", () => {
-    expect(statsLine(group({}))).toBe("");
-    expect(statsLine(group({ diskBytes: 5, cacheHits: 3 }))).toBe("");
-    expect(statsLine(group({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
-    expect(statsLine(group({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
+    expect(formatStatsLine(group({}))).toBe("");
+    expect(formatStatsLine(group({ diskBytes: 5, cacheHits: 3 }))).toBe("");
+    expect(formatStatsLine(group({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
+    expect(formatStatsLine(group({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
   });
 });

@@ -5,8 +5,11 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { FAULTS } from "../../../../../reports/model/fault-kinds.ts";
-import { faultResultSchema, liesOf } from "../../../../../reports/model/fault-result.ts";
-import { faultText } from "../../../../../reports/text/fault-text.ts";
+import {
+  countIncorrectOutcomes,
+  faultResultSchema,
+} from "../../../../../reports/model/fault-result.ts";
+import { formatFaultResult } from "../../../../../reports/text/fault-text.ts";
 import { runProgram } from "../../../../support/run-program.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -45,8 +48,8 @@ test("a planted bug is found, and the printed command shows it again", () => {
   const bad = runProgram(root, ...bytes, "--case", "14");
   const result = faultResultSchema.parse(JSON.parse(bad.out));
   const [row] = result.rows;
-  expect(liesOf(row!)).toBe(1);
-  expect(faultText(result)).toContain(`Wrong or missing data without an error`);
+  expect(countIncorrectOutcomes(row!)).toBe(1);
+  expect(formatFaultResult(result)).toContain(`Wrong or missing data without an error`);
   const { what, command } = row!.example!;
   expect(command).toContain(
     ` engines --suite faults --engines ${mine} --benchmarks 'changed byte' --case 14 ` +

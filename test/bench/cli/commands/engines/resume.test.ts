@@ -7,8 +7,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, describe, expect, test, vi } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { problemsOf, readContribution } from "../../../../../bench/publish/check.ts";
-import { publishedText } from "../../../../../reports/files/published-text.ts";
+import { findContributionProblems, readContribution } from "../../../../../bench/publish/check.ts";
+import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parseResult, type Row } from "../../../../../reports/model/result.ts";
 import { changedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
@@ -163,8 +163,8 @@ describe("an interrupted comparison", () => {
     expect(result.rows.map(({ run }) => run)).toEqual([1, 2, 1, 2]);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([2, 2]);
     const published = path.join(dir, "published.json");
-    fs.writeFileSync(published, publishedText(result, { makerOf: [], licence: "CC0-1.0" }));
-    expect(problemsOf(readContribution(published), undefined)).toEqual([]);
+    fs.writeFileSync(published, formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" }));
+    expect(findContributionProblems(readContribution(published), undefined)).toEqual([]);
   }, 120_000);
 });
 

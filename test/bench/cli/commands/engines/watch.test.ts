@@ -3,7 +3,10 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ProgressDisplay } from "../../../../../bench/cli/terminal/progress-display.ts";
-import { watchLine, watchLines } from "../../../../../bench/cli/terminal/watch-lines.ts";
+import {
+  formatWatchLine,
+  formatWatchLines,
+} from "../../../../../bench/cli/terminal/watch-lines.ts";
 import type { LiveState } from "../../../../../bench/measure/watch.ts";
 import { emitPhases } from "../../../../../bench/run/phase-events.ts";
 import { type Result, resultSchema } from "../../../../../reports/model/result.ts";
@@ -58,7 +61,7 @@ function plain(lines: readonly string[]): string[] {
 
 describe("the figures", () => {
   test("on a terminal: a line for each part", () => {
-    expect(plain(watchLines(stateOf()))).toEqual([
+    expect(plain(formatWatchLines(stateOf()))).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  memory         4.00 MiB: index 3.00 MiB, cache 1.00 MiB",
       "  disk           9.00 MiB in 3 files, dead 1.00 MiB, debt 2.00 MiB",
@@ -71,7 +74,7 @@ describe("the figures", () => {
   });
 
   test("in one line", () => {
-    expect(plain([watchLine(stateOf())])).toEqual([
+    expect(plain([formatWatchLine(stateOf())])).toEqual([
       "150 ops/s now, 125 mean, p99 now 42.0 µs, memory 4.00 MiB, disk 9.00 MiB, " +
         "write ampl. 1.50, debt 2.00 MiB, 90.0 % hits now, stalls 2 (3.00 ms), " +
         "compaction (4 files [2J) for 1.20 s",
@@ -80,14 +83,16 @@ describe("the figures", () => {
 
   test("figures of the engine that are not of the last second say how old they are", () => {
     const old = stateOf({ statsAgeMs: 8200 });
-    expect(plain(watchLines(old))[1]).toBe("  engine         figures 8.20 s old");
-    expect(plain([watchLine(old)])[0]).toContain("p99 now 42.0 µs, figures 8.20 s old, memory");
+    expect(plain(formatWatchLines(old))[1]).toBe("  engine         figures 8.20 s old");
+    expect(plain([formatWatchLine(old)])[0]).toContain(
+      "p99 now 42.0 µs, figures 8.20 s old, memory",
+    );
   });
 
   test("what an engine cannot know is left out", () => {
     const bare = stateOf({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
-    expect(plain(watchLines(bare))).toEqual(["  throughput     150 ops/s now, 125 mean"]);
-    expect(plain([watchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
+    expect(plain(formatWatchLines(bare))).toEqual(["  throughput     150 ops/s now, 125 mean"]);
+    expect(plain([formatWatchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
   });
 });
 

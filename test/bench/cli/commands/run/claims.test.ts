@@ -7,7 +7,7 @@ import { pathToFileURL } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
-import { wilson } from "../../../../../bench/staleness/confidence.ts";
+import { computeWilsonInterval } from "../../../../../bench/staleness/confidence.ts";
 import type { Result, Row } from "../../../../../reports/model/result.ts";
 import { changedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
@@ -133,7 +133,7 @@ function addStaleReads(row: Row, run: PlannedRun): Row {
   const staleness = {
     reads,
     staleReads,
-    interval: wilson(staleReads, reads),
+    interval: computeWilsonInterval(staleReads, reads),
     versionsBehindMax: Math.sign(staleReads),
     writes: reads,
     writesMissed: staleReads,

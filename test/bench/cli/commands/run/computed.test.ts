@@ -4,7 +4,10 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { PUBLISHED, presetNames } from "../../../../../bench/spec/experiment-input.ts";
+import {
+  listPresetNames,
+  PUBLISHED_PRESETS_DIR,
+} from "../../../../../bench/spec/experiment-input.ts";
 import type { Result } from "../../../../../reports/model/result.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -83,6 +86,6 @@ test("a measured run has no computed figure", async () => {
   expect([exit, err]).toEqual([64, expect.stringContaining(reason)]);
 });
 
-test.each(presetNames(PUBLISHED))("the claims of %s fit its plan", async (name) => {
+test.each(listPresetNames(PUBLISHED_PRESETS_DIR))("the claims of %s fit its plan", async (name) => {
   expect(await cli("run", name, "--dry-run", "--json", "--out", dir)).toMatchObject({ exit: 0 });
 });

@@ -6,8 +6,8 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
-import { pidOf } from "../../../../../bench/stores/process-cluster.ts";
-import { leftoverDataDirs } from "../../../../../bench/system/data-dir.ts";
+import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
+import { findLeftoverDataDirs } from "../../../../../bench/system/data-dir.ts";
 import { listReapers } from "../../../../support/process-tree.ts";
 import { cli } from "../../run-cli.ts";
 
@@ -47,15 +47,15 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     await vi.waitFor(() => expect(told).toContain("workloadc ..."), TIMES);
     const [name] = fs.readdirSync(out).filter((each) => each.startsWith("ringbench-data-"));
     const cluster = path.join(out, name!, "run");
-    const paused = pidOf(cluster, "n2")!;
-    expect(pidOf(cluster, "n1")).toBeGreaterThan(0);
+    const paused = findNodePid(cluster, "n2")!;
+    expect(findNodePid(cluster, "n1")).toBeGreaterThan(0);
     process.kill(paused, "SIGSTOP");
     const ended = new Promise((resolve) => run.once("exit", resolve));
     for (const pid of listReapers(run.pid!)) process.kill(pid, "SIGKILL");
     run.kill("SIGKILL");
     await ended;
-    await vi.waitFor(() => expect(pidOf(cluster, "n1")).toBeUndefined(), TIMES);
-    expect(leftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
+    await vi.waitFor(() => expect(findNodePid(cluster, "n1")).toBeUndefined(), TIMES);
+    expect(findLeftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
 
     // One that cannot be locked is no reason to stop.
     const foreign = path.join(dir, "foreign", "ringbench-data-abcdef");
@@ -68,8 +68,8 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
     expect(exit).toBe(0);
     expect(err).toContain("removed what a run that was killed has left: ");
-    expect(pidOf(cluster, "n2")).toBeUndefined();
+    expect(findNodePid(cluster, "n2")).toBeUndefined();
     expect(err).toMatch(/cannot remove \S*foreign\S* of a run that was killed: /);
-    expect(leftoverDataDirs(dir)).toEqual([foreign]);
+    expect(findLeftoverDataDirs(dir)).toEqual([foreign]);
   },
 );

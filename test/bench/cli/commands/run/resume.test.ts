@@ -4,12 +4,12 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
-import { addressOf } from "../../../../../reports/analysis/address.ts";
+import { getResultAddress } from "../../../../../reports/analysis/address.ts";
 import {
   compareEnvironments,
   fingerprintRows,
 } from "../../../../../reports/analysis/provenance.ts";
-import { publishedText } from "../../../../../reports/files/published-text.ts";
+import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parsePublished } from "../../../../../reports/model/published.ts";
 import { parseResult, type Result } from "../../../../../reports/model/result.ts";
 import { cli, fakeCli } from "../../run-cli.ts";
@@ -71,7 +71,7 @@ test.each([
   moveToOtherMachine();
   expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
   expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
-  expect(addressOf(readResult(out))).toBe(addressOf(before));
+  expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
 });
 
 test("a resumed result dates each row and each session, also once it is published", async () => {
@@ -87,10 +87,10 @@ test("a resumed result dates each row and each session, also once it is publishe
   const added = [expect.stringMatching(/^\d{4}-.*Z$/), before.rows[0]!.measuredOn];
   expect(stamps(result)).toEqual([...stamps(before), added]);
   expect(added[1]).toMatch(/^[0-9a-f]{10}$/);
-  expect(addressOf(result)).not.toBe(addressOf(before));
+  expect(getResultAddress(result)).not.toBe(getResultAddress(before));
   expect(read(out, "report.html")).toContain("resumed until");
 
-  const text = publishedText(result, { makerOf: [], licence: "CC0-1.0" });
+  const text = formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" });
   const published = parsePublished(text, "published").result;
   expect([published.sessions, stamps(published)]).toEqual([result.sessions, stamps(result)]);
   expect(fingerprintRows(published)).toEqual(fingerprintRows(result));
@@ -153,7 +153,7 @@ test("an interrupted repeat resumes its own rows", async () => {
   dropLastRun(out);
   const { err } = await fakeCli("run", FINISHED, "--out", out);
   expect(err).toContain("1 of them is done already");
-  expect(readResult(out)).toMatchObject({ repeats: addressOf(readResult(FINISHED)) });
+  expect(readResult(out)).toMatchObject({ repeats: getResultAddress(readResult(FINISHED)) });
   expect(readResult(out).sessions).toHaveLength(2);
 });
 

@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { runEach } from "../../../../../bench/cli/commands/run/run-each.ts";
-import { processContext } from "../../../../../bench/cli/context.ts";
+import { createProcessContext } from "../../../../../bench/cli/context.ts";
 import { Exit } from "../../../../../bench/system/usage.ts";
 import type { Result } from "../../../../../reports/model/result.ts";
 import { fakeCli } from "../../run-cli.ts";
@@ -19,7 +19,7 @@ test("a claim that fails decides over an earlier one that is open, in one docume
     fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${own}\n`);
   }
   let said = "";
-  const context = { ...processContext([]), out: (text: string) => void (said += text) };
+  const context = { ...createProcessContext([]), out: (text: string) => void (said += text) };
   const exit = await runEach(context, Object.keys(files), true, async (name, { out }) => {
     const file = path.join(dir, `${name}.yaml`);
     const ran = await fakeCli("run", file, "--json", "--out", path.join(dir, name));

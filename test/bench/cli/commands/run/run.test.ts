@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { planDetails, planSummary } from "../../../../../bench/plan/plan-text.ts";
+import { formatPlanDetails, formatPlanSummary } from "../../../../../bench/plan/format-plan.ts";
 import { resultSchema } from "../../../../../reports/model/result.ts";
 import { cli, fakeCli, inProcessCli } from "../../run-cli.ts";
 
@@ -64,7 +64,9 @@ test.each(PRESETS)("preset %s has a plan, and gives it without running anything"
   const { exit, out } = await cli(...words, "--json");
   expect(exit).toBe(0);
   const plan = JSON.parse(out);
-  const text = [...planSummary(plan, plan.runs, 1000), ...planDetails(plan, name)].join("\n");
+  const text = [...formatPlanSummary(plan, plan.runs, 1000), ...formatPlanDetails(plan, name)].join(
+    "\n",
+  );
   expect(text).toMatch(SUMMARY);
   expect(text).not.toContain("left out");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { makeWorkload, namedWorkload } from "../../../../../bench/measure/shared-workload.ts";
+import { makeWorkload, toNamedWorkload } from "../../../../../bench/measure/shared-workload.ts";
 import { parseResult, resultSchema } from "../../../../../reports/model/result.ts";
 import { resolveProperties } from "../../../../../workloads/ycsb/core-settings.ts";
 import type { CoreWorkload } from "../../../../../workloads/ycsb/core-workload.ts";
@@ -96,7 +96,7 @@ test.each([
   ["of uniform requests", ["requestdistribution=uniform", "ringbench.seed=7", "threadcount=3"]],
 ])("another process makes the same workload, %s", (_, overrides) => {
   const resolved = resolveProperties([], ["recordcount=500", ...overrides]);
-  const made = makeWorkload(namedWorkload(resolved)) as CoreWorkload;
+  const made = makeWorkload(toNamedWorkload(resolved)) as CoreWorkload;
   expect(made.settings).toEqual(resolved.core);
 });
 

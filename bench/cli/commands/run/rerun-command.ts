@@ -1,0 +1,178 @@
+// Reconstructs the command that produced a result, so that `run RESULT` can rerun it.
+//
+//  1. The result may come from an untrusted source. It therefore never controls output paths or
+//     network addresses, and the user must explicitly allow any program that it would run.
+//  2. Engines get the default settings that they had when the result was recorded.
+
+import path from "node:path";
+import type { Command } from "commander";
+import {
+  type EarlierResult,
+  refuseAddresses,
+  refuseCode,
+} from "../../../methods/experiment/earlier-result.ts";
+import type { ChangedDefaults } from "../../../plan/engine-defaults.ts";
+import { listUserCode } from "../../../plan/user-code.ts";
+import { isLocalStoreName } from "../../../run/started-servers.ts";
+import { parseVariant } from "../../../spec/engine-list.ts";
+import { YamlSource } from "../../../spec/yaml-source.ts";
+import { UsageError } from "../../../system/usage.ts";
+import { listGivenFlags, OUTPUT_AND_DATA_FLAGS } from "../../flags/given-flags.ts";
+import { SavedCommand } from "../../flags/saved-command.ts";
+import type { NextCommand } from "../../program.ts";
+
+/** Commands whose results can be rerun. Other commands may have flags whose values are programs. */
+const RERUNNABLE_COMMANDS = ["choose", "engines", "quorum", "start", "ycsb load", "ycsb run"];
+
+/** Commands that accept `--setting`. */
+const COMMANDS_WITH_SETTING = ["choose", "engines"];
+
+/** Flags of `run` that grant permissions to a result; they are not passed to the rerun command. */
+const PERMISSION_FLAGS = ["allow-code", "allow-commands"];
+
+type Flags = Readonly<Record<string, unknown>>;
+
+interface Permissions {
+  readonly allowCode?: true;
+  readonly allowCommands?: true;
+}
+
+export function isCommandResult({ experiment }: Pick<EarlierResult, "experiment">): boolean {
+  return RERUNNABLE_COMMANDS.some((commandName) => commandName in experiment);
+}
+
+interface RerunOptions {
+  readonly text: string;
+  readonly by: Command;
+  readonly out: string;
+  readonly defaults: ChangedDefaults;
+}
+
+/**
+ * Returns the command that reruns a result. Throws UsageError if the result contains addresses,
+ * code or programs that are not allowed.
+ *
+ * @param text the result's experiment, as JSON
+ * @param by the `run` command, whose flags override those of the result
+ * @param out folder for data that is kept after the command
+ * @param defaults the former values of engine defaults that have changed since
+ */
+export function createRerunCommand(
+  file: string,
+  earlier: EarlierResult,
+  { text, by: runCommand, out, defaults }: RerunOptions,
+): NextCommand {
+  const experiment: Readonly<Record<string, Flags>> = JSON.parse(text);
+  const commandName = RERUNNABLE_COMMANDS.find((each) => each in experiment)!;
+  const overrides = listGivenFlags(runCommand).filter(([name]) => !PERMISSION_FLAGS.includes(name));
+  const isOverridden = (name: string) => overrides.some(([each]) => each === name);
+  const kept = Object.entries(experiment[commandName]!).filter(([name]) => {
+    // A name with other characters could smuggle in a different flag.
+    return /^[\w-]+$/.test(name) && !OUTPUT_AND_DATA_FLAGS.includes(name) && !isOverridden(name);
+  });
+  const flags = withSettings(commandName, Object.fromEntries(kept), defaults);
+  refuseAddresses(file, findAddresses(commandName, flags));
+  refusePrograms(file, flags, runCommand.opts<Permissions>());
+  const createNextCommand = (
+    name: string,
+    commandFlags: Flags,
+    extraFlags: typeof overrides,
+  ): NextCommand => {
+    const source = new YamlSource(JSON.stringify({ [name]: commandFlags }), "failsafe");
+    const saved = SavedCommand.fromSource(file, source, extraFlags)!;
+    const locate = (message: string) => `${file}: ${message}`;
+    return { commandName: name, locate, toArgs: (command) => saved.toArgs(command) };
+  };
+  if (!commandName.startsWith("ycsb"))
+    return { ...createNextCommand(commandName, flags, overrides), earlier };
+  const p = [flags.p ?? []]
+    .flat()
+    .map(String)
+    .filter((text) => !OUTPUT_FILE_PROPERTY.test(text));
+  const [store = flags.store] = overrides.flatMap(([name, values]) =>
+    name === "store" ? values : [],
+  );
+  const dirFlag = store === undefined ? { dir: path.join(out, "data") } : {};
+  const rerun = {
+    ...createNextCommand(commandName, { ...flags, ...dirFlag, p }, overrides),
+    earlier,
+  };
+  // If the command starts the database, it also loads it, so no separate load is needed.
+  if (commandName === "ycsb load" || isLocalStoreName(String(store))) return rerun;
+  const loadFlags = Object.entries({ ...flags, ...dirFlag, p }).flatMap(([name, value]) => {
+    // All runs of a list of values use the same records, so the load uses the first value.
+    const firstValue = Array.isArray(value) && name !== "p" ? value[0] : value;
+    return LOAD_FLAGS.has(name) ? [[name, firstValue]] : [];
+  });
+  const storeOverride = overrides.filter(([name]) => name === "store");
+  return {
+    ...rerun,
+    before: createNextCommand("ycsb load", Object.fromEntries(loadFlags), storeOverride),
+  };
+}
+
+/**
+ * Adds the former defaults as `--setting` flags. Throws UsageError if the command has no such flag.
+ */
+function withSettings(commandName: string, flags: Flags, defaults: ChangedDefaults): Flags {
+  const given = [flags.setting ?? []].flat().map(String);
+  const formerDefaults = [...defaults].flatMap(([engine, settings]) => {
+    const all = Object.entries(settings).map(([name, value]) => [`${engine}.${name}=`, value]);
+    return all.filter(([name]) => !given.some((each) => each.startsWith(String(name))));
+  });
+  if (formerDefaults.length === 0) return flags;
+  const setting = formerDefaults.map((each) => each.join(""));
+  if (COMMANDS_WITH_SETTING.includes(commandName))
+    return { ...flags, setting: [...given, ...setting] };
+  const problem =
+    "engine defaults have changed since this result, and " +
+    `${commandName} does not accept engine settings`;
+  throw new UsageError(`${problem}: the result used ${setting.join(", ")}`);
+}
+
+/** Properties of YCSB that name files to write. */
+const OUTPUT_FILE_PROPERTY = /^\s*(exportfile|hdrhistogram\.(fileoutput|output\.path))\s*=/;
+
+/** Flags that `ycsb run` shares with the `ycsb load` that precedes it. */
+const LOAD_FLAGS = new Set([
+  ...["engine", "dir", "p", "preset", "durability", "cache", "memory", "store"],
+  ...["nodes", "n", "conflicts", "r", "w", "level", "fan-out", "repair"],
+]);
+
+/** Throws UsageError for code and programs that are not allowed. */
+function refusePrograms(
+  file: string,
+  { engines, engine, setting, rival = [] }: Flags,
+  { allowCode, allowCommands }: Permissions,
+): void {
+  if (allowCode !== true) {
+    const variants = splitLists(engines, engine).map(parseVariant);
+    const code = variants.flatMap((each) => listUserCode(each.engine, each.settings));
+    refuseCode([...code, ...findSettingModules(setting)]);
+  }
+  const programs = [rival].flat();
+  if (programs.length === 0 || allowCommands === true) return;
+  const problem = `${file} would run ${programs.join(", ")}`;
+  throw new UsageError(`${problem}: use --allow-commands if you trust it`);
+}
+
+/** Lists the user-supplied modules that `--setting` refers to. */
+function findSettingModules(setting: unknown): string[] {
+  const texts = [setting ?? []].flat().map(String);
+  return texts.flatMap((text) => {
+    const [, engine, name, values] = /^(.+)\.([A-Za-z]\w*)=(.*)$/.exec(text) ?? [];
+    return engine === "lsm" ? listUserCode(engine, { [name!]: splitLists(values) }) : [];
+  });
+}
+
+function findAddresses(commandName: string, { store, cluster, target }: Flags): string[] {
+  // Only `quorum` accepts addresses in --target. Elsewhere it is a name, or a rate for `ycsb`.
+  const nodes =
+    commandName === "quorum" ? splitLists(target).filter((item) => item.includes(":")) : [];
+  const stores = splitLists(store).filter((item) => !isLocalStoreName(item));
+  return [...stores, ...splitLists(cluster), ...nodes];
+}
+
+function splitLists(...values: readonly unknown[]): string[] {
+  return values.flatMap((value) => [value ?? []].flat().flatMap((item) => String(item).split(",")));
+}

@@ -1,0 +1,172 @@
+// Holds the files of the store under test. They are in memory if the engine does all its I/O
+// through `options.fileSystem`, which is many times faster, and otherwise in a real directory.
+
+import fs from "node:fs";
+import path from "node:path";
+import type { Durability, Engine, EngineModule, EngineOptions } from "../../engines/engine.ts";
+import { completeOptions } from "../../engines/options.ts";
+import type { FileSystem } from "../../engines/storage/filesystem.ts";
+import { nodeFileSystem } from "../../engines/storage/machine.ts";
+import { MemoryDisk } from "../../engines/storage/memory-disk.ts";
+import type { RandomLike } from "../../engines/storage/memory-file.ts";
+import type { Files } from "./damage.ts";
+
+const STORE = "/store";
+/** The subdirectory of the fixture's directory that holds a store on the real file system. */
+export const STORE_FOLDER = "store";
+const CACHE_BYTES = 256 * 1024;
+
+/**
+ * The smallest file sizes that the built-in engines accept, so that even a small store has several
+ * files.
+ */
+const SMALL_FILES: Readonly<Record<string, EngineOptions["settings"]>> = {
+  hashlog: { segmentSizeBytes: 64 * 1024 },
+  memory: { snapshotLogBytes: 64 * 1024 },
+  lsm: {
+    memtableBytes: 64 * 1024,
+    blockBytes: 256,
+    tableBytes: 16 * 1024,
+    level0Trigger: 2,
+    largeValueBytes: 150,
+  },
+};
+
+export interface StoreFixtureOptions {
+  readonly module: EngineModule;
+  readonly durability: Durability;
+  readonly settings: EngineOptions["settings"];
+  /** An existing directory, for stores that cannot use the in-memory disk. */
+  readonly dir: string;
+}
+
+export class StoreFixture {
+  readonly #options: StoreFixtureOptions;
+  /** Undefined for an engine that opens its files itself. */
+  #disk: MemoryDisk | undefined;
+  #mount: FileSystem | undefined;
+
+  constructor(options: StoreFixtureOptions, isInMemory: boolean) {
+    this.#options = options;
+    if (isInMemory) this.#disk = new MemoryDisk();
+  }
+
+  /** The in-memory disk, or undefined if the engine uses the real file system. */
+  get disk(): MemoryDisk | undefined {
+    return this.#disk;
+  }
+
+  get supports(): EngineModule["supports"] {
+    return this.#options.module.supports;
+  }
+
+  /** Replaces all files of the store with `files`. */
+  replaceFiles(readFiles: Files): void {
+    if (this.#disk !== undefined) {
+      const all = [...readFiles].map(([name, bytes]) => [path.join(STORE, name), bytes] as const);
+      this.#disk = new MemoryDisk(new Map(all));
+      this.#mount = undefined;
+      return;
+    }
+    writeFiles(this.#dir, readFiles);
+  }
+
+  /** Returns the current contents of the files, including data that has not been synced. */
+  files(): Files {
+    if (this.#disk === undefined) return readFiles(this.#dir);
+    const all = [...this.#disk.files()].map(([name, bytes]) => {
+      return [path.relative(STORE, name), bytes.slice()] as const;
+    });
+    return new Map(all);
+  }
+
+  open(): Promise<Engine> {
+    if (this.#disk === undefined) return openEngineIn(this.#options, { dir: this.#dir });
+    this.#mount ??= this.#disk.mount();
+    return openEngineIn(this.#options, { dir: STORE, fileSystem: this.#mount });
+  }
+
+  /** Simulates a kill of the engine's process. Requires the in-memory disk. */
+  kill(): void {
+    this.#disk!.kill();
+    this.#mount = undefined;
+  }
+
+  losePower(random: RandomLike): void {
+    this.#disk!.losePower(random);
+    this.#mount = undefined;
+  }
+
+  get #dir(): string {
+    return path.join(this.#options.dir, STORE_FOLDER);
+  }
+}
+
+function openEngineIn(
+  { module, durability, settings }: StoreFixtureOptions,
+  options: Pick<EngineOptions, "dir"> & Partial<EngineOptions>,
+): Promise<Engine> {
+  const small = { ...SMALL_FILES[module.name], ...settings };
+  const all = { durability, cacheBytes: CACHE_BYTES, settings: small, ...options };
+  return module.open(completeOptions(all));
+}
+
+/** Whether all files of the engine go through `options.fileSystem`. */
+export async function usesFileSystemOption(options: StoreFixtureOptions): Promise<boolean> {
+  const dir = path.join(options.dir, "probe");
+  const seen = new Set<string>();
+  const fileSystem: FileSystem = {
+    ...nodeFileSystem,
+    openSync: (name, mode) => {
+      const file = nodeFileSystem.openSync(name, mode);
+      const write = file.writeSync.bind(file);
+      // Count only writes, because an adapter may open a file through `fileSystem` just to sync it.
+      file.writeSync = (...range) => {
+        seen.add(path.resolve(name));
+        write(...range);
+      };
+      return file;
+    },
+  };
+  const engine = await openEngineIn(options, { dir, fileSystem });
+  await engine.put(new Uint8Array([1]), new Uint8Array([1]));
+  await engine.close();
+  const names = [...readFiles(dir).keys()].filter(
+    (name) => !path.basename(name).startsWith("LOCK"),
+  );
+  const wasIntercepted = (name: string) =>
+    seen.has(path.join(dir, name)) || seen.has(path.join(dir, `${name}.tmp`));
+  fs.rmSync(dir, { recursive: true, force: true });
+  return names.length > 0 && names.every(wasIntercepted);
+}
+
+/** Replaces the contents of `dir` with these files. */
+export function writeFiles(dir: string, files: Files): void {
+  fs.rmSync(dir, { recursive: true, force: true });
+  fs.mkdirSync(dir, { recursive: true });
+  for (const [name, bytes] of files) {
+    fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
+    fs.writeFileSync(path.join(dir, name), bytes);
+  }
+}
+
+export function readFiles(dir: string): Files {
+  const files = new Map<string, Uint8Array>();
+  for (const entry of fs.readdirSync(dir, { recursive: true, withFileTypes: true })) {
+    if (!entry.isFile()) continue;
+    const file = path.join(entry.parentPath, entry.name);
+    const bytes = readIfExists(file);
+    if (bytes !== undefined) files.set(path.relative(dir, file), new Uint8Array(bytes));
+  }
+  return files;
+}
+
+/** Returns undefined for a missing file, since some engines remove files in the background. */
+function readIfExists(file: string): Buffer | undefined {
+  try {
+    return fs.readFileSync(file);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
+    throw error;
+  }
+}

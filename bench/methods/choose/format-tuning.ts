@@ -1,0 +1,191 @@
+// Formats the output of `choose --try`: the recommendation, its resource cost, and the outcome for
+// each profile. The "proof" is the confirmation stage described in tuning.ts.
+
+import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
+import {
+  describeTrialsNeeded,
+  formatSpeedupRange,
+  joinWithConjunction,
+} from "../../../reports/text/choice-sentences.ts";
+import {
+  ABSENT,
+  alignCells,
+  formatBytes,
+  formatDigits,
+  formatNanoseconds,
+  formatRate,
+} from "../../../reports/text/format.ts";
+import {
+  type Candidate,
+  DETECTABLE_GAIN,
+  findOutcome,
+  hasWon,
+  isUsable,
+  listLatestGains,
+  mayExceedMargin,
+  type StageResult,
+  type Tuning,
+} from "./tuning.ts";
+
+const MARGIN_TEXT = `${100 * DEFAULT_MARGIN} %`;
+
+/** Returns the recommended candidate, with its most recent measurements. */
+export function getChosenCandidate({ verdict, tried, proof }: Tuning): Candidate {
+  return (proof ?? tried).candidates[verdict === "better" ? 1 : 0]!;
+}
+
+/** Returns the best alternative to the defaults, whether or not it beat them. */
+export function findChallenger({ tried, proof }: Tuning): Candidate | undefined {
+  if (proof !== undefined) return proof.candidates[1];
+  const compared = tried.candidates.filter(
+    (candidate) => candidate.gain !== undefined && isUsable(candidate),
+  );
+  return compared.sort((a, b) => b.gain!.ratio - a.gain!.ratio)[0];
+}
+
+function getBaselineName({ tried }: Tuning): string {
+  const isGiven = Object.keys(tried.candidates[0]!.settings).length > 0;
+  return isGiven ? "your settings" : "the defaults";
+}
+
+function formatGain({ gain }: Candidate): string {
+  return gain === undefined ? ABSENT : `${formatDigits(gain.ratio)} (${formatSpeedupRange(gain)})`;
+}
+
+/** Formats the recommendation in a few sentences. */
+export function formatTuningAnswer(tuning: Tuning): string {
+  const { verdict, tried, proof } = tuning;
+  const defaults = (proof ?? tried).candidates[0]!;
+  const baseline = getBaselineName(tuning);
+  if (verdict === "failed") return `No recommendation: ${baseline} failed: ${defaults.failure}`;
+  if (verdict === "not-compared")
+    return `No recommendation: no profile could be compared with ${baseline}.`;
+  const challenger = findChallenger(tuning);
+  const lead = describeLead(challenger, baseline);
+  if (verdict === "not-proved") {
+    return (
+      `Not confirmed, because the run was interrupted. So far, ${lead}; the best of several ` +
+      "candidates often loses when measured again."
+    );
+  }
+  const missed =
+    defaults.misses === undefined
+      ? []
+      : [`${baseline} do not meet ${joinWithConjunction(defaults.misses)}`];
+  const fastestPrefix = challenger === undefined ? "" : "the fastest ";
+  const leadPrefix = proof === undefined ? fastestPrefix : "on freshly loaded stores, ";
+  const sentences =
+    verdict === "better"
+      ? [
+          `recommended: ${challenger!.engine}`,
+          ...missed,
+          leadPrefix + lead,
+          ...describeCost(challenger!, defaults),
+        ]
+      : [missed[0] ?? describeOutcome(tuning), leadPrefix + lead, ...describeTimeNeeded(tuning)];
+  return sentences.map(toSentence).join(" ");
+}
+
+/** Explains why the defaults are kept. */
+function describeOutcome(tuning: Tuning): string {
+  const [outcome, baseline] = [findOutcome(tuning), getBaselineName(tuning)];
+  if (outcome === "no-candidate") return `keep ${baseline}`;
+  if (outcome === "no-gain") return `keep ${baseline}: no profile is ${MARGIN_TEXT} faster`;
+  return `inconclusive: no profile was shown to be faster than ${baseline}, but one may be`;
+}
+
+function toSentence(text: string): string {
+  return `${text[0]!.toUpperCase()}${text.slice(1)}.`;
+}
+
+function describeLead(challenger: Candidate | undefined, baseline: string): string {
+  if (challenger === undefined) return "no profile remains to compare";
+  const { profiles, gain } = challenger;
+  const [noun, was] = profiles.length === 1 ? ["profile", "was"] : ["profiles", "together were"];
+  const named = `${noun} ${joinWithConjunction(profiles)}`;
+  if (!isUsable(challenger)) return `${named} ${was} ruled out: ${explainExclusion(challenger)}`;
+  const times =
+    `${formatDigits(gain!.ratio)} times as fast as ` + `${baseline} (${formatSpeedupRange(gain!)})`;
+  return `${named} ${was} ${times}`;
+}
+
+/** Describes how much more measuring would resolve an inconclusive outcome. */
+function describeTimeNeeded(tuning: Tuning): string[] {
+  const inconclusive = listLatestGains(tuning).filter(mayExceedMargin);
+  if (inconclusive.length === 0) return [];
+  const { noise } = tuning.tried;
+  const mayBeLarge = inconclusive.some(
+    ({ ciPercent }) => 1 + ciPercent[1] / 100 >= DETECTABLE_GAIN,
+  );
+  if (noise === undefined || !mayBeLarge) return [describeTrialsNeeded(inconclusive)];
+  // Detecting a large gain takes far less time than ruling out a small one.
+  const variation = `trials varied by ${Math.round(100 * noise.deviation)} % on this machine`;
+  const large = `${variation}; detecting a gain of 15 % requires --seconds ${noise.secondsNeeded}`;
+  return [large, `for a gain of ${MARGIN_TEXT}, ${describeTrialsNeeded(inconclusive)}`];
+}
+
+function describeCost(chosen: Candidate, defaults: Candidate): string[] {
+  const parts = (["peakMemoryBytes", "diskBytes"] as const).flatMap((name, i) => {
+    const [after, before] = [chosen[name], defaults[name]];
+    if (after === undefined || before === undefined) return [];
+    const resource = ["of memory", "on disk"][i];
+    return [`${formatBytes(after)} ${resource} instead of ${formatBytes(before)}`];
+  });
+  return parts.length === 0 ? [] : [`these settings use ${parts.join(", and ")}`];
+}
+
+function explainExclusion({ failure, misses = [] }: Candidate): string {
+  return failure ?? `it does not meet ${joinWithConjunction(misses)}`;
+}
+
+/** Formats the recommendation and its evidence as cells, for a table of several answers. */
+export function formatTuningCells(tuning: Tuning): [answer: string, evidence: string] {
+  const { verdict } = tuning;
+  const challenger = findChallenger(tuning);
+  if (verdict !== "better" && verdict !== "as-good") return ["none", verdict.replace("-", " ")];
+  if (challenger === undefined) return [getBaselineName(tuning), "no profile remains"];
+  const [name, gain] = [challenger.profiles.join(" + "), formatGain(challenger)];
+  if (verdict === "better") return [name, gain];
+  const answer = findOutcome(tuning) === "inconclusive" ? "inconclusive" : getBaselineName(tuning);
+  return [answer, `${name}: ${gain}`];
+}
+
+/** Formats a line per profile: its settings, and why it was tried or why it was ruled out. */
+export function formatProfileLines({ tried }: Tuning): string[] {
+  return tried.candidates.slice(1).map((candidate) => {
+    const explanation = isUsable(candidate)
+      ? candidate.why
+      : `ruled out: ${explainExclusion(candidate)}`;
+    return `${candidate.profiles[0]} (${candidate.engine}): ${explanation}`;
+  });
+}
+
+export function formatTuning(tuning: Tuning, usageLines: readonly string[]): string {
+  const { tried, proof } = tuning;
+  const lines = [
+    ...[formatTuningAnswer(tuning), ...usageLines, ""],
+    ...(proof === undefined ? [] : [...formatStageTable("Confirmation", proof, tuning), ""]),
+    ...[...formatStageTable("Profiles", tried, tuning), ""],
+    ...formatProfileLines(tuning),
+    `Throughput includes compactions. * marks a significant gain of at least ${MARGIN_TEXT}.`,
+  ];
+  return `${lines.join("\n")}\n`.replaceAll("\u202f", " ");
+}
+
+function formatStageTable(
+  title: string,
+  { candidates, choice }: StageResult,
+  tuning: Tuning,
+): string[] {
+  const rows = candidates.map((candidate) => [
+    candidate.profiles.join(" + ") || getBaselineName(tuning),
+    formatRate(candidate.opsPerSec),
+    candidate.profiles.length === 0
+      ? ""
+      : `${formatGain(candidate)} ${hasWon(candidate) ? "*" : " "}`,
+    ...[candidate.peakMemoryBytes, candidate.diskBytes].map(formatBytes),
+    ...[candidate.readP99Ns, candidate.writeP99Ns].map(formatNanoseconds),
+  ]);
+  const metricTitles = ["Operations/s", "Speed-up  ", "Memory", "Disk", "Read p99", "Write p99"];
+  return alignCells([[`${title}, ${choice.starts} trials`, ...metricTitles], ...rows]);
+}

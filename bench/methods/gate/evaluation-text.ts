@@ -1,0 +1,218 @@
+// Formats the gate's evaluation: a table for the terminal, Markdown for the page of a CI job, JSON
+// for programs, JUnit and annotations for test reports.
+
+import { formatJunitReport } from "../../../reports/files/junit.ts";
+import type { GateDocument } from "../../../reports/model/gate.ts";
+import { alignCells, formatCount } from "../../../reports/text/format.ts";
+import {
+  escapeMarkdownBlock,
+  escapeMarkdownLine,
+  toSingleLine,
+} from "../../../reports/text/plain-text.ts";
+import { computeRegression, type GateEvaluation, type MetricVerdict } from "./evaluation.ts";
+import { formatGateValue } from "./run-set.ts";
+
+const COLUMNS = ["metric", "base", "head", "change", "interval", "p", "runs", "verdict"] as const;
+const VERDICT_ICONS = {
+  regressed: "❌",
+  improved: "🎉",
+  unchanged: "✅",
+  new: "🆕",
+  insufficient: "❔",
+} as const;
+
+export function formatGateText(evaluation: GateEvaluation): string {
+  const table = alignCells([COLUMNS, ...evaluation.metrics.map(formatCells)]);
+  const lines = [...table, "", ...listRemarks(evaluation), formatHeadline(evaluation), ""].map(
+    toSingleLine,
+  );
+  // Narrow no-break spaces become plain spaces: tables do not wrap, and users search for plain
+  // ones.
+  return lines.join("\n").replaceAll("\u202f", " ");
+}
+
+export function formatGateMarkdown(evaluation: GateEvaluation): string {
+  const formatRow = (texts: readonly string[]) =>
+    `| ${texts.map(escapeMarkdownLine).join(" | ")} |`;
+  const rule = COLUMNS.map((_, column) => (column === 0 ? "---" : "--:"));
+  return [
+    `### ${VERDICT_ICONS[evaluation.verdict]} ${escapeMarkdownLine(formatHeadline(evaluation))}`,
+    "",
+    formatRow(COLUMNS),
+    formatRow(rule),
+    ...evaluation.metrics.map((metric) => formatRow(formatCells(metric))),
+    "",
+    ...listRemarks(evaluation).map((line) => `- ${escapeMarkdownBlock(line)}`),
+    "",
+  ].join("\n");
+}
+
+/** Formats the summary line, such as `regressed: hashlog readrandom p99 +23.1 %`. */
+function formatHeadline({ verdict, metrics }: GateEvaluation): string {
+  const matching = metrics.filter((metric) => metric.verdict === verdict);
+  const inconclusive = metrics.filter((metric) => metric.verdict === "insufficient").length;
+  const rest =
+    inconclusive === 0 || verdict === "insufficient" ? "" : `; ${inconclusive} inconclusive`;
+  if (verdict === "unchanged") {
+    const bounds = matching.flatMap(
+      (metric) => metric.interval?.map((end) => computeRegression(metric, end)) ?? [],
+    );
+    const worst = Math.max(0, ...bounds);
+    const bound = worst === 0 ? "" : `, none worse by more than ${formatFraction(worst)} %`;
+    const count = matching.length === 1 ? "1 metric" : `${formatCount(matching.length)} metrics`;
+    return `unchanged: ${count}${bound}${rest}`;
+  }
+  const names = matching.map((metric) => [metric.name, describeOutcome(metric)].join(" ").trim());
+  return `${verdict}: ${names.join(", ")}${rest}`;
+}
+
+function describeOutcome(metric: MetricVerdict): string {
+  const { verdict, violation, head, medians, ratio } = metric;
+  const format = (value: number | undefined) => formatGateValue(head.unit, value);
+  if (verdict === "insufficient") return "";
+  if (verdict === "new") return format(medians[1]);
+  if (violation !== undefined)
+    return `${format(violation.value)}, limit ${format(violation.limit)}`;
+  return ratio === undefined ? `from ${medians.map(format).join(" to ")}` : formatChange(metric);
+}
+
+/**
+ * Lists the reasons and advice for the metrics that have any, followed by the differences and
+ * notes.
+ */
+function listRemarks({ metrics, differences, notes, rules }: GateEvaluation): string[] {
+  const reasons = Object.groupBy(metrics, formatReason);
+  delete reasons[""];
+  const confidence = `${Number((100 * (1 - rules.alpha)).toFixed(3))} % confidence interval`;
+  const threshold = `changes below ${Number((100 * rules.minChange).toFixed(3))} % are ignored`;
+  return [
+    ...Object.entries(reasons).map(
+      ([reason, matching]) => `${matching!.map(({ name }) => name).join(", ")}: ${reason}`,
+    ),
+    ...differences.map((line) => `allowed difference: ${line}`),
+    ...notes,
+    `The change is the median over all pairs of runs, with its ${confidence}; ${threshold}.`,
+  ];
+}
+
+/** Returns an empty string if the verdict needs no explanation. */
+function formatReason({ reason, runsNeeded }: MetricVerdict): string {
+  if (reason === undefined) return "";
+  if (runsNeeded === undefined) return reason;
+  return `${reason}; about ${formatCount(runsNeeded)} runs per side are needed`;
+}
+
+function formatCells(metric: MetricVerdict): string[] {
+  const { base, head, medians, interval, adjustedP, isNew } = metric;
+  const p = adjustedP < 0.0001 ? "<0.0001" : adjustedP.toFixed(4);
+  const ends = interval?.map((end) => formatRatioAsPercent(end));
+  return [
+    metric.name,
+    formatGateValue(base.unit, medians[0]),
+    formatGateValue(head.unit, medians[1]),
+    formatChange(metric),
+    ends === undefined ? "" : ends.join(" to "),
+    isNew ? "" : p,
+    `${base.values.length}+${head.values.length}`,
+    metric.verdict,
+  ];
+}
+
+function formatChange({ ratio }: MetricVerdict): string {
+  return ratio === undefined ? "" : `${formatRatioAsPercent(ratio)} %`;
+}
+
+function formatRatioAsPercent(ratio: number): string {
+  const toPercentChange = 100 * (ratio - 1);
+  const text = toPercentChange.toFixed(Math.abs(toPercentChange) < 99.95 ? 1 : 0);
+  return toPercentChange > 0 ? `+${text}` : text;
+}
+
+function formatFraction(fraction: number): string {
+  return (100 * fraction).toFixed(fraction < 0.1 ? 1 : 0);
+}
+
+export function toGateDocument({ rules, metrics, ...evaluation }: GateEvaluation): GateDocument {
+  return {
+    verdict: evaluation.verdict,
+    metrics: metrics.map(({ medians, ratio, interval, base, head, ...metric }) => ({
+      name: metric.name,
+      unit: base.unit,
+      base: medians[0] ?? null,
+      head: medians[1] ?? null,
+      changePercent: ratio === undefined ? null : toPercentChange(ratio),
+      ciPercent:
+        interval === undefined
+          ? null
+          : [toPercentChange(interval[0]), toPercentChange(interval[1])],
+      p: metric.p,
+      adjustedP: metric.adjustedP,
+      runs: { base: base.values.length, head: head.values.length },
+      verdict: metric.verdict,
+      ...(metric.reason === undefined ? {} : { reason: metric.reason }),
+      ...(metric.runsNeeded === undefined ? {} : { runsNeeded: metric.runsNeeded }),
+    })),
+    differences: evaluation.differences,
+    notes: evaluation.notes,
+    rules: { alpha: rules.alpha, minChangePercent: 100 * rules.minChange },
+  };
+}
+
+function toPercentChange(ratio: number): number {
+  return Number((100 * (ratio - 1)).toFixed(3));
+}
+
+/** One test per metric: regressed is a failure, insufficient is skipped. */
+export function formatGateJunit({ metrics }: GateEvaluation): string {
+  const outcomes = { regressed: "failure", insufficient: "skipped" } as const;
+  const cases = metrics.map((metric) => {
+    const { verdict } = metric;
+    const outcome =
+      verdict === "regressed" || verdict === "insufficient" ? outcomes[verdict] : "ok";
+    return { name: metric.name, outcome, text: describeMetric(metric) } as const;
+  });
+  return formatJunitReport("ringbench gate", cases);
+}
+
+/** Annotations for metrics that need attention; GitHub reads these lines from the log of a job. */
+export function formatGateAnnotations({ metrics }: GateEvaluation): string[] {
+  const levels = {
+    regressed: "error",
+    insufficient: "warning",
+    improved: "notice",
+    new: "notice",
+  } as const;
+  return metrics.flatMap((metric) => {
+    if (metric.verdict === "unchanged") return [];
+    const title = escapeProperty(`${metric.verdict}: ${metric.name}`);
+    return `::${levels[metric.verdict]} title=${title}::${escapeData(describeMetric(metric))}`;
+  });
+}
+
+function describeMetric({
+  base,
+  head,
+  medians,
+  ratio,
+  adjustedP,
+  isNew,
+  reason,
+  verdict,
+}: MetricVerdict): string {
+  const change = ratio === undefined ? "" : ` (${((ratio - 1) * 100).toFixed(1)} %)`;
+  const [before, after] = [
+    formatGateValue(base.unit, medians[0]),
+    formatGateValue(head.unit, medians[1]),
+  ];
+  const why = reason === undefined ? "" : `: ${reason}`;
+  if (isNew) return `${verdict}: ${after}${why}`;
+  return `${verdict}: from ${before} to ${after}${change}, p = ${adjustedP.toPrecision(2)}${why}`;
+}
+
+function escapeData(text: string): string {
+  return toSingleLine(text).replaceAll("%", "%25");
+}
+
+function escapeProperty(text: string): string {
+  return escapeData(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
+}

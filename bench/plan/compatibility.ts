@@ -1,0 +1,495 @@
+// Checks, before anything runs, that the settings of a run are compatible: that the target supports
+// them, and that requests can succeed.
+
+import { ClusterError } from "../../cluster/errors.ts";
+import { PARTITIONS_MAX } from "../../cluster/ring/fixed-partitions.ts";
+import type { Capabilities } from "../../engines/engine.ts";
+import { EngineError } from "../../engines/errors.ts";
+import { createWorkloadByName } from "../../workloads/catalogue.ts";
+import { WorkloadError } from "../../workloads/errors.ts";
+import { describeUnknownName, quoteInput, suggestNames } from "../../workloads/nearest.ts";
+import { type OperationTrace, TRACE } from "../../workloads/patterns/trace.ts";
+import { OperationKind, type Workload } from "../../workloads/workload.ts";
+import { supportsThreads } from "../agents/generators.ts";
+import { probeEngine } from "../measure/store.ts";
+import { findUnmetRequirement, getWorkloadRequirements } from "../measure/workload-requirements.ts";
+import type { Computation } from "../spec/computed.ts";
+import type { Path } from "../spec/experiment-error.ts";
+import type { TargetKind } from "../spec/targets.ts";
+import { hasEffect } from "../spec/unused-settings.ts";
+import { LATENCY_MODEL_NAMES } from "../staleness/latency-model.ts";
+import {
+  checkQuorums,
+  createMeasuredKeyspace,
+  type MeasuredCluster,
+  sumCentreCounts,
+} from "../stores/measured-cluster.ts";
+import { VALUE_BYTES_MAX } from "../stores/served/measured-store.ts";
+import {
+  LOCAL_KINDS,
+  type LocalKind,
+  normaliseServerCounts,
+} from "../stores/served/start-local.ts";
+import { readTrace } from "../system/trace-file.ts";
+import { UsageError } from "../system/usage.ts";
+import type { Combination, RunSettings } from "./combinations.ts";
+import {
+  findColdStartProblem,
+  findDurabilityProblem,
+  findGeneratorProblem,
+  findSizeProblem,
+  listSizeRequirements,
+} from "./engine-limits.ts";
+import type { RunFault } from "./planned-run.ts";
+
+/** A reason why a combination of settings cannot run. */
+export interface Incompatibility {
+  readonly reason: string;
+  /** The cause: the name of a setting, or the path of a value in the file. */
+  readonly at: string | Path;
+  /** A more precise path, inside `at`, at which to report the error. */
+  readonly within?: Path;
+  /**
+   * Other settings that conflict with `at`. If the value of `at` works in another combination and
+   * one of these never does, the error is reported at that setting instead.
+   */
+  readonly conflictsWith?: readonly string[];
+  /** An alternative cause, which is reported if the file does not set `at` explicitly. */
+  readonly alternativeCause?: string;
+}
+
+/** Engines that can run on a simulated disk. */
+export const SIMULATED_ENGINES: readonly string[] = ["hashlog", "lsm", "memory"];
+
+/** Resolves to undefined when the settings are compatible. */
+export async function findIncompatibility(
+  run: RunSettings,
+  { faults }: Combination,
+  supports: Capabilities,
+  validator: SettingsValidator,
+): Promise<Incompatibility | undefined> {
+  if (run.computed !== undefined) return checkComputation(run.computed);
+  return (
+    checkWorkload(run, supports, validator) ??
+    checkEngine(run, supports) ??
+    checkGenerators(run, supports) ??
+    checkStore(run) ??
+    (run.cluster === undefined ? undefined : checkCluster(run.cluster, run)) ??
+    (faults === undefined ? undefined : checkFaults(run, faults.path)) ??
+    (await validator.openEngine(run))
+  );
+}
+
+function checkComputation(computed: Computation): Incompatibility | undefined {
+  if (computed.kind === "staleness") {
+    const { n, r, w } = computed;
+    const requested = Math.max(r, w);
+    if (requested <= n) return undefined;
+    const reason = `cannot wait for ${requested} of ${n} replicas; r and w must be at most ${n}`;
+    return { reason, at: r === requested ? "r" : "w" };
+  }
+  if (computed.kind !== "placement" || computed.strategy !== "fixed-partitions") return undefined;
+  const { nodes, tokens } = computed;
+  if (nodes * tokens <= PARTITIONS_MAX) return undefined;
+  const requested = `${nodes} nodes with ${tokens} partitions each`;
+  return {
+    reason: `${requested} exceed the ring's maximum of ${PARTITIONS_MAX} partitions`,
+    at: "tokens",
+    alternativeCause: "nodes",
+  };
+}
+
+function checkEngine(run: RunSettings, supports: Capabilities): Incompatibility | undefined {
+  const { target, engine, durability, cluster } = run;
+  if (target === "remote" || target === "store") return undefined;
+  const level = findDurabilityProblem(durability, supports, engine);
+  if (level !== undefined) return { reason: level, at: "durability", alternativeCause: "engine" };
+  if (cluster !== undefined && (!supports.persistent || !supports.scan)) {
+    return {
+      reason: `${engine} cannot be used in a cluster, which requires persistence and scans`,
+      at: "engine",
+    };
+  }
+  const coldProblem = findColdStartProblem(run, supports, engine);
+  if (coldProblem !== undefined)
+    return { reason: coldProblem, at: "cold", alternativeCause: "engine" };
+  if (target === "sim" && !SIMULATED_ENGINES.includes(engine)) {
+    const supported = SIMULATED_ENGINES.join(", ");
+    return {
+      reason: `${engine} cannot run in virtual time; use one of ${supported}`,
+      at: "engine",
+    };
+  }
+  return undefined;
+}
+
+function checkGenerators(run: RunSettings, supports: Capabilities): Incompatibility | undefined {
+  const generatorProblem = findGeneratorProblem(run);
+  if (generatorProblem !== undefined)
+    return { reason: generatorProblem, at: "cores", alternativeCause: "clients" };
+  const { target, engine, cores = 1, store, faults, workload } = run;
+  if (cores === 1) return undefined;
+  if (workload.trace !== undefined && target !== "engine") {
+    const reason = "this target replays a trace with only one load generator; remove cores";
+    return { reason, at: "cores" };
+  }
+  if (target === "store") {
+    const isCustomAdapter = store?.address?.includes("#");
+    const hasInjectedFaults = faults.some(({ kind }) => kind !== "command");
+    if (isCustomAdapter) {
+      const reason = "a custom adapter supports only one load generator; remove cores";
+      return { reason, at: "cores" };
+    }
+    if (!hasInjectedFaults) return undefined;
+    const reason = "injecting faults into a store supports only one load generator; remove cores";
+    return { reason, at: "cores", alternativeCause: "faults" };
+  }
+  if (target === "sim" || target === "process") {
+    return {
+      reason: `target ${target} supports only one load generator; remove cores`,
+      at: "cores",
+    };
+  }
+  if (target !== "engine" || supportsThreads({ supports })) return undefined;
+  return {
+    reason: `${engine} can be used by only one thread at a time; remove cores`,
+    at: "cores",
+  };
+}
+
+/** Checks that the servers of an external store can be set up as the run requires. */
+function checkStore({ store, faults, memoryBytes }: RunSettings): Incompatibility | undefined {
+  if (store?.start === undefined) {
+    if (store === undefined || memoryBytes === undefined) return undefined;
+    const problem = "a memory limit requires a store that ringbench starts";
+    return { reason: `${problem}; use start instead of address, or remove memory`, at: "memory" };
+  }
+  const { nodes, findIncompatibility }: LocalKind = LOCAL_KINDS[store.start];
+  const counts = normaliseServerCounts(store.start, store);
+  if (counts.nodes > nodes.max) {
+    const reason = `${store.start} supports at most ${nodes.max} nodes here, got ${counts.nodes}`;
+    return { reason, at: "nodes", alternativeCause: "replicas" };
+  }
+  const canCut = faults.some(({ kind }) => kind === "partition");
+  const reason = findIncompatibility?.({ ...counts, canCut });
+  return reason === undefined ? undefined : { reason, at: "nodes" };
+}
+
+function checkWorkload(
+  run: RunSettings,
+  supports: Capabilities,
+  validator: SettingsValidator,
+): Incompatibility | undefined {
+  const { engine, workload, cluster, target } = run;
+  const created = validator.makeWorkload(run);
+  if ("reason" in created) return created;
+  const maxValueBytes = target === "engine" ? supports.maxValueBytes : VALUE_BYTES_MAX;
+  // The cached workload may have been created with a different value size.
+  const demands = listSizeRequirements(workload, created, workload.valueBytes);
+  const size = findSizeProblem({ ...supports, maxValueBytes }, demands, engine);
+  if (size !== undefined) return size;
+  const isLinearizable = cluster?.conflicts === "linearizable";
+  // The capabilities of an external store are known only once its servers are running.
+  const capabilities = { comparesAndSets: isLinearizable, expires: false };
+  const missing =
+    target === "store"
+      ? undefined
+      : findUnmetRequirement(getWorkloadRequirements(created), capabilities);
+  if (missing !== undefined) {
+    return {
+      reason: `${engine}: ${missing.reason}`,
+      at: missing.property,
+      alternativeCause: "name",
+    };
+  }
+  const canScan = !isLinearizable && (supports.scan || target === "remote" || target === "store");
+  if (canScan || !created.kinds.includes(OperationKind.scan)) return undefined;
+  const subject = isLinearizable ? "a linearizable keyspace" : engine;
+  return {
+    reason: `${workload.name} requires scans, which ${subject} does not support`,
+    at: "name",
+  };
+}
+
+function checkCluster(
+  cluster: MeasuredCluster,
+  { target, durability }: RunSettings,
+): Incompatibility | undefined {
+  const { nodes, replicas, sloppy, wanMs, latency } = cluster;
+  for (const [dc, n] of Object.entries(replicas)) {
+    const nodeCount = nodes[dc];
+    if (nodeCount === undefined) {
+      const known = suggestNames(dc, Object.keys(nodes));
+      const reason = `no nodes in data centre ${quoteInput(dc)}; ${known}`;
+      return { reason, at: "n" };
+    }
+    if (n > nodeCount)
+      return { reason: `N ${n} requires at least ${n} nodes, got ${nodeCount}`, at: "n" };
+  }
+  const centres = Object.keys(nodes).length;
+  if (wanMs > 0 && centres === 1) {
+    const reason = "WAN delay requires several data centres, such as nodes: {eu: 3, us: 3}";
+    return { reason, at: "wan" };
+  }
+  if (wanMs > 0 && target !== "sim") {
+    return {
+      reason: `WAN delay is not supported on target ${target}; use target sim, or remove wan`,
+      at: "wan",
+    };
+  }
+  if (target === "process" && (centres > 1 || sloppy)) {
+    const reason = "target process supports neither several data centres nor sloppy quorums";
+    return { reason: `${reason}; use target sim`, at: centres > 1 ? "nodes" : "quorum" };
+  }
+  if (latency !== undefined && !LATENCY_MODEL_NAMES.includes(latency) && !/[./\\]/.test(latency)) {
+    return {
+      reason:
+        `${describeUnknownName("model", latency, LATENCY_MODEL_NAMES)} ` +
+        "(a file path is also accepted)",
+      at: "latency",
+    };
+  }
+  try {
+    const keyspace = createMeasuredKeyspace("data", cluster, durability);
+    return checkQuorumSizes(() => checkQuorums(keyspace, cluster), cluster);
+  } catch (error) {
+    return { reason: toReason(error), at: "conflicts" };
+  }
+}
+
+/** Names R or W as the cause, depending on which is too large. */
+function checkQuorumSizes(
+  check: () => void,
+  { read, write }: MeasuredCluster,
+): Incompatibility | undefined {
+  try {
+    check();
+    return undefined;
+  } catch (error) {
+    const reason = toReason(error);
+    const [, primaries] = /^(P[RW]) /.exec(reason) ?? [];
+    if (primaries !== undefined) return { reason, at: primaries.toLowerCase() };
+    if (read.level !== undefined && read.level === write.level) return { reason, at: "level" };
+    const isRead = reason.startsWith("R ") || reason.startsWith(`level ${read.level} `);
+    return { reason, at: isRead ? "r" : "w" };
+  }
+}
+
+/** Returns the error's message without the keyspace name, which does not appear in the file. */
+function toReason(error: unknown): string {
+  if (!(error instanceof ClusterError)) throw error;
+  return error.message
+    .replace(/^keyspace "data": /, "")
+    .replace(/ (of|in) keyspace "data"/, "")
+    .replace(/: give an integer from .*/, "");
+}
+
+const FAULTS_BY_TARGET: Readonly<Record<TargetKind, readonly RunFault["kind"][]>> = {
+  engine: [],
+  sim: ["kill", "restart", "pause", "partition", "slow", "dc-loss", "disk-loss"],
+  process: [],
+  processes: [
+    ...(["kill", "restart", "pause", "partition", "dc-loss", "disk-loss"] as const),
+    ...(["join", "leave", "command"] as const),
+  ],
+  remote: ["command"],
+  store: ["kill", "restart", "pause", "partition", "promote", "command"],
+  computed: [],
+};
+
+const CUSTOM_COMMAND = "a custom command (kind: command)";
+
+/** @param path the path of the faults in the file */
+function checkFaults(run: RunSettings, path: Path): Incompatibility | undefined {
+  const { target, faults, workload, cluster } = run;
+  if (faults.length === 0) return undefined;
+  const centres = Object.keys(cluster?.nodes ?? {});
+  const nodes = new Set(listNodeNames(run));
+  for (const [i, fault] of faults.entries()) {
+    if (!FAULTS_BY_TARGET[target].includes(fault.kind)) {
+      const supportingTargets = Object.entries(FAULTS_BY_TARGET).filter(([, kinds]) =>
+        kinds.includes(fault.kind),
+      );
+      const names = supportingTargets.map(([name]) => name).join(" or ");
+      const or = FAULTS_BY_TARGET[target].includes("command") ? `, or ${CUSTOM_COMMAND}` : "";
+      const reason =
+        `fault ${fault.kind} is not supported on target ` + `${target}; use target ${names}${or}`;
+      return { reason, at: path, within: [...path, i, "kind"] };
+    }
+    if (nodes.size === 0 && fault.kind !== "command") {
+      const problem = `fault ${fault.kind} requires a store that ringbench starts`;
+      const reason = `${problem}; use start instead of address, or use ${CUSTOM_COMMAND}`;
+      return { reason, at: path, within: [...path, i, "kind"] };
+    }
+    const reason = fault.kind === "command" ? undefined : checkFaultTargets(fault, nodes, centres);
+    if (reason !== undefined) return { reason, at: path, within: [...path, i, "of"] };
+    if (fault.kind === "join") for (const newcomer of fault.of) nodes.add(newcomer);
+    if (workload.seconds !== undefined && fault.atMs >= workload.seconds * 1000) {
+      const reason =
+        "the fault would never start, because the run ends " + `after ${workload.seconds} s`;
+      return { reason, at: path, within: [...path, i, "at"] };
+    }
+  }
+  return undefined;
+}
+
+/** Returns the names of the cluster's nodes, or of the store's servers. */
+function listNodeNames({ cluster, store }: RunSettings): string[] {
+  const names = (prefix: string, length: number) => {
+    return Array.from({ length }, (_, i) => `${prefix}${i + 1}`);
+  };
+  if (cluster !== undefined) return names("n", sumCentreCounts(cluster.nodes));
+  if (store?.start === undefined) return [];
+  const { nodes, replicas } = normaliseServerCounts(store.start, store);
+  return names(`${store.start}-`, nodes * (1 + replicas));
+}
+
+function checkFaultTargets(
+  { kind, of }: RunFault,
+  nodes: ReadonlySet<string>,
+  centres: readonly string[],
+): string | undefined {
+  if (kind === "join") {
+    const wrong = of.find((each, i) => each !== `n${nodes.size + i + 1}`);
+    return wrong === undefined
+      ? undefined
+      : `the next node to join must be n${nodes.size + 1}, got ${wrong}`;
+  }
+  const known = kind === "dc-loss" ? centres : [...nodes, ...(kind === "partition" ? centres : [])];
+  const unknown = of.find((each) => !known.includes(each));
+  if (unknown === undefined) return;
+  const label = kind === "dc-loss" ? "data centre" : "node";
+  return `unknown ${label} ${quoteInput(unknown)}; ${suggestNames(unknown, known)}`;
+}
+
+/**
+ * Caps the records during validation, since the setup time of some key distributions grows with the
+ * record count. The cap does not affect which errors are found.
+ */
+const VALIDATION_RECORDS_MAX = 100_000;
+
+type WorkloadCheck = Incompatibility | Workload;
+type EngineCheck = Promise<Incompatibility | undefined>;
+
+/**
+ * Validates settings by creating each workload once and opening each engine once with the settings
+ * of its run, since only workloads and engines can validate their own settings. Results are cached,
+ * because creating a workload takes 100 ms.
+ */
+export class SettingsValidator {
+  readonly #dataParent: string;
+  readonly #workloads = new Map<string, WorkloadCheck>();
+  readonly #engines = new Map<string, EngineCheck>();
+  readonly #traces = new Map<string, OperationTrace | Incompatibility>();
+
+  /** @param dataParent parent of a temporary folder for the engines' data. */
+  constructor(dataParent: string) {
+    this.#dataParent = dataParent;
+  }
+
+  /** Derives the record and operation counts from the trace, if the workload replays one. */
+  readTrace(combination: Combination): {
+    combination: Combination;
+    incompatibility?: Incompatibility;
+  } {
+    const { trace: file, ...workload } = combination.workload;
+    if (workload.name !== TRACE.name) return { combination: { ...combination, workload } };
+    if (file === undefined) {
+      const reason = "the trace workload requires a file: {name: trace, trace: operations.csv}";
+      return { combination, incompatibility: { reason, at: "name" } };
+    }
+    if (!hasEffect("workload.trace", combination.target)) {
+      const reason = `target ${combination.target} cannot replay a trace`;
+      return { combination, incompatibility: { reason, at: "trace" } };
+    }
+    const trace = this.#traces.get(file) ?? tryTrace(file);
+    this.#traces.set(file, trace);
+    if ("reason" in trace) return { combination, incompatibility: trace };
+    const { operations = workload.time === undefined ? trace.kinds.length : undefined } = workload;
+    const records = trace.listKeysToLoad(combination.load.clients).length;
+    const numbers = { records, ...(operations && { operations }) };
+    return { combination: { ...combination, workload: { ...workload, ...numbers, trace: file } } };
+  }
+
+  makeWorkload({ workload, clients, cores = 1 }: RunSettings): WorkloadCheck {
+    // The remaining sizes are valid for every workload, so they are not part of the cache key.
+    const { name, properties, compressionRatio, records, trace: file = "" } = workload;
+    const key = JSON.stringify([
+      name,
+      properties,
+      compressionRatio,
+      clients > records,
+      cores > 1,
+      file,
+    ]);
+    const trace = this.#traces.get(file) as OperationTrace | undefined;
+    const known = this.#workloads.get(key) ?? tryWorkload(workload, clients, cores, trace);
+    this.#workloads.set(key, known);
+    return known;
+  }
+
+  /** Resolves to an incompatibility if the engine rejects its settings; rethrows other errors. */
+  async openEngine(run: RunSettings): EngineCheck {
+    const { engine, engineSettings, durability, cacheBytes, cluster } = run;
+    if (Object.keys(engineSettings).length === 0) return;
+    const nodes = cluster === undefined ? 1 : sumCentreCounts(cluster.nodes);
+    const options = { durability, cacheBytes: Math.floor(cacheBytes / nodes) };
+    const key = JSON.stringify([engine, engineSettings, options]);
+    const known = this.#engines.get(key) ?? this.#open(engine, engineSettings, options);
+    this.#engines.set(key, known);
+    return known;
+  }
+
+  async #open(
+    name: string,
+    settings: RunSettings["engineSettings"],
+    options: Pick<RunSettings, "durability" | "cacheBytes">,
+  ): EngineCheck {
+    try {
+      await probeEngine(name, this.#dataParent, { ...options, settings });
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof EngineError) || error.code !== "ENGINE_OPTION") throw error;
+      // The first setting that the message names is the cause. Any further settings either conflict
+      // with it or are part of the advice.
+      const tokens = error.message.split(/\W+/);
+      const [at = "engine", ...against] = tokens.filter((token) => Object.hasOwn(settings, token));
+      return { reason: error.message, at, conflictsWith: against };
+    }
+  }
+}
+
+function tryTrace(file: string): OperationTrace | Incompatibility {
+  try {
+    return readTrace(file);
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return { reason: error.message, at: "trace" };
+  }
+}
+
+function tryWorkload(
+  workload: RunSettings["workload"],
+  clients: number,
+  cores: number,
+  trace: OperationTrace | undefined,
+): WorkloadCheck {
+  const { name, records, operations, warmupOperations, valueBytes, properties } = workload;
+  try {
+    return createWorkloadByName(name, {
+      records: Math.min(records, VALIDATION_RECORDS_MAX),
+      operations: operations + warmupOperations,
+      valueBytes,
+      properties,
+      clients,
+      seed: 1,
+      lane: { index: 0, count: cores },
+      trace,
+      compressionRatio: workload.compressionRatio,
+    });
+  } catch (error) {
+    if (!(error instanceof WorkloadError)) throw error;
+    const at = error.code === "WORKLOAD_VALUE" ? "records" : (error.property ?? "name");
+    return { reason: error.message, at };
+  }
+}

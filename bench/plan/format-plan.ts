@@ -1,0 +1,127 @@
+// Prints a plan: the number of runs, the differences between them, and the estimated time.
+
+import {
+  formatCommand,
+  formatCount,
+  formatDuration,
+  formatRoughly,
+} from "../../reports/text/format.ts";
+import { toSingleLine } from "../../reports/text/plain-text.ts";
+import type { RunProgress } from "../measure/progress.ts";
+import { listMixWarnings } from "./mix-warnings.ts";
+import type { ExperimentPlan, ExperimentRun, Factors } from "./plan.ts";
+
+const RUNS_SHOWN = 200;
+const VALUES_SHOWN = 12;
+
+/** Formats the settings that vary, as in `r 1, w 2`; empty if nothing varies. */
+export function formatFactors(factors: Factors): string {
+  return Object.entries(factors)
+    .map(([name, value]) => `${name} ${value}`)
+    .join(", ");
+}
+
+/** Settings that the label of a run already includes, in addition to its engine settings. */
+const SETTINGS_IN_LABEL = "engine workload target store nodes n r w reads writes".split(" ");
+
+/** Adds the settings that vary to each label: `lsm workloada, valueBytes 400`. */
+export function withFactors(
+  progress: RunProgress,
+  { engine, factors = {} }: { readonly engine: string; readonly factors?: Factors },
+): RunProgress {
+  const others = Object.entries(factors).filter(([name]) => {
+    return !SETTINGS_IN_LABEL.includes(name) && !name.startsWith(`${engine}.`);
+  });
+  if (others.length === 0) return progress;
+  const text = formatFactors(Object.fromEntries(others));
+  return {
+    begin: (label, timed) => progress.begin(`${label}, ${text}`, timed),
+    update: (state) => progress.update(state),
+    end: (row) => progress.end(row),
+    reportSkipped: (line) => progress.reportSkipped(line),
+  };
+}
+
+/**
+ * Summarizes the plan in a few lines.
+ *
+ * @param left the runs that have not completed yet
+ * @param leftMs the estimated duration of those runs
+ */
+export function formatPlanSummary(
+  { runs, leftOut }: ExperimentPlan,
+  left: readonly ExperimentRun[],
+  leftMs: number,
+): string[] {
+  const repeats = runs.reduce((max, { repeat }) => Math.max(max, repeat), 0);
+  const settings = runs.filter(({ repeat }) => repeat === 1).length;
+  const hasEqualRepeats = runs.length === settings * repeats;
+  const times = `${hasEqualRepeats ? "each" : "up to"} ${formatCount(repeats)} times, interleaved`;
+  const done = runs.length - left.length;
+  const estimate = formatRoughly(leftMs);
+  return [
+    `${formatCountWithNoun(runs.length, "run")}: ` +
+      `${formatCountWithNoun(settings, "configuration")}, ` +
+      `${repeats === 1 ? "each once" : times}${left.length === 0 ? "" : `; about ${estimate}`}`,
+    ...(done === 0
+      ? []
+      : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} already complete`]),
+    ...formatFactorLines(runs),
+    ...leftOut.map((reason) => `skipped: ${reason}`),
+    ...listMixWarnings(runs.map(({ workload }) => workload)),
+  ];
+}
+
+/** Lists the title, and every run in order. */
+export function formatPlanDetails(plan: ExperimentPlan, title?: string): string[] {
+  const shown = plan.runs.slice(0, RUNS_SHOWN).map((run, i) => {
+    const { factors, repeat } = run;
+    const text = formatFactors(factors);
+    return `${String(i + 1).padStart(4)}  ${text === "" ? "" : `${text}, `}run ${repeat}`;
+  });
+  const more = plan.runs.length - shown.length;
+  const rest = more > 0 ? [`      and ${formatCount(more)} more`] : [];
+  const titleLines = title === undefined ? [] : [`title: ${toSingleLine(title)}`];
+  const commands = listFaultCommands(plan.runs).map(({ when, args }) => {
+    return `  ${when}: ${formatCommand(args)}`;
+  });
+  const commandSection =
+    commands.length === 0 ? [] : ["", "commands (require --allow-commands):", ...commands];
+  return [...titleLines, "", ...shown, ...rest, ...commandSection];
+}
+
+interface TimedCommand {
+  /** `at 5 s`, or `3 s later` for a command that undoes the previous one. */
+  readonly when: string;
+  readonly args: readonly string[];
+}
+
+/** Lists the commands of the `command` faults. Identical timelines are listed once. */
+export function listFaultCommands(runs: readonly ExperimentRun[]): TimedCommand[] {
+  const timelines = new Map(runs.map(({ faults }) => [JSON.stringify(faults), faults]));
+  return [...timelines.values()].flat().flatMap(({ atMs, forMs, run, undo }) => {
+    if (run === undefined) return [];
+    const later = forMs === undefined ? "at the end" : `${formatDuration(forMs)} later`;
+    return [
+      { when: `at ${formatDuration(atMs)}`, args: run },
+      ...(undo === undefined ? [] : [{ when: later, args: undo }]),
+    ];
+  });
+}
+
+function formatCountWithNoun(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+function formatFactorLines(runs: readonly ExperimentRun[]): string[] {
+  const values = new Map<string, Set<string | number>>();
+  for (const { factors } of [...runs].sort((a, b) => a.index - b.index)) {
+    for (const [name, value] of Object.entries(factors)) {
+      values.set(name, (values.get(name) ?? new Set()).add(value));
+    }
+  }
+  return [...values].map(([name, all]) => {
+    const shown = [...all].slice(0, VALUES_SHOWN).join(", ");
+    return `  ${name}: ${shown}${all.size > VALUES_SHOWN ? ", ..." : ""}`;
+  });
+}

@@ -1,0 +1,118 @@
+// Checks that the recommendation of `choose` in a result follows from the result's rows.
+
+import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
+import { SETTLED_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";
+import { geometricMean } from "../../reports/analysis/ranking.ts";
+import { findProblem } from "../../reports/analysis/validity.ts";
+import type { Choice } from "../../reports/model/choice.ts";
+import type { Row } from "../../reports/model/result.ts";
+import { formatDigits } from "../../reports/text/format.ts";
+import { buildAnswer } from "../methods/choose/answer.ts";
+import { CHOICE_ERROR_RATE } from "../methods/choose/choice.ts";
+import { orderEngines } from "../methods/choose/ordering.ts";
+import { getSettledRate } from "../methods/choose/trial-metrics.ts";
+import { orderByMethod1 } from "./method-1/ordering.ts";
+
+/** Relative tolerance: published values are rounded to five significant digits. */
+const ROUNDING = 1e-3;
+
+type Rates = ReadonlyMap<string, readonly number[]>;
+
+export function findChoiceContradictions(
+  name: string,
+  choice: Choice,
+  rows: readonly Row[],
+): string[] {
+  const choiceRows = rows.filter((row) => {
+    return row.benchmark === name && (!row.cluster || row.target === "store");
+  });
+  return findContradictions(choice, choiceRows).map(
+    (text) => `the recommendation for ${name}: ${text}`,
+  );
+}
+
+function findContradictions(choice: Choice, rows: readonly Row[]): string[] {
+  const { method = 1 } = choice;
+  if (method > METHOD_VERSION) {
+    const known = `this release supports versions up to ${METHOD_VERSION}`;
+    return [
+      `it was computed by method version ${method}, but ${known}: update ringbench to check it`,
+    ];
+  }
+  const byEngine = Map.groupBy(rows, ({ engine }) => engine);
+  const measured = choice.rows.filter(({ opsPerSec }) => opsPerSec !== undefined);
+  const samples: Rates = new Map(
+    measured.map(({ engine }) => [engine, byEngine.get(engine)?.map(getSettledRate) ?? []]),
+  );
+  const found = measured.flatMap(({ engine, opsPerSec }) => {
+    const rates = samples.get(engine)!;
+    if (rates.length !== choice.starts || rates.length < 2) {
+      return [`${engine} has ${rates.length} rows for ${choice.starts} trials`];
+    }
+    const problem = method > 1 && findProblem(byEngine.get(engine)!, SETTLED_OPS_PER_SEC);
+    if (problem) return [`${engine} is ranked, but its rows cannot be used: ${problem.reason}`];
+    if (Math.abs(opsPerSec! / geometricMean(rates) - 1) <= ROUNDING) return [];
+    const expectedRate = Math.round(geometricMean(rates));
+    return [
+      `${engine} is listed with ${opsPerSec} operations per ` +
+        `second, but its rows give ${expectedRate}`,
+    ];
+  });
+  return found.length > 0 ? found : findOrderContradictions(choice, samples);
+}
+
+function recomputeOrder({ method = 1 }: Choice, samples: Rates): Pick<Choice, "pairs" | "equal"> {
+  if (method === 1) return orderByMethod1(samples);
+  const byTrial = [...samples].map(([name, rates]) => [name, new Map(rates.entries())] as const);
+  return orderEngines(new Map(byTrial), CHOICE_ERROR_RATE);
+}
+
+/**
+ * Recomputes the ranking, and compares the stored ranking with it. A result does not record how
+ * much of the allowed error probability it used, so the check assumes all of it: the stored
+ * conclusions may be weaker than the recomputed ones, but not stronger.
+ */
+function findOrderContradictions(choice: Choice, samples: Rates): string[] {
+  const { pairs, equal, undecided, rows, answer } = choice;
+  const recomputed = recomputeOrder(choice, samples);
+  const found = pairs.flatMap(({ faster, slower, ratio, ciPercent: [lowerPercent] }) => {
+    const known = recomputed.pairs.find((each) => each.faster === faster && each.slower === slower);
+    if (known === undefined)
+      return [`its rows do not show that ${faster} is faster than ${slower}`];
+    if (Math.abs(ratio / known.ratio - 1) > ROUNDING) {
+      return [
+        `${faster} is listed as ${ratio} times as fast as ${slower}, but the rows give ` +
+          `${formatDigits(known.ratio)}`,
+      ];
+    }
+    const isNarrow = (100 + lowerPercent) / (100 + known.ciPercent[0]) > 1 + ROUNDING;
+    return isNarrow
+      ? [
+          `the confidence interval for the lead of ${faster} over ` +
+            `${slower} is narrower than its rows allow`,
+        ]
+      : [];
+  });
+  for (const { ahead, behind, ratio } of choice.inconclusive ?? []) {
+    const [a, b] = [ahead, behind].map((name) => geometricMean(samples.get(name) ?? []));
+    if (Math.abs(ratio / (a! / b!) - 1) <= ROUNDING) continue;
+    found.push(
+      `${ahead} is listed as ${ratio} times as fast as ${behind}, but the rows give ` +
+        `${formatDigits(a! / b!)}`,
+    );
+  }
+  for (const [first, second] of equal) {
+    if (recomputed.equal.some((names) => names.includes(first) && names.includes(second))) continue;
+    found.push(`its rows do not show that ${first} and ${second} are equally fast`);
+  }
+  const count = pairs.length + equal.length + undecided.length;
+  const all = (samples.size * (samples.size - 1)) / 2;
+  if (count !== all) found.push(`it compares ${count} pairs of stores, expected ${all}`);
+  const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
+  const [stored, expected] = [answer, buildAnswer(sorted, choice, [])].map(({ engines }) => {
+    return engines.join(" or ") || "none";
+  });
+  return stored === expected
+    ? found
+    : [...found, `it names ${stored}, but its rows give ${expected}`];
+}

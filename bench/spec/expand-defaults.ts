@@ -1,0 +1,50 @@
+// Fills in every default of an experiment. Results store this expanded form, because defaults
+// change between versions and the original file would then describe a different experiment.
+
+import { SETTINGS } from "./table.ts";
+import type { TargetKind } from "./targets.ts";
+import { hasEffect } from "./unused-settings.ts";
+
+type Raw = Readonly<Record<string, unknown>>;
+
+/** For each group, the setting that a bare string stands for, as in `consistency: QUORUM`. */
+const SHORTHAND_KEYS: Readonly<Record<string, string>> = {
+  engine: "name",
+  store: "address",
+  consistency: "level",
+  workload: "name",
+  placement: "strategy",
+  detection: "protocol",
+  staleness: "latency",
+};
+
+/** Groups whose defaults are filled in only if the group is present. */
+const OPTIONAL_GROUPS: ReadonlySet<string> = new Set([
+  "store",
+  "placement",
+  "detection",
+  "staleness",
+]);
+
+/** @param part the part as written in the file, including the settings that it inherits */
+export function expandDefaults(part: Raw, targets: readonly TargetKind[]): Raw {
+  // A part may inherit settings that apply only to the targets of other parts.
+  const applicable = Object.entries(part).filter(([name]) => {
+    return targets.some((target) => hasEffect(name, target));
+  });
+  const expanded: Record<string, unknown> = { target: targets, ...Object.fromEntries(applicable) };
+  for (const { path, isGroup, value } of SETTINGS) {
+    if (value === undefined || !targets.some((target) => hasEffect(path, target))) continue;
+    const [group, name] = path.split(".") as [string, string?];
+    if (OPTIONAL_GROUPS.has(group) && part[group] === undefined) continue;
+    if (name === undefined) {
+      if (!isGroup) expanded[group] ??= value;
+      continue;
+    }
+    expanded[group] = [expanded[group] ?? {}].flat().map((entry) => {
+      const settings = typeof entry === "object" ? entry : { [SHORTHAND_KEYS[group]!]: entry };
+      return { [name]: value, ...settings };
+    });
+  }
+  return expanded;
+}

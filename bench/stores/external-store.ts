@@ -1,0 +1,41 @@
+// Wraps the clients of a store that runs in other processes, so that it can be measured.
+
+import type { Capabilities } from "../../engines/engine.ts";
+import type { NonEngineStore } from "../measure/store.ts";
+import type { StoreClient } from "../measure/store-client.ts";
+import type { StalenessOracle } from "../staleness/oracle.ts";
+import { type AcknowledgedWrites, ClientTarget, type UserBytes } from "./client-target.ts";
+
+interface ExternalStoreOptions {
+  readonly supports: Capabilities;
+  /** Creates the clients for a target: one per data centre with clients. */
+  readonly clients: () => readonly StoreClient[];
+  /** Detects stale reads. */
+  readonly oracle?: StalenessOracle | undefined;
+  /**
+   * Records whether any write has been acknowledged. By default, each target tracks this
+   * separately.
+   */
+  readonly acknowledged?: AcknowledgedWrites;
+  readonly close: () => Promise<void>;
+}
+
+export function createExternalMeasuredStore({
+  supports,
+  clients,
+  close,
+  ...shared
+}: ExternalStoreOptions): NonEngineStore {
+  const userBytes: UserBytes = { written: 0, read: 0 };
+  const common = { ...shared, userBytes, isElsewhere: true } as const;
+  return {
+    isElsewhere: true,
+    supports,
+    durability: supports.durability[0]!,
+    newTarget: (parts) => new ClientTarget(parts, { ...common, clients: clients() }),
+    /** All other statistics are available only on the servers. */
+    stats: () => ({ userBytesWritten: userBytes.written, userBytesRead: userBytes.read }),
+    flush: async () => {},
+    close,
+  };
+}

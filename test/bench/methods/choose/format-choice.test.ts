@@ -1,0 +1,75 @@
+import { expect, test } from "vitest";
+import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
+import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
+
+function choice(rows: ChoiceRow[]): Choice {
+  const answer = { engines: [rows[0]!.engine], text: "Take it." };
+  return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
+}
+
+/** The lines of the table, in cells. */
+function tableOf(rows: ChoiceRow[]): string[][] {
+  const [, table] = formatChoice(choice(rows)).split("\n\n");
+  return table!.split("\n").map((line) => line.trim().split(/ {2,}/));
+}
+
+test("the titles are those of the report, and memory and disk come first", () => {
+  const figures = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
+  expect(tableOf([{ engine: "lsm", ...figures, writeAmplification: 2 }])).toEqual([
+    ["Write"],
+    ["Peak", "Size on", "Reads,", "amplification"],
+    ["Engine", "Operations/s", "memory", "disk", "p99", "(device)"],
+    ["lsm", "90.0", "2.00 KiB", "1.00 KiB", "4.00 µs", "2.00x"],
+  ]);
+});
+
+test("who read nothing from the device has 0 there, and nobody has a column without news", () => {
+  const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
+  const none = { ...idle, deviceBytesRead: 0 };
+  const some = { ...idle, engine: "some", deviceBytesRead: 100_000 };
+  expect(tableOf([none, some]).slice(-2)).toEqual([
+    ["idle", "90.0", "0 B"],
+    ["some", "90.0", "1000 B"],
+  ]);
+  expect(tableOf([none, { ...some, deviceBytesRead: 10 }]).at(-1)).toEqual(["some", "90.0"]);
+  const late = { ...none, engine: "late", opsPerSecBusy: 120 };
+  expect(tableOf([late, none]).slice(-2)).toEqual([
+    ["late", "90.0", "120"],
+    ["idle", "90.0", "90.0"],
+  ]);
+});
+
+test("a dash is explained where there is one", () => {
+  const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
+  expect(formatChoice(choice([full]))).not.toContain("–");
+  const text = formatChoice(choice([full, { engine: "half", opsPerSec: 80 }]));
+  expect(text).toMatch(/^half +80\.0 +–$/m);
+  expect(text).toContain("– stands for a figure that does not exist.");
+});
+
+test("that memory stores its data is said where it is the answer, and only there", () => {
+  const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
+  const won = choice([memory!, lsm!]);
+  const lost = choice([lsm!, memory!]);
+  const note = /^memory keeps its data on disk too; all keys stay in RAM\.$/m;
+  expect(formatChoice(won)).toMatch(note);
+  expect(formatChoice(lost)).not.toMatch(note);
+  expect(formatChoices({ a: lost, b: won })).toMatch(note);
+  expect(formatChoices({ a: lost, b: lost })).not.toMatch(note);
+});
+
+test("several sizes of the memory have a table of their own", () => {
+  const pointOf = (engine: string, memoryBytes: number, opsPerSec: number) => {
+    return { engine, memoryBytes, dataPerMemory: 1, opsPerSec };
+  };
+  const curve = [pointOf("lsm", 2048, 90), pointOf("lmdb", 2048, 80), pointOf("lsm", 1024, 40)];
+  const alone = choice([{ engine: "lsm", opsPerSec: 90 }]);
+  const lines = formatChoice({ ...alone, curve }).split("\n");
+  const table = lines.slice(lines.findIndex((line) => line.startsWith("Memory")));
+  expect(table.slice(0, 3).map((line) => line.trim().split(/ {2,}/))).toEqual([
+    ["Memory", "2.00 KiB", "1.00 KiB"],
+    ["lsm", "90.0", "40.0"],
+    ["lmdb", "80.0", "–"],
+  ]);
+  expect(formatChoice(alone)).not.toContain("Memory");
+});

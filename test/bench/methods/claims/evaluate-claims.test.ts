@@ -1,0 +1,440 @@
+// Claims are judged by rows whose true figures are known.
+
+import { expect, test } from "vitest";
+import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
+import {
+  evaluateClaims,
+  type GivenClaim,
+} from "../../../../bench/methods/claims/evaluate-claims.ts";
+import { computeRerunVerdict } from "../../../../reports/analysis/claim-verdicts.ts";
+import { claimSchema } from "../../../../reports/model/claims.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { buildClaimRows } from "../../../../reports/text/claim-text.ts";
+import { Random } from "../../../../workloads/random.ts";
+
+interface Asked {
+  readonly engine?: string;
+  readonly benchmark?: string;
+  readonly run?: number;
+  readonly factors?: Record<string, string | number>;
+}
+
+function rowOf({ engine = "lsm", benchmark = "workloada", run = 1, factors }: Asked, more: object) {
+  return {
+    engine,
+    benchmark,
+    run,
+    operations: 1000,
+    opsPerSec: 1000,
+    errors: 0,
+    stats: {},
+    records: 1000,
+    valueBytes: 100,
+    partial: false,
+    ...(factors && { factors }),
+    loop: { kind: "closed", clients: 1 },
+    perOperation: [],
+    ...more,
+  } as unknown as Row;
+}
+
+/** Rates by engine, each with three repeats that vary by a tenth of a percent. */
+function rowsOf(rates: Readonly<Record<string, number>>, more: Omit<Asked, "engine"> = {}): Row[] {
+  return Object.entries(rates).flatMap(([engine, rate]) =>
+    [1, 2, 3].map((run) => {
+      const part = (run + engine.length) % 2;
+      return rowOf({ ...more, engine, run }, { opsPerSec: rate * (1 + 0.001 * part) });
+    }),
+  );
+}
+
+/** Judges claims by rows alone. */
+function judged(given: readonly GivenClaim[], rows: readonly Row[]) {
+  return evaluateClaims(given, groupIntoCells(rows));
+}
+
+function verdictOf(claim: string, rows: readonly Row[]) {
+  return judged([{ claim }], rows)[0]!.verdict;
+}
+
+test.each([
+  ["lsm opsPerSec > 1.5x lmdb", "holds"],
+  ["lsm opsPerSec > 2.5x lmdb", "fails"],
+  ["lsm opsPerSec > 2x lmdb", "undecided"],
+  ["lsm opsPerSec within 1 % of 2000", "holds"],
+  ["lsm opsPerSec within 5 % of 2x lmdb", "holds"],
+  ["lsm opsPerSec within 5 % of lmdb", "fails"],
+  ["opsPerSec > 900", "holds"],
+  ["opsPerSec > 1500", "fails"],
+  ["lsm opsPerSec is highest over engine", "holds"],
+  ["lmdb opsPerSec is highest over engine", "fails"],
+  ["lmdb opsPerSec is lowest over engine", "holds"],
+])("%s: %s", (claim, verdict) => {
+  expect(verdictOf(claim, rowsOf({ lsm: 2000, lmdb: 1000 }))).toBe(verdict);
+});
+
+test("what neither side names is checked for each setting", () => {
+  const rows = [100, 1024].flatMap((valueBytes) =>
+    rowsOf({ lsm: 2000, lmdb: valueBytes }, { factors: { valueBytes } }),
+  );
+  const [all] = judged([{ claim: "lsm opsPerSec > 5x lmdb" }], rows);
+  expect(all).toMatchObject({ verdict: "fails", unit: "times" });
+  expect(all!.cases!.map(({ setting, verdict }) => [setting, verdict])).toEqual([
+    ["valueBytes 100", "holds"],
+    ["valueBytes 1024", "fails"],
+  ]);
+  expect(verdictOf("value=100 lsm opsPerSec > 5x lmdb", rows)).toBe("holds");
+});
+
+test("two entries of an engine are compared by name, whatever their settings", () => {
+  const of = (engine: string, rate: number, tiered: string) => {
+    return rowsOf({ [engine]: rate }, { factors: { "lsm.tiered": tiered } });
+  };
+  const rows = [...of("leveled", 1000, "false"), ...of("tiered", 3000, "true")];
+  expect(verdictOf("engine=tiered opsPerSec > 2x leveled", rows)).toBe("holds");
+  expect(verdictOf("leveled opsPerSec is highest over engine", rows)).toBe("fails");
+  // Where both have a setting with the same value, only those are compared.
+  const more = [...rows, ...of("leveled", 2000, "true")];
+  expect(verdictOf("engine=tiered opsPerSec > 2x leveled", more)).toBe("fails");
+});
+
+test.each([
+  ["falls", [300, 200, 100], "holds"],
+  ["falls", [300, 100, 200], "fails"],
+  ["falls", [300, 300, 200], "holds"],
+  ["falls", [100, 200, 300], "fails"],
+  ["rises", [100, 200, 300], "holds"],
+  ["rises", [300, 200, 100], "fails"],
+])("opsPerSec %s along %j: %s", (direction, rates, verdict) => {
+  const rows = rates.flatMap((rate, i) => rowsOf({ lsm: rate }, { factors: { clients: 2 ** i } }));
+  expect(verdictOf(`opsPerSec ${direction} with clients`, rows)).toBe(verdict);
+});
+
+test("one run decides nothing, except a simulated one beside a number", () => {
+  const rows = ["lsm", "lmdb"].map((engine, i) => rowOf({ engine }, { opsPerSec: 1000 * (i + 1) }));
+  const virtual = rows.map((row) => ({ ...row, target: "sim" }));
+  const claims = [{ claim: "lmdb opsPerSec > lsm" }, { claim: "lmdb opsPerSec > 1500" }];
+  expect(judged(claims, rows)).toMatchObject([
+    { verdict: "undecided", measured: 2, reason: "one run says nothing of the noise: repeat it" },
+    { verdict: "undecided", measured: 2000 },
+  ]);
+  expect(judged(claims, virtual)).toMatchObject([
+    { verdict: "undecided", reason: "one seed says nothing of the noise: repeat it" },
+    { verdict: "holds", reason: "with this seed" },
+  ]);
+});
+
+/** Three equal runs of each engine, as in virtual time with a fixed latency. */
+function makeExactRows(rates: Readonly<Record<string, number>>, more: object = {}): Row[] {
+  return Object.entries(rates).flatMap(([engine, opsPerSec]) => {
+    return [1, 2, 3].map((run) => rowOf({ engine, run }, { opsPerSec, ...more }));
+  });
+}
+
+test.each([
+  ["lsm opsPerSec > 3000", "fails"],
+  ["lsm opsPerSec >= 3000", "holds"],
+  ["lsm opsPerSec < 3x lmdb", "fails"],
+  ["lsm opsPerSec <= 3x lmdb", "holds"],
+  ["lsm opsPerSec > twin", "fails"],
+  ["lsm opsPerSec is highest over engine", "fails"],
+  ["lmdb opsPerSec is lowest over engine", "holds"],
+])("at its bound, %s: %s", (claim, verdict) => {
+  expect(verdictOf(claim, makeExactRows({ lsm: 3000, twin: 3000, lmdb: 1000 }))).toBe(verdict);
+});
+
+test("a flat line neither rises nor falls", () => {
+  const rows = [1, 2].flatMap((clients) => makeExactRows({ lsm: 7 }, { factors: { clients } }));
+  expect(verdictOf("opsPerSec rises with clients", rows)).toBe("fails");
+  expect(verdictOf("opsPerSec falls with clients", rows)).toBe("fails");
+});
+
+test.each([
+  ["lostWrites > 0", "fails", "holds"],
+  ["staleReads > 0", "fails", "holds"],
+  ["errors > 0", "fails", "holds"],
+  ["lostWrites = 0", "holds", "fails"],
+  ["staleReads = 0 %", "holds", "fails"],
+  ["errors <= 0", "holds", "fails"],
+  ["errors < 0", "holds", "fails"],
+  ["stats.stalls = 0", "holds", "fails"],
+])("%s %s if nothing was counted, and %s after one event", (claim, never, once) => {
+  const rows = (events: number) => {
+    return [0, events, 0].map((count, i) => {
+      const staleness = { reads: 500, staleReads: count, writes: 500, gone: count };
+      const errors = claim.startsWith("errors") ? count : 0;
+      return rowOf({ run: i + 1 }, { staleness, errors, stats: { stalls: count } });
+    });
+  };
+  expect([verdictOf(claim, rows(0)), verdictOf(claim, rows(1))]).toEqual([never, once]);
+});
+
+test("a claim of none shows the upper bound, and `< 0` a warning", () => {
+  const rows = [rowOf({}, { staleness: { reads: 1000, staleReads: 0 } })];
+  expect(judged([{ claim: "staleReads < 0" }], rows).flatMap(buildClaimRows)).toEqual([
+    ["staleReads < 0", "holds", "0 % (0 % to 0.38 %); none of 1,000", ""],
+    ["  warning", "", "nothing is below 0, so this is read as `= 0`", ""],
+  ]);
+});
+
+test("lost writes include those from before the measurement, and need all records read", () => {
+  const verdictWith = (more: object) => {
+    const staleness = { writes: 500, gone: 0, ...more };
+    return verdictOf("lostWrites = 0", [rowOf({}, { staleness })]);
+  };
+  const verdicts = [{}, { goneEarlier: 2 }, { unread: 3 }].map(verdictWith);
+  expect(verdicts).toEqual(["holds", "fails", "undecided"]);
+});
+
+test("reads are no independent samples if the runs disagree", () => {
+  const rows = (...counts: number[]) => {
+    return counts.map((staleReads, i) => {
+      return rowOf({ run: i + 1 }, { staleness: { reads: 10_000, staleReads } });
+    });
+  };
+  expect(verdictOf("staleReads < 21 %", rows(1990, 2010, 2000))).toBe("holds");
+  expect(verdictOf("staleReads < 21 %", rows(1000, 3000, 2000))).toBe("undecided");
+});
+
+test("a ratio to a value that is always zero survives JSON", () => {
+  const rows = [0, 50].flatMap((errors) => {
+    return [1, 2, 3].map((run) => rowOf({ engine: `e${errors}`, run }, { errors }));
+  });
+  const [claim] = JSON.parse(JSON.stringify(judged([{ claim: "e50 errors > e0" }], rows)));
+  expect(buildClaimRows(claimSchema.parse(claim))).toEqual([
+    ["e50 errors > e0", "holds", "infinity", ""],
+  ]);
+});
+
+test("a claim about one rate warns if the other disagrees", () => {
+  const rows = rowsOf({ lazy: 10_000, eager: 1000 }).map((row) => {
+    const opsPerSec = row.engine === "lazy" ? row.opsPerSec / 40 : row.opsPerSec;
+    return { ...row, settled: { ms: 1, opsPerSec } };
+  });
+  const given = ["lazy opsPerSec > eager", "lazy settledOpsPerSec > eager", "lazy opsPerSec > 9"];
+  const [busy, settled, both] = judged(
+    given.map((claim) => ({ claim })),
+    rows,
+  );
+  expect(busy!.verdict).toBe("holds");
+  expect(busy!.warning).toContain("with compactions included (settledOpsPerSec) it fails: 0.25x");
+  expect(settled!.verdict).toBe("fails");
+  expect(settled!.warning).toContain("without pending compactions (opsPerSec) it holds: 10.0x");
+  expect(both!.warning).toBeUndefined();
+});
+
+test("an engine that found no key decides no claim", () => {
+  const rows = rowsOf({ blind: 139_000, a: 1000 }).map((row) => {
+    return row.engine === "blind" ? { ...row, incomparable: "it found 0 keys" } : row;
+  });
+  expect(judged([{ claim: "blind opsPerSec > 2x a" }], rows)).toMatchObject([
+    { verdict: "undecided", reason: "not comparable: it found 0 keys" },
+  ]);
+});
+
+test("a claim over several settings shows their range and the worst, in any order of rows", () => {
+  const rows = [1000, 20, 100].flatMap((valueBytes) => {
+    const rates = { lsm: valueBytes === 100 ? 2000 : 3000 + valueBytes, lmdb: 1000 };
+    return makeExactRows(rates, { factors: { valueBytes } });
+  });
+  const given = [{ claim: "lsm opsPerSec > lmdb" }];
+  const [claim] = judged(given, rows);
+  expect(judged(given, rows.toReversed())).toEqual([claim]);
+  expect(claim!.cases!.map(({ setting }) => setting.split(" ")[1])).toEqual(["20", "100", "1000"]);
+  expect(buildClaimRows(claim!)[0]![2]).toBe("2.00x to 4.00x; worst with valueBytes 100: 2.00x");
+});
+
+test("an undecided claim says how many runs would decide it", () => {
+  const rows = [1000, 1300, 1050].flatMap((opsPerSec, i) => [
+    rowOf({ run: i + 1 }, { opsPerSec }),
+    rowOf({ engine: "lmdb", run: i + 1 }, {}),
+  ]);
+  const given = [{ claim: "lsm opsPerSec > lmdb" }, { claim: "lsm opsPerSec < 1.4x lmdb" }];
+  expect(judged(given, rows).map(({ reason }) => reason)).toEqual([
+    "about 20 runs of each would decide",
+    "about 6 runs of each would decide",
+  ]);
+});
+
+test("settings without chance make no computed figure more certain than its own runs", () => {
+  const rowsWith = (tokens: number, spreads: readonly number[]) => {
+    return spreads.map((spread, i) => {
+      const about = { engine: "computed", benchmark: "placement", run: i + 1, factors: { tokens } };
+      return rowOf(about, { target: "computed", figures: { spread } });
+    });
+  };
+  const varying = rowsWith(1, [0.8, 1.2, 0.9, 1.1]);
+  const certain = [2, 3, 4, 5, 6, 7, 8, 9].flatMap((tokens) => rowsWith(tokens, [1, 1, 1, 1]));
+  const claim = "tokens=1 spread within 25 % of 100 %";
+  const alone = judged([{ claim }], varying)[0]!;
+  expect(alone.verdict).toBe("undecided");
+  expect(judged([{ claim }], [...varying, ...certain])[0]).toEqual(alone);
+  expect(verdictOf("tokens=9 spread within 1 % of 100 %", certain)).toBe("holds");
+});
+
+test("stale reads have the interval of their counts, and a model beside them", () => {
+  const row = (staleReads: number, staleFraction: number) => {
+    const staleness = { reads: 10_000, staleReads, predicted: { staleFraction, from: "lan" } };
+    return rowOf({}, { staleness });
+  };
+  const claim = "staleReads within 2 points of predicted";
+  expect(verdictOf(claim, [row(1000, 0.1)])).toBe("holds");
+  expect(verdictOf(claim, [row(1000, 0.15)])).toBe("fails");
+  expect(verdictOf(claim, [row(1000, 0.12)])).toBe("undecided");
+  expect(verdictOf("staleReads < 12 %", [row(1000, 0)])).toBe("holds");
+});
+
+test("amplification is not judged while compactions are behind", () => {
+  const rows = (compactionDebtBytes: number) =>
+    [1, 2, 3].map((run) => {
+      return rowOf({ run }, { stats: { writeAmplification: 5 + run / 1000, compactionDebtBytes } });
+    });
+  expect(verdictOf("writeAmplification < 8", rows(0))).toBe("holds");
+  const [behind] = judged([{ claim: "writeAmplification < 8" }], rows(50_000));
+  expect(behind).toMatchObject({ verdict: "undecided", reason: "compactions were behind" });
+});
+
+test("a setting without a prediction hides no reason that more runs can mend", () => {
+  const rows = ["mine", "leveled"].map((policy) => {
+    const stats = { bytesWritten: { table: 100, compaction: 400 } };
+    const model = policy === "mine" ? { doesNotApply: "" } : { tableWriteAmplification: 5 };
+    return rowOf({ factors: { "lsm.compaction": policy } }, { stats, model });
+  });
+  const [claim] = judged([{ claim: "tableWriteAmplification within 20 % of predicted" }], rows);
+  expect(claim!.reason).toBe("one run says nothing of the noise: repeat it");
+  expect(buildClaimRows(claim!).map(([, , text]) => text)).toEqual([
+    `5.00x; worst with lsm.compaction leveled: 5.00x; ${claim!.reason}`,
+    `5.00x; ${claim!.reason}`,
+    "nothing was predicted for it",
+  ]);
+});
+
+test("a run that failed or was cut short leaves a claim undecided, with the reason", () => {
+  const rows = rowsOf({ lsm: 2000, lmdb: 1000 });
+  const [first, ...others] = rows as [Row, ...Row[]];
+  const claim = "lsm opsPerSec > lmdb";
+  const reasonWith = (more: Partial<Row>) => {
+    return judged([{ claim }], [{ ...first, ...more }, ...others])[0]!.reason;
+  };
+  expect(reasonWith({ failure: "disk full" })).toBe("run 1 failed: disk full");
+  expect(reasonWith({ partial: true })).toBe("interrupted");
+});
+
+test.each([
+  ["lsn opsPerSec > lmdb", 'unknown word "lsn"; the nearest is "lsm"'],
+  ["lsm opsPerSek > lmdb", 'unknown metric "opsPerSek"; the nearest is "opsPerSec"'],
+  ["p99 < 5 MB", "5 MB is no value of p99, which has the units ns, us, µs, ms, s, min"],
+  ["lsm opsPerSec > p99", "opsPerSec and p99 have different units"],
+  ["opsPerSec > 1,000", '"1,000" can mean 1 or 1000: write one of the two'],
+  ["clients=3 opsPerSec > 5", 'unknown setting "clients"'],
+  ["opsPerSec", "has no comparison"],
+  ["lsm opsPerSec fals with valueBytes", "has no comparison: write one as `lsm opsPerSec >"],
+  ["lsm opsPerSec > 1.5 lmdb", "a ratio has an x, as 1.5x"],
+  ["opsPerSec within 3 %", "has a tolerance, but no value"],
+  ["lsm opsPerSec = lmdb", "write `opsPerSec within 5 % of lmdb`"],
+  ["errors = 3", "write `errors within 5 % of 3`"],
+  ["p99 == 0", "write `p99 within 5 % of 0`"],
+  ["opsPerSec is highest over engine", "say which engine is the highest"],
+  ["opsPerSec rises with engine", "engine has no two numbers here"],
+  ["p99 within 3 % of predicted", "nothing predicts p99"],
+])("%s is refused: %s", (claim, message) => {
+  expect(() => judged([{ claim }], rowsOf({ lsm: 2000, lmdb: 1000 }))).toThrow(message);
+});
+
+test("a word that fits two settings is refused with both", () => {
+  const factors = { "lsm.mode": "fast", "rocksdb.mode": "fast" };
+  const rows = [rowOf({ factors }, {})];
+  expect(() => judged([{ claim: "fast opsPerSec > 5" }], rows)).toThrow(
+    '"fast" can be lsm.mode=fast or rocksdb.mode=fast: write one of them',
+  );
+});
+
+/** How much each setting varies between runs. */
+const EVEN = { a: 0.05, b: 0.05, c: 0.05, d: 0.05 };
+const UNEVEN = { a: 0.1, b: 0.1, c: 0.02, d: 0.02, e: 0.02, f: 0.02, g: 0.02, h: 0.02 };
+
+/** How often claims are found, and files are wrong, with this difference between settings. */
+function simulate(
+  deviations: Readonly<Record<string, number>>,
+  repeats: number,
+  difference: number,
+  random: Random,
+) {
+  const normal = () => {
+    const [u, v] = [1 - random.nextDouble(), random.nextDouble()];
+    return Math.sqrt(-2 * Math.log(u)) * Math.cos(2 * Math.PI * v);
+  };
+  const claims = [{ claim: "a opsPerSec > b" }, { claim: "c opsPerSec < d" }];
+  const files = 400;
+  let [wrong, found] = [0, 0];
+  for (let file = 0; file < files; file++) {
+    // The machine is slower in some repeats, for all settings.
+    const slower = Array.from({ length: repeats }, () => 0.1 * normal());
+    const rows = Object.entries(deviations).flatMap(([engine, deviation]) =>
+      slower.map((part, i) => {
+        const level = engine === "a" || engine === "d" ? 1 + difference : 1;
+        const opsPerSec = 1000 * level * Math.exp(part + deviation * normal());
+        return rowOf({ engine, run: i + 1 }, { opsPerSec });
+      }),
+    );
+    const verdicts = judged(claims, rows).map(({ verdict }) => verdict);
+    if (verdicts.includes(difference === 0 ? "holds" : "fails")) wrong++;
+    found += verdicts.filter((verdict) => verdict === "holds").length / claims.length;
+  }
+  return { wrong: wrong / files, found: Math.round((20 * found) / files) / 20 };
+}
+
+test("at most one in twenty files has a wrong verdict, and true differences are found", () => {
+  const random = new Random(39);
+  const table = [3, 5, 10].map((repeats) => {
+    const all = [0, 0.1, 0.2, 0.5].map((part) => simulate(EVEN, repeats, part, random));
+    for (const { wrong } of all) expect(wrong).toBeLessThanOrEqual(0.05);
+    return [repeats, ...all.slice(1).map(({ found }) => found)];
+  });
+  expect(table).toEqual([
+    [3, 0.3, 0.8, 1],
+    [5, 0.6, 1, 1],
+    [10, 0.95, 1, 1],
+  ]);
+});
+
+test.each([3, 5, 10])(
+  "nor where some settings vary more than others, with %i repeats",
+  (repeats) => {
+    const random = new Random(39);
+    for (const difference of [0, 0.1, 0.2, 0.5]) {
+      const { wrong } = simulate(UNEVEN, repeats, difference, random);
+      expect(wrong).toBeLessThanOrEqual(0.05);
+    }
+  },
+);
+
+test.each([
+  ["lostWrites < 1", [0, 0, 1, 0, 0], "fails"],
+  ["lostWrites <= 5", [0, 0, 1, 0, 0], "holds"],
+  ["lostWrites < 3", [7], "fails"],
+  ["lostWrites < 3", [0], "undecided"],
+])("a limit on events applies to each run: %s of %j %s", (claim, counts, verdict) => {
+  const rows = counts.map((gone, i) => rowOf({ run: i + 1 }, { staleness: { writes: 99, gone } }));
+  expect(verdictOf(claim, rows)).toBe(verdict);
+});
+
+test.each([
+  ["a errors > 0.5x b", "fails"],
+  ["a errors < 2x b", "fails"],
+  ["a errors <= 0.5x b", "holds"],
+  ["a stats.delta > b", "undecided"],
+  ["a stats.delta = 0", "fails"],
+  ["a stats.delta <= 0", "holds"],
+])("of zeros and negative values, %s: %s", (claim, verdict) => {
+  const rows = Object.entries({ a: -10, b: -5 }).flatMap(([engine, delta]) => {
+    return makeExactRows({ [engine]: 1000 }, { stats: { delta } });
+  });
+  expect(verdictOf(claim, rows)).toBe(verdict);
+});
+
+test("a repeat disagrees if a claim holds that failed in the original", () => {
+  const claim = { claim: "p50 < 1 ms", unit: "ns", before: "fails" } as const;
+  expect(computeRerunVerdict([{ ...claim, verdict: "holds" }])).toBe("fails");
+  expect(computeRerunVerdict([{ ...claim, verdict: "fails" }])).toBe("holds");
+});

@@ -1,0 +1,312 @@
+import { describe, expect, test } from "vitest";
+import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
+import {
+  formatGateAnnotations,
+  formatGateJunit,
+  formatGateMarkdown,
+} from "../../../../bench/methods/gate/evaluation-text.ts";
+import {
+  formatBaseline,
+  parseBaseline,
+  parseMetricRequest,
+  type RunSet,
+  toRunSet,
+} from "../../../../bench/methods/gate/run-set.ts";
+import type { Row } from "../../../../reports/model/result.ts";
+import { makeResult, makeRow } from "../../../reports/fixture.ts";
+import { makeRunSet } from "./run-sets.ts";
+
+const wantedOf = (...texts: string[]) => texts.map((text) => parseMetricRequest(text)!);
+
+function judged(base: RunSet, head: RunSet, ...wanted: string[]) {
+  const options = { rules: DEFAULT_RULES, allowDifferent: false };
+  return evaluateRunSets(base, head, {
+    ...options,
+    wanted: wanted.length > 0 ? wantedOf(...wanted) : undefined,
+  });
+}
+
+describe("a verdict", () => {
+  const base = makeRunSet({ seed: 1, runs: 10 });
+
+  test("a fifth slower has regressed, a fifth quicker has improved", () => {
+    const slower = judged(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 }));
+    expect(slower.metrics.map(({ verdict }) => verdict)).toEqual(["regressed", "regressed"]);
+    expect(slower.verdict).toBe("regressed");
+    const quicker = judged(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1 / 1.2 }));
+    expect(quicker.verdict).toBe("improved");
+  });
+
+  test("the same again is unchanged, and so is a certain change that is too small to count", () => {
+    expect(judged(base, makeRunSet({ seed: 3, runs: 10 })).verdict).toBe("unchanged");
+    const quiet = { runs: 10, noise: 0.002 };
+    const small = judged(
+      makeRunSet({ seed: 1, ...quiet }),
+      makeRunSet({ seed: 2, slowdown: 1.03, ...quiet }),
+    );
+    expect(small.metrics[0]!.adjustedP).toBeLessThan(0.001);
+    expect(small.verdict).toBe("unchanged");
+  });
+
+  test("what came with head is new, and held against its limits", () => {
+    const head = makeRunSet({ seed: 3, runs: 10 });
+    const added = head.metrics.map((metric) => {
+      const of = "mine readrandom";
+      return { ...metric, of, name: `${of} ${metric.metricName}` };
+    });
+    const more = { ...head, metrics: [...head.metrics, ...added] };
+    const judgedNew = (was: RunSet, ...wanted: string[]) => {
+      const options = { rules: DEFAULT_RULES, allowDifferent: false, allowNew: true } as const;
+      const given = wanted.length > 0 ? wantedOf(...wanted) : undefined;
+      const { verdict, metrics } = evaluateRunSets(was, more, { ...options, wanted: given });
+      return [verdict, metrics.map((metric) => metric.verdict)];
+    };
+    // It takes nothing from the error that the others may have.
+    expect(judgedNew(base)).toEqual(["unchanged", ["unchanged", "unchanged", "new", "new"]]);
+    const nothing = { ...base, metrics: [] };
+    expect(judgedNew(nothing, "mine p99")).toEqual(["new", ["new"]]);
+    expect(judgedNew(nothing, "mine p99 < 1 ns")).toEqual(["regressed", ["regressed"]]);
+    expect(judgedNew(nothing, "mine p99 < 1 s")).toEqual(["unchanged", ["unchanged"]]);
+    expect(() => judged(nothing, more)).toThrow("has no runs");
+  });
+
+  test("too few runs: it says how many would do", () => {
+    const few = judged(base, makeRunSet({ seed: 2, runs: 3, slowdown: 2 }));
+    expect(few.verdict).toBe("insufficient");
+    // Two metrics share the error of 0.01: 6 runs a side reach a p of 0.0022, 5 of 0.0079.
+    expect(few.metrics[0]!.runsNeeded).toBe(6);
+  });
+
+  test("runs that scatter widely say nothing, and not that all is well", () => {
+    const wild = { runs: 8, noise: 1.5 };
+    const found = judged(makeRunSet({ seed: 1, ...wild }), makeRunSet({ seed: 2, ...wild }));
+    expect(found.verdict).toBe("insufficient");
+    expect(found.metrics[0]!.reason).toContain("differ so much");
+    // One figure of several, unless it was asked for.
+    const steady = makeRunSet({ seed: 1, runs: 8 });
+    const mixed = {
+      ...steady,
+      metrics: [steady.metrics[0]!, makeRunSet({ seed: 1, ...wild }).metrics[1]!],
+    };
+    expect(judged(mixed, mixed).verdict).toBe("unchanged");
+    expect(judged(mixed, mixed, "p99").verdict).toBe("insufficient");
+  });
+
+  test("so do runs that may hide twice the speed", () => {
+    const atRates = (values: number[]): RunSet => ({
+      ...base,
+      metrics: [{ ...base.metrics[0]!, values }],
+    });
+    const was = atRates([50, 60, 70, 80, 90, 100, 110, 120]);
+    const { metrics, verdict } = judged(was, atRates([60, 80, 100, 120, 140, 160, 180, 200]));
+    expect(metrics[0]!.interval![0]).toBeGreaterThan(0.5);
+    expect(metrics[0]!.interval![1]).toBeGreaterThan(2);
+    expect(verdict).toBe("insufficient");
+  });
+
+  test("what is likely and not certain is neither a pass nor an alarm", () => {
+    const [one, two] = [
+      [10, 11, 12, 13, 14, 15, 16, 17],
+      [13.2, 14.2, 15.2, 16.2, 17.2, 18.2, 19.2, 20.2],
+    ];
+    const withTimes = (values: number[]): RunSet => ({
+      ...base,
+      metrics: [{ ...base.metrics[1]!, values: values.map((value) => value * 1000) }],
+    });
+    const found = judged(withTimes(one), withTimes(two));
+    expect(found.metrics[0]!.p).toBeGreaterThan(0.01);
+    expect(found.metrics[0]!.p).toBeLessThan(0.05);
+    expect(found.verdict).toBe("insufficient");
+    expect(found.metrics[0]!.runsNeeded).toBeGreaterThan(8);
+    expect(judged(withTimes(two), withTimes(one)).verdict).toBe("unchanged");
+  });
+
+  test("a limit holds whatever the base was; a change of its own may be allowed", () => {
+    const same = makeRunSet({ seed: 3, runs: 10 });
+    expect(judged(base, same, "p99 < 1 us").verdict).toBe("regressed");
+    expect(judged(base, same, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
+    expect(parseMetricRequest("p99 > 5")).toBeUndefined();
+    // Alone it asks nothing of the base, and little of the number of runs.
+    const one = makeRunSet({ seed: 3, runs: 1 });
+    expect(judged(one, one, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
+    expect(judged(one, one, "p99 < 1 s within 5 %").verdict).toBe("insufficient");
+    const slower = makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 });
+    expect(judged(base, slower, "opsPerSec within 50 %").verdict).toBe("unchanged");
+  });
+
+  test.each([
+    ["p99 < 1 s", "p99 < 1 us"],
+    ["opsPerSec > 1", "opsPerSec > 1000M"],
+    ["opsPerSec within 50 %", "opsPerSec within 5 %"],
+    ["opsPerSec within 50 %", "opsPerSec"],
+    ["p99 < 1 s within 50 %", "lsm p99 < 1 us"],
+  ])("every limit on a metric must hold, in either order: %s, %s", (loose, strict) => {
+    const slower = makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 });
+    expect(judged(base, slower, loose).verdict).toBe("unchanged");
+    expect(judged(base, slower, loose, strict).verdict).toBe("regressed");
+    expect(judged(base, slower, strict, loose).verdict).toBe("regressed");
+  });
+
+  /** A rate by run; the metric before it says how it came to be. */
+  const rates = (...values: number[][]): RunSet => ({
+    ...base,
+    metrics: values.map((each, i) => {
+      const of = `lsm ${i}`;
+      return { ...base.metrics[0]!, of, name: `${of} opsPerSec`, values: each };
+    }),
+  });
+
+  test("what one metric alone would show is not enough among several", () => {
+    const low = [10, 11, 12, 13, 14, 15, 16, 17];
+    // p is 0.005 alone, and counts fourfold with three others that are equal.
+    const high = [13.5, 15.5, 17.5, 18.5, 19.5, 20.5, 21.5, 22.5];
+    const alone = judged(rates(low), rates(high));
+    expect([alone.verdict, alone.metrics[0]!.p.toFixed(3)]).toEqual(["improved", "0.005"]);
+    const among = judged(rates(low, low, low, low), rates(high, low, low, low));
+    expect([among.verdict, among.metrics[0]!.adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
+  });
+
+  test("with many ties an interval may reach to no change: then there is none", () => {
+    const ones = Array.from({ length: 10 }, () => 1);
+    const found = judged(rates([...ones.slice(3), 2, 2, 2].map((x) => 3 - x)), rates(ones));
+    expect(found.metrics[0]!.p).toBeLessThan(0.01);
+    expect(found.metrics[0]!.interval![1]).toBe(1);
+    expect(found.verdict).not.toBe("regressed");
+  });
+
+  test("a head that lost runs does not pass, whatever the others say", () => {
+    const lost = { leftOut: ["lsm readrandom, run 3: it failed"] };
+    const found = judged(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
+    expect(found.verdict).toBe("insufficient");
+    expect(found.notes.join()).toContain("head has lost more runs than base");
+    expect(judged(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
+  });
+
+  test("what the experiment of head wants gated is gated", () => {
+    const head = makeRunSet({ seed: 3, runs: 10, over: { gate: ["p99 < 1 µs"] } });
+    const { verdict, metrics } = judged(base, head);
+    expect([verdict, metrics.length]).toEqual(["regressed", 1]);
+  });
+
+  test("other machines and other conditions are refused, or told", () => {
+    const other = makeRunSet({ seed: 3, runs: 10, over: { machine: { CPU: "two" } } });
+    expect(() => judged(base, other)).toThrow("CPU: one in base, two in head");
+    const options = { rules: DEFAULT_RULES, allowDifferent: true, wanted: undefined };
+    expect(evaluateRunSets(base, other, options).differences).toEqual([
+      "CPU: one in base, two in head",
+    ]);
+    const settings = makeRunSet({ seed: 3, runs: 10, over: { configuration: { trace: "a" } } });
+    expect(() => judged(base, settings)).toThrow("trace: none in base, a in head");
+    const load = makeRunSet({ seed: 3, runs: 10, conditions: ["open loop"] });
+    expect(() => judged(base, load)).toThrow("closed loop in base, open loop in head");
+  });
+});
+
+describe("operations that failed, as faults make them fail", () => {
+  const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
+  const setOf = (over: Partial<Row>) => {
+    const rows = [1, 2, 3, 4].map((run) => makeRow({ run, over: { ...over, faults } }));
+    return toRunSet(makeResult(rows));
+  };
+  /** As the version before saved it. */
+  const oldBaseline = (over: Partial<Row>) => {
+    const { groups, ...facts } = JSON.parse(formatBaseline(setOf(over)));
+    const old = groups.map(({ failed: _, ...group }: { failed: string }) => group);
+    return parseBaseline({ ...facts, groups: old }, "old.json");
+  };
+  const saved = (over: Partial<Row>) =>
+    parseBaseline(JSON.parse(formatBaseline(setOf(over))), "new.json");
+  const sets = {
+    "old, without": setOf({}),
+    "old, with": setOf({ errors: 5 }),
+    "old baseline": oldBaseline({ errors: 5 }),
+    "new, without": setOf({ succeeded: 7500 }),
+    "new, with": setOf({ succeeded: 7495, errors: 5 }),
+    "new baseline, without": saved({ succeeded: 7500 }),
+    "new baseline, with": saved({ succeeded: 7495, errors: 5 }),
+  } as const;
+
+  test.each([
+    ["new, with", ["old, with", "old baseline"]],
+    ["new baseline, with", ["old, with", "old baseline"]],
+    ["new, without", ["old, with"]],
+    ["old, with", ["old, without", "new, without", "new, with"]],
+  ] as const)("%s errors: what counts them as speed is refused, whatever the side", (one, no) => {
+    for (const [name, other] of Object.entries(sets)) {
+      const isRefused = (no as readonly string[]).includes(name);
+      for (const [base, head] of [
+        [sets[one], other],
+        [other, sets[one]],
+      ] as const) {
+        if (isRefused) expect(() => judged(base, head), name).toThrow("count as speed");
+        else if (!name.startsWith("new baseline")) expect(() => judged(base, head)).not.toThrow();
+      }
+    }
+  });
+});
+
+test("properties of an experiment's workloads are part of how it was measured", () => {
+  const config = (readproportion: string) => ({
+    config: { workload: [{ name: "workloada", properties: { readproportion } }] },
+  });
+  const [reads, writes] = ["0.9", "0.1"].map((share) => {
+    return toRunSet(makeResult([makeRow({})], config(share)));
+  });
+  expect(() => judged(reads!, writes!)).toThrow("workload properties");
+});
+
+describe("the runs of a result", () => {
+  const rows = [1, 2, 3, 4].map((run) => makeRow({ run, opsPerSec: 1000 * run }));
+
+  test("a run that failed in part, or was interrupted, does not count", () => {
+    const broken = [{ ...rows[0]!, errors: 3 }, { ...rows[1]!, partial: true }, rows[2]!, rows[3]!];
+    const { metrics, leftOut } = toRunSet(makeResult(broken));
+    expect(metrics[0]).toMatchObject({ name: "hashlog workloada opsPerSec", values: [3000, 4000] });
+    expect(leftOut).toEqual([
+      "hashlog workloada, run 1: 3 operations failed",
+      "hashlog workloada, run 2: interrupted",
+    ]);
+  });
+
+  test("a baseline is the same in a tenth of the room", () => {
+    const result = makeResult(rows);
+    const set = toRunSet(result);
+    const text = formatBaseline(set);
+    expect(text.length).toBeLessThan(JSON.stringify(result).length / 10);
+    const again = parseBaseline(JSON.parse(text), "baseline.json");
+    expect(again.metrics.map(({ name }) => name).sort()).toEqual(
+      set.metrics.map(({ name }) => name).sort(),
+    );
+    expect(judged(set, again).metrics[0]!.medians).toEqual([2500, 2500]);
+    const inMs = { ...JSON.parse(text), latencyUnit: "ms" };
+    expect(() => parseBaseline(inMs, "baseline.json")).toThrow("latencies in ms, not in ns");
+  });
+
+  test("no more than five metrics are gated unless they are named, and the rest is told", () => {
+    const benchmarks = ["a", "b", "c", "d", "e", "f", "g"];
+    const many = benchmarks.flatMap((benchmark) =>
+      [1, 2].map((run) => makeRow({ benchmark, run })),
+    );
+    const set = toRunSet(makeResult(many));
+    const { metrics, notes } = judged(set, set);
+    expect(metrics.map(({ name }) => name)).toEqual(
+      ["a", "b", "c", "d", "e"].map((name) => `hashlog ${name} opsPerSec`),
+    );
+    expect(notes.join()).toContain("not gated: hashlog f, hashlog g");
+  });
+});
+
+test("what CI shows: Markdown, a test report, annotations", () => {
+  const few = makeRunSet({ seed: 2, runs: 10, slowdown: 1.5 });
+  const judgement = judged(makeRunSet({ seed: 1, runs: 10 }), few);
+  expect(formatGateMarkdown(judgement)).toMatch(/^### ❌ regressed: lsm readrandom opsPerSec -3\d/);
+  expect(formatGateJunit(judgement)).toContain('tests="2" failures="2" skipped="0"');
+  const [first] = formatGateAnnotations(judgement);
+  expect(first).toMatch(/^::error title=regressed%3A lsm readrandom opsPerSec::regressed: from /);
+  expect(first).toContain("%25");
+});
+
+test("figures of a cluster that ran already compare with saved ones, which name a cache", () => {
+  const [metric] = toRunSet(makeResult([makeRow({ over: { target: "remote" } })])).metrics;
+  expect(metric!.conditions).toContain("cache 64.0\u202fMiB");
+});

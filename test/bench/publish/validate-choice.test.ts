@@ -1,0 +1,67 @@
+import { expect, test } from "vitest";
+import { buildChoice } from "../../../bench/methods/choose/choice.ts";
+import { findChoiceContradictions } from "../../../bench/publish/validate-choice.ts";
+import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
+import type { Choice } from "../../../reports/model/choice.ts";
+import { makeRow } from "../../reports/fixture.ts";
+
+/** The pooled variance of method 1 hides how much `wild` varies. */
+const RATES = {
+  wild: [1150, 1500, 1200, 1450],
+  b: [1000, 1010, 1000, 990],
+  c: [700, 700, 710, 700],
+  d: [400, 404, 400, 396],
+};
+const RECORDS = Object.entries(RATES).map(([engine, rates]) => ({
+  engine: { name: engine, engine, settings: {} },
+  starts: rates.map((opsPerSec, i) => {
+    const row = makeRow({ engine, benchmark: "mix", run: i + 1, opsPerSec, intervals: 2 });
+    return { rows: new Map([["mix", row]]) };
+  }),
+}));
+const ROWS = RECORDS.flatMap(({ starts }) => starts.map(({ rows }) => rows.get("mix")!));
+const CURRENT = buildChoice(RECORDS, { workload: "mix" });
+
+/** What the last release without `method` made of these rates. */
+const OLD: Choice = {
+  answer: { engines: ["wild"], text: "" },
+  rows: CURRENT.rows,
+  starts: 4,
+  pairs: [
+    { faster: "wild", slower: "b", ratio: 1.3163, ciPercent: [6.7055, 62.369] },
+    { faster: "wild", slower: "c", ratio: 1.8737, ciPercent: [51.893, 131.13] },
+    { faster: "wild", slower: "d", ratio: 3.2907, ciPercent: [166.76, 305.92] },
+    { faster: "b", slower: "c", ratio: 1.4235, ciPercent: [15.396, 75.594] },
+    { faster: "b", slower: "d", ratio: 2.5, ciPercent: [102.67, 208.39] },
+    { faster: "c", slower: "d", ratio: 1.7563, ciPercent: [42.374, 116.64] },
+  ],
+  equal: [],
+  undecided: [],
+};
+
+function check(choice: Choice, rows = ROWS): string {
+  return findChoiceContradictions("mix", choice, rows).join("\n");
+}
+
+test("a choice is checked by its own method", () => {
+  expect(CURRENT.undecided).toContainEqual(["wild", "b"]);
+  expect([check(OLD), check(CURRENT)]).toEqual(["", ""]);
+  expect(check({ ...OLD, method: 2 })).toContain("do not show that wild is faster than b");
+});
+
+test("a choice of a later method is refused, with the fix", () => {
+  const method = METHOD_VERSION + 1;
+  expect(check({ ...CURRENT, method })).toMatch(`method ${method}, and this release knows those`);
+  expect(check({ ...CURRENT, method })).toContain("update ringbench");
+});
+
+test("the ratio of an inconclusive pair must follow from the rows", () => {
+  const inconclusive = CURRENT.inconclusive!.map((pair) => ({ ...pair, ratio: 9 }));
+  expect(check({ ...CURRENT, inconclusive })).toContain("wild is 9 times b, but 1.32 by the rows");
+});
+
+test("since method 2, a choice may not rank an engine with unusable rows", () => {
+  const rows = ROWS.with(0, { ...ROWS[0]!, incomparable: "it found no key" });
+  expect(check(CURRENT, rows)).toContain("wild is ranked, but its rows may not be used");
+  expect(check(OLD, rows)).toBe("");
+});

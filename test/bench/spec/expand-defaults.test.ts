@@ -1,0 +1,44 @@
+// What results carry of an experiment, with its defaults.
+
+import { expect, test } from "vitest";
+import { buildRecordedExperiment } from "../../../bench/plan/recorded-experiment.ts";
+import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
+import { planned } from "../plan/plans.ts";
+
+async function writtenOf(...lines: readonly string[]) {
+  const plan = await planned(...lines);
+  const written = buildRecordedExperiment(parseExperiment(lines.join("\n")), plan.runs);
+  return { plan, written, again: await planned(JSON.stringify(written)) };
+}
+
+test.each([
+  ["an engine", ["workload: workloada"]],
+  ["several numbers of operations", ["workload: {name: workloada, operations: [10, 1000]}"]],
+  ["a time limit", ["workload: {name: workloada, time: 5s}"]],
+  ["a cold store and a warm one", ["workload: {name: workloada, cold: [true, false]}"]],
+  ["clusters", ["target: sim", "consistency: [{r: 1, w: 1}, QUORUM]", "workload: workloada"]],
+  ["centres", ["target: sim", "cluster: {nodes: {eu: 3, us: 2}}", "workload: workloada"]],
+  [
+    "parts with settings that only some of them know",
+    [
+      "consistency: QUORUM",
+      "workload: workloada",
+      "parts:",
+      "  ours: {target: process}",
+      "  theirs: {store: {start: redis, nodes: 1}}",
+      "  ring: {placement: fixed-partitions}",
+    ],
+  ],
+])("%s: the written experiment has the same runs", async (_, lines) => {
+  const { plan, again } = await writtenOf(...lines);
+  expect(again).toEqual(plan);
+});
+
+test("defaults that follow from other settings are written too", async () => {
+  const { written } = await writtenOf("target: sim", "cluster: {nodes: 2}", "workload: workloada");
+  expect(written).toMatchObject({
+    keyspace: [{ n: 2 }],
+    consistency: [{ level: "QUORUM" }],
+    workload: [{ operations: 100_000, warmup: 5000 }],
+  });
+});
