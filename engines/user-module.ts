@@ -1,4 +1,4 @@
-// Loads a module of a user: an engine, or a store that he runs.
+// Loads a user-supplied module, such as an engine or an adapter for a database server.
 
 import { createRequire } from "node:module";
 import path from "node:path";
@@ -7,11 +7,13 @@ import { addPosition } from "./error-position.ts";
 import { nodeFileSystem } from "./storage/machine.ts";
 
 /**
- * @param specifier a path (`./mine.ts`, `/abs/mine.js`, a `file:` URL), relative to the working
- *   directory; or a package that is installed there
- * @param failure makes the error for a module that does not load, from the cause and a line with
- *   its cure; `errorPosition` finds the position in the cause
- * @returns its exports; undefined when there is no such module
+ * Imports a user's module.
+ *
+ * @param specifier a path (`./mine.ts`, `/abs/mine.js`, a `file:` URL) relative to the working
+ *        directory, or a package that is installed there
+ * @param createError creates the error for a module that fails to load, from the cause and a
+ *        one-line message with advice. `errorPosition` extracts the source location from the cause.
+ * @returns the module's exports, or undefined if there is no such module
  */
 export async function importUserModule(
   specifier: string,
@@ -28,24 +30,30 @@ export async function importUserModule(
 }
 
 /**
- * The exports by name, also of CommonJS. Of that, Node gives `module.exports` as a whole, and only
- * those names that it finds in the text ("CommonJS Namespaces" in the documentation of Node). The
- * default export of a compiled module is one of the names within.
+ * Returns the named exports, also for CommonJS. For a CommonJS module, Node exposes the entire
+ * `module.exports` object, but only those names that it detects in the source ("CommonJS
+ * Namespaces" in Node's documentation). A transpiled ES module has its default export as a property
+ * of that object.
  */
 function exportsOf(found: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const whole = found["module.exports"];
   return typeof whole === "object" ? { default: whole, ...whole } : found;
 }
 
-/** For processes with another working directory. Names other than paths are returned unchanged. */
+/**
+ * Makes a path absolute, for processes with another working directory. Other names are unchanged.
+ */
 export function absoluteModule(specifier: string): string {
   return isPath(specifier) ? path.resolve(specifier) : specifier;
 }
 
-/** What a path has tried in vain; undefined for other names, which may be mistyped ones of ours. */
+/**
+ * Returns a "no such file" message for a path. Returns undefined for other specifiers, which may be
+ * misspelled built-in names.
+ */
 export function missingFile(specifier: string): string | undefined {
   if (!isPath(specifier)) return undefined;
-  return `no such file: ${path.resolve(specifier)}; paths begin in the working directory`;
+  return `no such file: ${path.resolve(specifier)}; paths are relative to the working directory`;
 }
 
 function isPath(specifier: string): boolean {
@@ -65,15 +73,15 @@ function resolveModule(specifier: string): string | undefined {
   }
 }
 
-/** Cures for errors without one from Node, such as an example run where it was installed. */
+/** Returns advice for load errors that lack it, such as a TypeScript file inside node_modules. */
 function cureOf(error: unknown): string {
   const { code } = (error ?? {}) as { readonly code?: unknown };
   if (code === "ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING") {
-    return "; copy it out of node_modules, or name its JavaScript";
+    return "; copy the file out of node_modules, or use its compiled JavaScript";
   }
-  // With the package.json of `npm init`, .ts and .js files are CommonJS.
+  // With the package.json that `npm init` creates, .ts and .js files are CommonJS.
   if (error instanceof SyntaxError && /outside a module|token 'export'/.test(error.message)) {
-    return '; set "type": "module" in package.json, or let the name end in .mts or .mjs';
+    return '; set "type": "module" in package.json, or rename the file to end in .mts or .mjs';
   }
   return "";
 }

@@ -1,4 +1,4 @@
-// The version of our own engines, which is that of the package.
+// The version of the built-in engines, which is the package version.
 
 import packageJson from "../package.json" with { type: "json" };
 

@@ -152,18 +152,18 @@ class NodeFile implements File {
   }
 
   closeSync(): void {
-    if (this.#end()) fs.closeSync(this.#fd);
+    if (this.#beginClose()) fs.closeSync(this.#fd);
   }
 
   async close(): Promise<void> {
-    if (!this.#end()) return;
+    if (!this.#beginClose()) return;
     await new Promise<void>((resolve, reject) => {
       fs.close(this.#fd, (error) => (error ? reject(error) : resolve()));
     });
   }
 
   /** Marks the file as closed and trims its preallocated space. Returns whether it was open. */
-  #end(): boolean {
+  #beginClose(): boolean {
     if (!this.#open) return false;
     this.#open = false;
     // If trimming fails, the zero padding remains as after a crash, and recovery removes it.

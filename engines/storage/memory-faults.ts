@@ -86,15 +86,17 @@ export class DiskFaults {
 }
 
 const REASONS: Readonly<Record<string, string>> = {
-  EBADF: "it is closed, or open for reading only",
-  EEXIST: "it is there already",
+  EBADF: "the file is closed, or open for reading only",
+  EEXIST: "the file already exists",
   EIO: "the device failed",
-  EISDIR: "it is a folder",
-  ENOENT: "there is no such file or folder",
+  EISDIR: "the path is a folder",
+  ENOENT: "no such file or folder",
   ENOSPC: "the disk is full",
 };
 
 /** Creates an error in the style of Node's system errors. */
 export function systemError(code: string, filePath: string, reason = REASONS[code]): Error {
-  return Object.assign(new Error(`${code}: ${reason ?? "planned"}, '${filePath}'`), { code });
+  return Object.assign(new Error(`${code}: ${reason ?? "injected fault"}, '${filePath}'`), {
+    code,
+  });
 }

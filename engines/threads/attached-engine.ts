@@ -1,5 +1,5 @@
-// An engine that another thread has opened: reads are made here, and writes by its owner, unless
-// the store has its own ways for several writers.
+// Access to an engine that another thread (the owner) has opened. Reads run in this thread. Writes
+// are sent to the owner, unless the store supports multiple writers natively.
 
 import {
   MessageChannel,
@@ -33,18 +33,23 @@ function checkHandle({ process: id, thread }: EngineHandle): void {
   if (id !== process.pid) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "the handle is of another process: open the folder here",
+      "the handle belongs to another process: open the folder in this process instead",
     );
   }
   if (thread === threadId) {
-    throw new EngineError("ENGINE_OPTION", "the handle is of this thread: use its engine itself");
+    throw new EngineError(
+      "ENGINE_OPTION",
+      "the handle belongs to this thread: use the engine directly instead of attaching",
+    );
   }
 }
 
-/** Does the writes of an attached engine: its owner, or the store as this thread has opened it. */
+/**
+ * Performs an attached engine's writes: either the owner, or this thread's instance of the store.
+ */
 type Writer = Pick<Engine, "put" | "delete" | "batch" | "flush">;
 
-/** What an attached engine does in this thread. */
+/** The operations that an attached engine runs in this thread. */
 type LocalEngine = Pick<
   Engine,
   "name" | "supports" | "get" | "getMany" | "scan" | "snapshot" | "stats" | "close"
@@ -52,19 +57,19 @@ type LocalEngine = Pick<
 
 interface AttachedParts {
   readonly handle: EngineHandle;
-  /** The engine as this thread has opened it. */
+  /** This thread's instance of the engine. */
   readonly local: LocalEngine;
   readonly owner: OwnerLink;
   readonly writer: Writer;
-  /** Whether `getMany` reads key by key, so that it needs a snapshot to see a batch whole. */
+  /** Whether `getMany` reads key by key, and so needs a snapshot to see a batch atomically. */
   readonly readsManyBySnapshot?: boolean;
 }
 
 type Opened = Omit<AttachedParts, "handle" | "owner">;
 
 /**
- * Attaches to an open engine. While `open` works the owner does not close it, so that no native
- * store is opened after its end.
+ * Attaches to an open engine. The owner does not close the engine while `open` runs, so a native
+ * store is never opened here after the owner has closed it.
  */
 export async function attachTo(
   handle: EngineHandle,
@@ -164,7 +169,7 @@ class AttachedEngine implements Engine {
     return Promise.reject(this.#ownersTask("checkpoint"));
   }
 
-  /** Detaches this thread; the engine stays open for the others. */
+  /** Detaches this thread. The engine stays open for the other threads. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -186,23 +191,29 @@ class AttachedEngine implements Engine {
     if (key.length >= minKeyBytes && key.length <= maxKeyBytes && valueBytes <= maxValueBytes)
       return;
     const keys = `keys of ${minKeyBytes} to ${maxKeyBytes} bytes`;
-    const limits = `${keys}, and values of up to ${maxValueBytes}`;
-    throw new EngineError("ENGINE_LIMIT", `engine ${this.name} takes ${limits}`);
+    const limits = `${keys}, and values of up to ${maxValueBytes} bytes`;
+    throw new EngineError("ENGINE_LIMIT", `engine ${this.name} only accepts ${limits}`);
   }
 
   #ownersTask(what: string): EngineError {
     const cure = "call it in the thread that opened the engine";
-    return new EngineError("ENGINE_UNSUPPORTED", `an attached thread cannot ${what}: ${cure}`);
+    return new EngineError(
+      "ENGINE_UNSUPPORTED",
+      `${what}() is not supported in an attached thread: ${cure}`,
+    );
   }
 }
 
-// The channel to the owner. The writes of a turn share one promise, as they would share a commit.
-// They go by the mailbox if all requests are answered. While it is in use, later ones gather.
+// The channel to the owner. Writes made in one event-loop tick share one promise, as they would
+// share a commit. They use the mailbox if no other request is pending. While the mailbox is in use,
+// later writes are buffered.
 
 type Waiting = PromiseWithResolvers<OwnerAnswer>;
 
 export class OwnerLink implements Writer {
-  /** Called when the owner is about to close the engine, and waits for this thread. */
+  /**
+   * Called when the owner is about to close the engine, and is waiting for this thread to detach.
+   */
   #onClosing: (() => void) | undefined;
   #isClosing = false;
   readonly #early: unknown[] = [];
@@ -212,7 +223,7 @@ export class OwnerLink implements Writer {
   readonly #gathered = new WriteBatch();
   #turn: Waiting | undefined;
   readonly #mailbox = new Mailbox();
-  /** Whether the first of `#waiting` is in the mailbox. */
+  /** Whether the oldest pending request was sent through the mailbox. */
   #isPosted = false;
   #isClosed = false;
 
@@ -239,7 +250,7 @@ export class OwnerLink implements Writer {
     if (message === "closing") {
       this.#isClosing = true;
       this.#onClosing?.();
-    } else if ("news" in message) this.#onNews(message.news);
+    } else if ("update" in message) this.#onNews(message.update);
     else {
       this.#hearMailbox();
       this.#answer(message);
@@ -258,12 +269,12 @@ export class OwnerLink implements Writer {
     else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
     if (!this.#isPosted) return;
     this.#isPosted = false;
-    // An error comes by message, and leaves the wait at the mailbox open.
+    // An error arrives as a message, so the wait on the mailbox must be ended here.
     if (error !== undefined) this.#mailbox.answer();
     if (this.#turn !== undefined) queueMicrotask(this.#endTurn);
   }
 
-  /** Hears at once what has arrived, and not only in the next turn of the event loop. */
+  /** Processes all received messages now, instead of in the next event-loop tick. */
   receive(): void {
     for (;;) {
       const received = receiveMessageOnPort(this.#port);
@@ -272,13 +283,13 @@ export class OwnerLink implements Writer {
     }
   }
 
-  /** Throws ENGINE_CLOSED if the owner has gone, or has closed the engine. */
+  /** Connects to the owner. Throws ENGINE_CLOSED if the owner has exited or closed the engine. */
   static async to({ thread, number }: EngineHandle): Promise<OwnerLink> {
     const { port1, port2 } = new MessageChannel();
     const link = new OwnerLink(port1);
     const mailbox = link.#mailbox.memory;
     const request: AttachRequest = { ringbenchEngine: number, port: port2, mailbox };
-    // A thread that waits for the next call alone would end.
+    // Keep this thread alive: the pending call below would not do so by itself.
     port1.ref();
     try {
       await postMessageToThread(thread, request, [port2], ATTACH_MS_MAX);
@@ -286,13 +297,15 @@ export class OwnerLink implements Writer {
     } catch (cause) {
       port1.close();
       if ((cause as { code?: string }).code !== "ERR_WORKER_MESSAGING_TIMEOUT") throw closedError();
-      const what = `the thread that opened the engine is busy: no answer in ${ATTACH_MS_MAX} ms`;
-      throw new EngineError("ENGINE_LOCKED", `${what}; attach again`, { cause });
+      const what = `the thread that opened the engine did not respond within ${ATTACH_MS_MAX} ms`;
+      throw new EngineError("ENGINE_LOCKED", `${what}; it may be busy, so retry the attach`, {
+        cause,
+      });
     }
     return link;
   }
 
-  /** `hear` gets what the owner tells all threads, from the beginning. */
+  /** Passes the owner's updates to `listener`, starting with those received so far. */
   follow(hear: (news: unknown) => void): void {
     for (const news of this.#early.splice(0)) hear(news);
     this.#onNews = hear;
@@ -327,7 +340,7 @@ export class OwnerLink implements Writer {
   }
 
   send(request: OwnerRequest): Promise<OwnerAnswer> {
-    // What was asked before comes first.
+    // Send the buffered writes first, to preserve the order of requests.
     this.#sendGathered();
     const waiting = Promise.withResolvers<OwnerAnswer>();
     this.#post(request, waiting);
@@ -338,7 +351,7 @@ export class OwnerLink implements Writer {
     await this.send({ kind: "flush" });
   }
 
-  /** Resolves when all writes so far were answered. */
+  /** Resolves when all writes so far have succeeded or failed. */
   async settle(): Promise<void> {
     this.#sendGathered();
     await Promise.allSettled(this.#waiting.map(({ promise }) => promise));
@@ -353,7 +366,7 @@ export class OwnerLink implements Writer {
       this.#turn = Promise.withResolvers<OwnerAnswer>();
       queueMicrotask(this.#endTurn);
     }
-    // Writers get no value.
+    // The cast hides the response, which writers do not use.
     return this.#turn.promise as Promise<unknown> as Promise<void>;
   }
 
@@ -375,7 +388,7 @@ export class OwnerLink implements Writer {
       return;
     }
     const isFirst = this.#waiting.push(waiting) === 1;
-    // While a write waits, the thread must not end.
+    // Keep this thread alive while a request is pending.
     this.#port.ref();
     if (isFirst && request.kind === "writes" && this.#mailbox.post(request.writes)) {
       this.#isPosted = true;

@@ -1,11 +1,12 @@
-// Reads an engine of our own in a thread that has not opened it. The owner tells what changes in
-// its structure, and the reader follows before its next read.
+// Reads a built-in engine from a thread other than the owner (the thread that opened it). The owner
+// publishes structural changes as updates, and the reader applies them before its next read.
 //
 // Steps of a `get`:
-//  1. News of the owner is followed.
-//  2. The key is read. What was moved meanwhile, or is not written yet, is read again.
-//  3. If a batch was applied meanwhile, the get begins again, as it may have seen a part of it.
-// After some tries the owner is asked, so that writes without end delay a read, and no more.
+//  1. Apply the owner's pending updates.
+//  2. Read the key. Retry if its record has been moved, or is not written yet.
+//  3. Retry if the owner applied a batch in the meantime, since the read may have seen part of it.
+// After a few attempts the read is sent to the owner, so that continuous writes can delay a read
+// but never starve it.
 
 import { WriteBatch } from "../batch.ts";
 import { checkBounds } from "../check-bytes.ts";
@@ -31,7 +32,7 @@ const EMPTY = new Uint8Array(0);
 const AGAIN = Symbol("again");
 
 export abstract class FollowingReader<News> {
-  /** The result of `read` for a key that must be read again. */
+  /** The result of `read` when the read must be retried. */
   static readonly again: typeof AGAIN = AGAIN;
   readonly name: string;
   readonly supports: Capabilities;
@@ -39,13 +40,13 @@ export abstract class FollowingReader<News> {
   readonly #control: Int32Array;
   #newsSeen = -1;
   #changesSeen = -1;
-  /** Cursors and snapshots so far. */
+  /** The number of cursors and snapshots opened so far, used to assign their ids. */
   #opened = 0;
   #isClosed = false;
 
   constructor(name: string, { control }: EngineHandle, owner: OwnerLink) {
     this.name = name;
-    // The owner serves scans, a little after the call.
+    // Scans run on the owner, and start slightly after the call, so they are not isolated.
     this.supports = { ...LOGGED_CAPABILITIES, scanIsolation: false };
     this.#owner = owner;
     this.#control = control;
@@ -98,12 +99,12 @@ export abstract class FollowingReader<News> {
     return this.#owner.getMany(keys);
   }
 
-  /** Steps 1 and 3: reads are of one state if this was true before, and `isCurrent` after them. */
+  /** Step 1. Reads are consistent if this returns true before them, and `#isCurrent` after them. */
   #follows(): boolean {
     const changes = Atomics.load(this.#control, Control.changes);
     if ((changes & 1) === 1) return false;
     if (changes === this.#changesSeen) return true;
-    const news = Atomics.load(this.#control, Control.news);
+    const news = Atomics.load(this.#control, Control.updates);
     if (news !== this.#newsSeen) {
       this.#owner.receive();
       this.#newsSeen = news;
@@ -120,7 +121,7 @@ export abstract class FollowingReader<News> {
     try {
       return this.read(key);
     } catch (error) {
-      // It may have met something that only the next news tells of.
+      // The read may have hit a change whose update has not been applied yet.
       if (this.#isCurrent()) throw error;
       return AGAIN;
     }
@@ -133,7 +134,7 @@ export abstract class FollowingReader<News> {
     return new OwnersCursor(this.#owner, ++this.#opened, options, snapshotNumber);
   }
 
-  /** Of the owner, which takes it when it hears of the call. */
+  /** The owner takes the snapshot when it receives the request. */
   snapshot(): Snapshot {
     if (this.#isClosed) throw this.#closedError();
     return new OwnersSnapshot(this.#owner, ++this.#opened);
@@ -148,11 +149,11 @@ export abstract class FollowingReader<News> {
     this.closeFiles();
   }
 
-  /** Returns the number by which the owner knows the snapshot. */
+  /** Returns the id under which the owner has registered the snapshot. */
   #identify(snapshot: Snapshot): number {
     const isOurs = snapshot instanceof OwnersSnapshot && snapshot.owner === this.#owner;
     if (isOurs && snapshot.isOpen) return snapshot.number;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
   #closedError(): EngineError {
@@ -168,7 +169,7 @@ class OwnersSnapshot implements Snapshot {
   constructor(owner: OwnerLink, number: number) {
     this.owner = owner;
     this.number = number;
-    // Who reads with it gets the error.
+    // Ignore a failure here: it is reported by the reads that use the snapshot.
     owner.send({ kind: "snapshot", snapshot: number }).catch(() => {});
   }
 
@@ -182,7 +183,7 @@ class OwnersSnapshot implements Snapshot {
 class OwnersCursor implements Cursor {
   readonly #owner: OwnerLink;
   readonly #cursor: number;
-  readonly #isOpen: Promise<unknown>;
+  readonly #opening: Promise<unknown>;
   #isClosed = false;
 
   constructor(
@@ -193,18 +194,18 @@ class OwnersCursor implements Cursor {
   ) {
     this.#owner = owner;
     this.#cursor = cursor;
-    // A view would be sent with its whole buffer, and `slice` of a Buffer makes one.
+    // Copy the bounds: a view (including a Buffer's `slice`) would be sent with its entire buffer.
     const copied = Object.entries(options).map(([name, value]) => {
       return [name, value instanceof Uint8Array ? new Uint8Array(value) : value];
     });
     const bounds = Object.fromEntries(copied);
-    this.#isOpen = owner.send({ kind: "scan", cursor, options: bounds, snapshot });
-    // Who reads gets the error.
-    this.#isOpen.catch(() => {});
+    this.#opening = owner.send({ kind: "scan", cursor, options: bounds, snapshot });
+    // Ignore a failure here: `next` reports it.
+    this.#opening.catch(() => {});
   }
 
   async next(): Promise<ScanChunk | undefined> {
-    await this.#isOpen;
+    await this.#opening;
     if (this.#isClosed) return undefined;
     const { records } = await this.#owner.send({ kind: "next", cursor: this.#cursor });
     if (records === undefined) return undefined;

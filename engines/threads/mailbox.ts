@@ -1,29 +1,30 @@
-// Takes the writes of an attached thread to the owner of the engine through shared memory. An owner
-// that is busy with its own writers reads messages only when its event loop turns, which may take
-// milliseconds. It can look into a mailbox before each commit, at the price of one number read.
+// Passes an attached thread's writes to the engine's owner through shared memory. An owner that is
+// busy with its own writes only receives messages on the next event-loop tick, which may be
+// milliseconds away. In contrast, it can poll a mailbox before each commit, at the cost of one
+// atomic load.
 //
-//   mailbox := posted answered endCount byteCount ends bytes
+//   mailbox := posted acknowledged endCount byteCount ends bytes
 //
 // Invariants:
-//  I1. It holds one batch, which is whole before `posted` grows: a thread that ends at any moment
-//      leaves all of it or nothing.
-//  I2. The next batch is posted only after the last one was answered.
+//  I1. A mailbox holds one batch, which is complete before `posted` is incremented. So a thread
+//      that terminates at any moment leaves either the entire batch or nothing.
+//  I2. The next batch is posted only after the previous one has been acknowledged.
 
 import type { PackedBatch } from "../batch.ts";
 
 const Place = { posted: 0, answered: 1, endCount: 2, byteCount: 3 } as const;
 const HEAD_BYTES = 16;
-/** Room for 1,024 writes. Beside more, or larger ones, a message costs little. */
+/** Capacity for 1,024 writes. For larger batches, the overhead of a message is negligible. */
 const ENDS_MAX = 3 * 1024;
 const BYTES_MAX = 256 * 1024;
 
-/** Each of the two threads has its own view of one memory. */
+/** Each of the two threads has its own instance over the same shared memory. */
 export class Mailbox {
   readonly memory: SharedArrayBuffer;
   readonly #head: Int32Array<SharedArrayBuffer>;
   readonly #ends: Uint32Array<SharedArrayBuffer>;
   readonly #bytes: Uint8Array<SharedArrayBuffer>;
-  /** The number of the last batch that this side has posted or taken. */
+  /** The sequence number of the last batch that this side has posted or taken. */
   #number = 0;
   #isClosed = false;
 
@@ -46,7 +47,9 @@ export class Mailbox {
     return true;
   }
 
-  /** Returns the batch that was posted since the last call, if any, as a view until `answer`. */
+  /**
+   * Returns the batch posted since the last call, if any. It is a view, valid until acknowledged.
+   */
   take(): PackedBatch<SharedArrayBuffer> | undefined {
     const posted = Atomics.load(this.#head, Place.posted);
     if (posted === this.#number) return undefined;
@@ -57,7 +60,7 @@ export class Mailbox {
     };
   }
 
-  /** Says that the last batch is done. */
+  /** Acknowledges the last batch. */
   answer(): void {
     this.#tell(Place.answered);
   }
@@ -66,7 +69,9 @@ export class Mailbox {
     return Atomics.load(this.#head, Place.answered) === this.#number;
   }
 
-  /** Calls `look` when there may be a batch to take, until `close`. It keeps no thread alive. */
+  /**
+   * Calls `poll` whenever a batch may be available, until `close`. Does not keep the thread alive.
+   */
   async watch(look: () => void): Promise<void> {
     while (!this.#isClosed) {
       look();
@@ -74,10 +79,10 @@ export class Mailbox {
     }
   }
 
-  /** Resolves when the batch that was posted last is answered, at the latest. */
+  /** Resolves once the most recently posted batch is acknowledged, or the mailbox is closed. */
   async untilAnswered(): Promise<void> {
     const awaited = this.#number;
-    // The notice of the answer before may come late, when that was read without it.
+    // Loop, because the wake-up for the previous batch may arrive late if that batch was polled.
     while (!this.#isClosed && awaited === this.#number) {
       const answered = Atomics.load(this.#head, Place.answered);
       if (answered === awaited) return;
@@ -85,7 +90,7 @@ export class Mailbox {
     }
   }
 
-  /** Ends all waits. */
+  /** Wakes all waiters, and ends their loops. */
   close(): void {
     this.#isClosed = true;
     Atomics.notify(this.#head, Place.posted);

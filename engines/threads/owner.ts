@@ -1,12 +1,13 @@
-// The thread that opened an engine, its owner, does for others what only it may do: writes, and
-// flushes. A thread that attaches sends it one end of a channel (attached-engine.ts), and a mailbox
-// for its writes (mailbox.ts).
+// The thread that opened an engine is its owner. It performs writes and flushes on behalf of other
+// threads. A thread that attaches sends the owner one end of a channel (attached-engine.ts), and a
+// mailbox for its writes (mailbox.ts).
 //
 // Invariants:
-//  I1. Requests of a thread are begun and answered in the order in which it made them. It posts to
-//      its mailbox only when all are answered, so what is there comes before any message.
-//  I2. The engine is closed only after all threads have let go of it: a native store may end the
-//      process if it is read after that.
+//  I1. A thread's requests are started and responded to in the order in which it made them. It only
+//      posts to its mailbox when no request is pending, so the mailbox's content precedes any
+//      message.
+//  I2. The engine is closed only after all threads have detached, because reading a closed native
+//      store may crash the process.
 
 import { once } from "node:events";
 import { type MessagePort, threadId } from "node:worker_threads";
@@ -24,26 +25,26 @@ import { EngineError } from "../errors.ts";
 import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
 import { Mailbox } from "./mailbox.ts";
 
-/** Asks the owner for a channel to the engine with this number. */
+/** Requests a channel to the shared engine whose number is `ringbenchEngine`. */
 export interface AttachRequest {
   readonly ringbenchEngine: number;
   readonly port: MessagePort;
   readonly mailbox: SharedArrayBuffer;
 }
 
-/** What a thread asks of the owner. */
+/** A request from an attached thread to the owner. */
 export type OwnerRequest =
-  /** Writes that were asked for one by one. */
+  /** Individual writes that are sent together. Unlike a batch, they are not atomic. */
   | { readonly kind: "writes"; readonly writes: PackedBatch }
   | { readonly kind: "batch"; readonly writes: PackedBatch }
   | { readonly kind: "flush" }
-  /** Values that the thread cannot read by itself. */
+  /** Reads values that the attached thread cannot read itself. */
   | {
       readonly kind: "get";
       readonly keys: readonly Uint8Array[];
       readonly snapshot?: number | undefined;
     }
-  /** A cursor of the owner, under a number of the thread. */
+  /** Opens a cursor on the owner, under an id chosen by the attached thread. */
   | {
       readonly kind: "scan";
       readonly cursor: number;
@@ -51,42 +52,48 @@ export type OwnerRequest =
       readonly snapshot?: number | undefined;
     }
   | { readonly kind: "next" | "end"; readonly cursor: number }
-  /** A snapshot of the owner, under a number of the thread. */
+  /** Takes or releases a snapshot on the owner, under an id chosen by the attached thread. */
   | { readonly kind: "snapshot" | "release"; readonly snapshot: number }
-  /** The thread reads much of a part of the store, which the engine has numbered. */
+  /** Reports frequent reads of a part of the store, such as a table. The engine defines the ids. */
   | { readonly kind: "hot"; readonly part: number };
 
 /**
- * Places in `EngineHandle.control`. `news` counts pieces of news. `changes` grows with those and
- * with batches, and is odd during a batch: while it stays, a reader needs to load nothing else.
+ * Indexes into `EngineHandle.control`. `updates` counts the published updates. `changes` is a
+ * seqlock version: it grows with every update and batch, and is odd during a batch. As long as it
+ * is unchanged, a reader needs no other check.
  */
-export const Control = { news: 0, changes: 1 } as const;
+export const Control = { updates: 0, changes: 1 } as const;
 
 export interface OwnerAnswer {
-  /** Without one, the request was done. */
+  /** Absent if the request succeeded. */
   readonly error?: { readonly code: string | undefined; readonly message: string };
-  /** The values of a get, and the records of a cursor; undefined where there is none. */
+  /** The values for `get` (undefined for a missing key), and the records for `next`. */
   readonly values?: readonly (Uint8Array | undefined)[];
   readonly records?: PackedBatch | undefined;
 }
 
-/** Answers in the order of the requests, news for who follows them, and the end of the engine. */
-export type OwnerMessage = OwnerAnswer | { readonly news: unknown } | "closing";
+/**
+ * A response (sent in request order), an update for readers, or a notice that the engine is
+ * closing.
+ */
+export type OwnerMessage = OwnerAnswer | { readonly update: unknown } | "closing";
 
 interface OwnedParts {
-  /** Sent to each thread with the handle. */
+  /** Engine-specific data, passed to each thread in the handle. */
   readonly native?: unknown;
-  /** Tells all that a thread must know when it attaches. */
-  readonly describe?: (tell: (news: unknown) => void) => void;
-  /** Called with the number of threads that use the engine, this one too, when it changes. */
+  /** Publishes the updates that bring a newly attached thread up to date. */
+  readonly describe?: (tell: (update: unknown) => void) => void;
+  /**
+   * Called when the number of threads that use the engine changes. The count includes the owner.
+   */
   readonly onThreads?: (threads: number) => void;
-  /** Called with the parts of the store that other threads read much. */
+  /** Called with the id of a part of the store that another thread reads frequently. */
   readonly onHot?: (part: number) => void;
-  /** Works as the function `writeEach`, but faster, as it knows the keys ahead. */
+  /** Replaces the function `writeEach` with a faster version that can prefetch the keys. */
   readonly writeEach?: (writes: WriteBatch) => MaybePromise<void>;
 }
 
-/** Longer than a message takes there and back, also when the other thread has to be woken. */
+/** Longer than a message round trip, even if the other thread has to be woken up. */
 const GATHER_NS = 1e6;
 
 const owned = new Map<number, OwnedEngine>();
@@ -103,10 +110,10 @@ export class OwnedEngine {
   readonly #writeEach: (writes: WriteBatch) => MaybePromise<void>;
   readonly #control = new Int32Array(new SharedArrayBuffer(8));
   #sessions: readonly Session[] = [];
-  /** Threads that have written since the last group, and in the one before. */
+  /** The threads that have written in the current commit group, and in the previous one. */
   #wrote = new Set<Session>();
   #expected = new Set<Session>();
-  /** Changes under way, each within the one before. */
+  /** The nesting depth of `atomically` calls. */
   #changes = 0;
 
   /** Throws ENGINE_UNSUPPORTED for an engine on a simulated file system. */
@@ -135,21 +142,21 @@ export class OwnedEngine {
     process.on("workerMessage", onWorkerMessage);
   }
 
-  /** Tells all threads, which notice it before their next read. */
-  readonly tell = (news: unknown): void => {
-    for (const { port } of this.#sessions) port.postMessage({ news } satisfies OwnerMessage);
-    Atomics.add(this.#control, Control.news, 1);
+  /** Publishes an update to all attached threads, which apply it before their next read. */
+  readonly tell = (update: unknown): void => {
+    for (const { port } of this.#sessions) port.postMessage({ update } satisfies OwnerMessage);
+    Atomics.add(this.#control, Control.updates, 1);
     Atomics.add(this.#control, Control.changes, 2);
   };
 
-  /** Begins the writes that other threads have posted. */
+  /** Starts the writes that other threads have posted to their mailboxes. */
   collect(): void {
     for (const session of this.#sessions) session.collect();
   }
 
   /**
-   * Waits for threads that wrote in the group before this one, and so are about to write again.
-   * Without it threads would take turns, each with a sync of its own.
+   * Waits briefly for the threads that wrote in the previous commit group, since they are likely to
+   * write again. Otherwise the threads would alternate, each paying for its own sync.
    */
   async gather(): Promise<void> {
     const endNs = systemClock.now() + GATHER_NS;
@@ -159,7 +166,7 @@ export class OwnedEngine {
     this.#wrote = new Set();
   }
 
-  /** Runs a change that other threads must see as a whole or not at all; also within another. */
+  /** Runs a change that other threads must see atomically. Calls may be nested. */
   readonly atomically = (change: () => void): void => {
     if (this.#changes++ === 0) Atomics.add(this.#control, Control.changes, 1);
     try {
@@ -169,7 +176,7 @@ export class OwnedEngine {
     }
   };
 
-  /** Call it before the engine is closed. Resolves when no other thread uses the engine. */
+  /** Must be called before the engine is closed. Resolves when all other threads have detached. */
   async close(): Promise<void> {
     owned.delete(this.handle.number);
     const gone = this.#sessions.map(({ port }) => {
@@ -194,7 +201,7 @@ export class OwnedEngine {
       this.#setSessions(this.#sessions.filter((it) => it !== session));
       session.close();
     });
-    this.#describe?.((news) => port.postMessage({ news } satisfies OwnerMessage));
+    this.#describe?.((update) => port.postMessage({ update } satisfies OwnerMessage));
     port.on("message", (request: OwnerRequest) => session.receive(request));
     // A channel alone does not keep the process alive.
     port.unref();
@@ -212,7 +219,7 @@ interface SessionParts {
   readonly write: (writes: WriteBatch, isAtomic?: boolean) => MaybePromise<void>;
 }
 
-/** What one thread has asked of the engine, and has open there. */
+/** The owner's state for one attached thread: its requests, and its open cursors and snapshots. */
 class Session {
   readonly port: MessagePort;
   readonly #mailbox: Mailbox;
@@ -220,9 +227,9 @@ class Session {
   readonly #parts: SessionParts;
   readonly #cursors = new Map<number, Cursor>();
   readonly #snapshots = new Map<number, Snapshot>();
-  /** Resolves when all requests so far are answered. */
+  /** Resolves when the responses to all requests so far have been sent. */
   #answered: Promise<void> = Promise.resolve();
-  /** The writes from the mailbox, until they are answered. */
+  /** Holds the writes from the mailbox until they are acknowledged. */
   readonly #posted = new WriteBatch();
 
   constructor(port: MessagePort, mailbox: Mailbox, parts: SessionParts) {
@@ -230,7 +237,7 @@ class Session {
     this.#mailbox = mailbox;
     this.#engine = parts.engine;
     this.#parts = parts;
-    // For an owner that has no commits of its own.
+    // Watch the mailbox too, because an idle owner has no commits at which it would poll.
     void mailbox.watch(() => this.collect());
   }
 
@@ -242,7 +249,9 @@ class Session {
     this.#answered = this.#answered.then(answer);
   }
 
-  /** Starts the writes in the mailbox. Only their failure is answered by a message. */
+  /**
+   * Starts the writes in the mailbox. Success is signalled in the mailbox, failure by a message.
+   */
   collect(): void {
     const writes = this.#mailbox.take();
     if (writes === undefined) return;
@@ -303,7 +312,7 @@ class Session {
   }
 }
 
-/** Does the writes one after the other. */
+/** Applies the writes one by one, not atomically. */
 export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void> {
   const waiting: Promise<void>[] = [];
   try {
@@ -312,7 +321,7 @@ export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void
       if (done !== undefined && done !== waiting.at(-1)) waiting.push(done);
     });
   } catch (error) {
-    // All get this error. Earlier writes may fail too, which must not end the process.
+    // All writers get this error. Earlier writes may reject too; avoid unhandled rejections.
     for (const done of waiting) done.catch(() => {});
     throw error;
   }

@@ -1,22 +1,22 @@
-// Starts worker threads in a way that works with any flags of the program that uses ringbench.
+// Starts worker threads so that they work under any Node flags of the program that uses ringbench.
 
 /**
- * Returns the entry of a worker that runs the module at `file`.
+ * Returns an entry point URL for a worker that runs the module at `file`.
  *
- * A worker reads NODE_OPTIONS again. With `--input-type` there, Node refuses a file as its entry
- * (ERR_INPUT_TYPE_NOT_ALLOWED), but not as an import.
+ * A worker reads NODE_OPTIONS again. If that contains `--input-type`, Node rejects a file as the
+ * entry point (ERR_INPUT_TYPE_NOT_ALLOWED), but still allows importing it.
  */
 export function workerEntry(file: URL): URL {
   const source = `import ${JSON.stringify(file.href)};`;
   return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
 }
 
-/** Flags that a worker must share with its program, matched as `--flag=value`. */
+/** Flags that a worker must inherit from the main program, matched as `--flag=value`. */
 const SHARED_FLAGS: readonly RegExp[] = [
-  // Without these, the worker could do what the program is denied.
+  // Without these, the worker would bypass the program's restrictions.
   /^--(?:permission|allow-[a-z-]+|no-addons|(?:no-)?experimental-ffi)(?:=|$)/,
   /^--(?:no-warnings|disable-warning)(?:=|$)/,
-  // Without these, it would not find its packages. Yarn's Plug'n'Play has no node_modules.
+  // Without these, the worker could not resolve packages: Yarn's Plug'n'Play has no node_modules.
   /^--preserve-symlinks$/,
   /^(?:-r|--require|--(?:experimental-)?loader)=.*\.pnp\./,
 ];
@@ -35,8 +35,9 @@ export function workerExecArgv(given: readonly string[] = process.execArgv): str
 }
 
 /**
- * Returns the `env` of a worker. Under `node --watch`, a variable makes a worker report each of its
- * imports on its `parentPort` (lib/internal/modules/esm/loader.js), among our own messages.
+ * Returns the `env` of a worker. Under `node --watch`, WATCH_REPORT_DEPENDENCIES makes a worker
+ * report each import on its `parentPort` (lib/internal/modules/esm/loader.js), which would mix with
+ * our own messages.
  */
 export function workerEnvironment(): NodeJS.ProcessEnv {
   const { WATCH_REPORT_DEPENDENCIES, ...others } = process.env;

@@ -1,9 +1,9 @@
-// Checks every byte of a closed store, file by file, with memory that does not depend on the size
-// of the store.
+// Checks every byte of a closed store, file by file, in bounded memory regardless of the size of
+// the store.
 //
 // Steps:
-//  1. The manifest lists the files. A missing file, or one with another length, counts as damage.
-//     If the manifest is damaged itself, the files are found as for a repair (store-files.ts).
+//  1. The manifest lists the files. A missing file, or one with the wrong length, counts as damage.
+//     If the manifest itself is damaged, the files are found as for a repair (store-files.ts).
 //  2. Each log is scanned, and each table read block by block. Only the last log may have a torn
 //     tail.
 //  3. In an intact store, files are truncated and removed as on opening. The caller provides an
@@ -49,7 +49,7 @@ import {
 import { LiveKeys } from "./live-keys.ts";
 import { type KnownEntries, knownEntries } from "./store-files.ts";
 
-/** An engine that uses our file formats, and the names of the files in its manifest. */
+/** An engine that uses our file formats, and the name pattern of the data files in its manifest. */
 export interface StoreFormat {
   readonly identity: FolderIdentity;
   readonly dataFile: RegExp;
@@ -70,13 +70,13 @@ interface CheckedLog {
 export interface StoreReport extends VerifyReport {
   /** Undefined when the store is damaged. */
   readonly liveRecords: number | undefined;
-  /** Damage in optional files, which only save time. */
+  /** Damage in optional files, such as hint files, which only speed up opening. */
   readonly sideProblems: readonly VerifyProblem[];
 }
 
 /**
- * Lists the first damage in each file; other failures are thrown. `keys` provides the memory for
- * counting; with less of it, files are read more often.
+ * Reports the first damage in each file, and throws on other failures. `keys` is the table for
+ * counting live keys; a smaller table needs more passes over the files.
  */
 export async function checkStore(
   format: StoreFormat,
@@ -120,7 +120,7 @@ class StoreCheck {
     }
     const sideProblems = [...side.problems];
     if (isSound && side.keys !== undefined && side.keys !== liveRecords) {
-      const message = `it tells of ${side.keys} keys, but ${liveRecords} were found`;
+      const message = `the file lists ${side.keys} keys, but the store has ${liveRecords}`;
       sideProblems.push({ file: path.join(dir, LIVE_NAME), offset: 16, message });
     }
     return {
@@ -167,7 +167,12 @@ class StoreCheck {
   async #check(entry: ManifestEntry, isLast: boolean): Promise<void> {
     const { fileSystem, dir } = this.#options;
     const id = this.#idOf(entry.name);
-    if (id === 0) throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists ${entry.name}`);
+    if (id === 0)
+      throw corruption(
+        path.join(dir, MANIFEST_NAME),
+        0,
+        `the manifest lists ${entry.name}, which is not a data file of this engine`,
+      );
     checkListed(fileSystem, dir, entry);
     const file = fileSystem.openSync(path.join(dir, entry.name), "read");
     // An asynchronous read, so that other work can run.
@@ -183,7 +188,8 @@ class StoreCheck {
       return;
     }
     const durability = readLogHeader(file, id);
-    // A hint gets its final name only after the covered part of its segment was synced.
+    // A hint file (a segment's key index) is only published after the part that it covers is
+    // synced.
     const hinted = this.#isHashlog && entry.sizeBytes === undefined;
     const provenBytes = entry.sizeBytes ?? (hinted ? (hintedBytes(fileSystem, dir, id) ?? 0) : 0);
     const scan = {
@@ -209,7 +215,7 @@ class StoreCheck {
     this.#keys.note(buffer.bytes, keyStart, keyLengthAt(buffer, at), sequenceAt(buffer, at), isPut);
   }
 
-  /** Step 3. */
+  /** Step 3: truncates a torn tail and removes orphan files, as opening the store would. */
   #tidyUp(listed: readonly ManifestEntry[]): void {
     const last = this.#logs.at(-1);
     if (last !== undefined) cutLog(last.file, last.end);
@@ -220,7 +226,7 @@ class StoreCheck {
     });
   }
 
-  /** Step 4. The tables of a store are older than its logs. */
+  /** Step 4: counts the live keys. The tables of a store are older than its logs. */
   #countLive(): number {
     const keys = this.#keys;
     for (;;) {

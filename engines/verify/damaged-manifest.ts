@@ -1,8 +1,9 @@
-// Reads the names and lengths of files out of a damaged manifest.
+// Recovers the names and lengths of files from a damaged manifest.
 //
-//  1. One changed byte is found by the checksum (changed-byte.ts): then all is known again.
-//  2. After more damage, each line that reads like one still gives a file and its length. But
-//     nothing tells whether there were more files, or longer ones.
+//  1. A single changed byte is located through the checksum (changed-byte.ts), which restores the
+//     entire manifest.
+//  2. With more damage, every well-formed line still yields a file and its length. But there is no
+//     way to know whether there were more files, or longer ones.
 
 import { fittingBytes } from "../storage/changed-byte.ts";
 import { checksumLine, type ManifestEntry } from "../storage/manifest.ts";
@@ -10,20 +11,21 @@ import { checksumLine, type ManifestEntry } from "../storage/manifest.ts";
 const LINES = /^(\d{6,10}\.(?:log|snap|sst|val)) (\d+|open)(?: ([0-6]))?$/gm;
 const CHECKSUM_LINE = /^checksum [0-9a-f]{8}\n$/;
 const CHECKSUM_LINE_BYTES = 18;
-/** The first line, that of the checksum, and what is behind its end. */
+/** The lines that are not entries: the header, the checksum, and the empty string after it. */
 const OTHER_LINES = 3;
 
-/** The entries of a manifest with one changed byte; undefined if there are more. */
+/** Returns the entries of a manifest with one changed byte, or undefined if it has more damage. */
 export function correctedEntries(manifest: Uint8Array): readonly ManifestEntry[] | undefined {
   for (const text of correctedTexts(manifest)) {
     const entries = readableEntries(text);
-    // Another byte may give the same checksum by chance, but hardly a line.
+    // A wrong correction may match the checksum by chance, but is unlikely to leave all lines
+    // valid.
     if (entries.length === text.split("\n").length - OTHER_LINES) return entries;
   }
   return undefined;
 }
 
-/** The entries whose lines can be read. A wrong digit is not noticed. */
+/** Returns the entries of all well-formed lines. A wrong digit goes undetected. */
 export function readableEntries(text: string): readonly ManifestEntry[] {
   return [...text.matchAll(LINES)].map(([, name = "", size, level]) => {
     const sizeBytes = size === "open" ? undefined : Number(size);
@@ -45,7 +47,7 @@ function* correctedTexts(manifest: Uint8Array): Generator<string> {
   }
 }
 
-/** One character for each byte. */
+/** Decodes each byte as one character. */
 export function textOf(bytes: Uint8Array): string {
   return new TextDecoder("latin1").decode(bytes);
 }

@@ -1,19 +1,20 @@
-// Reads every record that verifies out of files that may be damaged, and says what lies between.
+// Reads every valid record from files that may be damaged, and describes the gaps between the
+// records.
 //
 // Steps for a log:
-//  1. Of the log that was written to, a torn tail is told from damage as on opening; but where
-//     whole records follow, they are saved, and the rest is damage.
-//  2. Every place where a record can begin is tried. What does not verify up to the next record is
-//     a gap.
-//  3. The keys of a gap come from the hint of the segment. Without one they are read from the gap
-//     itself, where they may be damaged too.
+//  1. In the active log, a torn tail is distinguished from damage as when the store is opened. But
+//     if valid records follow, they are salvaged, and the invalid bytes count as damage.
+//  2. Every offset at which a record can start is tried. The invalid bytes up to the next valid
+//     record form a gap.
+//  3. The keys in a gap are taken from the segment's hint file (its key index). Without a hint file
+//     they are read from the gap itself, where they may be damaged too.
 //
 // Steps for a table:
-//  1. Its index says where its blocks are; without it they are found by their checksums.
-//  2. A damaged block is a gap. Its keys are between those of its neighbours, and the filter, if it
-//     is intact, tells which keys were not in the table.
-//  3. Large values are read from their files. Those that do not verify there are gaps of that file,
-//     whose keys are known.
+//  1. The index locates the blocks. If the index is damaged, they are found by their checksums.
+//  2. A damaged block is a gap. Its keys lie between those of the neighbouring blocks, and the
+//     filter, if it is intact, rules out keys that were not in the table.
+//  3. Large values are read from their value files. An invalid value is a gap in its value file,
+//     with a known key.
 
 import path from "node:path";
 import { corruption, ioError } from "../errors.ts";
@@ -47,7 +48,7 @@ import {
 } from "../storage/record.ts";
 import { type StoreFile, unlessDamaged } from "./store-files.ts";
 
-/** The number of bytes read between two pauses for other work. */
+/** The number of bytes to read before yielding to other work. */
 const PAUSE_BYTES = 64 * 1024;
 
 export interface Entry {
@@ -57,15 +58,15 @@ export interface Entry {
   readonly sequence: number;
 }
 
-/** A record of which only this is known. */
+/** A record in a gap. Its value is lost, and only these fields are known. */
 export interface LostRecord {
   readonly key: Uint8Array;
-  /** Undefined when it is not proven. */
+  /** Undefined if no intact source, such as a hint file, provides it. */
   readonly sequence: number | undefined;
   readonly isDelete: boolean;
 }
 
-/** The keys that a damaged part of a table can have. */
+/** The keys that a damaged part of a table may have contained. */
 export interface KeyRange {
   /** Inclusive; undefined for no bound. */
   readonly from: Uint8Array | undefined;
@@ -76,21 +77,21 @@ export interface KeyRange {
 
 /** A part of a file that cannot be read. */
 export interface Gap {
-  /** The damaged file, if it is not the one that is read. */
+  /** The damaged file, if it differs from the file being read (a table's value file). */
   readonly path?: string;
   readonly offset: number;
   readonly bytes: number;
   readonly message: string;
-  /** `torn`: a crash may have left it. `harmless`: no record was there. */
+  /** `torn`: may be a write that a crash interrupted. `harmless`: the bytes held no record. */
   readonly kind: "damage" | "torn" | "harmless";
   readonly records: readonly LostRecord[];
-  /** Whether `records` are all that were there, and proven. */
+  /** Whether `records` is complete, and comes from an intact source. */
   readonly isKnown: boolean;
-  /** There were at most so many records. Default: any number. */
+  /** An upper bound on the number of records in the gap. Default: unbounded. */
   readonly recordsMax?: number;
   /** Only for a table. */
   readonly range?: KeyRange;
-  /** The highest sequence in the table, if it is known. */
+  /** The highest sequence number in the table, if it is known. */
   readonly newestSequence?: number;
 }
 
@@ -102,7 +103,7 @@ export interface Found {
 
 const NO_ENTRIES: readonly Entry[] = [];
 
-/** Yields what is in the file, in its order. Throws EngineError, but never for damage. */
+/** Yields the file's entries and gaps in order. Throws EngineError, but never for damage. */
 export function* foundRecords(fileSystem: FileSystem, file: StoreFile): Generator<Found> {
   if (!fileSystem.existsSync(file.path)) {
     yield lostFile(fileSystem, file, "the file is missing");
@@ -110,7 +111,7 @@ export function* foundRecords(fileSystem: FileSystem, file: StoreFile): Generato
   }
   const opened = fileSystem.openSync(file.path, "read");
   try {
-    // A file is listed once its header is durable, so it was longer.
+    // A file is only listed once its header is durable, so this file has been truncated.
     if (opened.sizeSync() < LOG_HEADER_BYTES) {
       yield lostFile(fileSystem, file, "the file is shorter than its header");
       return;
@@ -139,7 +140,9 @@ function lostFile(fileSystem: FileSystem, file: StoreFile, message: string): Fou
   return { entries: NO_ENTRIES, gap };
 }
 
-/** The records from `from` to `to` in the hint of a segment, and the end of what it covers. */
+/**
+ * Returns the records from `from` to `to` in a segment's hint file, and the end offset it covers.
+ */
 function hintedRecords(
   fileSystem: FileSystem,
   { path: filePath, id }: StoreFile,
@@ -174,9 +177,9 @@ class LogSearch {
   *run(): Generator<Found> {
     const { id, sizeBytes = 0, isLast } = this.#file;
     if (unlessDamaged(() => readLogHeader(this.#opened, id)) === undefined) {
-      const message = "the header does not verify; it has no record";
+      const message = "the header fails verification, but holds no records";
       const place = { offset: 0, bytes: LOG_HEADER_BYTES, message };
-      yield this.#gap({ ...place, kind: "harmless", records: [], isKnown: true });
+      yield this.#createGap({ ...place, kind: "harmless", records: [], isKnown: true });
     }
     // Step 1.
     const tornAt = isLast ? this.#tornAt() : undefined;
@@ -212,7 +215,7 @@ class LogSearch {
     if (end < fileBytes) yield this.#torn(end, fileBytes);
   }
 
-  /** The offset of a torn tail, or the end; undefined when the log is damaged. */
+  /** Returns the offset of a torn tail, or else the end of the log; undefined if it is damaged. */
   #tornAt(): number | undefined {
     const { path: filePath, id, sizeBytes } = this.#file;
     const hinted = () => hintedBytes(this.#fileSystem, path.dirname(filePath), id) ?? 0;
@@ -226,11 +229,11 @@ class LogSearch {
     });
   }
 
-  /** Whether there is more to save behind a hole, which may be one that a loss of power left. */
+  /** Returns whether valid records follow the gap at `end`, as can happen after a power failure. */
   #hasRecordBehind(end: number): boolean {
     const { id } = this.#file;
     let offset = end;
-    // An unfinished batch is whole records without an end.
+    // Skip the valid records of an incomplete batch.
     for (let length = -1; length !== 0; offset += length) {
       length = recordLength(this.#window, id, offset);
     }
@@ -258,19 +261,19 @@ class LogSearch {
     });
   }
 
-  #gap(gap: Gap): Found {
+  #createGap(gap: Gap): Found {
     return { entries: NO_ENTRIES, gap };
   }
 
-  /** Step 3. */
+  /** Step 3: describes a damaged range, with the keys that it held. */
   #damage(offset: number, end: number): Found {
     const hinted = hintedRecords(this.#fileSystem, this.#file, offset, end);
     const isCut = end > this.#window.sizeBytes;
     const bytes = end - offset;
     const place = { offset, bytes };
-    const message = isCut ? "the end of the file is missing" : `${bytes} bytes do not verify`;
+    const message = isCut ? "the end of the file is missing" : `${bytes} bytes fail verification`;
     if (hinted.end >= end) {
-      return this.#gap({
+      return this.#createGap({
         ...place,
         message,
         kind: "damage",
@@ -281,24 +284,40 @@ class LogSearch {
     if (bytes === RECORD_HEADER_BYTES && !isCut && hinted.end <= offset) {
       const at = this.#window.locate(offset, RECORD_HEADER_BYTES);
       if (kindAt(this.#window.buffer, at) === RecordKind.syncMark) {
-        const what = "a sync mark does not verify; it has no data";
-        return this.#gap({ ...place, message: what, kind: "harmless", records: [], isKnown: true });
+        const what = "a sync mark fails verification, but holds no data";
+        return this.#createGap({
+          ...place,
+          message: what,
+          kind: "harmless",
+          records: [],
+          isKnown: true,
+        });
       }
     }
     const read = this.#readableKeys(Math.max(offset, hinted.end), end);
     const records = [...hinted.records, ...read.records];
     const recordsMax = hinted.records.length + read.recordsMax;
-    return this.#gap({ ...place, message, kind: "damage", records, isKnown: false, recordsMax });
+    return this.#createGap({
+      ...place,
+      message,
+      kind: "damage",
+      records,
+      isKnown: false,
+      recordsMax,
+    });
   }
 
   #torn(offset: number, end: number): Found {
-    const message = "no whole write, as a crash leaves it before anybody is told that it is done";
+    const message =
+      "an incomplete write, probably interrupted by a crash before it was acknowledged";
     const { records } = this.#readableKeys(offset, end);
     const place = { offset, bytes: end - offset };
-    return this.#gap({ ...place, message, kind: "torn", records, isKnown: false });
+    return this.#createGap({ ...place, message, kind: "torn", records, isKnown: false });
   }
 
-  /** Follows the lengths in damaged records, as far as they lead to the end. */
+  /**
+   * Reads the keys of damaged records by following their length fields while these are plausible.
+   */
   #readableKeys(
     from: number,
     to: number,
@@ -311,7 +330,8 @@ class LogSearch {
       if (head < 0) break;
       const kind = kindAt(window.buffer, head);
       const isPlausible = kind >= RecordKind.put && kind <= RecordKind.syncMark;
-      // A wrong length may have led here. Of the first record any byte can be the damaged one.
+      // Stop if a bad length may have led here. In the first record, the kind itself may be
+      // damaged.
       if (!isPlausible && offset > from) break;
       const isDelete = kind === RecordKind.delete;
       const keyLength = keyLengthAt(window.buffer, head);
@@ -324,7 +344,7 @@ class LogSearch {
       if (keyLength > 0) records.push({ key, sequence: undefined, isDelete });
       offset = next;
     }
-    // Where the lengths do not lead to the end, the shortest records are assumed.
+    // If the lengths do not chain up to the end, assume records of the minimum size.
     const isFollowed = offset >= to && records.length > 0;
     return { records, recordsMax: isFollowed ? records.length : (to - from) / RECORD_HEADER_BYTES };
   }
@@ -365,10 +385,12 @@ class TableSearch {
     const filter = this.#readFilter();
     const offsets = facts && this.#readOffsets(facts);
     const filterLength = facts?.filterLength ?? 0;
-    if (facts === undefined) yield this.#harmless(0, "its tail cannot be read");
-    else if (offsets === undefined) yield this.#harmless(facts.indexOffset, "its index is damaged");
+    if (facts === undefined)
+      yield this.#harmless(0, "the table's trailing metadata cannot be read");
+    else if (offsets === undefined)
+      yield this.#harmless(facts.indexOffset, "the table's index is damaged");
     if (filterLength > 0 && filter === undefined) {
-      yield this.#harmless(facts!.filterOffset, "its filter is damaged");
+      yield this.#harmless(facts!.filterOffset, "the table's filter is damaged");
     }
     const asked = filter && openFilter(facts!, filter);
     const mayHold = (key: Uint8Array): boolean => asked?.mayContain(hashKey(key)) ?? true;
@@ -384,7 +406,7 @@ class TableSearch {
       }
       isOver = entries.length === 0;
       if (block.offset > end) {
-        yield this.#gap(end, block.offset, { from: lastKey, to: entries[0]?.key, mayHold });
+        yield this.#createGap(end, block.offset, { from: lastKey, to: entries[0]?.key, mayHold });
       }
       if (isOver) break;
       yield { entries };
@@ -393,7 +415,7 @@ class TableSearch {
     }
     if (isOver || (facts !== undefined && end === limit)) return;
     const last = Math.max(limit, facts === undefined ? (this.#file.sizeBytes ?? 0) : 0);
-    yield this.#gap(end, last, { from: lastKey, to: facts?.largest, mayHold });
+    yield this.#createGap(end, last, { from: lastKey, to: facts?.largest, mayHold });
   }
 
   #readOffsets(facts: TableFacts): TableBlock[] | undefined {
@@ -413,15 +435,18 @@ class TableSearch {
     return unlessDamaged(() => this.#reader.read(filterOffset, filterLength));
   }
 
-  /** Undefined for a damaged block; empty for the filter or the index, which follow the entries. */
+  /**
+   * Returns the entries of a block: undefined if it is damaged, empty for the filter or the index.
+   */
   #entriesOf({ offset, storedLength }: TableBlock): readonly Entry[] | undefined {
     const block = unlessDamaged(() => this.#reader.read(offset, storedLength));
     if (block === undefined) return undefined;
     if (!isEntryBlock(block)) return NO_ENTRIES;
     const run = this.#run;
-    // Without the base, ages still order the versions of a key, which are all in one block.
+    // Sequence numbers are stored relative to a base. If that is lost, any base still orders the
+    // versions of a key, which are all in one block.
     run.decode(block, this.#facts?.baseSequence ?? 1);
-    // Of all blocks behind the first, only the index begins with an empty key.
+    // After the first block, only the index block starts with an empty key.
     if (offset > 0 && run.keyLength(0) === 0) return NO_ENTRIES;
     return Array.from({ length: run.count }, (_, at): Entry | undefined => {
       const key = run.keys.slice(run.keyStart(at), run.keyEnds[at]);
@@ -436,7 +461,7 @@ class TableSearch {
   }
 
   #harmless(offset: number, what: string): Found {
-    const message = `${what}; blocks of records are found without it`;
+    const message = `${what}; the data blocks can be located without it`;
     const gap = {
       offset,
       bytes: 0,
@@ -448,9 +473,9 @@ class TableSearch {
     return { entries: NO_ENTRIES, gap };
   }
 
-  #gap(offset: number, end: number, range: KeyRange): Found {
+  #createGap(offset: number, end: number, range: KeyRange): Found {
     const bytes = end - offset;
-    const message = `${bytes} bytes of records do not verify`;
+    const message = `${bytes} bytes of records fail verification`;
     const gap: Gap = {
       offset,
       bytes,
@@ -465,13 +490,13 @@ class TableSearch {
   }
 }
 
-/** The values that a table points to. */
+/** Reads the large values that a table's entries point to, which are stored in value files. */
 class PointedValues {
   readonly #fileSystem: FileSystem;
   readonly #dir: string;
   readonly #opened: File[] = [];
   readonly #reader = new ValueReader((id) => this.#open(id), false);
-  /** What does not verify, by the id of its file. */
+  /** The damaged values, by the id of their value file. */
   readonly #gaps = new Map<number, { offset: number; bytes: number; records: LostRecord[] }>();
 
   constructor(fileSystem: FileSystem, dir: string) {
@@ -495,7 +520,7 @@ class PointedValues {
 
   *gaps(): Generator<Gap> {
     for (const [id, { offset, bytes, records }] of this.#gaps) {
-      const message = `${records.length} large values do not verify`;
+      const message = `${records.length} large values fail verification`;
       const place = { path: valueFilePath(this.#dir, id), offset, bytes };
       yield { ...place, message, kind: "damage", records, isKnown: true };
     }
@@ -516,7 +541,7 @@ class PointedValues {
 
   #open(id: number): File {
     const file = valueFilePath(this.#dir, id);
-    if (!this.#fileSystem.existsSync(file)) throw corruption(file, 0, "it is missing");
+    if (!this.#fileSystem.existsSync(file)) throw corruption(file, 0, "the file is missing");
     const opened = this.#fileSystem.openSync(file, "read");
     this.#opened.push(opened);
     return opened;

@@ -1,13 +1,14 @@
-// Counts live keys from records in any order, with memory that does not depend on their number.
+// Counts the live keys in a stream of unordered records, in bounded memory.
 //
 // Steps:
-//  1. A table has a 64-bit hash and the newest sequence of each key. It grows up to a limit.
-//  2. When a table of that size is full, half of its keys, selected by a bit of their hash, are
-//     removed and postponed. The pass continues with the other half.
-//  3. Postponed keys need another pass over all records (`nextPart`), and may be halved again.
+//  1. A hash table stores a 64-bit hash and the newest sequence number of each key. It grows up to
+//     a limit.
+//  2. When the table is full at that limit, half of its keys, selected by one bit of their hash,
+//     are removed and deferred. The pass continues with the other half.
+//  3. The deferred keys need another pass over all records (`nextPass`), and may be halved again.
 //
-// Two keys with the same hash count as one. With a hundred million keys, this has a probability of
-// 1 in 3000.
+// Two keys with the same hash count as one. With a hundred million keys, the probability of any
+// such collision is 1 in 3000.
 
 import { hashKey } from "../storage/record.ts";
 
@@ -16,7 +17,7 @@ const SLOTS_FIRST = 256;
 const GROWTH = 4;
 const FREE = -1;
 
-/** The keys whose second hash has the bits `value` under `mask`. */
+/** A partition of the keys: those for which `secondHash & mask` equals `value`. */
 interface Part {
   readonly mask: number;
   readonly value: number;
@@ -28,7 +29,7 @@ export class LiveKeys {
   #countMax = 0;
   #first = new Uint32Array(0);
   #second = new Uint32Array(0);
-  /** Twice the sequence of a key, plus 1 if it has a value; or FREE. */
+  /** Twice the key's sequence number, plus 1 if it has a value; or FREE. */
   #states = new Float64Array(0);
   #count = 0;
   #part: Part = { mask: 0, value: 0 };
@@ -41,7 +42,7 @@ export class LiveKeys {
     this.#resize(Math.min(SLOTS_FIRST, slotsMax));
   }
 
-  /** Adds a record of the key `bytes[start..start + length)`; the highest sequence counts. */
+  /** Adds a record of the key `bytes[start..start + length)`. The highest sequence number wins. */
   note(bytes: Uint8Array, start: number, length: number, sequence: number, isPut: boolean): void {
     const second = secondHash(bytes, start, length);
     if (!this.#covers(second)) return;
@@ -60,7 +61,10 @@ export class LiveKeys {
     else this.#halve();
   }
 
-  /** Adds a live key of an older source, once per key, after all records of the pass. */
+  /**
+   * Counts a live key from a source older than all records (a table), unless a record overrides it.
+   * Call it once per key, after all records of the pass.
+   */
   noteOlder(bytes: Uint8Array, start: number, length: number): void {
     const second = secondHash(bytes, start, length);
     if (!this.#covers(second)) return;
@@ -68,7 +72,7 @@ export class LiveKeys {
     if (this.#states[slot] === FREE) this.#live++;
   }
 
-  /** Ends a pass. When true, all records must be added again for the next pass. */
+  /** Ends a pass. If it returns true, all records must be added again for the next pass. */
   nextPart(): boolean {
     for (const state of this.#states) if (state !== FREE && state % 2 === 1) this.#live++;
     this.#states.fill(FREE);
@@ -122,13 +126,13 @@ export class LiveKeys {
     }
   }
 
-  /** Step 2. */
+  /** Step 2: defers half of the current partition to a later pass. */
   #halve(): void {
     const { mask, value } = this.#part;
     const bit = mask + 1;
     this.#part = { mask: mask + bit, value };
     this.#putOff.push({ mask: mask + bit, value: value + bit });
-    // Starting after a free slot ensures that no entry moves behind the loop.
+    // Start after a free slot, so that no entry is shifted into a slot that was already visited.
     const start = this.#states.indexOf(FREE) + 1;
     for (let i = start; i < start + this.#states.length; ) {
       const slot = i & this.#slotMask;
@@ -137,7 +141,7 @@ export class LiveKeys {
     }
   }
 
-  /** Frees the slot, and moves later entries closer to their own slots. */
+  /** Frees the slot, and shifts later entries back towards their home slots. */
   #remove(slot: number): void {
     const slotMask = this.#slotMask;
     let free = slot;

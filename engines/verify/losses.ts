@@ -1,26 +1,27 @@
-// Judges what the gaps in the files of a damaged store mean for its keys.
+// Determines which keys of a damaged store are lost or possibly stale, given the gaps in its files.
 //
-// A gap may have had the newest record of a key. Which records are older than a gap:
-//  - In another rank, those of a higher rank (store-files.ts).
-//  - In a log that was written in order, those before the next intact record.
-//  - In a segment of a hash log without its hint, all: a merge may have written it.
+// A gap may have held the newest record of a key. These records count as older than a gap:
+//  - In files of another rank: the records with a higher rank (lower ranks are newer;
+//    store-files.ts).
+//  - In a log that was written in order: the records before the next intact record.
+//  - In a hashlog segment without its hint file: all records, because a merge may have written it.
 //
 // Steps for each gap:
-//  1. A key whose record in the gap was its only one is lost. Where an older one is left, it is the
-//     one that is saved, and may be out of date; so may a key that was deleted in the gap.
-//  2. In a table, the same is true of all keys in the range of the gap that its filter may contain.
-//  3. Where a key could not be read, or might itself be damaged, any older value may be out of
-//     date. Such values are counted.
+//  1. A key whose only record was in the gap is lost. If an older record survives, that record is
+//     salvaged but may be stale. The same applies to a key that was deleted in the gap.
+//  2. In a table, the same holds for every key in the gap's range that the filter may contain.
+//  3. If a key in the gap is unreadable or may itself be damaged, any older value may be stale.
+//     Such values are only counted.
 
 import { compareKeys } from "../storage/keys.ts";
 import type { Gap, LostRecord } from "./found-records.ts";
 import type { NewestRecord, NewestRecords } from "./newest-records.ts";
 import type { StoreFile } from "./store-files.ts";
 
-/** The total length of the keys that are listed by name; beyond it they are only counted. */
+/** The limit on the total size of the keys that are listed. Further keys are only counted. */
 const NAMED_BYTES_MAX = 32 * 1024 * 1024;
 
-/** Keys by name, as long as there is room. */
+/** A count of keys, and as many of the keys themselves as fit within the size limit. */
 export interface KeyList {
   readonly count: number;
   readonly keys: readonly Uint8Array[];
@@ -31,28 +32,28 @@ export interface Loss {
   readonly offset: number;
   readonly bytes: number;
   readonly message: string;
-  /** Keys of which nothing is left. One that was read from damaged bytes may be wrong. */
+  /** Keys with no surviving record. A key that was read from damaged bytes may be wrong. */
   readonly lost: KeyList;
-  /** Whether other keys may be lost whose names are gone as well. */
+  /** Whether further keys may be lost that cannot be identified. */
   readonly hasNameless: boolean;
-  /** The lost keys of a table are between these, inclusive. */
+  /** The inclusive bounds of the keys that a table has lost. */
   readonly from?: Uint8Array;
   readonly to?: Uint8Array;
 }
 
-/** Values that may be out of date, since keys of this gap or of older ones are unknown. */
+/** Values that may be stale, because this gap or an older one contains unidentified keys. */
 export interface Suspects {
   readonly file: string;
   readonly offset: number;
   readonly count: number;
-  /** So many of them can be out of date at most. */
+  /** An upper bound on how many of the `count` values are actually stale. */
   readonly atMost: number;
 }
 
 export interface PlacedGap {
   readonly file: StoreFile;
   readonly gap: Gap;
-  /** In the rank of the file, records below this sequence are older than the gap. */
+  /** Among files of the same rank, records below this sequence number are older than the gap. */
   readonly before: number;
 }
 
@@ -78,24 +79,24 @@ export class Losses {
   readonly #room = { bytes: NAMED_BYTES_MAX };
   readonly #ranged = new Map<StoreFile, PlacedGap[]>();
   #newestUnknown: PlacedGap | undefined;
-  /** The highest number of records in all such gaps. */
+  /** An upper bound on the total number of records in the gaps with unidentified keys. */
   #unknownMax = 0;
   readonly list: Loss[] = [];
-  /** Damage that has cost nothing. */
+  /** Gaps that caused no data loss. */
   readonly harmless: PlacedGap[] = [];
 
-  /** `newest` must have all records of all files. */
+  /** `newest` must already contain the records of all files. */
   constructor(newest: NewestRecords) {
     this.#newest = newest;
   }
 
-  /** For a file without which nobody knows what else is lost. */
+  /** Records damage to a file, such as the manifest, that leaves the extent of the loss unknown. */
   addNameless(file: string, message: string): void {
     const lost = { count: 0, keys: [] };
     this.list.push({ file, offset: 0, bytes: 0, message, lost, hasNameless: true });
   }
 
-  /** Step 1. */
+  /** Step 1: classifies the known keys of a gap as lost or possibly stale. */
   add(placed: PlacedGap): void {
     const { file, gap } = placed;
     const lost = new KeyNames(this.#room);
@@ -131,7 +132,7 @@ export class Losses {
     }
   }
 
-  /** Step 2, for one key. */
+  /** Step 2: marks a key as possibly stale if a newer table gap may have contained it. */
   judge(id: number): void {
     if (this.#ranged.size === 0) return;
     const record = this.#newest.recordOf(id);
@@ -144,13 +145,13 @@ export class Losses {
     }
   }
 
-  /** Step 3: whether a value that is not in doubt by its name may be out of date. */
+  /** Step 3: returns whether a value may be stale only because of a gap with unidentified keys. */
   isSuspect(record: NewestRecord): boolean {
     const unknown = this.#newestUnknown;
     return unknown !== undefined && !record.isDoubtful && isOlder(record, unknown);
   }
 
-  /** The values that may be out of date, after all keys were judged. */
+  /** Returns the values that may be stale. Call it after `checkKey` has run for all keys. */
   outdated(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
     const older = new KeyNames(this.#room);
     let count = 0;
@@ -167,7 +168,7 @@ export class Losses {
   }
 }
 
-/** One record per key: the last, which has the highest sequence unless a merge wrote them. */
+/** Keeps one record per key: the one with the highest sequence number, or else the last one. */
 function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
   const found = new Map<string, LostRecord>();
   for (const record of records) {
@@ -178,7 +179,7 @@ function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
   return found.values();
 }
 
-/** Whether the record is older than what was in the gap, whose sequence may be known. */
+/** Returns whether the record is older than the gap, or than `sequence` in it if that is given. */
 function isOlder(record: NewestRecord, { file, before }: PlacedGap, sequence = before): boolean {
   if (record.rank !== file.rank) return record.rank > file.rank;
   return record.sequence < sequence;
@@ -189,7 +190,7 @@ function isNewer(left: PlacedGap, right: PlacedGap): boolean {
   return left.before > right.before;
 }
 
-/** The gap whose range has the key. The gaps of a table are in the order of their keys. */
+/** Returns the gap whose range contains the key. The gaps of a table are in key order. */
 function gapAt(gaps: readonly PlacedGap[], key: Uint8Array): PlacedGap | undefined {
   let low = 0;
   let high = gaps.length;

@@ -1,7 +1,10 @@
-// Which record of each key is the newest of those that were found, with memory for the keys but
-// not for their values: an entry of the index takes 12 bytes, its key, and 8 to 13 in a table.
+// Tracks the newest surviving record of each key. It keeps the keys in memory, but not the values:
+// a key costs its own length, 12 bytes for its index entry, and 8 to 13 bytes in a hash table. The
+// three words of an entry (entry-arena.ts) hold:
 //
-//   a: rank * 4 + state      b: the low half of the sequence      c: the high half, and DOUBT
+//   a: rank * 4 + state (rank: see store-files.ts)
+//   b: the low 32 bits of the sequence number
+//   c: its high bits, plus STALE_FLAG
 
 import assert from "node:assert";
 import { KeyIndex } from "../storage/key-index.ts";
@@ -24,15 +27,15 @@ export interface NewestRecord {
 export class NewestRecords {
   readonly #index = new KeyIndex();
 
-  /** Of two records the one with the lower rank is newer; within a rank, the higher sequence. */
+  /** Adds a record. The lower rank is newer; within a rank, the higher sequence number is. */
   note({ key, value, sequence }: Entry, rank: number, isDoubtful: boolean): void {
-    assert(rank <= RANK_MAX, "a store has fewer tables");
+    assert(rank <= RANK_MAX, "the rank of a file fits in 22 bits");
     const { entries } = this.#index;
     const id = this.#index.insert(key);
     if (entries.a(id) !== 0) {
       const known = this.recordOf(id);
       const isSame = known.rank === rank && known.sequence === sequence;
-      // A copy of a record in another file may be beyond doubt.
+      // A duplicate of a record only replaces it if that clears the stale flag.
       if (isSame && (isDoubtful || !known.isDoubtful)) return;
       if (known.rank < rank || (known.rank === rank && known.sequence > sequence)) return;
     }
@@ -41,7 +44,10 @@ export class NewestRecords {
     entries.set(id, rank * 4 + state, sequence % WORD, high);
   }
 
-  /** Whether this is the newest record of its key, and has a value; true once for each key. */
+  /**
+   * Returns whether the entry is the newest record of its key and has a value. Returns true at most
+   * once per key.
+   */
   take({ key, value, sequence }: Entry, rank: number): boolean {
     if (value === undefined) return false;
     const { entries } = this.#index;

@@ -1,4 +1,5 @@
-// A copy-on-write file system: it reads the files of another one, and keeps all changes in memory.
+// A copy-on-write file system: it reads the files of a base file system, and keeps all changes in
+// memory.
 //
 // An engine that opens a folder recovers it: it truncates torn tails and removes leftovers of a
 // crash. With an overlay it changes nothing on disk, and the changes can be examined.
@@ -36,7 +37,7 @@ export interface OverlayChange {
   readonly file: string;
   /** The size of the file in the base; 0 if it does not exist there. */
   readonly sizeBytes: number;
-  /** The length of the beginning that was never truncated; everything after it may be new. */
+  /** The length of the prefix that was never truncated; everything after it may be new. */
   readonly keptBytes: number;
 }
 
@@ -47,7 +48,9 @@ export class OverlayFileSystem implements FileSystem {
   readonly #folders = new Set<string>();
   readonly #opened: File[] = [];
 
-  /** `onRead` is called for each range read from the base; `length` is the bytes found. */
+  /**
+   * `onRead` is called for each range read from the base, with the number of bytes actually read.
+   */
   constructor(
     base: FileSystem,
     onRead: (file: string, position: number, length: number) => void = () => {},
@@ -56,7 +59,7 @@ export class OverlayFileSystem implements FileSystem {
     this.#onRead = onRead;
   }
 
-  /** The differences to the base, sorted by path. */
+  /** Returns the differences from the base, sorted by path. */
   changes(): OverlayChange[] {
     const changes: OverlayChange[] = [];
     for (const [file, content] of this.#entries) {
@@ -82,7 +85,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   openSync(filePath: string, mode: OpenMode): File {
-    const found = this.#content(filePath);
+    const found = this.#findContent(filePath);
     if (found === undefined && mode === "read") throw systemError("ENOENT", filePath);
     if (found !== undefined && mode === "create") throw systemError("EEXIST", filePath);
     const content = found ?? this.#create(filePath);
@@ -110,7 +113,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   renameSync(from: string, to: string): void {
-    const content = this.#content(from);
+    const content = this.#findContent(from);
     if (content === undefined) throw systemError("ENOENT", from);
     this.#entries.set(path.resolve(from), undefined);
     this.#entries.set(path.resolve(to), content);
@@ -140,7 +143,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   /** The current file at the path (I3); undefined when there is none. */
-  #content(filePath: string): Content | undefined {
+  #findContent(filePath: string): Content | undefined {
     const file = path.resolve(filePath);
     if (this.#entries.has(file)) return this.#entries.get(file);
     if (!this.#base.existsSync(file)) return undefined;
@@ -269,11 +272,11 @@ class OverlayFile implements File {
 
 const SYSTEM_MESSAGES = {
   ENOENT: "no such file",
-  EEXIST: "the file exists already",
-  EIO: "the file became shorter while it was read",
+  EEXIST: "the file already exists",
+  EIO: "the file was truncated while it was being read",
 } as const;
 
-/** An error like that of the operating system. */
+/** Creates an error in the style of Node's system errors. */
 function systemError(code: keyof typeof SYSTEM_MESSAGES, file: string): Error {
   const message = `${code}: ${SYSTEM_MESSAGES[code]}, '${file}'`;
   return Object.assign(new Error(message), { code, path: file });

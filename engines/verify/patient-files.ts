@@ -1,14 +1,19 @@
-// A file system for failing disks. What cannot be read counts as damage, and costs only the pages
-// where it is. A disk that is mounted read-only needs no lock, since nobody writes to it.
+// A file system wrapper that tolerates a failing disk. Unreadable data counts as damage, and only
+// the affected pages are lost. A disk that is mounted read-only needs no lock, since it cannot be
+// written.
 
 import { openCached } from "../storage/file-cache.ts";
 import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
 
 const PAGE_BYTES = 4096;
-/** Not zeros, which a loss of power leaves in the tail of a log. */
+/**
+ * The filler for unreadable pages. Zeros could be mistaken for a torn tail after a power failure.
+ */
 const UNREADABLE = 0xff;
 
-/** Files that are opened to be read give other bytes for pages that the disk refuses with EIO. */
+/**
+ * Wraps `base` so that files opened for reading return filler bytes for pages that fail with EIO.
+ */
 export function patientFileSystem(base: FileSystem): FileSystem {
   const openSync: FileSystem["openSync"] = (filePath, mode) => {
     if (mode !== "read") return base.openSync(filePath, mode);

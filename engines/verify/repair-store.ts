@@ -1,15 +1,15 @@
-// Writes what can be saved of a damaged store into a new folder. The damaged one is never changed.
+// Salvages the data of a damaged store into a new folder. The damaged store is never changed.
 //
 // Steps:
-//  1. The mark tells the engine. If it is damaged, the names of the files do.
-//  2. All files are read (found-records.ts), and the newest record of each key is noted. Where a
-//     part of a table is lost, the value files of `lsm` may still have the values.
-//  3. What the gaps mean for the keys is judged (losses.ts).
-//  4. All files are read again, and the newest records are written by the engine itself. So the new
-//     store is sound, and durable when it is closed.
+//  1. Identify the engine from the marker file or, if that is damaged, from the file names.
+//  2. Read all files (found-records.ts), and track the newest record of each key. If part of a
+//     table is lost, the value files of `lsm` may still have its values.
+//  3. Determine which keys the gaps make lost or possibly stale (losses.ts).
+//  4. Read all files again, and write the newest records through the engine itself. So the new
+//     store is consistent, and durable once it is closed.
 //
-// Memory is needed for every key, but not for the values. What the disk cannot read counts as
-// damage. A batch that was damaged may be saved in part.
+// All keys are held in memory, but not the values. Unreadable pages count as damage. A damaged
+// batch may be salvaged in part.
 
 import path from "node:path";
 import type { Engine } from "../engine.ts";
@@ -31,17 +31,17 @@ import { type StoreFile, storeFiles } from "./store-files.ts";
 import { type FolderNote, readMark, storeFormat } from "./verify-folder.ts";
 
 export interface RepairNote extends FolderNote {
-  /** The keys in a write that a crash has cut short. */
+  /** The keys in a write that a crash interrupted. */
   readonly keys?: readonly Uint8Array[];
 }
 
 export interface RepairedStore {
   readonly engine: string;
-  /** The number of intact records that were found, with old ones and deletes. */
+  /** The number of intact records found, including superseded records and deletes. */
   readonly recordsFound: number;
   readonly recordsSaved: number;
   readonly losses: readonly Loss[];
-  /** Keys whose values may be older than the last, or that may have been deleted. */
+  /** Keys whose salvaged value may be stale: a later update or delete may have been lost. */
   readonly older: KeyList;
   readonly suspects: Suspects | undefined;
   readonly notes: readonly RepairNote[];
@@ -49,19 +49,19 @@ export interface RepairedStore {
 
 interface RepairOptions {
   readonly dir: string;
-  /** The folder to write, which must not exist. After an error it may hold a part. */
+  /** The folder to write, which must not exist. After an error it may hold partial output. */
   readonly out: string;
-  /** Needed if the mark of the folder is damaged, and its files do not tell. */
+  /** Required if the marker file is damaged and the file names do not identify the engine. */
   readonly engine?: string;
-  /** Leaves out values that may be out of date. */
+  /** Omits values that may be stale. */
   readonly omitsOlder?: boolean;
   readonly fileSystem?: FileSystem;
-  /** Called with the bytes read so far. */
+  /** Called with the number of bytes of each read. */
   readonly onRead?: (bytes: number) => void;
   readonly signal?: AbortSignal;
 }
 
-/** Other work can run after this many groups of records or keys. */
+/** Yield to the event loop after this many groups of records, or this many keys. */
 const PAUSE_GROUPS = 16;
 const PAUSE_KEYS = 50_000;
 /** The new store is only written, so it needs little memory. */
@@ -71,9 +71,8 @@ const SETTINGS: Readonly<Record<string, Record<string, number>>> = {
 };
 
 /**
- * Throws EngineError as `verifyFolder` does, and ENGINE_OPTION when nothing tells the engine,
- * or when it is another than `options.engine`.
- * Damage is listed, never thrown.
+ * Throws EngineError like `verifyFolder`, and ENGINE_OPTION if the engine cannot be identified or
+ * differs from `options.engine`. Damage is reported in the result, never thrown.
  */
 export async function repairStore(options: RepairOptions): Promise<RepairedStore> {
   const { dir, fileSystem = nodeFileSystem, onRead = () => {} } = options;
@@ -93,7 +92,10 @@ export async function repairStore(options: RepairOptions): Promise<RepairedStore
       }
       const repaired = await repair.run(identity.engine);
       if (couldLock || !fileSystem.existsSync(lockFile)) return repaired;
-      throw new EngineError("ENGINE_LOCKED", `${dir} was opened while it was read; do it again`);
+      throw new EngineError(
+        "ENGINE_LOCKED",
+        `${dir} was opened while it was being read; close the store and retry`,
+      );
     } finally {
       lock.release();
     }
@@ -141,21 +143,23 @@ class StoreRepair {
   #noteManifest(problem: string): void {
     const file = path.join(this.#options.dir, MANIFEST_NAME);
     if (this.#isManifestKnown) {
-      const message = `${problem}: one byte was changed, and its checksum tells which`;
+      const message = `${problem}: one byte was changed, and was corrected using the checksum`;
       this.notes.push({ file, message });
       return;
     }
-    const unknown = "nothing tells whether there were more files, or longer ones";
+    const unknown = "cannot determine whether any files are missing or truncated";
     this.#losses.addNameless(file, `${problem}: ${unknown}`);
   }
 
-  /** Step 2. */
+  /** Step 2: reads all files, and collects their newest records and their gaps. */
   async #readAll(engine: string, files: readonly StoreFile[]): Promise<void> {
     let newerLog = Number.POSITIVE_INFINITY;
     for (const file of files) {
       const isLog = file.name.endsWith(".log");
       const isOrdered = isLog && (engine !== "hashlog" || file.isLast);
-      /** Gaps that the next intact record is newer than. */
+      /**
+       * The gaps since the last intact record. The next intact record is newer than all of them.
+       */
       const waiting: Gap[] = [];
       let first: number | undefined;
       const place = (sequence: number): void => {
@@ -178,7 +182,7 @@ class StoreRepair {
     }
   }
 
-  /** Notes the values whose pointers may have been in a gap; they may be old, or deleted. */
+  /** Recovers values whose pointers may have been in a gap. They may be stale or deleted. */
   async #readLost(file: StoreFile): Promise<void> {
     const ranges = this.#gaps.flatMap(({ gap }) => gap.range ?? []);
     await this.#forEach(file, ({ entries }) => {
@@ -190,13 +194,15 @@ class StoreRepair {
     });
   }
 
-  /** `PlacedGap.before` for a gap in a table, or in a snapshot file, whose keys are in no other. */
+  /**
+   * Returns `before` for a gap in a table, or in a snapshot file, whose keys are in no other one.
+   */
   #boundOf({ name }: StoreFile, { newestSequence }: Gap): number {
     if (this.#isManifestKnown || name.endsWith(".snap")) return 0;
     return newestSequence === undefined ? Number.POSITIVE_INFINITY : newestSequence + 1;
   }
 
-  /** Step 3. */
+  /** Step 3: evaluates the losses that the gaps cause. */
   async #judge(): Promise<void> {
     for (const placed of this.#gaps) {
       const { file, gap } = placed;
@@ -209,7 +215,7 @@ class StoreRepair {
       }
     }
     for (const { file, gap } of this.#losses.harmless) {
-      const message = `offset ${gap.offset}: ${gap.message}; nothing was lost by it`;
+      const message = `offset ${gap.offset}: ${gap.message}; no data was lost`;
       this.notes.push({ file: gap.path ?? file.path, message });
     }
     let count = 0;
@@ -219,13 +225,13 @@ class StoreRepair {
     }
   }
 
-  /** Step 4. Returns the number of records. */
+  /** Step 4: writes the new store. Returns the number of records written. */
   async #write(engine: string, files: readonly StoreFile[]): Promise<number> {
     const { out, fileSystem = nodeFileSystem } = this.#options;
     const module = await loadEngine(engine);
     const settings = SETTINGS[engine] ?? {};
     const store = await module.open(
-      // What is written is durable once the store is closed.
+      // Durability `memory` is enough, because closing the store makes all writes durable.
       completeOptions({
         dir: out,
         fileSystem,
@@ -286,18 +292,18 @@ function isInRange({ from, to, mayHold }: KeyRange, key: Uint8Array): boolean {
 
 interface Identified {
   readonly identity: FolderIdentity;
-  /** What is wrong with the mark. */
+  /** Describes the damage to the marker file, if any. */
   readonly problem?: string;
 }
 
-/** Step 1. Throws like `verifyFolder` for a folder that is none of ours. */
+/** Step 1: identifies the engine. Throws like `verifyFolder` for a folder that is not ours. */
 function identify(fileSystem: FileSystem, dir: string, given: string | undefined): Identified {
   const { file, identity: marked } = readMark(fileSystem, dir);
   const names = fileSystem.listSync(dir);
   const told = marked?.engine ?? engineOfFiles(names);
   if (given !== undefined && told !== undefined && given !== told) {
     const what = `${dir} holds data of engine ${told}, not of ${given}`;
-    throw new EngineError("ENGINE_OPTION", `${what}: leave --engine out`);
+    throw new EngineError("ENGINE_OPTION", `${what}: omit --engine`);
   }
   if (marked !== undefined) return { identity: storeFormat(dir, marked.engine).identity };
   const isThere = fileSystem.existsSync(file);
@@ -306,11 +312,16 @@ function identify(fileSystem: FileSystem, dir: string, given: string | undefined
   const format = STORE_FORMATS.find(({ identity }) => identity.engine === name);
   if (format === undefined) {
     const ours = STORE_FORMATS.map(({ identity }) => identity.engine).join(", ");
-    const what = `the mark of ${dir} cannot be read, and its files may be of any engine`;
-    throw new EngineError("ENGINE_OPTION", `${what}; name it with --engine: ${ours}`);
+    const what =
+      `the marker file of ${dir} cannot be read, and the other ` +
+      "files do not identify the engine";
+    throw new EngineError("ENGINE_OPTION", `${what}; use --engine with one of: ${ours}`);
   }
-  const state = isThere ? "does not verify" : "is missing";
-  return { identity: format.identity, problem: `the mark ${state}; these are files of ${name}` };
+  const state = isThere ? "fails verification" : "is missing";
+  return {
+    identity: format.identity,
+    problem: `the marker file ${state}; treating the files as data of engine ${name}`,
+  };
 }
 
 function engineOfFiles(names: readonly string[]): string | undefined {
@@ -320,7 +331,7 @@ function engineOfFiles(names: readonly string[]): string | undefined {
   return has(".hint") ? "hashlog" : undefined;
 }
 
-/** The engine whose mark differs from this one in a single byte, if it is one. */
+/** Returns the only engine whose marker line differs from this one in at most one byte, if any. */
 function engineOfMark(mark: Uint8Array): string | undefined {
   const text = new TextDecoder("latin1").decode(mark);
   const found = STORE_FORMATS.filter(({ identity: { engine, format, formatMax = format } }) => {

@@ -1,5 +1,5 @@
-// Reads a store that is damaged or does not open: for each key, the newest intact record. Nothing
-// in the folder is changed.
+// Reads the newest intact record of each key from a store that is damaged or cannot be opened.
+// Nothing in the folder is changed.
 //
 // All files are read twice (found-records.ts): first for the newest record of each key, then for
 // the values. Deleted keys are not returned.
@@ -8,7 +8,7 @@
 // deleted since. The caller must be able to detect this, for example from the causal history of
 // versions.
 //
-// Downsides: engines with other file formats are not supported.
+// Limitation: engines with other file formats are not supported.
 
 import type { FileSystem } from "../storage/filesystem.ts";
 import { foundRecords } from "./found-records.ts";
@@ -20,7 +20,10 @@ export interface SalvagedRecord {
   readonly value: Uint8Array;
 }
 
-/** Yields undefined as a pause for other work. Throws EngineError, but never for damage. */
+/**
+ * Yields the records, and undefined wherever the caller may pause for other work. Throws
+ * EngineError, but never for damage.
+ */
 export function* salvageRecords(
   fileSystem: FileSystem,
   dir: string,

@@ -1,11 +1,12 @@
-// Lists the files of a store that may be damaged, in the order in which they are to be read: the
-// newest first.
+// Lists the files of a store that may be damaged, in reading order: newest first.
 //
 //  1. The manifest lists the files with their lengths, and the tables of `lsm` with their levels.
-//     For a key, a table is newer than all tables of deeper levels. One changed byte does no harm.
-//  2. Without a manifest, or with more damage to it, the files are those of the folder. Some may be
-//     what a crash has left: they may bring back old values and deleted keys. Sequences tell which
-//     record is newer, but for tables that have lost theirs: these count as the oldest.
+//     For any key, a table is newer than all tables in deeper levels. A single changed byte in the
+//     manifest is corrected.
+//  2. If the manifest is missing or has more damage, all data files in the folder are used. Some
+//     may be leftovers of a crash, which can resurrect old values and deleted keys. Sequence
+//     numbers then decide which record is newer. A table with damaged metadata has no usable
+//     sequence numbers, and counts as the oldest.
 
 import path from "node:path";
 import { EngineError } from "../errors.ts";
@@ -15,7 +16,7 @@ import { MANIFEST_NAME, type ManifestEntry, readManifest } from "../storage/mani
 import { correctedEntries, readableEntries, textOf } from "./damaged-manifest.ts";
 
 const DATA_FILE = /^(\d{6,10})\.(log|snap|sst|val)$/;
-/** More than any table has. */
+/** The rank of a table without sequence numbers: higher (older) than that of any other table. */
 const UNDATED_RANK = 2 ** 21;
 const VALUES_RANK = UNDATED_RANK + 1;
 
@@ -23,57 +24,57 @@ export interface StoreFile {
   readonly name: string;
   readonly path: string;
   readonly id: number;
-  /** Of two records of a key, that of the lower rank is newer; in one rank the sequence counts. */
+  /** A record in a file of lower rank is newer. Within a rank, the sequence number decides. */
   readonly rank: number;
   /** The length according to the manifest; undefined for an open file, or if it is unknown. */
   readonly sizeBytes: number | undefined;
-  /** Whether it is the log that was written to, the only one that may have a torn tail. */
+  /** Whether this is the active log, the only file that may have a torn tail. */
   readonly isLast: boolean;
 }
 
 export interface StoreFiles {
   readonly files: readonly StoreFile[];
-  /** The value files of `lsm`. What no table points to may be old, or deleted. */
+  /** The value files of `lsm`. A value that no table points to may be stale or deleted. */
   readonly valueFiles: readonly StoreFile[];
   readonly manifest: ManifestState;
 }
 
 export interface ManifestState {
-  /** The damage to the manifest, in words; absent if there is none. */
+  /** A description of the damage to the manifest; absent if there is none. */
   readonly problem?: string;
   /** Whether all files are known, with their lengths and levels. */
   readonly isKnown: boolean;
 }
 
-/** Whether a file of this name can be one of a store. */
+/** Returns whether the name is that of a store's data file. */
 export function isDataFile(name: string): boolean {
   return DATA_FILE.test(name);
 }
 
-/** Throws the errors of the file system, never one for damage. */
+/** Throws file system errors, but never throws for damage. */
 export function storeFiles(fileSystem: FileSystem, dir: string): StoreFiles {
   const { entries, manifest } = knownEntries(fileSystem, dir);
   if (manifest.isKnown) return { ...placed(dir, entries, () => false), manifest };
   const isUndated = (name: string): boolean => !hasSequences(fileSystem, dir, name);
   const { files, valueFiles } = placed(dir, entries, isUndated);
-  // Nothing tells whether the store was closed, and all of its last log whole.
+  // It is unknown whether the store was closed cleanly, so no tail is assumed to be torn.
   return { files: files.map((file) => ({ ...file, isLast: false })), valueFiles, manifest };
 }
 
 export interface KnownEntries {
-  /** In the order of a manifest; without levels if it is not known. */
+  /** In manifest order. The levels are omitted if the manifest could not be recovered. */
   readonly entries: readonly ManifestEntry[];
   readonly manifest: ManifestState;
 }
 
-/** Steps 1 and 2. */
+/** Returns the manifest's entries (case 1 above), or reconstructs them from the folder (case 2). */
 export function knownEntries(fileSystem: FileSystem, dir: string): KnownEntries {
   const listed = unlessDamaged(() => readManifest(fileSystem, dir));
   if (listed !== undefined) return { entries: listed, manifest: { isKnown: true } };
   const file = path.join(dir, MANIFEST_NAME);
   const isThere = fileSystem.existsSync(file);
   const manifest = isThere ? fileSystem.readFileSync(file) : new Uint8Array();
-  const problem = isThere ? "the manifest does not verify" : "the manifest is missing";
+  const problem = isThere ? "the manifest fails verification" : "the manifest is missing";
   const corrected = correctedEntries(manifest);
   if (corrected !== undefined) {
     return { entries: corrected, manifest: { problem, isKnown: true } };
@@ -87,7 +88,9 @@ export function knownEntries(fileSystem: FileSystem, dir: string): KnownEntries 
   return { entries, manifest: { problem, isKnown: false } };
 }
 
-/** False for a table without its tail. */
+/**
+ * Returns false for a table whose metadata, which holds its base sequence number, is unreadable.
+ */
 function hasSequences(fileSystem: FileSystem, dir: string, name: string): boolean {
   const filePath = path.join(dir, name);
   if (!name.endsWith(".sst") || !fileSystem.existsSync(filePath)) return true;
@@ -99,7 +102,7 @@ function hasSequences(fileSystem: FileSystem, dir: string, name: string): boolea
   }
 }
 
-/** Logs come last, the oldest first, as in a manifest. */
+/** Orders files as a manifest does: logs last, and otherwise oldest first. */
 function byAge(left: string, right: string): number {
   const isLog = (name: string): number => (name.endsWith(".log") ? 1 : 0);
   return isLog(left) - isLog(right) || idOf(left) - idOf(right);
@@ -142,7 +145,7 @@ function idOf(name: string): number {
   return Number(DATA_FILE.exec(name)![1]);
 }
 
-/** Runs a read; undefined if what it reads is damaged. */
+/** Runs `read`, and returns undefined if it finds corruption. */
 export function unlessDamaged<T>(read: () => T): T | undefined {
   try {
     return read();

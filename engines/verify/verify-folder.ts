@@ -1,8 +1,8 @@
 // A complete, read-only check of a data folder.
 //
 // Steps:
-//  1. The mark identifies the engine; the lock, if there is one, ensures that the folder is not
-//     open.
+//  1. The marker file identifies the engine; the lock, if there is one, ensures that the folder is
+//     not open.
 //  2. Every file of the store is checked on an overlay (check-store.ts). Recovery changes only the
 //     overlay, and the changes that the next open would make are reported as notes.
 //  3. Parts of files that no step has read are reported.
@@ -23,7 +23,7 @@ import { type OverlayChange, OverlayFileSystem } from "./overlay.ts";
 import { isDataFile } from "./store-files.ts";
 
 export interface FolderProblem extends VerifyProblem {
-  /** The recommended action. */
+  /** The recommended action. The name `cure` is part of the JSON output. */
   readonly cure: string;
 }
 
@@ -47,30 +47,31 @@ export interface FolderReport {
 
 interface VerifyFolderOptions {
   readonly dir: string;
-  /** Default: the real one. It is only read. */
+  /** Defaults to the real file system. It is never written. */
   readonly fileSystem?: FileSystem;
   /** Called with the bytes read so far, and the total size; some parts are read repeatedly. */
   readonly onProgress?: (bytesRead: number, bytesThere: number) => void;
 }
 
 const REPAIR = "`ringbench repair DIR --out NEW`";
-const CURE = `restore a checkpoint, load the data again, or save what is left: ${REPAIR}`;
-const CURE_SIDE_FILE = "remove this file: the engine makes a new one at the next clean close";
-const CURE_MARK = `${REPAIR} saves the data, and names all other damage`;
+const CURE =
+  "restore a checkpoint, load the data again, or salvage " + `the remaining data with ${REPAIR}`;
+const CURE_SIDE_FILE = "remove this file: the engine recreates it at the next clean close";
+const CURE_MARK = `run ${REPAIR} to salvage the data and list any other damage`;
 
 const NOTHING = { filesChecked: 0, recordsChecked: 0, bytesChecked: 0, liveRecords: undefined };
 
 /**
  * Throws EngineError: ENGINE_NOT_FOUND or ENGINE_WRONG_FOLDER when it is not a data folder, or has
  * an unknown format; ENGINE_LOCKED when it is in use; and ENGINE_UNSUPPORTED for an engine without
- * such a check. Damage is listed, never thrown.
+ * such a check. Damage is reported in the result, never thrown.
  */
 export async function verifyFolder(options: VerifyFolderOptions): Promise<FolderReport> {
   const { dir, fileSystem = nodeFileSystem } = options;
   const { file, identity } = readMark(fileSystem, dir);
   if (identity === undefined) {
     const what = fileSystem.existsSync(file) ? "damaged at offset 0" : "missing";
-    const message = `${file} is ${what}: it does not say whose data this is`;
+    const message = `${file} is ${what}: cannot determine which engine wrote this folder`;
     const problems = [{ file, offset: 0, message, cure: CURE_MARK }];
     return { ...NOTHING, engine: "unknown", format: 0, problems, notes: [] };
   }
@@ -92,14 +93,17 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
       lock.release();
     }
     if (!couldLock && fileSystem.existsSync(lockFile)) {
-      throw new EngineError("ENGINE_LOCKED", `${dir} was opened while it was checked; do it again`);
+      throw new EngineError(
+        "ENGINE_LOCKED",
+        `${dir} was opened while it was being checked; close the store and retry`,
+      );
     }
     const { sideProblems, ...found } = report;
     const problems = [
       ...found.problems.map((problem) => ({ ...problem, cure: CURE })),
       ...sideProblems.map((problem) => ({ ...problem, cure: CURE_SIDE_FILE })),
     ];
-    // A file that was read before its removal was useful; a clean close creates it again.
+    // Skip files that are read and then removed on opening: a clean close recreates them.
     const notes = overlay
       .changes()
       .filter(({ kind, file }) => kind !== "removed" || !coverage.wasRead(file))
@@ -118,26 +122,32 @@ export function storeFormat(dir: string, name: string): StoreFormat {
   const format = STORE_FORMATS.find(({ identity }) => identity.engine === name);
   if (format !== undefined) return format;
   if (!engineNames().includes(name)) {
-    const what = `${dir} holds data of engine ${name}, which is none of ringbench's own`;
-    throw new EngineError("ENGINE_WRONG_FOLDER", `${what}; its author may have a check for it`);
+    const what = `${dir} holds data of engine ${name}, which is not built into ringbench`;
+    throw new EngineError(
+      "ENGINE_WRONG_FOLDER",
+      `${what}; use that engine's own verification tool, if it has one`,
+    );
   }
   throw new EngineError(
     "ENGINE_UNSUPPORTED",
-    `${dir} holds data of ${name}, which has no check that leaves the folder as it is; ` +
-      `copy the folder, and use the tools of ${name} on the copy`,
+    `${dir} holds data of engine ${name}, which has no read-only check; copy the folder, and ` +
+      `run the tools of ${name} on the copy`,
   );
 }
 
 interface FolderMark {
   readonly file: string;
-  /** Undefined when the mark is damaged, or missing beside files like ours. */
+  /** Undefined if the marker file is damaged, or is missing from a folder that looks like ours. */
   readonly identity: FolderIdentity | undefined;
 }
 
-/** Throws ENGINE_NOT_FOUND for a missing or empty folder, ENGINE_WRONG_FOLDER for others. */
+/**
+ * Reads the marker file. Throws ENGINE_NOT_FOUND for a missing or empty folder, and
+ * ENGINE_WRONG_FOLDER for a path that is not one of our data folders.
+ */
 export function readMark(fileSystem: FileSystem, dir: string): FolderMark {
   if (!fileSystem.existsSync(dir)) {
-    throw new EngineError("ENGINE_NOT_FOUND", `there is no folder ${dir}`);
+    throw new EngineError("ENGINE_NOT_FOUND", `the folder ${dir} does not exist`);
   }
   const file = path.join(dir, MARK_NAME);
   if (fileSystem.existsSync(file)) {
@@ -147,13 +157,13 @@ export function readMark(fileSystem: FileSystem, dir: string): FolderMark {
   try {
     names = fileSystem.listSync(dir);
   } catch {
-    throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is no folder`);
+    throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not a folder`);
   }
   if (!isLikeOurs(names)) throw unmarked(dir, names);
   return { file, identity: undefined };
 }
 
-/** LevelDB and RocksDB name their files like ours, and have one more. */
+/** LevelDB and RocksDB use file names like ours, but also have a CURRENT file. */
 function isLikeOurs(names: readonly string[]): boolean {
   if (names.includes("CURRENT")) return false;
   return names.some((name) => name === MANIFEST_NAME || isDataFile(name));
@@ -163,7 +173,8 @@ function unmarked(dir: string, names: readonly string[]): EngineError {
   if (names.length === 0) {
     return new EngineError("ENGINE_NOT_FOUND", `${dir} is empty: there is nothing to check`);
   }
-  const what = `${dir} is not a data folder of ringbench: it holds ${names[0]} and no ${MARK_NAME}`;
+  const what =
+    `${dir} is not a ringbench data folder: it contains ` + `${names[0]}, but no ${MARK_NAME} file`;
   return new EngineError("ENGINE_WRONG_FOLDER", what);
 }
 
@@ -197,15 +208,15 @@ function recoveryNote(
   { kind, file, sizeBytes, keptBytes }: OverlayChange,
 ): FolderNote[] {
   if (kind === "removed") {
-    const message = `nothing refers to it: the next open removes it (${sizeBytes} bytes)`;
+    const message = `the file is not referenced: the next open will remove it (${sizeBytes} bytes)`;
     return [{ file, message }];
   }
   if (kind !== "changed" || keptBytes === sizeBytes) return [];
   const tornBytes = dataEndOf(fileSystem, file) - keptBytes;
   if (tornBytes <= 0) return [];
   const message =
-    `the last ${tornBytes} bytes, from offset ${keptBytes}, are no whole record: a ` +
-    "write that a crash cut short, which nobody was told is done; the next open cuts them off";
+    `the last ${tornBytes} bytes, from offset ${keptBytes}, are an incomplete record: a ` +
+    "crash interrupted the write before it was acknowledged; the next open will truncate them";
   return [{ file, message }];
 }
 
@@ -216,8 +227,8 @@ function unreadNotes(coverage: Coverage, notes: readonly FolderNote[]): FolderNo
     .map(({ file, bytes, isAll }) => ({
       file,
       message: isAll
-        ? "it is not a file of the store: nothing reads it"
-        : `about ${bytes} bytes of it are not in use`,
+        ? "the file is not part of the store, and is never read"
+        : `about ${bytes} bytes of the file are unused`,
     }));
 }
 
@@ -262,7 +273,9 @@ class Coverage {
     return found !== undefined && found.unread < found.blocks.length;
   }
 
-  /** Files with unread blocks, the approximate unread bytes, and whether nothing was read. */
+  /**
+   * Lists the files with unread blocks, the approximate unread bytes, and whether all are unread.
+   */
   unread(): { readonly file: string; readonly bytes: number; readonly isAll: boolean }[] {
     return [...this.#files]
       .filter(([, { unread }]) => unread > 0)
