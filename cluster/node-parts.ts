@@ -50,7 +50,7 @@ export interface NodeParts {
   readonly hintObserver?: HintObserver;
   /** Undefined disables anti-entropy, the background comparison of replicas. */
   readonly antiEntropy?: AntiEntropySettings;
-  /** The combined bandwidth limit for hints, transfers and anti-entropy; default 8 MiB/s. */
+  /** The bandwidth limit for maintenance (hints, transfers, anti-entropy); default 8 MiB/s. */
   readonly upkeepBytesPerSecond?: number;
   /** Undefined if operators add and remove nodes manually. */
   readonly autoscale?: AutoscaleParts;

@@ -12,6 +12,8 @@
 // So a retry can fail if its client is new to a key that hundreds of other clients have written.
 // Gets never fail for this reason.
 //
+// The error messages are sent to clients, so they are part of simulation digests.
+//
 // No other node's clock is used. Only rule 2 assumes a time bound: the first attempt is delivered
 // within a quarter of the retry interval.
 

@@ -293,7 +293,7 @@ export class VoterFile {
     return this.#isSuccessor;
   }
 
-  /** False after a failed write has left the file's content unknown. */
+  /** Whether the file is usable; false after a failed write has left its content unknown. */
   get isSound(): boolean {
     return this.#isSound;
   }

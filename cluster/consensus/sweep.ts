@@ -63,7 +63,10 @@ export class Sweep {
   readonly #parts: SweepParts;
   /** The sequence number of the current or last sweep. Incrementing it cancels a running sweep. */
   #turn = 0;
-  /** Why the current sweep is still running; undefined once it has finished. */
+  /**
+   * Why the current sweep is still running; undefined once it has finished. The text is sent to
+   * other nodes, so it is part of simulation digests.
+   */
   #whyBusy: string | undefined;
 
   constructor(parts: SweepParts) {

@@ -1,16 +1,18 @@
-// Admits new nodes to the cluster and refuses nodes of other clusters. A new node introduces
-// itself; both sides report a refusal with its reason.
+// Admits new nodes to the cluster and refuses nodes of other clusters. A new node sends an
+// introduction with its settings; both sides report a refusal with its reason.
 //
 // Steps of a new node, whose disk has no ring:
-//  1. It introduces itself to the seeds, or to the other nodes of its configured ring, until one
-//     admits it and sends it the ownership.
-//  2. If some refuse it and none admits it within PATIENCE_MS, it is refused for good. So a single
-//     misconfigured node cannot keep others out.
-//  3. With a configured ring and without any answer it starts alone, as the others may be down. It
-//     keeps introducing itself, and may still be refused.
+//  1. It sends its introduction to the seeds, or to the other nodes of its configured ring, until
+//     one of them admits it and sends it the ownership (ownership.ts).
+//  2. If some nodes refuse it and none admits it within ADMISSION_TIMEOUT_MS, the refusal is final.
+//     The wait ensures that a single misconfigured node cannot keep new nodes out.
+//  3. If it has a configured ring and gets no response, it starts alone, as the other nodes may be
+//     down. It keeps sending its introduction, and may still be refused.
 //
 // Invariants:
-//  I1. Messages of another cluster, with another name or founding ring, change nothing.
+//  I1. Messages from another cluster, which has a different name or initial ring, change nothing.
+//
+// The texts of refusals are sent to other nodes, so they are part of simulation digests.
 
 import { ClusterError, messageError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
@@ -30,7 +32,7 @@ type Reason = Extract<OwnershipMessage, { readonly kind: "refused" }>["reason"];
 const GREET_EVERY_MS = 250;
 const GREETINGS_AT_A_TIME = 3;
 const PATIENCE_MS = 1000;
-/** A node without a ring gives up after this time without an answer of any seed. */
+/** A node without a ring gives up if no seed has responded within this time. */
 const SEEDS_PATIENCE_MS = 30_000;
 /** The shortest time between two reported refusals of the same node. */
 const TELL_EVERY_MS = 10_000;
@@ -43,10 +45,10 @@ interface AdmissionParts {
   readonly seeds: readonly NodeId[];
   readonly current: () => Ownership | undefined;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
-  /** Called for a message of a node of this cluster, or of a client. */
+  /** Called for each message from a node of this cluster, or from a client. */
   readonly take: (from: NodeId, message: OwnershipMessage) => void;
   readonly onRefused: (event: RefusedEvent) => void;
-  /** Called when this node had started alone and was refused later. */
+  /** Called if this node started alone and was refused later. */
   readonly onBarred: (error: ClusterError) => void;
 }
 
@@ -73,16 +75,18 @@ export class Admission {
   }
 
   /**
-   * Admits this new node; resolves when it may serve.
-   * @throws ClusterError CLUSTER_REFUSED; CLUSTER_TIMEOUT when it has no ring, and no seed answers;
-   * CLUSTER_SETTINGS when it has neither a ring nor seeds; CLUSTER_CLOSED
+   * Requests admission for this new node; resolves when it may serve.
+   * @throws ClusterError CLUSTER_REFUSED; CLUSTER_TIMEOUT if it has no ring and no seed responds;
+   *         CLUSTER_SETTINGS if it has neither a ring nor seeds; CLUSTER_CLOSED
    */
   enter(nodes: readonly NodeId[]): Promise<void> {
     const { runtime, seeds, current } = this.#parts;
     const others = [...new Set([...seeds, ...nodes])].filter((node) => node !== runtime.nodeId);
     if (others.length === 0) {
       if (current() !== undefined) return Promise.resolve();
-      const text = "a new node needs a ring to begin with, or seeds that know one: give it either";
+      const text =
+        "a new node requires an initial ring, or seeds of an " +
+        "existing cluster; configure one of the two";
       return Promise.reject(new ClusterError("CLUSTER_SETTINGS", text));
     }
     const sinceMs = runtime.clock.nowMs();
@@ -97,7 +101,7 @@ export class Admission {
   }
 
   stop(): void {
-    this.#end(new ClusterError("CLUSTER_CLOSED", "the node was stopped before it was let in"));
+    this.#end(new ClusterError("CLUSTER_CLOSED", "the node was stopped before it was admitted"));
   }
 
   send(to: NodeId, body: OwnershipMessageBody): void {
@@ -127,7 +131,7 @@ export class Admission {
   #judge(from: NodeId, theirs: Introduction, isKin: boolean): void {
     const { runtime, keyspaces, current } = this.#parts;
     const ownership = current();
-    // A node that does not know the ownership cannot admit others.
+    // A node that has no ownership yet cannot admit other nodes.
     if (ownership === undefined) return;
     const ours = introductionOf(runtime.nodeId, ownership.ring, keyspaces);
     const difference = keyspaceDifference(theirs.keyspaces, ours.keyspaces);
@@ -145,7 +149,7 @@ export class Admission {
     this.send(node, { kind: "refused", reason, text });
   }
 
-  /** This node was refused. If it was admitted already, it only reports that. */
+  /** Handles a refusal of this node. If the node was already admitted, it is only reported. */
   #refused(by: NodeId, reason: Reason, text: string): void {
     this.#tell(by, by, reason, text);
     const entry = this.#entry;
@@ -156,7 +160,7 @@ export class Admission {
     if (entry.refusedBy.size === entry.others.length) this.#bar(entry);
   }
 
-  /** @param other the node on the other side of the refusal */
+  /** Reports a refusal, rate-limited per `other`, the node on the other side of the refusal. */
   #tell(other: NodeId, by: NodeId, reason: Reason, text: string): void {
     const { runtime, onRefused } = this.#parts;
     const atMs = runtime.clock.nowMs();
@@ -180,8 +184,8 @@ export class Admission {
       return;
     }
     if (ring === undefined && waitedMs >= SEEDS_PATIENCE_MS) {
-      const names = entry.others.join(", ");
-      const text = `none of the seeds ${names} answers: start one of them, or name others`;
+      const seedNames = entry.others.join(", ");
+      const text = `no response from the seeds ${seedNames}; start one of them, or use other seeds`;
       this.#end(new ClusterError("CLUSTER_TIMEOUT", text));
       return;
     }
@@ -219,14 +223,14 @@ const FOUNDING = `it is of another cluster of this name, founded with another ri
 // The introduction of a new node, and the differences for which a cluster refuses it. All nodes
 // must agree on the keyspaces and the ring, or they would count quorums differently.
 //
-// Settings are compared as texts, so that a difference can be named whatever the setting is.
+// Settings are compared as strings, so that any difference can be quoted in a message.
 
-/** The settings of each keyspace as texts, by keyspace and by name. */
+/** The settings of all keyspaces as strings, by keyspace name and setting name. */
 type KeyspaceTexts = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 export interface Introduction {
   readonly node: NodeId;
-  /** Describes how the ring is divided; empty while the node has no ring. */
+  /** Describes how the ring is partitioned; empty while the node has no ring. */
   readonly ring: string;
   readonly keyspaces: KeyspaceTexts;
 }
@@ -240,7 +244,7 @@ export function introductionOf(
   return { node, ring: divisionOf(ring), keyspaces: Object.fromEntries(texts) };
 }
 
-/** The properties that are fixed for the life of a ring. */
+/** Describes the ring's partitioning scheme, which never changes. */
 function divisionOf(ring: Ring | undefined): string {
   if (ring === undefined) return "";
   if (ring.strategy === "random-tokens") return "random tokens";
@@ -264,7 +268,7 @@ export function decodeIntroduction(text: string): Introduction {
   try {
     value = JSON.parse(text);
   } catch {
-    throw messageError(0, "an introduction that is not JSON");
+    throw messageError(0, "the introduction is not valid JSON");
   }
   const isText = (part: unknown): boolean => typeof part === "string";
   const { node, ring, keyspaces } = (value ?? {}) as Partial<Introduction>;
@@ -272,7 +276,7 @@ export function decodeIntroduction(text: string): Introduction {
     isObject(keyspaces) &&
     Object.values(keyspaces).every((it) => isObject(it) && Object.values(it).every(isText));
   if (isText(node) && isText(ring) && areSettings) return value as Introduction;
-  throw messageError(0, "an introduction that says not enough");
+  throw messageError(0, "the introduction has missing or invalid fields");
 }
 
 function isObject(value: unknown): value is object {
@@ -280,9 +284,9 @@ function isObject(value: unknown): value is object {
 }
 
 /**
- * Describes how the keyspaces of a new node differ from ours; undefined when they match. It may
- * have additional keyspaces: so a keyspace is added to a cluster, node by node.
- * @param free a setting that may differ
+ * Describes how the keyspaces of a new node differ from ours; undefined if they match. The node may
+ * have additional keyspaces, which is how a keyspace is added to a cluster, node by node.
+ * @param ignoredSetting a setting that may differ
  */
 export function keyspaceDifference(
   theirs: KeyspaceTexts,

@@ -1,24 +1,27 @@
-// Decides whether a data centre needs more or fewer nodes: a pure function of its load reports.
+// Decides whether a data centre needs more or fewer nodes, as a pure function of its load reports.
 //
-// It tracks a target, as the Horizontal Pod Autoscaler of Kubernetes documents it:
+// It uses target tracking, as documented for the Horizontal Pod Autoscaler of Kubernetes:
 //
 //     nodes = ceil(current nodes * current load / target load)
 //
-// for requests or stored bytes, whichever needs more nodes, with a tolerance around 1. For scaling
-// down, the highest need of the last minutes counts. Since nodes may differ, their capacities are
-// added up instead of their number. Steps:
-//  1. The need is the capacity that would carry the load exactly at the target. A silent node
-//     counts as loaded at the target.
-//  2. While a member is silent nothing is done, because a change of the ring waits for all members.
-//  3. Nodes are added if there are fewer than `min` or than replicas, or if the need exceeds the
-//     capacity by more than the tolerance: as many as are needed at once, up to `max`.
-//  4. A node is removed if the remaining capacity would suffice, with the tolerance to spare, for
-//     all needs since the last change and for at least `coolDownMs`. One node is removed at a time.
-//  5. The removed node is never the one that decides, and replicas must still find as many racks.
-//     Of the rest, it is in the rack with the most capacity, and stores the fewest bytes to move.
+// The load is requests or stored bytes, whichever needs more nodes, and a ratio within the
+// tolerance of 1 changes nothing. Scaling down uses the highest need of the last few minutes. Since
+// nodes may differ, their capacities are summed rather than the nodes counted. Steps:
+//  1. The need is the capacity that would carry the load exactly at the target. A node without a
+//     recent report counts as loaded at the target.
+//  2. While a member has no recent report, nothing is done, because a ring change waits for all
+//     members.
+//  3. Nodes are added if there are fewer than `min` or than the replica count, or if the need
+//     exceeds the capacity by more than the tolerance. All required nodes are added at once, up to
+//     `max`.
+//  4. A node is removed if the remaining capacity, less the tolerance, covers every need recorded
+//     since the last change, and these span at least `coolDownMs`. One node is removed at a time.
+//  5. The deciding node never removes itself, nor the last node of a rack that replica placement
+//     needs. Among the other candidates it prefers the rack with the most capacity, and then the
+//     node with the fewest bytes to move.
 //
-// The thresholds of 3 and 4 are twice the tolerance apart, so that a removed node is not needed
-// again at once.
+// The thresholds of steps 3 and 4 are twice the tolerance apart, so that a removed node is not
+// needed again at once.
 
 import type { RingNode } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
@@ -40,7 +43,7 @@ export interface Load {
   readonly storedBytes: number;
 }
 
-/** The capacity that the load needed at one time. */
+/** The capacity that the load required at one point in time. */
 export interface CapacityNeed {
   readonly atMs: number;
   readonly capacity: number;
@@ -85,30 +88,37 @@ export function decide(
     need,
   });
   const silent = members.filter(({ id }) => !loads.has(id)).map(({ id }) => id);
-  if (silent.length > 0) return none(`${silent.join(", ")} is silent: no change could end now`);
+  if (silent.length > 0)
+    return none(
+      `no load report from ${silent.join(", ")}, so a ring change could not complete now`,
+    );
   const capacity = capacityOf(members);
   const count = members.length;
   const least = Math.max(settings.min, replicas);
   const wanted = Math.ceil((need * count) / capacity - ROUNDING);
-  const now = `${what} need ${wanted} nodes of ${count}`;
+  const now = `${what} require ${wanted} nodes (currently ${count})`;
   const isOver = need > capacity * (1 + settings.tolerance);
   const more = Math.min(Math.max(least, isOver ? wanted : 0), Math.max(least, settings.max));
   if (more > count) {
-    const reason = isOver ? now : `${count} nodes are fewer than ${least}, the least`;
+    const reason = isOver ? now : `${count} nodes are below the minimum of ${least}`;
     return { action: "add", count: more - count, which: [], reason, need };
   }
-  if (isOver) return none(`${now}, and ${settings.max} is the most`);
+  if (isOver) return none(`${now}, but the maximum is ${settings.max}`);
   const needs = [...state.needs, { atMs: nowMs, capacity: need }];
   const highest = Math.max(...needs.map((it) => it.capacity));
   const isSpare = ({ capacity: own }: RingNode): boolean =>
     highest <= (capacity - own) * (1 - settings.tolerance);
   const spare = members.filter((node) => node.id !== state.self && isSpare(node));
   if (spare.length === 0) return none(now);
-  if (count <= least) return none(`${now}, and ${least} is the least`);
-  if (needs[0]!.atMs > nowMs - settings.coolDownMs) return none(`${now}: not for long enough yet`);
+  if (count <= least) return none(`${now}, but the minimum is ${least}`);
+  if (needs[0]!.atMs > nowMs - settings.coolDownMs)
+    return none(`${now}, but the cool-down period has not passed yet`);
   const goer = goerOf(spare, state, loads);
-  if (goer === undefined) return none(`${now}, but the copies need the racks of all`);
-  const reason = `${what} need ${wanted} nodes of ${count}, and not more for a while`;
+  if (goer === undefined)
+    return none(`${now}, but removing a node would leave too few racks for the replicas`);
+  const reason =
+    `${what} require ${wanted} nodes (currently ${count}), and the load stayed low throughout ` +
+    "the cool-down period";
   return { action: "remove", count: 1, which: [goer.id], reason, need };
 }
 
@@ -131,7 +141,7 @@ function needOf(
     : { need: bytes, what: "stored bytes" };
 }
 
-/** The node to remove; undefined when each of them is the last of a rack that replicas need. */
+/** Chooses the node to remove; undefined if every candidate is the last in a required rack. */
 function goerOf(
   spare: readonly RingNode[],
   { members, replicas }: CentreState,
@@ -147,7 +157,7 @@ function goerOf(
   return spare.filter((node) => !isNeeded(node)).sort(order)[0];
 }
 
-/** Chooses racks for new nodes, each time the one with the least capacity. */
+/** Chooses a rack for each new node, always the rack that has the least capacity so far. */
 export function racksFor(members: readonly RingNode[], count: number): string[] {
   const capacities = new Map<string, number>();
   for (const { rack, capacity } of members) {
@@ -167,9 +177,9 @@ function capacityOf(nodes: readonly RingNode[]): number {
   return nodes.reduce((sum, { capacity }) => sum + capacity, 0);
 }
 
-// Events that the autoscaler emits on the node that decides.
+// Events that the autoscaler emits on the deciding node.
 
-/** Emitted at every look, for each data centre that has replicas. */
+/** Emitted at every evaluation, for each data centre that has replicas. */
 interface ScalingEvent extends Decision {
   readonly kind: "scaling";
   readonly atMs: number;
@@ -185,10 +195,11 @@ interface ScalingEvent extends Decision {
 }
 
 /**
+ * A step in the life cycle of a machine:
  * - `started`: the provider is starting it.
- * - `missing`: it has not reported in time, and is no longer expected.
- * - `dismissed`: it is on no ring, and was told to stop taking part.
- * - `stopped`: the provider was told to end it.
+ * - `missing`: it did not report in time, and is no longer expected.
+ * - `dismissed`: it is not in the ring, and was instructed to accept no more data.
+ * - `stopped`: the provider was instructed to terminate it.
  */
 export interface MachineEvent {
   readonly kind: "machine";
@@ -197,7 +208,7 @@ export interface MachineEvent {
   readonly step: "started" | "missing" | "dismissed" | "stopped";
 }
 
-/** A decision could not be carried out; a later look decides anew. */
+/** A decision could not be carried out; a later evaluation decides again. */
 export interface ScalingFailedEvent {
   readonly kind: "scaling-failed";
   readonly atMs: number;
@@ -206,7 +217,7 @@ export interface ScalingFailedEvent {
 
 export type AutoscaleEvent = ScalingEvent | MachineEvent | ScalingFailedEvent;
 
-// The load reports of nodes to the one that decides, and its replies.
+// The load reports that nodes send to the deciding node, and its replies.
 
 /** Rates are averages, and are sent as the nearest integer. */
 const rounded: Field<number> = {
@@ -214,7 +225,7 @@ const rounded: Field<number> = {
   read: (reader) => integer.read(reader),
 };
 
-const loadMessage = oneOfKinds("a message about load", {
+const loadMessage = oneOfKinds("a load message", {
   report: [
     1,
     {
@@ -222,13 +233,13 @@ const loadMessage = oneOfKinds("a message about load", {
       requestsPerSecond: rounded,
       storedBytes: rounded,
       /**
-       * `open`: the node is on the ring, or may join it. `dismissed`: it has promised to take over
-       * no more data. `done`: it also holds no data for others any more.
+       * The node's dismissal state. `open`: it is in the ring, or may join it. `dismissed`: it has
+       * promised to take over no more data. `done`: it also holds no more hints for other nodes.
        */
-      place: oneOfNames({ open: 0, dismissed: 1, done: 2 }, "a place that does not exist"),
+      place: oneOfNames({ open: 0, dismissed: 1, done: 2 }, "unknown dismissal state"),
     },
   ],
-  /** Tells a node that is on no ring to stop taking part. */
+  /** Instructs a node that is not in the ring to accept no more data, so that it can be stopped. */
   dismiss: [2, { cluster: nodeName }],
 });
 

@@ -5,28 +5,30 @@ import type { RingNode } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
 
 export interface AutoscaleSettings {
-  /** The minimum nodes per data centre with replicas, 1 to 1000; never below its replicas. */
+  /**
+   * The minimum number of nodes per data centre, 1 to 1000. The replica count applies if higher.
+   */
   readonly min: number;
   /** The maximum number of nodes in each data centre, from `min` to 1000. */
   readonly max: number;
   /**
-   * The target number of requests per second for a node of capacity 1. It includes requests of
-   * other nodes for keys that it holds. Default: 50,000.
+   * The target number of requests per second for a node of capacity 1. It includes replica requests
+   * from other nodes. Default: 50,000.
    */
   readonly requestsPerSecond?: number;
   /** The target number of stored bytes for a node of capacity 1. Default: 64 GiB. */
   readonly storedBytes?: number;
   /** The accepted relative deviation from the target load, 0 to 0.5. Default: 0.1. */
   readonly tolerance?: number;
-  /** The time between two looks, in ms. Default: 5000. */
+  /** The time between two evaluations of the load, in ms. Default: 5000. */
   readonly intervalMs?: number;
   /** The window over which requests are counted, in ms. Default: 30,000. */
   readonly smoothingMs?: number;
-  /** A node is removed when it was not needed for this long, in ms. Default: 300,000. */
+  /** A node is removed after it has been unneeded for this long, in ms. Default: 300,000. */
   readonly coolDownMs?: number;
   /**
-   * The time that a started machine has to report, and the time before a machine that is on no ring
-   * is dismissed, in ms. Default: 120,000.
+   * The time within which a started machine must report, and the time after which a machine that is
+   * not in the ring is dismissed, in ms. Default: 120,000.
    */
   readonly graceMs?: number;
   /** Reports decisions without carrying them out. Default: false. */
@@ -54,7 +56,7 @@ export function createAutoscale(settings: AutoscaleSettings): Autoscale {
   };
   const { min, max, intervalMs, smoothingMs, coolDownMs } = all;
   for (const name of ["min", "max"] as const) {
-    if (!Number.isInteger(all[name])) throw wrong(`${name} is ${all[name]}: give an integer`);
+    if (!Number.isInteger(all[name])) throw wrong(`${name} must be an integer, got ${all[name]}`);
   }
   within("min", min, 1, NODES_MAX);
   within("max", max, min, NODES_MAX);
@@ -66,7 +68,8 @@ export function createAutoscale(settings: AutoscaleSettings): Autoscale {
   within("coolDownMs", coolDownMs, smoothingMs, DAY_MS);
   within("graceMs", all.graceMs, intervalMs, DAY_MS);
   for (const name of Object.keys(settings)) {
-    if (!KNOWN.has(name)) throw wrong(`there is no setting ${JSON.stringify(name)}: correct it`);
+    if (!KNOWN.has(name))
+      throw wrong(`unknown setting ${JSON.stringify(name)}; check its spelling`);
   }
   return all;
 }
@@ -78,29 +81,30 @@ const KNOWN: ReadonlySet<string> = new Set([
 
 function within(name: string, value: number, min: number, max: number): void {
   if (value >= min && value <= max) return;
-  throw wrong(`${name} is ${value}: give a number from ${min} to ${max}`);
+  throw wrong(`${name} must be a number from ${min} to ${max}, got ${value}`);
 }
 
 function wrong(what: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", `autoscale: ${what}`);
 }
 
-// Starts and ends machines or processes: a cloud, a supervisor, a simulation.
+// A provider starts and stops machines or processes: a cloud, a supervisor or a simulation.
 
+/** The requested placement of new nodes. */
 export interface Wish {
   readonly dc: string;
   /** One rack per new node, chosen to spread replicas best. */
   readonly racks: readonly string[];
 }
 
-/** Errors become events, and a later look asks again. */
+/** Errors of a provider are reported as events, and a later evaluation retries. */
 export interface Provider {
   /**
    * Starts up to `count` nodes with empty folders and new unique names, with the current or the
-   * founding ring, and with the same autoscaler settings as all others. Resolves with the nodes
-   * that are starting, maybe fewer; they report by themselves.
+   * initial ring, and with the same autoscaler settings as all other nodes. Resolves with the nodes
+   * that are starting, which may be fewer than requested. They send load reports once they are up.
    */
   start(count: number, wish: Wish): Promise<readonly RingNode[]>;
-  /** Ends a node for good and deletes its data, which others hold. May be called twice. */
+  /** Terminates a node and deletes its data, which other nodes now hold. Must be idempotent. */
   stop(node: NodeId): Promise<void>;
 }

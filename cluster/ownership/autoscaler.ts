@@ -1,13 +1,13 @@
 // Adds nodes to the cluster and removes them, according to their load.
 //
-// Steps, on every node, every `intervalMs`:
-//  1. It measures its load.
-//  2. It reports the load to the steward, the first voter that it believes to be up. The steward
-//     decides (`Scaler`).
+// Every `intervalMs`, each node:
+//  1. Measures its load.
+//  2. Reports the load to the steward, the node that leads ring changes (steward.ts). The steward
+//     makes the scaling decisions (`Scaler`).
 //
 // Invariants:
-//  I1. A node accepts its dismissal only while it is on no ring; afterwards it never becomes ready
-//      to take over data.
+//  I1. A node accepts its dismissal only while it is not in the ring. Afterwards it never becomes
+//      ready to take over data.
 
 import path from "node:path";
 import { EngineError, ioError } from "../../engines/errors.ts";
@@ -46,17 +46,20 @@ export interface AutoscaleParts {
 
 interface AutoscalerParts extends Omit<ScalerParts, "settings" | "dismiss">, AutoscaleParts {
   readonly cluster: string;
-  /** The folder of a small file. */
+  /** The folder of the file that records a dismissal. */
   readonly dir: string;
   readonly isUp: (node: NodeId) => boolean;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** A node that has not reported for this many intervals counts as silent. */
+/** A load report expires after this many intervals. */
 const SILENT_INTERVALS = 3;
-/** Planted bugs. The first alone does no harm, as plans are changed by compare-and-set. */
+/**
+ * Planted bugs that let every voter decide. The first alone is harmless, as the ring is changed by
+ * compare-and-set.
+ */
 const MISTAKES = ["autoscale-all-decide", "two-scalers-act"];
 
 export class Autoscaler {
@@ -84,7 +87,7 @@ export class Autoscaler {
 
   start(): void {
     this.#stopLooking = this.#parts.runtime.timers.after(this.#settings.intervalMs, () => {
-      this.#look();
+      this.#tick();
       this.start();
     });
   }
@@ -129,10 +132,10 @@ export class Autoscaler {
     this.#reports.set(node, { atMs: this.#parts.runtime.clock.nowMs(), report });
   }
 
-  #look(): void {
+  #tick(): void {
     const { runtime, cluster, node, send } = this.#parts;
     const { requests, storedBytes, hints } = node.stats();
-    const requestsPerSecond = this.#rate.look(requests);
+    const requestsPerSecond = this.#rate.sample(requests);
     const place = this.isDismissed ? (hints.pending === 0 ? "done" : "dismissed") : "open";
     const report = { kind: "report", cluster, requestsPerSecond, storedBytes, place } as const;
     const stewards = this.#stewards();
@@ -144,7 +147,7 @@ export class Autoscaler {
     else this.#scaler.forget();
   }
 
-  /** At most one node, unless a planted bug lets every voter decide. */
+  /** Returns at most one node, unless a planted bug lets every voter decide. */
   #stewards(): readonly NodeId[] {
     const { runtime, node, isUp } = this.#parts;
     const { probes, nodeId } = runtime;
@@ -184,27 +187,27 @@ function mistaken(settings: Autoscale, probes: NodeProbes): Autoscale {
   return { ...settings, tolerance: 0, coolDownMs: 0 };
 }
 
-// Decides whether to add or remove nodes, and carries it out. It runs on the steward only.
+// Decides whether to add or remove nodes, and carries out the decision. Runs on the steward only.
 //
-// Steps of each look:
-//  1. While the ring changes, nothing else is decided. The change is given up if, after `graceMs`,
-//     it still waits for a joining node that is silent or was dismissed.
-//  2. Machines that are on no ring are dismissed and ended (machines.ts).
+// Steps of each evaluation:
+//  1. While the ring is changing, nothing else is decided. The change is abandoned if, after
+//     `graceMs`, it is still waiting for a joining node that does not report or was dismissed.
+//  2. Machines that are not in the ring are dismissed and stopped (machines.ts).
 //  3. The size of each data centre is decided (autoscale-decision.ts).
-//  4. To add nodes, machines are started. When all have reported, or some are late, those that have
-//     reported join in one change.
-//  5. To remove a node, a change takes it off the ring; at its end, others hold its data.
+//  4. To add nodes, machines are started. Once each has either reported or is overdue, the machines
+//     that have reported join in one ring change.
+//  5. To remove a node, a ring change takes it out of the ring and moves its data to other nodes.
 //
 // Invariants:
 //  I2. A change is planned from the ring for which it was decided, and started by one
-//      compare-and-set in the plan's register. So if two nodes both act as steward, one fails and
-//      decides anew.
+//      compare-and-set in the ownership register (plan-register.ts). So if two nodes both act as
+//      steward, one fails and decides again.
 
 /** The parts of a node that its autoscaler uses. */
 interface ScaledNode {
   readonly ownership: Ownership;
   stats(): {
-    /** Counted since the start of the node. */
+    /** The number of requests since the node started. */
     readonly requests: number;
     readonly storedBytes: number;
     readonly hints: { readonly pending: number };
@@ -250,7 +253,7 @@ class Scaler {
     this.#machines.forget();
   }
 
-  /** `reports` has the recent reports of all nodes, including this one. */
+  /** Runs one evaluation. `reports` has the recent reports of all nodes, including this node. */
   async look(ownership: Ownership, reports: Reports): Promise<void> {
     const { settings, runtime } = this.#parts;
     const sinceMs = runtime.clock.nowMs() - this.#changedMs;
@@ -260,7 +263,7 @@ class Scaler {
         return;
       }
       if (!settings.isDryRun) await this.#machines.look(nodesOf(ownership), reports);
-      // The measured load is still that of the previous ring.
+      // The measured load still reflects the previous ring.
       if (sinceMs < settings.smoothingMs) return;
       for (const [dc, replicas] of this.#replicas()) {
         const members = ownership.ring.nodes.filter((node) => node.dc === dc);
@@ -271,7 +274,7 @@ class Scaler {
         return;
       }
     } catch (error) {
-      // Another change came first, or no majority could be reached: a later look decides anew.
+      // Another change won, or no majority was reachable. A later evaluation decides again.
       if (!(error instanceof ClusterError)) throw error;
       const { message } = error;
       this.#parts.onEvent({ kind: "scaling-failed", atMs: runtime.clock.nowMs(), message });
@@ -346,7 +349,9 @@ class Scaler {
   ): Promise<void> {
     await this.#parts.node.beginChange((current) => {
       if (current.epoch !== epoch) {
-        const text = `the ring is of epoch ${current.epoch} by now, not ${epoch}: decide anew`;
+        const text =
+          `the ring moved from epoch ${epoch} to ${current.epoch} after the scaling decision; ` +
+          "the load will be evaluated again";
         throw new ClusterError("CLUSTER_CHANGE", text);
       }
       const { keyspaces, runtime, settings } = this.#parts;
@@ -379,8 +384,11 @@ class Rate {
     this.#windowMs = windowMs;
   }
 
-  /** The rate over the window, or since the first sample. `count` never decreases. */
-  look(count: number): number {
+  /**
+   * Adds a sample, and returns the rate over the window, or since the first sample if that is
+   * shorter. `count` must never decrease.
+   */
+  sample(count: number): number {
     const looks = this.#looks;
     const atMs = this.#clock.nowMs();
     looks.push({ atMs, count });
@@ -390,8 +398,8 @@ class Rate {
   }
 }
 
-// A node's promise to take over no more data, so that it can be ended. The promise is durable,
-// since the node may restart before it is ended.
+// A dismissal is a node's promise to take over no more data, so that it can be terminated. The
+// promise is durable, since the node may restart before it is terminated.
 
 const FILE = "DISMISSED";
 
@@ -407,7 +415,7 @@ class Dismissal {
     try {
       this.#isGiven = readReplaced(files, dir, FILE) !== undefined;
     } catch (error) {
-      throw ioError(error, "cannot see whether the node is dismissed", path.join(dir, FILE));
+      throw ioError(error, "cannot read the dismissal marker", path.join(dir, FILE));
     }
   }
 
@@ -415,14 +423,14 @@ class Dismissal {
     return this.#isGiven;
   }
 
-  /** Gives the promise, which is durable afterwards. Throws EngineError. */
+  /** Records the dismissal durably. Throws EngineError. */
   give(): void {
     if (this.#isGiven) return;
     try {
       makeFolder(this.#files, this.#dir);
       replaceFile(this.#files, this.#dir, FILE, new Uint8Array(0));
     } catch (error) {
-      throw ioError(error, "cannot write that the node is dismissed", path.join(this.#dir, FILE));
+      throw ioError(error, "cannot write the dismissal marker", path.join(this.#dir, FILE));
     }
     this.#isGiven = true;
   }

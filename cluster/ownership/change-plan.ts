@@ -1,4 +1,4 @@
-// The preview of a change of the ring: the next ring, how much of it moves, and which copies are
+// Plans and previews a ring change: the next ring, how much data moves, and which replicas are
 // lost.
 
 import { ClusterError } from "../errors.ts";
@@ -22,12 +22,14 @@ import { type Ownership, type RingChange, votersFor } from "./ownership.ts";
 export interface ChangePreview {
   /** All nodes of the next ring, sorted by id. */
   readonly nodes: readonly RingNode[];
-  /** The share of all positions that get another owner, 0 to 1, and the lowest possible share. */
+  /**
+   * The fraction of ring positions that change owner, 0 to 1; `idealShare` is the least possible.
+   */
   readonly movedShare: number;
   readonly idealShare: number;
   readonly imbalance: Imbalance;
   readonly violations: Violations;
-  /** The losses that `force` accepts, in sentences; usually empty. */
+  /** Descriptions of the losses that `force` accepted; usually empty. */
   readonly losses: readonly string[];
 }
 
@@ -43,7 +45,7 @@ export function planChange(
   if (!force) checkCentres(ring, nodes, keyspaces);
   const losses = checkLosses(ring, keyspaces, nodes, request);
   const { moves, imbalance, violations, ring: next } = planned(ring, nodes, keyspaces, random);
-  if (next === ring) throw refusal("the ring is like that already: nothing would change");
+  if (next === ring) throw refusal("the request would not change the ring");
   const shares = { movedShare: movedShare(moves), idealShare: idealShare(ring.nodes, nodes) };
   return {
     change: { ring: next, voters: votersFor(next, voters), gone },
@@ -51,7 +53,7 @@ export function planChange(
   };
 }
 
-/** Refuses new nodes in a data centre without replicas, where they would hold no data. */
+/** Rejects new nodes in a data centre without replicas, where they would hold no data. */
 function checkCentres(
   ring: Ring,
   nodes: readonly RingNode[],
@@ -63,8 +65,8 @@ function checkCentres(
     if (before.has(id) || (most[dc] ?? 0) > 0) continue;
     const known = Object.keys(most).filter((name) => most[name]! > 0);
     throw refusal(
-      `${id} is in data centre ${dc}, where no keyspace has replicas: name one of ` +
-        `${known.join(", ")}, or ask with force`,
+      `${id} is in data centre ${dc}, where no keyspace has replicas; use one of ` +
+        `${known.join(", ")}, or retry with \`force\``,
     );
   }
 }
@@ -89,24 +91,24 @@ function strategyOf({ strategy, tokens, nodes }: Ring): RingStrategy {
     : randomTokens(Math.max(1, Math.round(tokens.length / nodes.length)));
 }
 
-// The change requested by an operator or an autoscaler, and the resulting list of nodes. An
-// impossible request is refused with the reason.
+// The change requested by an operator or an autoscaler, and the resulting list of nodes. An invalid
+// request is rejected with the reason.
 
 export interface ChangeRequest {
   /** New nodes, which must be running already. */
   readonly join?: readonly RingNode[];
-  /** Nodes to remove; at the end, others have taken over their data. */
+  /** Nodes to remove. Other nodes take over their data during the change. */
   readonly leave?: readonly NodeId[];
-  /** New nodes that take the place of old ones; missing fields are copied from the old node. */
+  /** New nodes that replace old nodes. Missing fields are copied from the old node. */
   readonly replace?: readonly {
     readonly old: NodeId;
     readonly by: Pick<RingNode, "id"> & Partial<RingNode>;
   }[];
   /** New capacities by node. */
   readonly weights?: Readonly<Record<NodeId, number>>;
-  /** Nodes that are dead for good, with all their data. The change does not wait for them. */
+  /** Nodes that are permanently lost, with all their data. The change does not wait for them. */
   readonly gone?: readonly NodeId[];
-  /** Makes the change even if it loses copies. */
+  /** Makes the change even if it loses replicas. */
   readonly force?: boolean;
 }
 
@@ -129,16 +131,18 @@ function nodesAfter(ring: Ring, request: ChangeRequest): readonly RingNode[] {
   for (const id of new Set([...leave, ...gone])) if (!replaced.has(id)) take(id);
   for (const { id } of coming) {
     if (typeof id !== "string" || !NODE_NAME.test(id)) {
-      const cure = 'give it letters, digits and "._-", 1 to 64 of them';
-      throw refusal(`${JSON.stringify(id)} is no name for a node: ${cure}`);
+      const cure = 'use 1 to 64 letters, digits or characters from "._-"';
+      throw refusal(`invalid node name ${JSON.stringify(id)}; ${cure}`);
     }
     if (hasNode(ring, id)) {
-      throw refusal(`${id} is on the ring already: give the new node a name of its own`);
+      throw refusal(`${id} is already in the ring; use a unique name for the new node`);
     }
   }
   const nodes = [...left.values(), ...changed, ...coming];
   if (nodes.length === 0) {
-    throw refusal("no node would be left, and no copy of anything: to end a cluster, stop it");
+    throw refusal(
+      "cannot remove all nodes, because all data would be lost; to shut down a cluster, stop it",
+    );
   }
   try {
     return checkNodes(nodes);
@@ -148,33 +152,34 @@ function nodesAfter(ring: Ring, request: ChangeRequest): readonly RingNode[] {
   }
 }
 
-/** The error for a change that the ring cannot make. */
+/** Creates the error for a ring change that cannot be made. */
 export function refusal(what: string): ClusterError {
   return new ClusterError("CLUSTER_CHANGE", what);
 }
 
 function notThere(ring: Ring, id: NodeId): ClusterError {
-  if (hasNode(ring, id)) return refusal(`${id} is named twice: say one thing of each node`);
+  if (hasNode(ring, id))
+    return refusal(`${id} appears more than once in the request; specify one change per node`);
   const known = ring.nodes.map((node) => node.id).join(", ");
-  return refusal(`${id} is no node of the ring: there are ${known}`);
+  return refusal(`${id} is not in the ring; its nodes are ${known}`);
 }
 
 function hasNode(ring: Ring, id: NodeId): boolean {
   return ring.nodes.some((node) => node.id === id);
 }
 
-// Describes the copies that a change of the ring loses. There are two kinds of loss:
+// Describes the replicas that a ring change loses. There are two kinds of loss:
 //
-//  1. So many replicas of a partition are gone for good that an acknowledged write may be lost: a
-//     QUORUM, or a LOCAL_QUORUM of more than one. Writes at lower levels have fewer copies, and may
-//     be lost with any node.
-//  2. A data centre keeps fewer nodes than a keyspace has replicas there. Quorums count the
-//     configured replicas, so levels that need this data centre are refused until nodes join.
+//  1. Enough replicas of a partition are permanently gone that an acknowledged write may be lost: a
+//     QUORUM, or a LOCAL_QUORUM of a data centre with more than one replica. Writes at lower levels
+//     have fewer copies, and may be lost with any node.
+//  2. A data centre is left with fewer nodes than a keyspace has replicas there. Quorums count the
+//     configured replicas, so levels that need this data centre are rejected until nodes join.
 
 /**
- * The losses if `after` are the remaining nodes of the ring, and some are gone.
+ * Returns the losses of a change that leaves the nodes `after` and declares the nodes `gone` lost.
  * @throws ClusterError CLUSTER_CHANGE for losses without `force`, and always if a keyspace would
- * have no replicas at all
+ *         have no replicas at all
  */
 export function checkLosses(
   ring: Ring,
@@ -187,7 +192,7 @@ export function checkLosses(
     ...lackingNodes(ring, keyspace, after),
   ]);
   if (losses.length === 0 || force) return losses;
-  throw refusal(`${losses.join("; ")}: if that must be, ask with force`);
+  throw refusal(`${losses.join("; ")}; to accept this, retry with \`force\``);
 }
 
 function goneWrites(ring: Ring, { name, replicas }: Keyspace, gone: ReadonlySet<NodeId>): string[] {
@@ -207,9 +212,9 @@ function goneWrites(ring: Ring, { name, replicas }: Keyspace, gone: ReadonlySet<
   }
   if (holders.size === 0) return [];
   const of = `of ${ring.tokens.length} partitions of keyspace ${name}`;
-  const all = lost === 0 ? [] : [`all copies of ${lost}`];
-  const some = doubtful === 0 ? [] : [`acknowledged writes in ${doubtful}`];
-  return [`with ${[...holders].sort().join(", ")} go ${[...all, ...some].join(" and ")} ${of}`];
+  const all = lost === 0 ? [] : [`loses all replicas of ${lost}`];
+  const some = doubtful === 0 ? [] : [`may lose acknowledged writes in ${doubtful}`];
+  return [`removing ${[...holders].sort().join(", ")} ${[...all, ...some].join(" and ")} ${of}`];
 }
 
 /** Whether a write may have been acknowledged by these replicas only. */
@@ -234,13 +239,13 @@ function lackingNodes(
   const countOf = (nodes: readonly RingNode[], dc: string): number =>
     nodes.filter((it) => it.dc === dc).length;
   if (wanted.every(([dc]) => countOf(after, dc) === 0)) {
-    const cure = "let another node join first";
-    throw refusal(`keyspace ${name} would have no node for any copy: ${cure}`);
+    const cure = "add another node first";
+    throw refusal(`keyspace ${name} would have no node left to hold a replica; ${cure}`);
   }
   return wanted.flatMap(([dc, count]) => {
     const left = countOf(after, dc);
     if (left >= Math.min(count, countOf(ring.nodes, dc))) return [];
-    return [`keyspace ${name} wants ${count} copies of all keys in ${dc}, and keeps ${left}`];
+    return [`keyspace ${name} requires ${count} replicas in ${dc}, but only ${left} would remain`];
   });
 }
 

@@ -1,10 +1,11 @@
-// Keeps a node's ownership up to date. Gossip and requests only carry the epoch; a node with a
-// newer one sends the ownership to those with an older one.
+// Keeps a node's ownership (ownership.ts) up to date. Gossip and requests carry only the epoch; a
+// node with a newer epoch sends the ownership to nodes with an older epoch.
 //
 // Steps when a newer ownership arrives:
-//  1. If this node was off the ring in between, or is off it now, it sets its data aside.
+//  1. If this node has been out of the ring since its current epoch, or is out of it now, it moves
+//     its data aside and continues with empty stores.
 //  2. The ownership is written to this node's disk.
-//  3. The node adopts it, and never returns to an older one.
+//  3. The node adopts it, and never returns to an older ownership.
 //
 // Invariants:
 //  I1. The epoch that a node uses never decreases, not even across a restart.
@@ -21,32 +22,33 @@ import { decodeOwnership, encodeOwnership, nodesOf, type Ownership } from "./own
 import { OwnershipFile } from "./ownership-file.ts";
 import type { OwnershipMessageBody } from "./ownership-messages.ts";
 
-/** The time between two requests for an epoch that this node has heard of. */
+/** The time between two requests for a newer ownership that another node has reported. */
 const ASK_EVERY_MS = 500;
 /** The shortest time between two replies to a node whose requests have an older epoch. */
 const TELL_EVERY_MS = 100;
-/** One in so many requests goes to a random node, in case no newer epoch was heard of. */
+/** While no newer epoch has been reported, a random node is queried once in this many intervals. */
 const ASK_ANYBODY = 4;
 
 export interface FollowerParts {
   readonly runtime: Runtime;
   readonly cluster: string;
-  /** The folder of a small file. */
+  /** The folder of the ownership file. */
   readonly dir: string;
   /** Identifies the node that the folder belongs to. */
   readonly introduction: Introduction;
   readonly send: (to: NodeId, body: OwnershipMessageBody) => void;
-  /** Called once for each adopted epoch, in order; some epochs are skipped. */
+  /** Called once for each adopted epoch, in order; epochs may be skipped. */
   readonly adopt: (ownership: Ownership) => void;
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   /**
-   * Sets aside the data of an earlier time on the ring. Returns true at once when there is none,
-   * and false when it is not possible yet. Rejects with EngineError when the disk fails.
+   * Moves aside the data from this node's earlier membership of the ring. Returns true
+   * synchronously if there is none, and false if it cannot be done yet. Rejects with EngineError if
+   * the disk fails.
    */
   readonly letGo: () => MaybePromise<boolean>;
   readonly watch: (work: Promise<unknown>) => void;
-  /** Called with a node's answer to a poll about its epoch. */
+  /** Called with a node's response to a poll for its epoch. */
   readonly onPolled: (from: NodeId, epoch: number, whyBusy: string | undefined) => void;
 }
 
@@ -54,11 +56,11 @@ export class Follower {
   readonly #parts: FollowerParts;
   readonly #file: OwnershipFile;
   #current: Ownership | undefined;
-  /** The highest epoch heard of, and the node that has it. */
+  /** The highest epoch that another node has reported, and that node. */
   #heardEpoch = 0;
   #heardFrom: NodeId | undefined;
   #questions = 0;
-  /** Until this time, requests of a node with another epoch get no reply. */
+  /** For each node, the time until which its requests with a different epoch get no reply. */
   readonly #quietUntilMs = new Map<NodeId, number>();
   #stopAsking: (() => void) | undefined;
   #isLettingGo = false;
@@ -69,29 +71,31 @@ export class Follower {
     this.#file = new OwnershipFile(runtime.files, dir, introduction);
   }
 
-  /** The adopted ownership; undefined before the first. */
+  /** The adopted ownership; undefined until the first is adopted. */
   get current(): Ownership | undefined {
     return this.#current;
   }
 
   /**
-   * Adopts the ownership on disk, or else `founding`; with neither it waits for another node.
-   * Returns whether the disk had one. Throws EngineError, and ClusterError CLUSTER_SETTINGS for the
-   * disk of another node or cluster.
+   * Adopts the ownership on disk, or else `founding`; with neither, waits for another node to send
+   * one. Returns whether the disk had an ownership. Throws EngineError, and ClusterError
+   * CLUSTER_SETTINGS if the disk belongs to another node or cluster.
    */
   start(founding: Ownership | undefined): boolean {
     const { cluster } = this.#parts;
     const known = this.#file.read();
     if (known !== undefined && known.cluster !== cluster) {
-      throw strange(`cluster ${known.cluster}, not ${cluster}: give it a folder of its own`);
+      throw strange(
+        `cluster ${known.cluster}, not ${cluster}; use a separate folder for this node`,
+      );
     }
     if (known !== undefined && founding !== undefined && known.founding !== founding.founding) {
-      const cure = "leave the ring out, or give it an empty folder";
-      throw strange(`a cluster that was founded with another ring: ${cure}`);
+      const cure = "remove the ring from the node's settings, or use an empty folder";
+      throw strange(`a cluster that was created with a different ring; ${cure}`);
     }
-    // The ownership on disk is not written again: the disk may be full.
+    // Do not rewrite an ownership that is already on disk, since the disk may be full.
     if (known !== undefined) this.#use(known);
-    else if (founding !== undefined) this.#take(founding);
+    else if (founding !== undefined) this.#storeAndActivate(founding);
     this.#askLater(0);
     return known !== undefined;
   }
@@ -101,13 +105,13 @@ export class Follower {
   }
 
   /**
-   * Adopts a newer ownership and returns whether it did. If the disk is full it does not, and asks
-   * for the ownership again later.
+   * Adopts the ownership if it is newer, and returns whether it did. If the disk is full, the
+   * ownership is not adopted, and is requested again later.
    */
   learn(ownership: Ownership): boolean {
     const { founding = ownership.founding, epoch = 0 } = this.#current ?? {};
     const isOurs = ownership.cluster === this.#parts.cluster && ownership.founding === founding;
-    assert(isOurs, "who owns what in another cluster is no news");
+    assert(isOurs, "the ownership must belong to this cluster");
     if (ownership.epoch <= epoch) return false;
     if (!this.#isContinued(ownership)) {
       if (this.#isLettingGo) return false;
@@ -118,7 +122,9 @@ export class Follower {
     return this.#keep(ownership);
   }
 
-  /** Whether this node's data belongs to its current time on the ring. */
+  /**
+   * Whether this node's ring membership is unchanged in the new ownership, so its data is valid.
+   */
   #isContinued({ since }: Ownership): boolean {
     const { runtime } = this.#parts;
     const { nodeId, probes } = runtime;
@@ -140,7 +146,7 @@ export class Follower {
 
   #keep(ownership: Ownership): boolean {
     try {
-      this.#take(ownership);
+      this.#storeAndActivate(ownership);
       return true;
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -149,7 +155,7 @@ export class Follower {
     }
   }
 
-  #take(ownership: Ownership): void {
+  #storeAndActivate(ownership: Ownership): void {
     this.#file.write(ownership);
     this.#use(ownership);
   }
@@ -160,7 +166,7 @@ export class Follower {
     this.#parts.adopt(ownership);
   }
 
-  /** Called when another node says which epoch it uses. */
+  /** Called when another node reports which epoch it uses. */
   heardOf(node: NodeId, epoch: number): void {
     const known = this.#current?.epoch ?? 0;
     if (epoch < known) this.tell(node);
@@ -171,7 +177,7 @@ export class Follower {
     if (isNews) this.#ask(node);
   }
 
-  /** Called for each request with another epoch; there may be thousands. */
+  /** Called for each request with a different epoch. Rate-limited, as there may be thousands. */
   onOtherEpoch(node: NodeId, epoch: number): void {
     const nowMs = this.#parts.runtime.clock.nowMs();
     if (nowMs < (this.#quietUntilMs.get(node) ?? 0)) return;
@@ -185,13 +191,13 @@ export class Follower {
     this.#parts.send(node, { kind: "tell", text: encodeOwnership(ownership) });
   }
 
-  /** Asks a member whether it knows this epoch and is ready for the next. */
+  /** Polls a member for whether it has adopted this epoch and is ready for the next. */
   poll(node: NodeId, epoch: number): void {
     this.#parts.send(node, { kind: "poll", epoch });
   }
 
   /**
-   * Handles a message of a node of this cluster, or of a client.
+   * Handles a message from a node of this cluster, or from a client.
    * @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing
    */
   take(from: NodeId, message: OwnershipMessageBody): void {
@@ -240,7 +246,7 @@ export class Follower {
     });
   }
 
-  /** Asks the node that reported a newer epoch, or now and then a random one. */
+  /** Queries the node that reported a newer epoch, or occasionally a random node. */
   #askAgain(): void {
     const { runtime } = this.#parts;
     const question = this.#questions++;

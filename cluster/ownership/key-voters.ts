@@ -13,10 +13,10 @@ export class KeyVoters {
   readonly #keyspace: Keyspace;
   #ownership: Ownership;
   #now: Topology;
-  /** The topology before the current one, for a planted bug. */
+  /** The previous topology, used only by a planted bug. */
   #before: Topology | undefined;
   #next: Topology | undefined;
-  /** Shares one object among equal lists, by the names in them. */
+  /** Interns the voter lists by their node names, so that equal lists share one object. */
   readonly #known = new Map<string, VoterLists>();
   /** Caches lists by the pair of vnodes that a position has in the current and the next ring. */
   readonly #byPlace = new Map<number, VoterLists>();
@@ -44,7 +44,7 @@ export class KeyVoters {
     this.#all = undefined;
   }
 
-  /** Equal lists are the same object until another ownership is adopted. */
+  /** Returns a key's voters. Equal lists are the same object until another ownership is adopted. */
   votersOf(key: Uint8Array): VoterLists {
     return this.#at(positionOf(key));
   }
@@ -71,7 +71,7 @@ export class KeyVoters {
     return made;
   }
 
-  /** A planted bug: a former voter continues with the plan in which it had a vote. */
+  /** A bug planted to test the simulator: a former voter keeps using the plan in which it voted. */
   #mistaken(position: number, voters: readonly NodeId[]): VoterLists | undefined {
     const { probes, nodeId } = this.#runtime;
     const { epoch, step } = this.#ownership;
@@ -95,7 +95,7 @@ export class KeyVoters {
   }
 }
 
-/** Voters are sorted by name, since their order on the ring does not matter. */
+/** Lists a vnode's voters sorted by name, since their order on the ring does not matter. */
 function namesOf(topology: Topology, vnode: number): NodeId[] {
   const names = topology.contactsOf(vnode).map(({ node }) => node);
   return names.sort();

@@ -1,16 +1,18 @@
-// The nodes that are not on the ring: those that will join, and those that will be ended. Only the
-// steward has this list. If it is lost with the steward, these nodes report to the next one.
+// Tracks the machines that are not in the ring: those about to join, and those to be terminated.
+// Only the steward, the node that leads ring changes, has this list. If the steward fails, the
+// machines report to its successor, which rebuilds the list.
 //
-// Steps of a new machine: the provider starts it, it reports, and a plan lets it join. Steps of a
-// machine that is not needed, or that a plan has removed from the ring:
-//  1. It is left running for a while: a previous steward may have plans for it, and clients with an
-//     old ring get the new one from it.
-//  2. It is dismissed: it promises to take over no more data, which it does only while on no ring.
-//  3. When it no longer holds data for others, the provider ends it.
+// A new machine is started by the provider, reports its load, and joins in a ring change. A machine
+// that is not needed, or that has been removed from the ring, goes through these steps:
+//  1. It keeps running for a while: a previous steward may be about to add it, and clients with an
+//     old ring get the new ring from it.
+//  2. It is dismissed: it promises to take over no more data, which it does only while it is not in
+//     the ring.
+//  3. Once it holds no more hints for other nodes, the provider terminates it.
 //
 // Invariants:
-//  I1. A node is ended only after its promise. So no plan that adds it, whoever decided it, can
-//      reach the step in which clients read from it (ownership/steward.ts, I1).
+//  I1. A node is terminated only after its promise. So no ring change that adds the node, whichever
+//      steward decided it, can reach the step in which clients read from it (steward.ts, I1).
 
 import type { RingNode } from "../ring/ring.ts";
 import type { NodeClock, NodeId } from "../runtime.ts";
@@ -51,7 +53,7 @@ export class MachinePool {
     return [...this.#coming.values()].flatMap(({ node }) => (node.dc === dc ? [node] : []));
   }
 
-  /** The started nodes that have reported; none while others are still expected. */
+  /** Returns the started nodes that have reported, or no nodes while some are still expected. */
   readyFor(dc: string, reports: ReadonlyMap<NodeId, LoadReport>): readonly RingNode[] {
     const coming = [...this.#coming.values()].filter(({ node }) => node.dc === dc);
     const lateMs = this.#parts.clock.nowMs() - this.#parts.graceMs / 2;
@@ -69,7 +71,7 @@ export class MachinePool {
     }
   }
 
-  /** `reports` has the recent reports of all nodes. */
+  /** Dismisses and stops idle machines. `reports` has the recent reports of all nodes. */
   async look(members: readonly NodeId[], reports: ReadonlyMap<NodeId, LoadReport>): Promise<void> {
     const { graceMs, dismiss } = this.#parts;
     const nowMs = this.#parts.clock.nowMs();
@@ -79,7 +81,7 @@ export class MachinePool {
       const idle = this.#idle.get(id) ?? { sinceMs: nowMs, step: undefined };
       this.#idle.set(id, idle);
       if (place === "done") {
-        // Its last report remains among `reports` for a while.
+        // The last report of a stopped node stays in `reports` for a while.
         if (idle.step !== "stopped") await this.#stop(id, idle);
       } else if (nowMs - idle.sinceMs >= graceMs) {
         // The dismissal is repeated, as messages may be lost.
@@ -90,7 +92,7 @@ export class MachinePool {
     }
   }
 
-  /** Forgets all nodes when another node becomes steward. */
+  /** Clears the pool when another node becomes steward. */
   forget(): void {
     this.#coming.clear();
     this.#idle.clear();
@@ -121,12 +123,15 @@ export class MachinePool {
     }
   }
 
-  /** Undefined when the provider fails; a later look asks again if necessary. */
+  /**
+   * Awaits a provider call. A failure is reported and returns undefined; a later evaluation
+   * retries.
+   */
   async #asked<T>(work: Promise<T>): Promise<T | undefined> {
     try {
       return await work;
     } catch (error) {
-      const message = `the provider of machines failed: ${error}`;
+      const message = `the machine provider failed: ${error}`;
       this.#parts.onEvent({ kind: "scaling-failed", atMs: this.#parts.clock.nowMs(), message });
       return undefined;
     }

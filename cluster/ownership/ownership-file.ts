@@ -1,10 +1,12 @@
-// The file with the newest ownership that this node has adopted. With it, the node never returns to
-// an epoch older than it has reported, and can serve after a restart before it reaches other nodes.
+// The file that holds the newest ownership that this node has adopted. It ensures that the node
+// never returns to an older epoch than it has reported, and lets the node serve after a restart
+// before it reaches other nodes.
 //
 //   OWNERSHIP := checksum " " text NEWLINE introduction
 //
-// The checksum, hexadecimal, covers all that follows. The text is that of `encodeOwnership`. The
-// introduction (admission.ts) reveals a folder of another node, or with other keyspaces.
+// The hexadecimal checksum covers the text and the introduction. The text is the output of
+// `encodeOwnership`. The introduction (admission.ts) holds the node's name and keyspace settings,
+// to detect a folder that belongs to another node or has different keyspaces.
 
 import path from "node:path";
 import { ioError } from "../../engines/errors.ts";
@@ -37,9 +39,10 @@ export class OwnershipFile {
   }
 
   /**
-   * Undefined when there is no file; the result is durable. A damaged file counts as absent, since
-   * other nodes have the ownership, and is kept beside the new one. Throws EngineError; and
-   * ClusterError CLUSTER_SETTINGS for the folder of another node, or of other keyspaces.
+   * Reads the ownership, which is durable once returned; undefined if there is no file. A damaged
+   * file counts as absent, since other nodes have the ownership, and is renamed to `.damaged`.
+   * Throws EngineError, and ClusterError CLUSTER_SETTINGS if the folder belongs to another node or
+   * has different keyspaces.
    */
   read(): Ownership | undefined {
     const file = path.join(this.#dir, OWNERSHIP_NAME);
@@ -47,7 +50,7 @@ export class OwnershipFile {
     try {
       bytes = readReplaced(this.#files, this.#dir, OWNERSHIP_NAME);
     } catch (error) {
-      throw ioError(error, "cannot read who owns what", file);
+      throw ioError(error, "cannot read the ownership file", file);
     }
     if (bytes === undefined) return undefined;
     const text = textOf(bytes);
@@ -60,12 +63,12 @@ export class OwnershipFile {
       this.#files.renameSync(file, `${file}.damaged`);
       this.#files.syncDirSync(this.#dir);
     } catch (error) {
-      throw ioError(error, "cannot set a damaged file aside", file);
+      throw ioError(error, "cannot rename the damaged ownership file", file);
     }
     return undefined;
   }
 
-  /** Durable when it returns. Throws EngineError. */
+  /** Writes the ownership durably. Throws EngineError. */
   write(ownership: Ownership): void {
     const text = `${encodeOwnership(ownership)}\n${encodeIntroduction(this.#introduction)}`;
     const bytes = new TextEncoder().encode(`${checksumOf(text)} ${text}`);
@@ -73,7 +76,7 @@ export class OwnershipFile {
       makeFolder(this.#files, this.#dir);
       replaceFile(this.#files, this.#dir, OWNERSHIP_NAME, bytes);
     } catch (error) {
-      throw ioError(error, "cannot write who owns what", path.join(this.#dir, OWNERSHIP_NAME));
+      throw ioError(error, "cannot write the ownership file", path.join(this.#dir, OWNERSHIP_NAME));
     }
   }
 
@@ -85,20 +88,20 @@ export class OwnershipFile {
     const difference =
       node === ours.node
         ? keyspaceDifference(ours.keyspaces, keyspaces, "durability")
-        : `it is node ${node}'s`;
+        : `the folder belongs to node ${node}`;
     if (difference === undefined) return decodeOwnership(ownership);
-    const cure = "start the node as before, or with an empty folder";
-    const message = `the folder ${this.#dir} is not that of ${ours.node} as it is now`;
-    throw new ClusterError("CLUSTER_SETTINGS", `${message}, ${difference}: ${cure}`);
+    const cure = "start the node with its previous settings, or with an empty folder";
+    const message = `node ${ours.node} does not match its folder ${this.#dir}`;
+    throw new ClusterError("CLUSTER_SETTINGS", `${message}: ${difference}; ${cure}`);
   }
 }
 
-/** Whether the checksum is right. */
+/** Whether the checksum of an ownership file is correct. */
 export function isOwnershipWhole(bytes: Uint8Array): boolean {
   return textOf(bytes) !== undefined;
 }
 
-/** Returns the text of the file behind its checksum; undefined if the checksum is wrong. */
+/** Returns the file's content after the checksum; undefined if the checksum does not match. */
 function textOf(bytes: Uint8Array): string | undefined {
   const text = new TextDecoder().decode(bytes.subarray(CHECKSUM_DIGITS + 1));
   const written = new TextDecoder().decode(bytes.subarray(0, CHECKSUM_DIGITS));

@@ -14,24 +14,26 @@ import {
 
 const head = {
   cluster: nodeName,
-  /** The checksum of the founding ring (ownership.ts); 0 when none is known. */
+  /** The checksum of the cluster's initial ring (ownership.ts); 0 if the sender has no ring yet. */
   founding: integer,
 };
 
-/** The remaining work, in words. An empty text stands for undefined: nothing is left. */
+/**
+ * A description of a node's remaining work. The empty string encodes undefined: no work is left.
+ */
 const whyBusy: Field<string | undefined> = {
   write: (writer, reason) => utf8.write(writer, reason ?? ""),
   read: (reader) => utf8.read(reader) || undefined,
 };
 
-const ownershipMessage = oneOfKinds("a message about the ring", {
-  /** Asks for an ownership newer than this epoch; 0 when the sender has none. */
+const ownershipMessage = oneOfKinds("an ownership message", {
+  /** Requests an ownership newer than this epoch, which is 0 if the sender has none. */
   ask: [1, { ...head, epoch: integer }],
-  /** The text is that of `encodeOwnership`. */
+  /** Delivers an ownership; the text is the output of `encodeOwnership`. */
   tell: [2, { ...head, text: utf8 }],
-  /** Asks whether the receiver has this epoch, and is ready for the next step. */
+  /** Queries whether the receiver has this epoch, and is ready for the next step. */
   poll: [3, { ...head, epoch: integer }],
-  /** The sender's epoch, and its remaining work in this step. */
+  /** The response to `poll`: the sender's epoch, and its remaining work in this step. */
   polled: [4, { ...head, epoch: integer, whyBusy }],
   /** Refuses a node that does not belong to the cluster; the text explains why. */
   refused: [
@@ -40,19 +42,19 @@ const ownershipMessage = oneOfKinds("a message about the ring", {
       ...head,
       reason: oneOfNames(
         { cluster: 1, founding: 2, ring: 3, keyspaces: 4 },
-        "a reason that does not exist",
+        "unknown refusal reason",
       ),
       text: utf8,
     },
   ],
-  /** Introduces a new node; the text is that of `encodeIntroduction`. */
+  /** Introduces a new node; the text is the output of `encodeIntroduction`. */
   greet: [6, { ...head, text: utf8 }],
-  /** Admits a new node; the text is as in `tell`. */
+  /** Admits a new node; the text is the output of `encodeOwnership`. */
   welcome: [7, { ...head, text: utf8 }],
 });
 
 export type OwnershipMessage = ValueOf<typeof ownershipMessage>;
-/** A message without the fields that every node adds. */
+/** A message without the header fields, which are added when it is sent. */
 export type OwnershipMessageBody = WithoutHead<OwnershipMessage>;
 type WithoutHead<Each> = Each extends unknown ? Omit<Each, keyof typeof head> : never;
 

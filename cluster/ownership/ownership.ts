@@ -1,27 +1,27 @@
-// The ownership of all keys: the ring, and while it changes also the next ring. It is the value of
-// one key of a consensus register (plan-register.ts), so that all nodes with one epoch have the
-// same value.
+// The ownership, also called the plan, assigns all keys to nodes: it is the ring, and during a
+// change also the next ring. It is stored under one key of a consensus register (plan-register.ts),
+// so that all nodes with the same epoch have the same value.
 //
-// Steps of a change, each with an epoch of its own:
+// The steps of a change, each with its own epoch:
 //
-//   step       reads go to        writes go to     next
-//   stable     the ring           the ring         begin: `transfer`
-//   transfer   the ring           both             switchOver: `switch`; giveUp: `stable`
-//   switch     the next ring      both             settle: `stable`, with the next ring
+//   step       reads go to        writes go to     next step
+//   stable     the ring           the ring         `transfer`, when a change begins
+//   transfer   the ring           both rings       `switch`, or `stable` if abandoned
+//   switch     the next ring      both rings       `stable`, with the next ring
 //
-// When a member dies for good in `switch`, this step begins again without it (declareGone).
+// If a member is permanently lost during `switch`, that step restarts without it (declareGone).
 //
 // Invariants:
-//  I1. The epoch rises by one with each step, and every value has its own.
+//  I1. The epoch increases by one with each step, and no two values have the same epoch.
 //  I2. There is a next ring in `transfer` and `switch`, and in no other step.
 //  I3. A read in one step and a write in an adjacent step share a replica whenever R + W > N,
 //      because a write to both rings needs W replicas of each. Steps further apart never overlap: a
-//      step ends only when all members know it.
+//      step ends only when all members have adopted it.
 //
 // The voters of the register change in the same steps: in `switch` a majority of both lists decides
 // (consensus/electorate.ts). In `transfer` the current voters decide alone, so the change can be
-// given up if new nodes never answer. The value after `switch` is written by both, so the next
-// voters have it when they decide alone.
+// abandoned if new nodes never respond. The value after `switch` is written by both lists, so the
+// next voters have it when they decide alone.
 
 import assert from "node:assert";
 import { checksumBytes } from "../../engines/storage/record.ts";
@@ -33,41 +33,41 @@ import { NODE_NAME } from "../wire/bytes.ts";
 /** The default name of a cluster. */
 export const CLUSTER = "ringbench";
 
-/** Three voters have a majority while one is down. */
+/** With three voters, a majority remains while one is down. */
 const VOTERS = 3;
 
 export type OwnershipStep = "stable" | "transfer" | "switch";
 
 export interface RingChange {
   readonly ring: Ring;
-  /** The voters, which are different nodes of `ring`. */
+  /** The next voters of the ownership register: distinct nodes of `ring`. */
   readonly voters: readonly NodeId[];
-  /** Members declared gone for good, with their data; the change does not wait for them. */
+  /** Members declared permanently lost, with their data; the change does not wait for them. */
   readonly gone: readonly NodeId[];
 }
 
-/** Immutable. */
+/** An immutable assignment of keys to nodes. */
 export interface Ownership {
   /** The name of the cluster: letters, digits and "._-", 1 to 64 characters. */
   readonly cluster: string;
-  /** The number of the value, from 1. */
+  /** The version of this value, from 1. */
   readonly epoch: number;
-  /** The epoch of the founding value. */
+  /** The epoch of the cluster's initial ownership. */
   readonly firstEpoch: number;
-  /** A checksum of the founding ring, above 0, which tells clusters of the same name apart. */
+  /** A positive checksum of the initial ring, which distinguishes clusters with the same name. */
   readonly founding: number;
   readonly step: OwnershipStep;
   readonly ring: Ring;
   readonly voters: readonly NodeId[];
   readonly change: RingChange | undefined;
   /**
-   * For each node of either ring, the epoch since which it has been on a ring without interruption.
-   * Data from before is invalid: the node may have missed deletes that others have forgotten.
+   * For each node of either ring, the epoch since which it has been a member without interruption.
+   * Its older data is invalid: the node may have missed deletes whose tombstones have been purged.
    */
   readonly since: Readonly<Record<NodeId, number>>;
 }
 
-/** The first value. Its epoch is that of the ring. */
+/** Creates the initial ownership of a new cluster, with the ring's epoch. */
 export function foundingOwnership(
   cluster: string,
   ring: Ring,
@@ -81,34 +81,40 @@ export function foundingOwnership(
 }
 
 export function beginChange(ownership: Ownership, change: RingChange): Ownership {
-  assert(ownership.step === "stable", "I2: one change at a time");
+  assert(ownership.step === "stable", "I2: only one ring change may be in progress");
   const isGone = ({ id }: { readonly id: NodeId }): boolean => change.gone.includes(id);
-  assert(!change.ring.nodes.some(isGone), "who is gone for good is not on the coming ring");
+  assert(!change.ring.nodes.some(isGone), "a node declared gone must not be in the next ring");
   return next(ownership, { step: "transfer", change });
 }
 
 export function switchOver(ownership: Ownership): Ownership {
-  assert(ownership.step === "transfer", "I3: data comes before readers");
+  assert(ownership.step === "transfer", "I3: reads may switch only after the transfer step");
   return next(ownership, { step: "switch" });
 }
 
-/** Ends a change before reads have moved. Later, only another change can revert it. */
+/** Abandons a change before reads have switched. After that, only another change can revert it. */
 export function giveUp(ownership: Ownership): Ownership {
-  assert(ownership.step === "transfer", "I3: nobody reads from the coming ring yet");
+  assert(ownership.step === "transfer", "I3: a change may be abandoned only in the transfer step");
   return next(ownership, { step: "stable", change: undefined });
 }
 
-/** Continues a change without members that died when it could no longer be given up. */
+/** Continues a change without members that died after it could no longer be abandoned. */
 export function declareGone(ownership: Ownership, nodes: readonly NodeId[]): Ownership {
   const { step, change } = ownership;
-  assert(step === "switch" && change !== undefined, "I3: before, the change can be given up");
+  assert(
+    step === "switch" && change !== undefined,
+    "I3: members may be declared gone only in the switch step",
+  );
   const gone = [...new Set([...change.gone, ...nodes])];
   return next(ownership, { change: { ...change, gone } });
 }
 
 export function settle(ownership: Ownership): Ownership {
   const { step, change } = ownership;
-  assert(step === "switch" && change !== undefined, "I3: readers have moved");
+  assert(
+    step === "switch" && change !== undefined,
+    "I3: a change may complete only after reads have switched",
+  );
   const { ring, voters } = change;
   return next(ownership, { step: "stable", ring, voters, change: undefined });
 }
@@ -116,12 +122,15 @@ export function settle(ownership: Ownership): Ownership {
 function next(ownership: Ownership, changed: Partial<Ownership>): Ownership {
   const epoch = ownership.epoch + 1;
   const after = { ...ownership, ...changed, epoch };
-  assert((after.change !== undefined) === (after.step !== "stable"), "I2: a change has a ring");
+  assert(
+    (after.change !== undefined) === (after.step !== "stable"),
+    "I2: there must be a next ring exactly while a change is in progress",
+  );
   const since = nodesOf(after).map((node) => [node, ownership.since[node] ?? epoch]);
   return { ...after, since: Object.fromEntries(since) };
 }
 
-/** The ring for reads and writes, and the ring for writes only. */
+/** Returns the ring that serves reads and writes, and the ring that only receives writes. */
 export function ringsOf({ step, ring, change }: Ownership): {
   readonly reads: Ring;
   readonly writes: Ring | undefined;
@@ -139,13 +148,13 @@ export function nodesOf({ ring, change }: Ownership): readonly NodeId[] {
   return [...ids].sort();
 }
 
-/** False for a node that leaves the ring or is on none: it holds no more data for others. */
+/** False if the node is leaving the ring or not in it; it then keeps no more hints for others. */
 export function staysOn({ ring, step, change }: Ownership, node: NodeId): boolean {
   const { nodes } = step === "switch" ? change!.ring : ring;
   return nodes.some(({ id }) => id === node);
 }
 
-/** The nodes that must know a step before the next one begins. */
+/** The nodes that must adopt a step before the next step begins. */
 export function membersOf(ownership: Ownership): readonly NodeId[] {
   const gone = new Set(ownership.change?.gone);
   return nodesOf(ownership).filter((id) => !gone.has(id));
@@ -158,14 +167,14 @@ export function votersOf({ epoch, step, voters, change }: Ownership): VoterLists
   return step === "switch" ? { epoch, voters, next: change.voters, gone } : { epoch, voters, gone };
 }
 
-/** Keeps the staying voters and adds the first other nodes by name, up to three. */
+/** Keeps the voters that stay in the ring, and fills up to three with other nodes in name order. */
 export function votersFor({ nodes }: Ring, before: readonly NodeId[]): readonly NodeId[] {
   const ids = nodes.map(({ id }) => id);
   const staying = before.filter((id) => ids.includes(id));
   return [...new Set([...staying, ...ids])].slice(0, Math.max(VOTERS, staying.length));
 }
 
-/** The same ring with more tokens: all owners and preference lists stay the same. */
+/** Returns the ring with additional tokens; all owners and preference lists stay the same. */
 export function refined(ring: Ring, tokens: Uint32Array): Ring {
   const all = Uint32Array.from(new Set([...ring.tokens, ...tokens])).sort();
   if (all.length === ring.tokens.length) return ring;
@@ -200,26 +209,26 @@ export function encodeOwnership(ownership: Ownership): string {
 
 /** @throws RingError `RING_TEXT` when any part is missing, out of range or out of order */
 export function decodeOwnership(text: string): Ownership {
-  const parts = objectOf(parsed(text), "it");
+  const parts = objectOf(parsed(text), "the document");
   if (parts.format !== FORMAT) {
-    throw wrong(`its format is ${parts.format}: open it with the version that wrote it`);
+    throw wrong(`unsupported format ${parts.format} (open it with the version that wrote it)`);
   }
   const { cluster } = parts;
   const [firstEpoch, epoch] = [epochOf(parts.firstEpoch), epochOf(parts.epoch)];
   const founding = epochOf(parts.founding);
   const step = parts.step as OwnershipStep;
   if (typeof cluster !== "string" || !NODE_NAME.test(cluster))
-    throw wrong("its cluster has no name");
-  if (firstEpoch > epoch) throw wrong("it is older than the first");
-  if (!STEPS.includes(step)) throw wrong("its step is unknown");
+    throw wrong("the cluster name is missing or invalid");
+  if (firstEpoch > epoch) throw wrong("epoch is less than firstEpoch");
+  if (!STEPS.includes(step)) throw wrong("unknown step");
   const { ring, voters } = ringAndVoters(parts);
-  const change = parts.change === null ? undefined : changeOf(objectOf(parts.change, "its change"));
+  const change = parts.change === null ? undefined : changeOf(objectOf(parts.change, "the change"));
   if ((change === undefined) !== (step === "stable"))
-    throw wrong(`it is ${step} with no such ring`);
-  const since = sinceOf(objectOf(parts.since, "the time of its nodes"));
+    throw wrong(`step ${step} is inconsistent with the field "change"`);
+  const since = sinceOf(objectOf(parts.since, 'the field "since"'));
   const ownership = { cluster, epoch, firstEpoch, founding, step, ring, voters, change, since };
   if (nodesOf(ownership).join() !== Object.keys(since).sort().join()) {
-    throw wrong("it does not say how long each node is on the ring");
+    throw wrong('the field "since" does not list exactly the nodes of the rings');
   }
   return ownership;
 }
@@ -231,28 +240,31 @@ function sinceOf(parts: Parts): Ownership["since"] {
 }
 
 function changeOf(parts: Parts): RingChange {
-  return { ...ringAndVoters(parts), gone: namesOf(parts.gone, "nodes that are gone") };
+  return { ...ringAndVoters(parts), gone: namesOf(parts.gone, "gone nodes") };
 }
 
 function ringAndVoters(parts: Parts): { readonly ring: Ring; readonly voters: NodeId[] } {
-  if (typeof parts.ring !== "string") throw wrong("it has no ring");
+  if (typeof parts.ring !== "string") throw wrong("the ring is missing");
   const ring = decodeRing(parts.ring);
   const voters = namesOf(parts.voters, "voters");
-  if (voters.length === 0) throw wrong("it has no voters");
+  if (voters.length === 0) throw wrong("the list of voters is empty");
   const known = new Set(ring.nodes.map(({ id }) => id));
-  for (const voter of voters) if (!known.has(voter)) throw wrong(`its voter ${voter} is no node`);
+  for (const voter of voters)
+    if (!known.has(voter)) throw wrong(`voter ${voter} is not in the ring`);
   return { ring, voters };
 }
 
 function epochOf(value: unknown): number {
-  if (!Number.isSafeInteger(value) || (value as number) < 1) throw wrong("its epoch is none");
+  if (!Number.isSafeInteger(value) || (value as number) < 1)
+    throw wrong("an epoch or checksum is not a positive integer");
   return value as number;
 }
 
 function namesOf(value: unknown, what: string): NodeId[] {
   const isName = (name: unknown) => typeof name === "string" && NODE_NAME.test(name);
-  if (!Array.isArray(value) || !value.every(isName)) throw wrong(`its ${what} are no names`);
-  if (new Set(value).size !== value.length) throw wrong(`one of its ${what} comes twice`);
+  if (!Array.isArray(value) || !value.every(isName))
+    throw wrong(`the ${what} are not a list of node names`);
+  if (new Set(value).size !== value.length) throw wrong(`the list of ${what} has a duplicate`);
   return value as NodeId[];
 }
 
@@ -260,16 +272,16 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw wrong("it is not JSON");
+    throw wrong("the text is not valid JSON");
   }
 }
 
 function objectOf(value: unknown, what: string): Parts {
-  if (typeof value !== "object" || value === null) throw wrong(`${what} is no JSON object`);
+  if (typeof value !== "object" || value === null) throw wrong(`${what} is not a JSON object`);
   return value as Parts;
 }
 
 function wrong(what: string): RingError {
-  const cure = "fetch it again from the nodes that hold it";
-  return new RingError("RING_TEXT", `this text does not say who owns what: ${what}; ${cure}`);
+  const cure = "fetch it again from the nodes of the cluster";
+  return new RingError("RING_TEXT", `invalid ring ownership: ${what}; ${cure}`);
 }

@@ -1,10 +1,11 @@
-// Stores the ownership in one key of a consensus register, whose voters are named in the value
-// itself. Every node can read it and propose the next value. Two proposals for one epoch are
-// compare-and-sets of the same value, so only one succeeds.
+// Stores the ownership (the plan, see ownership.ts) under one key of a consensus register, whose
+// voters are named in the value itself. Every node can read it and propose the next value. Two
+// proposals for the same epoch are compare-and-sets that expect the same value, so only one
+// succeeds.
 //
 // Invariants:
-//  I1. The founding value is never written: an absent value stands for it, and all founders know
-//      it.
+//  I1. The cluster's initial ownership is never written. An absent value represents it, and all
+//      founding nodes have it in their settings.
 
 import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
@@ -15,7 +16,7 @@ import { createKeyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { decodeOwnership, encodeOwnership, type Ownership, votersOf } from "./ownership.ts";
 
-/** Keyspaces of users cannot have this name. */
+/** The register's keyspace. User keyspaces cannot have this name. */
 export const PLAN_KEYSPACE = "-ring-plan";
 const KEY = new TextEncoder().encode("ring");
 const TIMEOUT_MS = 5000;
@@ -23,7 +24,7 @@ const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
 
 export interface PlanRegisterParts {
   readonly runtime: Runtime;
-  /** Used for nothing else; its durability is `group`. */
+  /** An engine dedicated to the register, with durability `group`. */
   readonly engine: Engine;
   readonly dir: string;
   /** The ownership that this node uses. */
@@ -36,12 +37,12 @@ export class PlanRegister {
   readonly #registers: Registers;
   readonly #client: number;
   #requests = 0;
-  /** The numbers of open proposals. */
+  /** The request numbers of the proposals in progress. */
   readonly #open = new Set<number>();
 
   constructor(parts: PlanRegisterParts) {
     const { runtime, engine, dir, send, watch, current } = parts;
-    // This rule has no effect: the list determines the number of voters.
+    // The replica count is a placeholder: the voter list determines the number of voters.
     const keyspace = createKeyspace({
       name: PLAN_KEYSPACE,
       replicas: { voters: 1 },
@@ -83,19 +84,23 @@ export class PlanRegister {
     this.#registers.receive(from, payload);
   }
 
-  /** The newest value; undefined for the founding one. @throws ClusterError CLUSTER_TIMEOUT */
+  /**
+   * Reads the newest value; undefined for the initial ownership.
+   * @throws ClusterError CLUSTER_TIMEOUT
+   */
   async read(): Promise<Ownership | undefined> {
     const { value } = await this.#registers.get(KEY, TIMEOUT_MS);
     return value === undefined ? undefined : decodeOwnership(new TextDecoder().decode(value));
   }
 
   /**
-   * Replaces `current` by `next`; false when the register has another value.
-   * @throws ClusterError CLUSTER_TIMEOUT when no majority agreed: the change may or may not happen
+   * Replaces `current` with `next`. Returns false if the register holds a different value.
+   * @throws ClusterError CLUSTER_TIMEOUT if no majority agreed: the change may or may not take
+   *         effect
    */
   async propose(current: Ownership, next: Ownership): Promise<boolean> {
-    assert(next.epoch === current.epoch + 1, "an epoch follows the one before");
-    // The founding value is not in the register (I1).
+    assert(next.epoch === current.epoch + 1, "the proposed epoch must follow the current epoch");
+    // The initial ownership is not stored in the register (I1).
     const expected = current.epoch === current.firstEpoch ? undefined : bytesOf(current);
     const number = this.#requests++;
     this.#open.add(number);

@@ -1,14 +1,14 @@
-// A node's part in managing the ring: it follows the ownership, votes on it if it is a voter, and
-// carries out changes. The files in the order of a change:
+// A node's role in managing the ring: it follows the ownership, votes on it if it is a voter, and
+// carries out changes. The files, in the order in which a change passes through them:
 //
-//   ring-changes.ts   takes the request, and checks that the named nodes answer
-//   change-plan.ts    plans the next ring: how much moves, and which copies would be lost
-//   plan-register.ts  lets a majority of the voters decide on each step
-//   steward.ts        moves from step to step when all members are ready (ownership.ts)
-//   follower.ts       brings each step to every node, and to its disk
-//   admission.ts      admits new nodes, and refuses those of other clusters
+//   ring-changes.ts   receives the request, and checks that the named nodes respond
+//   change-plan.ts    plans the next ring: how much moves, and which replicas would be lost
+//   plan-register.ts  decides each step by a majority of the voters
+//   steward.ts        leads the change to its next step when all members are ready (ownership.ts)
+//   follower.ts       delivers each step to every node, and stores it on disk
+//   admission.ts      admits new nodes, and refuses nodes of other clusters
 //
-// The autoscaler requests changes by itself (autoscaler.ts).
+// Changes are requested by operators or by the autoscaler (autoscaler.ts).
 
 import path from "node:path";
 import { ClusterError } from "../errors.ts";
@@ -25,11 +25,11 @@ import { PLAN_KEYSPACE, PlanRegister } from "./plan-register.ts";
 import { RingChanges, RollCall } from "./ring-changes.ts";
 import { Steward } from "./steward.ts";
 
-/** How the store of vote records is used. */
+/** The callbacks and settings for the store of vote records. */
 export interface VoteStoreUse {
   readonly onOpened: (store: EngineStore) => Promise<void>;
   readonly onClosing: () => void;
-  /** Other nodes vote too, and can restore lost records. */
+  /** Whether there are other voters, from which lost records can be restored. */
   readonly hasOthers: boolean;
 }
 
@@ -37,30 +37,34 @@ export interface PlanningParts {
   readonly runtime: Runtime;
   readonly dir: string;
   readonly cluster: string;
-  /** Undefined for a node that joins an existing cluster: its seeds have the ownership. */
+  /**
+   * The initial ownership. Undefined for a joining node, which gets the ownership from its seeds.
+   */
   readonly founding: Ownership | undefined;
   readonly seeds: readonly NodeId[];
   readonly keyspaces: readonly Keyspace[];
   readonly liveness: Liveness;
-  /** Resolves with `onOpened`, which is called again when another store replaces the first. */
+  /**
+   * Opens the vote store, and resolves after `onOpened`, which runs again if the store is replaced.
+   */
   readonly openStore: (dir: string, use: VoteStoreUse) => Promise<void>;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;
   readonly watch: (work: Promise<unknown>) => void;
   readonly adopt: (ownership: Ownership) => void;
   readonly letGo: FollowerParts["letGo"];
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
-  /** Why keys cannot move to other nodes; undefined when they can. */
+  /** Returns why keys cannot move to other nodes, or undefined if they can. */
   readonly whyFixed: () => string | undefined;
   readonly onRefused: (event: RefusedEvent) => void;
-  /** Called when this node had started alone and was refused by the others. */
+  /** Called if this node started alone and was later refused by the other nodes. */
   readonly onBarred: (error: ClusterError) => void;
 }
 
 /**
- * `again`: the disk has the ring. `founding`: the node was given the first ring. `joining`: the
- * node joins an existing cluster.
+ * How the node started. `again`: it restarted with a ring on its disk. `founding`: it was
+ * configured with the initial ring. `joining`: it is joining an existing cluster.
  */
 type Beginning = "again" | "founding" | "joining";
 
@@ -72,6 +76,7 @@ export class Planning {
   readonly #follower: Follower;
   readonly #rollCall: RollCall;
   #register: PlanRegister | undefined;
+  /** Leads ring changes while this node is the first voter that is up. */
   #steward: Steward | undefined;
 
   constructor(parts: PlanningParts) {
@@ -119,8 +124,8 @@ export class Planning {
   }
 
   /**
-   * Resolves when the ownership is known; a new node is admitted first. Throws EngineError, and
-   * ClusterError as Admission.enter.
+   * Resolves once this node has an ownership; a new node is admitted first. Throws EngineError, and
+   * the same ClusterErrors as Admission.enter.
    */
   async know(): Promise<Beginning> {
     if (this.#follower.start(this.#parts.founding)) return "again";
@@ -146,7 +151,7 @@ export class Planning {
     this.#steward.start();
   }
 
-  /** Votes with the records of this store, as the disk that they belong to. */
+  /** Starts to vote with the records of this store, under the disk id stored with them. */
   async #vote({ engine, dir }: EngineStore): Promise<void> {
     const { runtime, send, watch } = this.#parts;
     this.#register = new PlanRegister({
@@ -173,12 +178,12 @@ export class Planning {
     this.#follower.learn(ownership);
   }
 
-  /** Called when another node says which epoch it uses. */
+  /** Called when another node reports which epoch it uses. */
   heardOf(node: NodeId, epoch: number): void {
     this.#follower.heardOf(node, epoch);
   }
 
-  /** Called for each request with another epoch; there may be thousands. */
+  /** Called for each request with a different epoch; there may be thousands. */
   onOtherEpoch(node: NodeId, epoch: number): void {
     this.#follower.onOtherEpoch(node, epoch);
   }
@@ -197,7 +202,7 @@ export class Planning {
 
   #open(): Steward {
     if (this.#steward !== undefined) return this.#steward;
-    throw new ClusterError("CLUSTER_CLOSED", "the node is still opening: ask again in a moment");
+    throw new ClusterError("CLUSTER_CLOSED", "the node is still starting; retry shortly");
   }
 
   /** @throws ClusterError CLUSTER_MESSAGE */
@@ -205,7 +210,7 @@ export class Planning {
     this.#admission.receive(from, payload);
   }
 
-  /** Handles a message of the register. @throws ClusterError CLUSTER_MESSAGE */
+  /** Handles a consensus message for the register. @throws ClusterError CLUSTER_MESSAGE */
   receiveVote(from: NodeId, payload: Uint8Array): void {
     this.#register?.receive(from, payload);
   }

@@ -1,12 +1,13 @@
-// The interface for changes of the ring, used by operators and autoscalers: preview, begin, give
-// up, and watch.
+// The interface through which operators and autoscalers preview, begin and monitor ring changes.
 //
 // Steps of a requested change:
-//  1. Joining nodes must answer, or the change would wait for them forever. Nodes declared gone
-//     must not answer, or their data would be lost. No member may report that its keys cannot move.
-//  2. The change is planned from the newest ring, and refused if copies would be lost
+//  1. Joining nodes must respond, or the change would wait for them forever. Nodes declared gone
+//     must not respond, or their data would be lost needlessly. No member may report that its keys
+//     cannot move.
+//  2. The change is planned from the newest ring, and rejected if replicas would be lost
 //     (change-plan.ts).
-//  3. The register decides (steward.ts). From then on the nodes complete it by themselves.
+//  3. The consensus register decides the change (steward.ts). The nodes then complete it
+//     automatically.
 
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -24,17 +25,17 @@ import type { Steward } from "./steward.ts";
 export interface ChangeStatus {
   readonly epoch: number;
   readonly step: OwnershipStep;
-  /** The time since this node learned of the step. */
+  /** The time since this node adopted the step. */
   readonly forMs: number;
-  /** Members that are not ready for the next step; none when it is `stable`. */
+  /** The members that are not ready for the next step; empty if the step is `stable`. */
   readonly waitsFor: readonly AwaitedMember[];
 }
 
 export interface AwaitedMember {
   readonly node: NodeId;
   /**
-   * `silent`: it does not answer; if it never will, declare it gone. `behind`: it does not know the
-   * step yet. `busy`: it has not finished its work for the step.
+   * `silent`: the member does not respond; if it never will, declare it gone. `behind`: it has not
+   * adopted the step yet. `busy`: it has not finished its work for the step.
    */
   readonly why: "silent" | "behind" | "busy";
   /** The remaining work that a busy member reports. */
@@ -45,7 +46,7 @@ interface RingChangesParts {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "random">;
   readonly keyspaces: readonly Keyspace[];
   readonly current: () => Ownership;
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   readonly rollCall: RollCall;
   readonly begin: Steward["begin"];
@@ -54,7 +55,7 @@ interface RingChangesParts {
 
 export class RingChanges {
   readonly #parts: RingChangesParts;
-  /** The time at which this node learned of the step. */
+  /** The time at which this node adopted the step. */
   #sinceMs = 0;
 
   constructor(parts: RingChangesParts) {
@@ -66,12 +67,13 @@ export class RingChanges {
     this.#sinceMs = this.#parts.runtime.clock.nowMs();
   }
 
-  /** Plans the change from the ring that this node knows. @throws ClusterError CLUSTER_CHANGE */
+  /** Plans the change from this node's current ring. @throws ClusterError CLUSTER_CHANGE */
   preview(request: ChangeRequest): ChangePreview {
     const current = this.#parts.current();
     if (current.step === "stable") return this.#planned(current, request).preview;
     throw refusal(
-      "a change of the ring is under way: wait for its end, or give it up (`cluster abandon`)",
+      "a ring change is already in progress; wait for it to finish, " +
+        "or abandon it with `cluster abandon`",
     );
   }
 
@@ -88,17 +90,23 @@ export class RingChanges {
   }
 
   /**
-   * Continues without members that died for good when the change could no longer be given up.
+   * Continues a change without members that were permanently lost after it could no longer be
+   * abandoned.
    * @throws ClusterError CLUSTER_CHANGE, CLUSTER_TIMEOUT
    */
   async declareGone(gone: readonly NodeId[], force = false): Promise<void> {
     await this.#checkPresence({ gone, force });
     await this.#parts.goOnWithout(({ step, change, ring }) => {
-      if (step === "stable") throw refusal("no change is under way: ask for one with `gone`");
-      if (step === "transfer") throw refusal("give the change up, and ask for one with `gone`");
+      if (step === "stable")
+        throw refusal("no ring change is in progress; request a change with `gone` instead");
+      if (step === "transfer")
+        throw refusal(
+          "the change is still in the transfer step; abandon it, and " +
+            "request a new change with `gone`",
+        );
       const known = new Set([...ring.nodes, ...change!.ring.nodes].map(({ id }) => id));
       const stranger = gone.find((node) => !known.has(node));
-      if (stranger !== undefined) throw refusal(`${stranger} takes no part in the change`);
+      if (stranger !== undefined) throw refusal(`${stranger} is not part of the ring change`);
       // Members declared gone earlier count too.
       const all = { gone: [...change!.gone, ...gone], force };
       checkLosses(change!.ring, this.#parts.keyspaces, change!.ring.nodes, all);
@@ -129,12 +137,12 @@ export class RingChanges {
 
   #planned(current: Ownership, request: ChangeRequest): ReturnType<typeof planChange> {
     const { runtime, keyspaces } = this.#parts;
-    // The same ring gets the same random numbers, so the change equals its preview.
+    // The seed depends only on the epoch, so the change matches its preview.
     const random = runtime.random.split("ring changes").split(current.epoch);
     return planChange(current, keyspaces, request, random);
   }
 
-  /** Step 1 of a requested change. */
+  /** Checks which nodes respond (step 1 at the top of this file). */
   async #checkPresence({
     join = [],
     replace = [],
@@ -149,24 +157,29 @@ export class RingChanges {
     const found = await rollCall.ask([...asked], ownership.epoch);
     for (const node of coming) {
       if (node === runtime.nodeId || found.has(node)) continue;
-      throw refusal(`${node} does not answer: start it first, with nodes of this cluster as seeds`);
+      throw refusal(
+        `${node} does not respond; start it first, with nodes of this cluster as seeds`,
+      );
     }
     for (const node of gone) {
       if (force === true || (node !== runtime.nodeId && !found.has(node))) continue;
-      throw refusal(`${node} is not gone, it answers: let it leave, and it hands over what it has`);
+      throw refusal(
+        `cannot declare ${node} gone, because it still responds; let it leave instead, so ` +
+          "that it hands over its data",
+      );
     }
     if (ownership.step !== "stable") return;
     for (const [node, { epoch, whyBusy }] of found) {
-      // A node at another step is busy with that step.
+      // Ignore a node at a different epoch: its busy reason refers to another step.
       if (epoch !== ownership.epoch || whyBusy === undefined) continue;
-      throw refusal(`${node} holds every change up: ${whyBusy}`);
+      throw refusal(`${node} blocks all ring changes: ${whyBusy}`);
     }
   }
 }
 
-// Asks nodes whether they are up, and how far they are with a change of the ring.
+// Polls nodes for whether they are up, and for their progress in a ring change.
 
-/** Questions are repeated, since messages may be lost. */
+/** Polls are repeated, since messages may be lost. */
 const ASK_EVERY_MS = 250;
 const QUESTIONS = 4;
 
@@ -193,7 +206,7 @@ export class RollCall {
     this.#follower = follower;
   }
 
-  /** Asks other nodes. Resolves when all have answered, or after a second with what there is. */
+  /** Polls the nodes. Resolves when all have responded, or after a second with partial results. */
   ask(nodes: readonly NodeId[], epoch: number): Promise<ReadonlyMap<NodeId, Attendance>> {
     const found = new Map<NodeId, Attendance>();
     if (nodes.length === 0) return Promise.resolve(found);
@@ -226,7 +239,7 @@ export class RollCall {
     }
   }
 
-  /** Ends open calls with the answers so far. */
+  /** Ends all open polls with the responses received so far. */
   stop(): void {
     for (const call of this.#open) call.end();
   }

@@ -1,13 +1,15 @@
-// The steward begins and completes changes of the ring, like the claimant of riak_core. It is the
-// first voter believed to be up, so two nodes may act as steward at a time. Each step is one
-// compare-and-set in the plan's register, so only one of them succeeds.
+// The steward is the node that begins and completes ring changes, like the claimant of riak_core.
+// Each node regards the first voter that it believes to be up as the steward, so two nodes may act
+// as steward at the same time. Each step is one compare-and-set in the ownership register
+// (plan-register.ts), so only one of them succeeds.
 //
-// Steps, every LOOK_MS while a change is under way:
-//  1. Ask every member whether it knows the epoch and has finished its work for the step. In
-//     `transfer` it must have all data that it will own; in `switch` it only has to know the step.
-//  2. When all are ready, propose the next step.
-//  3. Adopt the new value and send it to the members. A steward with a full disk still sends it,
-//     repeatedly, and proposes nothing until there is space.
+// Every POLL_INTERVAL_MS while a change is in progress, the steward:
+//  1. Polls every member for whether it has adopted the epoch and finished its work for the step.
+//     In `transfer` a member must have all data that it will own; in `switch` it only has to adopt
+//     the step.
+//  2. Proposes the next step once all members are ready.
+//  3. Adopts the new value and sends it to the members. A steward with a full disk still sends it,
+//     repeatedly, and proposes nothing until there is free space.
 //
 // Invariants:
 //  I1. A step ends only when every member has reported, in this step, that it is ready.
@@ -35,7 +37,7 @@ interface StewardParts {
   readonly follower: Follower;
   readonly register: Pick<PlanRegister, "read" | "propose">;
   readonly liveness: Liveness;
-  /** The work that this node has to finish before the step may end; undefined when done. */
+  /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   readonly watch: (work: Promise<unknown>) => void;
 }
@@ -66,9 +68,10 @@ export class Steward {
   }
 
   /**
-   * Begins a change that `make` plans from the newest value. Resolves when it is decided, not when
-   * it is complete. @throws ClusterError CLUSTER_CHANGE while another change is under way or came
-   * first, CLUSTER_TIMEOUT when no majority of voters was reached, and whatever `make` throws
+   * Begins the change that `plan` computes from the newest ownership. Resolves when the change is
+   * decided, not when it is complete.
+   * @throws ClusterError CLUSTER_CHANGE if another change is in progress or won the race,
+   *         CLUSTER_TIMEOUT if no majority of voters was reached, and any error that `plan` throws
    */
   async begin(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
     const current = await this.#newest();
@@ -82,18 +85,21 @@ export class Steward {
     return this.#take(current, declareGone(current, nodesOf(current)));
   }
 
-  /** Gives a change up. @throws ClusterError CLUSTER_CHANGE if there is none, or it is too late */
+  /**
+   * Abandons the change. @throws ClusterError CLUSTER_CHANGE if there is none, or it is too late
+   */
   async abandon(): Promise<Ownership> {
     const current = await this.#newest();
     if (current.step === "transfer") return this.#take(current, giveUp(current));
     const text =
       current.step === "stable"
-        ? "no change of the ring is under way: there is nothing to give up"
-        : "the change is past the step in which it could be given up: wait for its end";
+        ? "no ring change is in progress, so there is nothing to abandon"
+        : "the ring change can no longer be abandoned, because reads have switched to the new " +
+          "ring; wait for it to finish";
     throw new ClusterError("CLUSTER_CHANGE", text);
   }
 
-  /** Called for each answer of a member to a poll. */
+  /** Called for each response of a member to a poll. */
   onPolled(from: NodeId, epoch: number, whyBusy: string | undefined): void {
     if (epoch !== this.#readyEpoch || whyBusy !== undefined) return;
     this.#ready.add(from);
@@ -134,7 +140,7 @@ export class Steward {
     const next = current.step === "transfer" ? switchOver(current) : settle(current);
     this.#isBusy = true;
     const taken = this.#take(current, next).catch((error: unknown) => {
-      // Another steward came first, or no majority was reached: the next look tries again.
+      // Another steward won the race, or no majority was reached. The next poll retries.
       if (!(error instanceof ClusterError)) throw error;
     });
     this.#parts.watch(
@@ -149,12 +155,13 @@ export class Steward {
     const { register, follower } = this.#parts;
     const found = await register.read();
     if (found !== undefined && !this.#learn(found)) {
-      const text = "the disk has no room for the newest ring: free some, or ask another node";
+      const text =
+        "not enough disk space to store the newest ring; free some space, or use another node";
       throw new ClusterError("CLUSTER_CHANGE", text);
     }
     const { current } = follower;
     if (current !== undefined) return current;
-    const text = "the node does not know the ring yet: wait until it has found a seed";
+    const text = "the node has no ring yet; wait until it has reached a seed";
     throw new ClusterError("CLUSTER_CLOSED", text);
   }
 
@@ -168,7 +175,7 @@ export class Steward {
     return next;
   }
 
-  /** Returns whether this node has now adopted this or a newer ownership. */
+  /** Tries to adopt an ownership. Returns whether this node now has that epoch or a newer one. */
   #learn(ownership: Ownership): boolean {
     const { follower, runtime } = this.#parts;
     follower.learn(ownership);
@@ -183,7 +190,7 @@ export class Steward {
   }
 }
 
-/** The first voter that `self` believes to be up. Nodes may disagree for a while. */
+/** Returns the first voter that `self` believes to be up. Nodes may disagree for a while. */
 export function stewardOf(
   { voters, change }: Ownership,
   self: NodeId,
@@ -194,6 +201,8 @@ export function stewardOf(
 }
 
 function changing({ epoch, step }: Ownership): ClusterError {
-  const text = `another change of the ring came first (epoch ${epoch}, ${step}): wait for its end`;
+  const text =
+    `another ring change was decided first (epoch ${epoch}, ` +
+    `step ${step}); wait for it to finish`;
   return new ClusterError("CLUSTER_CHANGE", text);
 }

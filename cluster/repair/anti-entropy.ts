@@ -1,9 +1,8 @@
-// Anti-entropy of one keyspace on one node: begins comparisons with other nodes (comparison.ts),
-// and answers those that they begin (responder.ts).
+// Anti-entropy for one keyspace on one node: starts comparisons with other nodes (comparison.ts),
+// and responds to the comparisons that they start (responder.ts).
 //
 // Invariants:
-//  I1. This node begins one comparison at a time with the same node about the same partition. Later
-//      ones wait.
+//  I1. This node runs at most one comparison at a time per peer and partition. Later ones wait.
 
 import type { NodeId } from "../runtime.ts";
 import { compare } from "./comparison.ts";
@@ -22,14 +21,14 @@ const CONFIRM_MS = 2000;
 interface AntiEntropyParts extends LocalReplica {
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
-  /** Sends to another node, never to this one. */
+  /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
-  /** Gets work that goes on in the background; an error there stops the node. */
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent?: (event: AntiEntropyEvent) => void;
-  /** How long a difference has to last before an exchange repairs it. Default: 2000. */
+  /** How long a difference must persist before an exchange repairs it. Default: 2000. */
   readonly confirmMs?: number;
-  /** The longest time between reading versions and sending them. */
+  /** The maximum time allowed between reading versions and sending them. */
   readonly dataMs: number;
 }
 
@@ -37,7 +36,7 @@ export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
   readonly #questions: Questions;
   readonly #responder: Responder;
-  /** The last comparison with each peer about each partition. */
+  /** The most recently queued comparison for each peer and partition. */
   readonly #running = new Map<string, Promise<unknown>>();
 
   constructor(parts: AntiEntropyParts) {
@@ -47,14 +46,14 @@ export class AntiEntropy {
     this.#responder = new Responder({ local: parts, budget, send, watch });
   }
 
-  /** Throws ClusterError CLUSTER_MESSAGE for a malformed message, and ignores it. */
+  /** Throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing. */
   receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeRepairMessage(payload);
     if (isQuestion(message)) this.#responder.receive(from, message, payload.length);
     else this.#questions.receive(from, message, payload.length);
   }
 
-  /** Compares a partition with another node. Never rejects; the report says how it ended. */
+  /** Compares a partition with another node. Never rejects; the report has the outcome. */
   async compare(
     direction: Direction,
     peer: NodeId,
@@ -75,7 +74,7 @@ export class AntiEntropy {
     return new RemoteReplica(this.#parts, this.#questions, node, partition);
   }
 
-  /** Ends all comparisons with `stopped`. */
+  /** Ends all comparisons with the outcome `stopped`. */
   stop(): void {
     this.#questions.stop();
   }

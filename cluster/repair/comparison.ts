@@ -1,33 +1,33 @@
-// Compares the replicas of a partition on this node and another one, and copies missing versions.
-// The direction says which node receives them:
+// Compares the replicas of a partition on this node and a peer, and copies missing versions. The
+// direction determines which node receives them:
 //
 //   exchange  both nodes, in the regular comparisons
-//   pull      this node, which takes over the partition or has lost its store
-//   give      the other node; this one is no longer a replica, and will remove its own copy
+//   pull      this node, which is taking over the partition or has lost its store
+//   give      the peer; this node is no longer a replica, and will remove its own copy
 //
-// This node asks all questions. The other one only answers (responder.ts), and keeps no state.
+// This node sends all requests. The peer only responds (responder.ts), and keeps no state.
 //
 // Steps:
-//  1. Trees. Ask for sums of the other node's hash tree, from the root down, and only below nodes
-//     that differ. The result is a list of spans of positions. Without any, the replicas are equal.
-//  2. Entries. Ask which hashes the other node has in these spans, and compare them with the
-//     entries of the own key index. Positions that differ are suspects. `give` asks nothing here:
-//     all keys of this node in the spans are suspects, so that it does not matter how many the
-//     other one has.
-//  3. `exchange` waits for `confirmMs`. Most differences are writes that are still on their way.
-//  4. Versions. Ask for the keys and hashes at the suspect positions, and for each key that (still)
-//     differs: `exchange` and `pull` fetch the versions of the other node and merge them here;
-//     `exchange` and `give` send the versions of this node, which the other one merges.
+//  1. Trees. Request the sums of the peer's hash tree, from the root down, descending only into
+//     tree nodes that differ. The result is a list of spans of ring positions. If it is empty, the
+//     replicas are equal.
+//  2. Entries. Request the peer's hashes in these spans, and compare them with the entries of the
+//     local key index. Positions that differ are suspects. `give` sends no request here: all local
+//     keys in the spans are suspects, so the number of keys on the peer does not matter.
+//  3. `exchange` waits for `confirmMs`, since most differences are writes that are still in flight.
+//  4. Versions. Request the keys and hashes at the suspect positions. For each key that still
+//     differs, `exchange` and `pull` fetch the peer's versions and merge them locally; `exchange`
+//     and `give` send the local versions, which the peer merges.
 //
 // A `pull` into an empty partition copies everything page by page before step 1. If it is
-// interrupted, the next pull goes on with step 1, so there is no progress to remember.
+// interrupted, the next pull continues with step 1, so no progress has to be stored.
 //
-// Whatever cannot be copied now, the next comparison finds again.
+// Differences that cannot be copied now are found again by the next comparison.
 //
 // Invariants:
 //  I1. Versions are merged on both sides, and never removed.
-//  I2. After a pull or a give that ends as `equal` or `repaired`, the one side has everything that
-//      the other one had at the beginning.
+//  I2. After a pull or a give that ends as `equal` or `repaired`, the receiver has everything that
+//      the sender had at the beginning.
 
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
@@ -42,18 +42,18 @@ import { EndedError, type RemoteReplica } from "./remote-replica.ts";
 import { type AnswerTo, KEYS_MAX, NODES_MAX, SPANS_MAX } from "./repair-messages.ts";
 import { differingOffsets } from "./version-index.ts";
 
-/** The levels of the tree per question, which asks for 16 sums for each differing node. */
+/** The tree levels descended per request, which fetches 16 sums for each differing tree node. */
 const STEP_LEVELS = 4;
-/** The spans per question. Each has at least one leaf, so their hashes about fill an answer. */
+/** The spans per request. Each has at least one leaf, so their hashes roughly fill a response. */
 const SPANS_ASKED = SPANS_MAX / 2;
 /** The maximum number of suspect positions of one exchange. */
 const SUSPECTS_MAX = 65_536;
 /** The size of keys and versions per message; only a single key may exceed it. */
 const PUSH_BYTES = 128 * 1024;
-/** The size of the keys per question. */
+/** The total size of the keys per request. */
 const ASK_BYTES = 64 * 1024;
 
-/** Never rejects; the report says how the comparison ended. */
+/** Runs one comparison and returns its outcome. Timeouts and engine errors are outcomes too. */
 export async function compare(
   remote: RemoteReplica,
   direction: Direction,
@@ -61,7 +61,7 @@ export async function compare(
 ): Promise<EndReason> {
   try {
     if (direction === "pull") return await pull(remote);
-    // Throws if this node has no tree, before anything is asked.
+    // Throws if the local tree is not built yet, before any request is sent.
     remote.ownTree();
     return await copyDifferences(remote, direction, confirmMs);
   } catch (error) {
@@ -71,10 +71,11 @@ export async function compare(
   }
 }
 
-/** Copies everything if this node has nothing of the partition, then the remaining differences. */
+/** Copies everything if the local partition is empty, and then the remaining differences. */
 async function pull(remote: RemoteReplica): Promise<EndReason> {
   remote.ownTree();
-  // Only the number of keys is needed. A founder identifies itself by asking for no sum.
+  // Only the key count is needed. A node that is founding a new cluster (completeness.ts) signals
+  // this by requesting no sums.
   const nodes = remote.local.wholeness?.() === "founding" ? [] : [0];
   if ((await askSums(remote, 0, nodes)).keys === 0) return "equal";
   if (remote.ownTree().keys === 0) await copyAll(remote);
@@ -83,7 +84,7 @@ async function pull(remote: RemoteReplica): Promise<EndReason> {
   return copyDifferences(remote, "pull", 0);
 }
 
-/** Does steps 1 to 4. */
+/** Runs steps 1 to 4. */
 async function copyDifferences(
   remote: RemoteReplica,
   direction: Direction,
@@ -131,7 +132,7 @@ async function askSums(
   return answer;
 }
 
-/** Copies all versions of the other node, in the order of positions. */
+/** Copies all of the peer's versions, in the order of their positions. */
 async function copyAll(remote: RemoteReplica): Promise<void> {
   for (let start = 0; start < remote.partition.size; ) {
     const { entries, end } = await remote.ask("page", { start });
@@ -142,7 +143,7 @@ async function copyAll(remote: RemoteReplica): Promise<void> {
   }
 }
 
-/** Does step 1. For d differences among n keys, it asks for at most 16 d log16(n / 16) sums. */
+/** Runs step 1. For d differences among n keys, it requests at most 16 d log16(n / 16) sums. */
 async function differingSpans(remote: RemoteReplica): Promise<Span[]> {
   const root = await askSums(remote, 0, [0]);
   const own = remote.ownTree();
@@ -172,7 +173,7 @@ async function differingChildren(
       .slice(first, first + step)
       .flatMap((parent) => Array.from({ length: width }, (_, i) => parent * width + i));
     const { sums } = await askSums(remote, next, children);
-    // The own tree may have been rebuilt meanwhile, with another number of leaves.
+    // The local tree may have been rebuilt in the meantime, with a different number of leaves.
     const own = remote.ownTree(next);
     children.forEach((child, i) => {
       const sum = isMistaken ? own.leaf(child) : own.sumOf(next, child);
@@ -183,8 +184,8 @@ async function differingChildren(
 }
 
 /**
- * Does step 2. Calls `take` with suspect offsets in ascending order, after each answer, until it
- * returns false.
+ * Runs step 2. After each response, calls `onSuspects` with the suspect offsets in ascending order,
+ * until it returns false.
  */
 async function findSuspects(
   remote: RemoteReplica,
@@ -211,7 +212,7 @@ function cut({ start, end }: Span, from: number, to = Number.POSITIVE_INFINITY):
   return part.start < part.end ? [part] : [];
 }
 
-/** Does step 2 of a `give`: returns the offsets of all keys of this node in some spans. */
+/** Runs step 2 of a `give`: returns the offsets of all local keys in the given spans. */
 async function ownOffsets(
   { local, partition }: RemoteReplica,
   spans: readonly Span[],
@@ -225,13 +226,13 @@ async function ownOffsets(
   return offsets;
 }
 
-/** A key that differs, and its hash on the other node; NO_HASH if it is absent there. */
+/** A key that differs, and its hash on the peer; NO_HASH if the peer does not have the key. */
 interface Difference {
   readonly key: Uint8Array;
   readonly theirs: number;
 }
 
-/** Does step 4, for as many offsets at a time as fit into a question. */
+/** Runs step 4, in batches of as many offsets as fit into a request. */
 async function copyVersions(
   remote: RemoteReplica,
   offsets: readonly number[],
@@ -247,7 +248,10 @@ async function copyVersions(
   }
 }
 
-/** Returns the keys that differ at the given offsets below `end`. */
+/**
+ * Returns the keys that differ at the given offsets. The peer's response covers offsets below
+ * `end`.
+ */
 async function differingKeys(
   remote: RemoteReplica,
   offsets: readonly number[],
@@ -272,7 +276,7 @@ async function differingKeys(
   return { differences: [...differing.values()], end };
 }
 
-/** Fetches the other node's versions of the keys and merges them here, which updates the index. */
+/** Fetches the peer's versions of the keys and merges them locally, which updates the index. */
 async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
@@ -289,7 +293,7 @@ async function fetchVersions(
   }
 }
 
-/** Returns as many keys as fit into a question, at least one. */
+/** Returns as many keys as fit into a request, at least one. */
 function someFrom(keys: readonly Uint8Array[], first: number): Uint8Array[] {
   let bytes = 0;
   let end = first;
@@ -320,7 +324,7 @@ function countFetched(
   counts.keysFailed += failed;
 }
 
-/** Sends this node's versions of the keys, unless the other node has the same. */
+/** Sends the local versions of the keys, unless the peer has the same versions. */
 async function sendVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],

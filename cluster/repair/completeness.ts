@@ -1,10 +1,11 @@
-// A replica is whole if it has all the data that it should have of its keyspace. While it is not,
-// it takes writes, and leaves reads to other replicas. rebuild.ts makes it whole again.
+// A replica is complete if it has all the data of its keyspace that it should have. An incomplete
+// replica accepts writes, but leaves reads to other replicas until rebuild.ts has completed it. The
+// replicas of a new cluster, its founders, become complete without copying anything.
 //
 // Invariants:
-//  I1. A replica is whole only when a mark on its disk says so, which is lost with the data.
-//  I2. With durability `memory`, a process that dies loses its data. So there the mark is written
-//      at a clean stop, and removed before anything changes.
+//  I1. A replica is complete only if its disk has a marker file, which is lost with the data.
+//  I2. With durability `memory`, a process that dies loses its data. So in that mode the marker is
+//      written at a clean stop, and removed before anything changes.
 //  I3. The same holds for the progress of a rebuild. Every further loss discards it.
 
 import type { Durability } from "../../engines/engine.ts";
@@ -15,8 +16,9 @@ import type { Wholeness } from "./repair-messages.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 /**
- * How long a founder still reports `founding`, for nodes that start later. It must be short: a node
- * that has lost its disk trusts the report too. Nodes that ran in time remember it (`noteFounder`).
+ * How long a founder continues to report `founding`, for nodes that start later. It must be short,
+ * because a node that has lost its disk trusts the report too. Nodes that receive the report in
+ * time record it (`noteFounder`).
  */
 const FOUNDING_MS = 3000;
 
@@ -36,7 +38,7 @@ export class Completeness {
   #foundedMs = Number.NEGATIVE_INFINITY;
   #lackingSinceMs: number;
   #progress: RebuildProgress;
-  /** The number of reads, and parts of scans, that were left to other replicas. */
+  /** The number of reads and partial scans that were left to other replicas. */
   readsRefused = 0;
 
   /** Must be created before the data engine is opened. Throws EngineError. */
@@ -49,7 +51,8 @@ export class Completeness {
     const saved = this.#isWhole ? undefined : folder.readProgress();
     this.#progress = new RebuildProgress(saved);
     this.#mayFound = isFirstRing && !this.hasHistory;
-    // Files that have outlived their data must go before the engine fills the folder again.
+    // Remove a marker or progress file that outlived its data, before the engine refills the
+    // folder.
     const isStale = !this.#isWhole && saved === undefined;
     if (isStale || durability === "memory") folder.unmark();
   }
@@ -58,7 +61,7 @@ export class Completeness {
     return this.#isWhole;
   }
 
-  /** Returns the state for other nodes. A founder reports it longer, for slower nodes. */
+  /** Returns the state to report to other nodes. A founder reports `founding` a little longer. */
   tell(): Wholeness {
     const isYoung = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
     if (this.#isWhole) return isYoung ? "founding" : "whole";
@@ -76,7 +79,7 @@ export class Completeness {
     this.#hasRemains = false;
   }
 
-  /** The time of the loss, or of the opening of the store if later. Only while it is not whole. */
+  /** While incomplete: the time of the loss, or the time the store was opened if that is later. */
   get lackingSinceMs(): number {
     return this.#lackingSinceMs;
   }
@@ -86,7 +89,7 @@ export class Completeness {
     return this.#lackingSinceMs - this.#progress.waitedMs;
   }
 
-  /** Whether the store was never complete, the ring never changed, and the cluster may be new. */
+  /** Whether this replica may be a founder: it was never complete, and the cluster may be new. */
   get mayFound(): boolean {
     return this.#mayFound;
   }
@@ -101,12 +104,12 @@ export class Completeness {
     return this.#progress;
   }
 
-  /** Records that a node has reported `founding`, so it was not complete long before this store. */
+  /** Records that a node reported `founding`, so it cannot have been complete much earlier. */
   noteFounder(node: NodeId): void {
     if (this.#mayFound && !this.#isWhole) this.#progress.founders.add(node);
   }
 
-  /** Records that the cluster is not new, so that no other node takes this one for a founder. */
+  /** Records that the cluster is not new, so that this replica no longer reports `founding`. */
   noteHistory(): void {
     this.#mayFound = false;
     this.#progress.hasHistory = true;
@@ -118,13 +121,13 @@ export class Completeness {
   }
 
   /**
-   * Saves the progress so far, after `flush` has made its data durable. If that resolves with
-   * false, nothing is saved. Returns whether it was.
+   * Saves the progress so far, after `flush` has made its data durable. If `flush` resolves to
+   * false, nothing is saved. Returns whether the progress was saved.
    */
   async saveProgress(flush: () => Promise<boolean>): Promise<boolean> {
     if (!this.survivesCrash) return false;
     const progress = this.#progress;
-    // Pulls that end during the flush may not be covered by it.
+    // Encode first: pulls that finish during the flush may not be covered by it.
     const file = this.#encodeProgress();
     if (!(await flush()) || this.#progress !== progress || this.#isWhole) return false;
     this.#parts.folder.writeProgress(file);
@@ -135,7 +138,7 @@ export class Completeness {
     return this.#progress.encode(this.#parts.clock.nowMs() - this.lostMs);
   }
 
-  /** Records a loss of data. The replica is not whole even if this throws an EngineError. */
+  /** Records a loss of data. The replica becomes incomplete even if this throws an EngineError. */
   lose(): void {
     this.#isWhole = false;
     this.#mayFound = false;
@@ -144,7 +147,7 @@ export class Completeness {
     this.#parts.folder.unmark();
   }
 
-  /** Makes the replica whole; `asFounder` if the cluster is new. Throws EngineError. */
+  /** Marks the replica complete; `asFounder` means that the cluster is new. Throws EngineError. */
   reach(asFounder: boolean): void {
     const { folder, durability, clock } = this.#parts;
     if (durability !== "memory") folder.mark();
@@ -162,43 +165,46 @@ export class Completeness {
   }
 }
 
-/** The state that each node reported when it was pulled from. */
+/** The state that each replica reported when this node pulled from it. */
 type Met = ReadonlyMap<NodeId, Wholeness>;
 
 /**
- * Whether a partition can be complete without the nodes that are not in `met`. `others` are all
- * other replicas of it, and `dc` is the data centre of this one.
+ * Whether a partition can be complete without pulling from the replicas that are not in `pulled`.
+ * `others` are all other replicas of the partition, and `dc` is this replica's data centre.
  *
- * Let N replicas hold a key, and let W of them, a majority, acknowledge a write. Reads ask R > N -
- * W replicas, so they find the write as long as at most N - W of the complete replicas lack it (1).
+ * Let N replicas hold a key, and let W of them, a majority, acknowledge a write. Reads query R > N
+ * - W replicas, so they find the write as long as it is missing from at most N - W of the complete
+ * replicas (1).
  *
- *  - A write that this replica had acknowledged is on at least W - 1 others. By (1), at most N - W
- *    of the complete ones lack it. So one of any N - W + 1 complete replicas has it: both others at
- *    N = 3, three of four at N = 5. A majority that includes this replica would be one too few.
- *  - There are that many complete replicas if at most W - 1 disks were lost, this one included.
- *  - If W is less than a majority, they may be too few. All others together have everything for any
- *    W. So every replica that is up is pulled from, and only those that are down are left out.
- *  - A replica that is not complete itself does not count.
- *  - When all others answer and too few are complete, every one first recovers what it can from its
- *    own damaged stores. A replica that has not done so does not count as met.
- *  - LOCAL_QUORUM and EACH_QUORUM count per data centre, so the rule must hold both there and over
- *    all.
+ *  - A write that this replica had acknowledged is on at least W - 1 others. By (1), it is missing
+ *    from at most N - W of the complete replicas. So any N - W + 1 complete replicas include one
+ *    that has it: both others at N = 3, three of four at N = 5. A majority that includes this
+ *    replica would be one too few.
+ *  - That many complete replicas exist if at most W - 1 disks were lost, including this one.
+ *  - If W is less than a majority, that many replicas may not suffice. All other replicas together
+ *    have every write for any W. So this node pulls from every replica that is up, and skips only
+ *    replicas that are down.
+ *  - A replica that is itself incomplete does not count.
+ *  - If all other replicas respond but too few are complete, each must first salvage what it can
+ *    from its own damaged stores. Until then, a pull from it does not count.
+ *  - LOCAL_QUORUM and EACH_QUORUM count per data centre, so the rule must hold both in the data
+ *    centre and across all data centres.
  */
 export function isEnough(dc: string, others: readonly Contact[], met: Met): boolean {
   const isMet = (it: Wholeness | undefined) => it !== undefined && it !== "rebuilding";
   return others.every(({ node }) => isMet(met.get(node))) || areEnoughWhole(dc, others, met);
 }
 
-/** Whether the complete replicas that were met have every acknowledged write. */
+/** Whether the complete replicas that were pulled from have every acknowledged write. */
 export function areEnoughWhole(dc: string, others: readonly Contact[], met: Met): boolean {
   const local = others.filter((it) => it.dc === dc);
   return isOutnumbered(others, met) && isOutnumbered(local, met);
 }
 
 /**
- * Whether the cluster is new, so that there is nothing to copy. If some nodes do not answer, a
- * majority that never had data is enough: otherwise more disks were lost at once than any quorum
- * survives.
+ * Whether the cluster is new, so that there is nothing to copy. If some nodes do not respond, a
+ * majority that never had data is enough: the alternative is that more disks were lost at once than
+ * any quorum survives.
  */
 export function areFounders(others: readonly Contact[], met: Met): boolean {
   const told = others.map(({ node }) => met.get(node)).filter((it) => it !== undefined);
@@ -206,7 +212,7 @@ export function areFounders(others: readonly Contact[], met: Met): boolean {
   return told.every((it) => it === "founding") && told.length + 1 >= majorityOf(n);
 }
 
-/** Returns whether more complete replicas were met than can lack a write. */
+/** Whether more complete replicas were pulled from than can be missing an acknowledged write. */
 function isOutnumbered(others: readonly Contact[], met: Met): boolean {
   const whole = others.filter(({ node }) => met.get(node) === "whole").length;
   const n = others.length + 1;

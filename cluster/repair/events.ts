@@ -1,24 +1,26 @@
-// What a node reports about repairs: to operators, and to the timelines and judges of a simulation.
+// The repair events that a node reports, for operators and for a simulation's timelines and
+// checkers.
 
 import type { NodeId } from "../runtime.ts";
 import type { Partition } from "./key-index.ts";
 import type { Wholeness } from "./repair-messages.ts";
 
-/** The nodes that receive missing versions: both, the asking one, or the other (comparison.ts). */
+/** Which node receives missing versions: both, the initiator, or the peer (comparison.ts). */
 export type Direction = "exchange" | "pull" | "give";
 
 /**
- * How a comparison ended. Nothing has to be undone after any end, and the next comparison finds
- * what was left.
+ * The outcome of a comparison. No outcome requires a rollback, and the next comparison finds any
+ * remaining differences.
  *
- * - `equal`: the nodes have the same, as far as hashes of 48 bits can tell.
- * - `repaired`: everything that differed was copied.
- * - `partly`: some of it was not, since there was too much, or keys could not be read or stored.
- * - `other-plan`: the nodes have different rings or replica rules.
- * - `not-ready`: an index or a tree is still being built, or was rebuilt meanwhile.
- * - `timeout`: the other node did not answer.
+ * - `equal`: the nodes have the same data, barring a collision of 48-bit hashes.
+ * - `repaired`: all differences were copied.
+ * - `partly`: some differences remain, because there were too many, or keys could not be read or
+ *   stored.
+ * - `other-plan`: the nodes have different rings or replication rules.
+ * - `not-ready`: an index or a tree is still being built, or was rebuilt during the comparison.
+ * - `timeout`: the peer did not respond.
  * - `failed`: an engine could not read or write.
- * - `stopped`: this node stops.
+ * - `stopped`: this node is stopping.
  */
 export type EndReason =
   | "equal"
@@ -32,19 +34,19 @@ export type EndReason =
 
 /** The counters of comparisons. */
 export interface ComparisonCounts {
-  /** Keys whose hashes the other node listed, since a sum above them differed. */
+  /** Keys whose hashes the peer listed, because a tree node above them differed. */
   keysCompared: number;
-  /** Keys that still differed when they were looked at again. */
+  /** Keys that still differed when they were checked again. */
   keysDiffering: number;
-  /** Keys whose versions were merged here, whether that changed anything or not. */
+  /** Keys whose versions were merged locally, whether or not that changed anything. */
   keysFetched: number;
-  /** Keys whose versions were merged by the other node. */
+  /** Keys whose versions were merged by the peer. */
   keysPushed: number;
   /** Keys that one of the nodes could not read or store. */
   keysFailed: number;
-  /** Requests and answers that find differences. */
+  /** The bytes of the requests and responses that find differences. */
   treeBytes: number;
-  /** Requests and answers that carry versions. */
+  /** The bytes of the requests and responses that carry versions. */
   dataBytes: number;
 }
 
@@ -53,7 +55,7 @@ export interface ComparisonReport extends Readonly<ComparisonCounts> {
   readonly peer: NodeId;
   readonly partition: Partition;
   readonly end: EndReason;
-  /** The last reported state of the other node; undefined if it did not answer. */
+  /** The completeness state that the peer last reported; undefined if it did not respond. */
   readonly theirs: Wholeness | undefined;
   readonly durationMs: number;
 }
@@ -76,20 +78,20 @@ export interface AntiEntropyEvent extends ComparisonReport {
   readonly atMs: number;
 }
 
-/** A replica lacks data, and copies it from others. */
+/** A replica is missing data, and copies it from other replicas. */
 export interface RebuildEvent {
   readonly kind: "rebuild";
   readonly atMs: number;
   readonly keyspace: string;
   readonly phase: "begin" | "done";
-  /** Keys copied since the rebuild began, or since the store was opened again. */
+  /** Keys copied since the rebuild began, or since the store was reopened. */
   readonly keys: number;
   readonly bytes: number;
   /** Reads left to other replicas since the store was opened. */
   readonly readsRefused: number;
   /**
-   * False at `done` when so many other replicas had lost data too that acknowledged writes may be
-   * gone. Always true for a new cluster.
+   * Whether the rebuilt replica is certain to have all acknowledged writes. False at `done` if too
+   * many other replicas had also lost data. Always true for a new cluster.
    */
   readonly isCertain: boolean;
 }
@@ -98,13 +100,13 @@ export interface RebuildEvent {
 interface DamageEvent {
   readonly kind: "damage";
   readonly atMs: number;
-  /** The keyspace, or "hints", "plan". */
+  /** The name of a keyspace, or "hints", or "plan" for the votes on ring changes. */
   readonly store: string;
   /** Names the file and the offset. */
   readonly message: string;
 }
 
-/** An empty store has replaced a damaged one, which stays in its folder. */
+/** An empty store has replaced a damaged store, whose files are kept in `dir`. */
 interface SetAsideEvent {
   readonly kind: "store-set-aside";
   readonly atMs: number;
@@ -112,7 +114,7 @@ interface SetAsideEvent {
   readonly dir: string;
 }
 
-/** All readable records of a damaged store were merged into its successor. */
+/** All readable records of a damaged store were merged into its replacement. */
 export interface SalvageEvent {
   readonly kind: "salvage";
   readonly atMs: number;
@@ -121,14 +123,14 @@ export interface SalvageEvent {
   readonly keys: number;
 }
 
-/** A store was read from end to end. */
+/** A scrub has read a store from end to end to check for damage. */
 export interface ScrubEvent {
   readonly kind: "scrub";
   readonly atMs: number;
   readonly keyspace: string;
   readonly records: number;
   readonly bytes: number;
-  /** Keys, or ranges of keys, that are damaged. */
+  /** The number of damaged keys or key ranges. */
   readonly findings: number;
 }
 
@@ -140,23 +142,25 @@ export type StoreHealthEvent =
   | ScrubEvent;
 
 export type ReapingEvent =
-  /** All nodes have removed the tombstones of so many keys since the last such event. */
+  /** The tombstones of `keys` keys were removed from all nodes since the last such event. */
   | {
       readonly kind: "tombstones-reaped";
       readonly atMs: number;
       readonly keyspace: string;
       readonly keys: number;
     }
-  /** No tombstone is removed while these members are down. Reported when the members change. */
+  /**
+   * No tombstone is removed while the `missing` members are down. Reported when that list changes.
+   */
   | {
       readonly kind: "reaping-stopped";
       readonly atMs: number;
       readonly missing: readonly NodeId[];
-      /** Deleted keys that wait here. */
+      /** The number of tombstones on this node that are waiting to be removed. */
       readonly keys: number;
     };
 
-/** This node has removed keys of a partition that it no longer holds. */
+/** This node has handed off and removed the keys of a partition that it no longer replicates. */
 export interface GivenBackEvent {
   readonly kind: "given-back";
   readonly atMs: number;

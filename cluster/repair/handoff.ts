@@ -1,8 +1,8 @@
 // Moves keys when the ring changes. First the new replicas copy them (`Transfers`); when the change
-// is complete, nodes that are no longer replicas remove theirs (`Handoff`).
+// is complete, nodes that are no longer replicas remove their copies (`Handoff`).
 //
-// Neither stores its progress. After an interruption both compare again, and find the remaining
-// keys.
+// Neither stores its progress. After an interruption, both compare the replicas again to find the
+// remaining keys.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
@@ -15,7 +15,7 @@ import { KEYS_MAX } from "./repair-messages.ts";
 
 const RETRY_MS = 300;
 const LOOK_MS = 1000;
-/** The size of a removal in a store, without the key. */
+/** The approximate size of a delete in a store, without the key. */
 const REMOVAL_BYTES = 32;
 
 interface TransfersParts {
@@ -28,12 +28,12 @@ interface TransfersParts {
 
 /**
  * Copies each partition that this node is about to hold from all nodes that hold it now, except
- * those that are gone for good. It needs all of them, since an acknowledged write may be on any W
- * of them; so it waits for one that is down. Only nodes of the same epoch answer, and those take no
- * write of an older epoch any more.
+ * nodes that are permanently gone. An acknowledged write may be on any W of them, so all are
+ * needed, and the transfer waits for a node that is down. Only nodes at the same epoch respond, and
+ * they no longer accept writes of an older epoch.
  *
  * Invariants:
- *  I1. `isReady` for an epoch only after every partition was pulled in that epoch.
+ *  I1. `isReady` is true for an epoch only after every partition was pulled in that epoch.
  */
 export class Transfers {
   readonly #parts: TransfersParts;
@@ -46,7 +46,7 @@ export class Transfers {
     this.#pauses = new Pauses(parts.runtime);
   }
 
-  /** Begins the transfers of this ownership, and ends earlier ones. */
+  /** Starts the transfers for this ownership, and cancels earlier transfers. */
   adopt(ownership: Ownership): void {
     this.stop();
     this.#epoch = ownership.epoch;
@@ -100,8 +100,8 @@ export class Transfers {
       if (!isUp(source)) return false;
       const { end, theirs } = await keyspace.antiEntropy.compare("pull", source, partition);
       if (end !== "equal" && end !== "repaired") return false;
-      // The source may still recover writes from a damaged store that nobody else has. But when a
-      // replica is gone for good, the source would wait for it in vain.
+      // The source may still salvage writes from a damaged store that no other node has, so retry
+      // later. But if a replica is permanently gone, the source would wait for it forever.
       if (theirs === "rebuilding" && gone.size === 0) return false;
     }
     return true;
@@ -117,23 +117,23 @@ interface HandoffParts {
 }
 
 /**
- * Removes what this node has of partitions that are not its own: from before a change of the ring,
- * or from standing in for a replica.
+ * Removes this node's data of partitions that it does not own. Such data remains after a ring
+ * change, or after the node has substituted for a replica.
  *
  * Steps, for several partitions at a time:
- *  1. Leave the partition alone while the ring changes, a replica is down, or keys are written
- *     here.
- *  2. Give every replica what it lacks. Only nodes of the same epoch answer, so that no coordinator
- *     reads from this node any more.
- *  3. Remove the keys, some at a time, as the budget allows.
+ *  1. Skip the partition while the ring is changing, a replica is down, or its keys are still being
+ *     written on this node.
+ *  2. Send every replica the versions that it is missing. Only nodes at the same epoch respond,
+ *     which ensures that no coordinator reads from this node any more.
+ *  3. Remove the keys in batches, as the bandwidth budget allows.
  *
  * Invariants:
- *  I1. A key is removed only after every replica has all versions that are here.
+ *  I1. A key is removed only after every replica has all of this node's versions of it.
  */
 export class Handoff {
   readonly #parts: HandoffParts;
   #ownership: Ownership | undefined;
-  /** The number of writes at the last look, by keyspace and partition. */
+  /** The number of writes at the last check, by keyspace and partition. */
   readonly #puts = new Map<string, number>();
   #isBusy = false;
   #stopLooking: (() => void) | undefined;
@@ -164,7 +164,7 @@ export class Handoff {
     if (this.#isBusy || this.#ownership?.step !== "stable") return;
     this.#isBusy = true;
     const failed = (error: unknown): void => {
-      // The next look tries again to read the store.
+      // If the store cannot be read, the next check retries.
       if (!(error instanceof EngineError)) throw error;
     };
     this.#parts.watch(
@@ -189,7 +189,7 @@ export class Handoff {
     }
   }
 
-  /** Returns whether nothing was written to the partition since the last look. */
+  /** Returns whether nothing was written to the partition since the last check. */
   #isQuiet({ name, index }: KeyspaceRepair, partition: Partition): boolean {
     const place = `${name} ${partition}`;
     const puts = index.putsOf(partition);
@@ -198,7 +198,7 @@ export class Handoff {
     return isQuiet;
   }
 
-  /** Does steps 2 and 3. */
+  /** Runs steps 2 and 3. */
   async #handOff(
     ownership: Ownership,
     repair: KeyspaceRepair,

@@ -1,25 +1,26 @@
 // Each partition has a hash tree, which two replicas compare first. It works like a Merkle tree,
 // with sums instead of hashes of hashes. A leaf covers a range of positions and holds the sum of
 // the hashes of its keys, modulo 2^48; a node further up holds the sum of its leaves, and is only
-// computed when somebody asks for it. A million keys have 2^16 leaves, which are summed faster than
-// a message is sent.
+// computed on demand. A million keys have 2^16 leaves, which are summed faster than a message is
+// sent.
 //
 // Every change of the key index changes one leaf. A tree is built from the key index when there is
 // none yet, or when it has become too small:
-//  1. An empty tree is put beside the old one, and in the same turn a scan of the partition begins.
-//  2. The scan adds the keys of that moment, and every change since then is made to both trees. The
-//     order does not matter for a sum.
+//  1. An empty tree is created in addition to the old one, and a scan of the partition begins in
+//     the same event-loop tick.
+//  2. The scan adds the keys that existed at that moment, and every later change is applied to both
+//     trees. The order does not matter for a sum.
 //  3. When there are too many keys for its leaves, the build begins again with sixteen times as
-//     many leaves, which adds a fifteenth to the work. At the end the tree gets the leaves that
-//     fit.
+//     many leaves, which adds a fifteenth to the work. Finally the tree is shrunk to the size that
+//     suits its key count.
 //
-// Sums of hashes that stand for sets are known as incremental hashing (Bellare, Micciancio: "A New
-// Paradigm for Collision-Free Hashing", EUROCRYPT 1997). With 48 bits they find accidents, not
-// attacks.
+// Representing a set by the sum of its hashes is known as incremental hashing (Bellare, Micciancio:
+// "A New Paradigm for Collision-Free Hashing", EUROCRYPT 1997). With 48 bits it detects accidental
+// differences, but does not resist an attacker.
 //
 // Invariants:
 //  I1. The partitions cover all positions, each once.
-//  I2. A tree that is handed out equals the sums of the key index at every moment.
+//  I2. A tree that is visible to callers matches the key index at every moment.
 
 import assert from "node:assert";
 import { EngineError } from "../../engines/errors.ts";
@@ -29,7 +30,7 @@ import { NO_HASH } from "../versioning/codec.ts";
 import { type KeyHashIndex, LEVEL_MAX, type Partition } from "./key-index.ts";
 import { pause } from "./pacing.ts";
 
-/** Keys per leaf: in a tree that fits, and the limits beyond which it gets other leaves. */
+/** Keys per leaf: the target, and the limits beyond which the tree is resized. */
 const LEAF_KEYS = 16;
 const FULL_LEAF_KEYS = 32;
 const SPARSE_LEAF_KEYS = 2;
@@ -45,7 +46,7 @@ export class HashTree {
   readonly #sums: Float64Array;
 
   constructor(partition: Partition, level: number) {
-    assert(level >= 0 && level <= LEVEL_MAX, "a level is 0 to LEVEL_MAX");
+    assert(level >= 0 && level <= LEVEL_MAX, "the level must be from 0 to LEVEL_MAX");
     this.partition = partition;
     this.level = level;
     this.#sums = new Float64Array(2 ** level);
@@ -72,7 +73,7 @@ export class HashTree {
     return this.level > 0 && this.#keys < SPARSE_LEAF_KEYS * this.#sums.length;
   }
 
-  /** Replaces the hash of a key; NO_HASH stands for a key that is not there. */
+  /** Replaces the hash of a key; NO_HASH means that the key is absent. */
   change(position: number, before: number, after: number): void {
     const { partition } = this;
     const leaf = partition.nodeOf(partition.offsetOf(position), this.level);
@@ -83,7 +84,7 @@ export class HashTree {
 
   /** The sum of a node at a level from 0, the root, to `level`, the leaves. */
   sumOf(level: number, node: number): number {
-    assert(level <= this.level && node < 2 ** level, "a node of this tree");
+    assert(level <= this.level && node < 2 ** level, "the node must be within the tree");
     const width = 2 ** (this.level - level);
     let sum = 0;
     for (let leaf = node * width; leaf < (node + 1) * width; leaf++) {
@@ -96,12 +97,12 @@ export class HashTree {
     return this.#sums[leaf]!;
   }
 
-  /** The level at which a leaf has some LEAF_KEYS keys. */
+  /** Returns the level at which a leaf has at most about LEAF_KEYS keys. */
   static levelFor(keys: number): number {
     return Math.min(LEVEL_MAX, Math.max(0, Math.ceil(Math.log2(Math.max(1, keys / LEAF_KEYS)))));
   }
 
-  /** Returns this tree, or one with fewer leaves if that fits better. */
+  /** Returns this tree, or a copy with fewer leaves if that suits the key count better. */
   fitted(): HashTree {
     const level = HashTree.levelFor(this.#keys);
     if (level >= this.level) return this;
@@ -117,9 +118,10 @@ interface Slot {
   readonly partition: Partition;
   /** Undefined until the first tree is built. */
   tree: HashTree | undefined;
-  /** The next tree, while it is built. */
+  /** The replacement tree, while it is being built. */
   growing: HashTree | undefined;
   isWaiting: boolean;
+  /** The number of writes to the partition since this ring was adopted. */
   puts: number;
 }
 
@@ -138,7 +140,7 @@ export class PartitionTrees {
   readonly #waiting: Slot[] = [];
   #isWorking = false;
   #isStopped = false;
-  /** Whether the key index is complete. Nothing is built before. */
+  /** Whether the key index is complete. No tree is built until it is. */
   #isOpen = false;
 
   constructor(parts: PartitionTreesParts, partitions: readonly Partition[]) {
@@ -154,7 +156,7 @@ export class PartitionTrees {
     return this.#slotOf(position).partition;
   }
 
-  /** Keys that were written to the partition since this ring was adopted. */
+  /** Returns the number of writes to the partition since this ring was adopted. */
   putsOf({ to }: Partition): number {
     return this.#slotOf(to).puts;
   }
@@ -174,7 +176,7 @@ export class PartitionTrees {
     return trees.length === this.#slots.length ? trees : undefined;
   }
 
-  /** Keys in all partitions whose tree is built. */
+  /** The number of keys in all partitions whose tree is built. */
   get keys(): number {
     return this.#slots.reduce((sum, { tree }) => sum + (tree?.keys ?? 0), 0);
   }
@@ -194,15 +196,15 @@ export class PartitionTrees {
     let positions = 0;
     this.#slots.forEach(({ partition }, i) => {
       const before = this.#slots.at(i - 1)!.partition;
-      assert(partition.after === before.to, `I1: nothing between ${before} and ${partition}`);
+      assert(partition.after === before.to, `I1: ${before} and ${partition} must be adjacent`);
       positions += partition.size;
     });
-    assert(positions === RING_POSITIONS, "I1: every position is in one partition");
+    assert(positions === RING_POSITIONS, "I1: the partitions must cover every position once");
     this.#ends = Uint32Array.from(this.#slots, ({ partition }) => partition.to);
     for (const slot of this.#slots) if (slot.tree === undefined) this.#wait(slot);
   }
 
-  /** The key index is complete from now on. `saved` are the trees of a clean stop. */
+  /** Called once the key index is complete. `saved` are the trees saved at a clean stop. */
   open(saved: readonly HashTree[] = []): void {
     for (const tree of saved) {
       const slot = this.#slotOf(tree.partition.to);
@@ -212,7 +214,7 @@ export class PartitionTrees {
     this.#work();
   }
 
-  /** The key index is no longer complete, so all trees are wrong. */
+  /** Called when the key index is no longer complete, which invalidates all trees. */
   close(): void {
     this.#isOpen = false;
     for (const slot of this.#slots) {
@@ -226,7 +228,9 @@ export class PartitionTrees {
     this.#isStopped = true;
   }
 
-  /** Must be called in the turn in which the key index changes. NO_HASH stands for no key. */
+  /**
+   * Must be called in the same tick in which the key index changes. NO_HASH means an absent key.
+   */
   change(position: number, before: number, after: number): void {
     const slot = this.#slotOf(position);
     const { tree, growing } = slot;
@@ -245,7 +249,7 @@ export class PartitionTrees {
     return this.#parts.runtime.probes.isPlanted(bug);
   }
 
-  /** Searches like Ring.lookup: the first end at or after the position, else the first of all. */
+  /** Searches like Ring.lookup: finds the first end at or after the position, wrapping around. */
   #slotOf(position: number): Slot {
     const ends = this.#ends;
     let low = 0;
@@ -316,7 +320,7 @@ export class PartitionTrees {
     }
     slot.growing = undefined;
     slot.isWaiting = false;
-    assert(this.#waiting.shift() === slot, "trees are built in the order of waiting");
+    assert(this.#waiting.shift() === slot, "trees must be built in queue order");
   }
 }
 

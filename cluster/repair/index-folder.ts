@@ -1,10 +1,10 @@
-// The folder of a key index: the files of its engine, and a file with the hash trees, which says
-// that the index can be trusted. That file is written last at a clean stop, and removed before the
-// first change; so after a crash it is missing, and the index is built again.
+// The folder of a key index: the files of its engine, and a file with the hash trees, whose
+// presence means that the index can be trusted. That file is written last at a clean stop, and
+// removed before the first change; so after a crash it is missing, and the index is built again.
 //
 //   file := "rbAT" format count tree* checksum     numbers as in wire/bytes.ts
 //   tree := after to keys level sum*               2^level sums of six bytes
-//   checksum: XXH32 of all before it, four bytes, the lowest first
+//   checksum: XXH32 of all preceding bytes, 32-bit little-endian
 //
 // docs/anti-entropy.md has an example.
 //
@@ -25,7 +25,7 @@ import { LEVEL_MAX, Partition } from "./key-index.ts";
 
 const TREES_FILE = "TREES";
 const ENGINE_FOLDER = "data";
-/** The engine's lock file is kept, since another process may look at it. */
+/** The engine's lock file is never removed, since another process may be checking it. */
 const LOCK_PREFIX = "LOCK";
 const MAGIC = [0x72, 0x62, 0x41, 0x54];
 const FORMAT = 2;
@@ -45,9 +45,10 @@ export class IndexFolder {
   }
 
   /**
-   * Returns the trees of a clean stop. After a crash there are none: the result is undefined, and
-   * the engine's files are removed, since it might refuse to open them. Must be called after the
-   * data engine was opened, whose lock keeps other processes out. Throws EngineError.
+   * Takes over the folder, and returns the trees saved at a clean stop. After a crash there are
+   * none: it returns undefined, and removes the engine's files, which the engine might refuse to
+   * open. Must be called after the data engine was opened, whose lock keeps other processes out.
+   * Throws EngineError.
    */
   claim(): HashTree[] | undefined {
     const files = this.#files;
@@ -65,7 +66,7 @@ export class IndexFolder {
       files.syncDirSync(this.dir);
       return trees;
     } catch (error) {
-      throw ioError(error, `cannot claim the key index in ${this.dir}`, file);
+      throw ioError(error, `cannot prepare the key index in ${this.dir}`, file);
     }
   }
 
@@ -74,7 +75,7 @@ export class IndexFolder {
     try {
       replaceFile(this.#files, this.dir, TREES_FILE, encodeTrees(trees));
     } catch (error) {
-      throw ioError(error, "cannot save the trees", path.join(this.dir, TREES_FILE));
+      throw ioError(error, "cannot save the hash trees", path.join(this.dir, TREES_FILE));
     }
   }
 }
@@ -113,7 +114,7 @@ function decodeTrees(bytes: Uint8Array): HashTree[] | undefined {
   const reader = new ByteReader(bytes.subarray(0, end), MAGIC.length, stateError);
   if (reader.number() !== FORMAT) return undefined;
   const trees = Array.from({ length: reader.number() }, () => readTree(reader));
-  assert(reader.at === end, "a file with a right checksum is what was written");
+  assert(reader.at === end, "a trees file with a valid checksum must have no trailing bytes");
   return trees;
 }
 
@@ -121,7 +122,7 @@ function readTree(reader: ByteReader): HashTree {
   const partition = new Partition(reader.number(), reader.number());
   const keys = reader.number();
   const level = reader.number();
-  if (level > LEVEL_MAX) reader.fail("a tree with too many leaves");
+  if (level > LEVEL_MAX) reader.fail("hash tree has too many leaves");
   const start = reader.skip(HASH_BYTES * 2 ** level);
   const sums = new Float64Array(2 ** level);
   for (let leaf = 0; leaf < sums.length; leaf++) {

@@ -1,22 +1,22 @@
-// The key index: every key of a node by its position on the ring, with the hash of its versions, in
-// an engine of its own. Data engines order keys by name, which spreads a part of the ring over the
-// whole store; here it is one range, which is cheap to compare, to send and to drop. Such ranges
-// are described by `Partition`. `IndexBuild` fills the index from the data, and `DoubtfulKeys`
-// corrects single entries.
+// The key index lists every key of a node by its position on the ring, with the hash of its
+// versions, in a separate engine. Data engines sort by key, which scatters a range of the ring over
+// the entire store. In the index it is one contiguous range, which is cheap to compare, to send and
+// to drop. `Partition` describes such ranges. `IndexBuild` fills the index from the data, and
+// `DirtyKeys` corrects single entries.
 //
-//   key   := position key     position: four bytes, the highest first
-//   value := hash             six bytes, the highest first (versioning/codec.ts)
+//   index key := position key     position: four bytes, big-endian
+//   value     := hash             six bytes, big-endian (versioning/codec.ts)
 //
-// For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is
-// `0a 0b 0c 0d 6b 37` = `11 22 33 44 55 aa`, in hexadecimal.
+// For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is `0a 0b 0c 0d 6b
+// 37` = `11 22 33 44 55 aa`, in hexadecimal.
 //
 // Invariants:
-//  I1. `get` and `visit` show what was last put, also while the engine is still writing it.
-//  I2. `onBroken` is called when a put fails. The index is wrong from then on.
-//  I3. `visit` shows one state of the index: that of the moment at which it was called.
+//  I1. `get` and `visit` reflect the latest put, even if the engine writes it asynchronously.
+//  I2. `onBroken` is called when a put fails. The index is invalid from then on.
+//  I3. `visit` reads a consistent snapshot of the index, taken when it is called.
 //
-// Hot: every write of a client puts an entry here. That allocates nothing if the engine answers at
-// once.
+// Hot path: every client write puts an entry here. That allocates nothing if the engine completes
+// the put synchronously.
 
 import assert from "node:assert";
 import { WriteBatch } from "../../engines/batch.ts";
@@ -29,10 +29,10 @@ import { getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
 
 const POSITION_BYTES = 4;
-/** Names of keys up to this length are built in a buffer that is used again. */
+/** For keys up to this length, the index key is built in a reused buffer. */
 const SHORT_KEY_BYTES = 256;
 const CLEAR_KEYS = 1024;
-/** Entries that `visit` shows before it lets other work of the node go on. */
+/** The number of entries that `visit` processes before it yields to the event loop. */
 const SLICE_ENTRIES = 2048;
 
 /** A put that the engine is still writing. */
@@ -45,23 +45,27 @@ export class KeyHashIndex {
   readonly #engine: Engine;
   readonly #runtime: Pick<Runtime, "probes" | "timers">;
   readonly #onBroken: (error: unknown) => void;
-  /** The puts that the engine is still writing, by the name of their entry as text. */
+  /** The puts that the engine is still writing, by their index key as a string. */
   readonly #late = new Map<string, LatePut>();
   readonly #value = new Uint8Array(HASH_BYTES);
-  /** The buffers in which names are built, one for each length of a key. */
+  /** The buffers in which index keys are built, one for each key length. */
   readonly #names: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
 
   /**
-   * @param engine This index owns it. Durability `memory` is enough: after a crash the index is
-   * built again from the data.
-   * @param onBroken Gets the EngineError of a put. The index must then be cleared and built again.
+   * @param engine Owned by this index. Durability `memory` is enough: after a crash the index is
+   *        rebuilt from the data.
+   * @param onBroken Receives the EngineError of a failed put. The index must then be cleared and
+   *        rebuilt.
    */
   constructor(
     engine: Engine,
     runtime: Pick<Runtime, "probes" | "timers">,
     onBroken: (error: unknown) => void,
   ) {
-    assert(engine.supports.scan && engine.supports.scanIsolation, "I3: scans see one state");
+    assert(
+      engine.supports.scan && engine.supports.scanIsolation,
+      "I3: the index engine must support isolated scans",
+    );
     this.#engine = engine;
     this.#runtime = runtime;
     this.#onBroken = onBroken;
@@ -85,7 +89,7 @@ export class KeyHashIndex {
     }
   }
 
-  /** The hash of a key; NO_HASH when the key is not there. Throws EngineError. */
+  /** Returns the hash of a key, or NO_HASH if the key is absent. Throws EngineError. */
   get(position: number, key: Uint8Array): MaybePromise<number> {
     const name = this.#nameOf(position, key);
     if (this.#late.size > 0) {
@@ -97,8 +101,8 @@ export class KeyHashIndex {
   }
 
   /**
-   * Returns undefined when the engine has written all puts. Then `visit` may be called in the same
-   * turn. Otherwise it returns a promise to wait for before the next call.
+   * Returns undefined if the engine has written all puts; `visit` may then be called in the same
+   * event-loop tick. Otherwise returns a promise to await before calling this method again.
    */
   settled(): Promise<unknown> | undefined {
     if (this.#late.size === 0) return undefined;
@@ -106,18 +110,19 @@ export class KeyHashIndex {
   }
 
   /**
-   * Shows the entries at some offsets of a partition until `visit` returns false. They come in the
-   * order of offsets, and at one offset in the order of keys, which is the same on every node. An
-   * entry is valid only during the call. May only be called when `settled`. Throws EngineError.
+   * Calls `visit` for the entries in the given spans of a partition, until it returns false.
+   * Entries are ordered by offset and then by key, which gives the same order on every node. An
+   * entry is valid only during the call. Requires that `settled` has returned undefined. Throws
+   * EngineError.
    */
   async visit(
     partition: Partition,
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
-    assert(this.#late.size === 0, "I1: a scan sees all puts");
+    assert(this.#late.size === 0, "I1: a scan requires that no put is pending");
     const runs = spans.flatMap((span) => runsOf(partition, span));
-    // A single scan that begins now sees one state by itself (I3).
+    // A single scan that begins now is isolated without an explicit snapshot (I3).
     const snapshot = runs.length > 1 ? this.#engine.snapshot() : undefined;
     const entry = new VisitedEntry(partition);
     let shown = 0;
@@ -147,7 +152,7 @@ export class KeyHashIndex {
     }
   }
 
-  /** Removes all keys in slices, with pauses in between. Throws EngineError. */
+  /** Removes all keys in batches, yielding to the event loop in between. Throws EngineError. */
   async clear(): Promise<void> {
     const batch = new WriteBatch();
     for (;;) {
@@ -190,7 +195,7 @@ export class KeyHashIndex {
     this.#onBroken(error);
   }
 
-  /** The name of an entry, valid until the next one of that length is built. */
+  /** Builds an index key, which is valid until the next key of the same length is built. */
   #nameOf(position: number, key: Uint8Array): Uint8Array {
     const { length } = key;
     let name = length <= SHORT_KEY_BYTES ? this.#names[length] : undefined;
@@ -204,7 +209,7 @@ export class KeyHashIndex {
   }
 }
 
-/** One object shows all entries of a visit, one after the other. */
+/** A view of the current entry. One object is reused for all entries of a visit. */
 export class VisitedEntry {
   readonly #partition: Partition;
   #chunk!: ScanChunk;
@@ -214,6 +219,7 @@ export class VisitedEntry {
     this.#partition = partition;
   }
 
+  /** Moves the view to entry `i` of the chunk. */
   at(chunk: ScanChunk, i: number): this {
     this.#chunk = chunk;
     this.#i = i;
@@ -224,14 +230,14 @@ export class VisitedEntry {
     return getUint32(this.#chunk.key(this.#i), 0);
   }
 
-  /** The position, counted from the first one of the partition. */
+  /** The position relative to the first position of the partition. */
   get offset(): number {
     return this.#partition.offsetOf(this.position);
   }
 
   get hash(): number {
     const value = this.#chunk.value(this.#i);
-    assert(value.length === HASH_BYTES, "an entry of the index is a hash");
+    assert(value.length === HASH_BYTES, "the value of an index entry must be a hash");
     return getUint48(value, 0);
   }
 
@@ -241,7 +247,7 @@ export class VisitedEntry {
   }
 }
 
-/** Converts a span to positions. It becomes two runs if it goes around the end of the ring. */
+/** Converts a span to ranges of positions: two ranges if it wraps around the end of the ring. */
 function runsOf({ first }: Partition, { start, end }: Span): Span[] {
   if (start >= end) return [];
   const from = first + start;
@@ -270,9 +276,9 @@ function textOf(name: Uint8Array): string {
 
 // A partition is a range of positions whose keys have the same replicas: a vnode, or a part of one.
 //
-// Its positions are counted from the first one: their offsets are 0 to `size` - 1, even if the
-// range goes around the end of the ring. Level k of its hash tree (hash-trees.ts) cuts the offsets
-// into 2^k nodes of equal size, but for rounding. Node i covers nodes 2i and 2i + 1 of level k + 1.
+// Its positions are addressed by offsets from 0 to `size` - 1, even if the range wraps around the
+// end of the ring. Level k of its hash tree (hash-trees.ts) divides the offsets into 2^k tree nodes
+// of equal size, apart from rounding. Node i covers nodes 2i and 2i + 1 of level k + 1.
 
 /** Beyond this level, rounding could place an offset in the wrong node. */
 export const LEVEL_MAX = 20;
@@ -293,16 +299,19 @@ export class Partition {
   /** The number of positions, 1 to 2^32. */
   readonly size: number;
 
-  /** Covers the whole ring if `after` equals `to`. */
+  /** Covers the entire ring if `after` equals `to`. */
   constructor(after: number, to: number) {
-    assert(after >>> 0 === after && to >>> 0 === to, "positions are integers from 0 to 2^32 - 1");
+    assert(
+      after >>> 0 === after && to >>> 0 === to,
+      "positions must be integers from 0 to 2^32 - 1",
+    );
     this.after = after;
     this.to = to;
     this.first = (after + 1) >>> 0;
     this.size = (to - after) >>> 0 || RING_POSITIONS;
   }
 
-  /** The offset of any position; `size` or more for one outside of the partition. */
+  /** Returns the offset of a position, which is `size` or more if it is outside the partition. */
   offsetOf(position: number): number {
     return (position - this.first) >>> 0;
   }
@@ -315,12 +324,12 @@ export class Partition {
     return this.after === other.after && this.to === other.to;
   }
 
-  /** The node, 0 to 2^level - 1, that covers an offset at a level. */
+  /** Returns the tree node, 0 to 2^level - 1, that covers an offset at a level. */
   nodeOf(offset: number, level: number): number {
     return Math.floor((offset * 2 ** level) / this.size);
   }
 
-  /** The first offset of a node, which is the end of the node before. */
+  /** Returns the first offset of a tree node, which is also the end of the previous node. */
   startOf(node: number, level: number): number {
     return Math.ceil((node * this.size) / 2 ** level);
   }
@@ -329,7 +338,9 @@ export class Partition {
     return { start: 0, end: this.size };
   }
 
-  /** The offsets of some nodes, given in ascending order. Neighbours become one span. */
+  /**
+   * Returns the spans of the given tree nodes, which must be ascending. Adjacent spans are merged.
+   */
   spansOf(nodes: readonly number[], level: number): Span[] {
     const spans: { start: number; end: number }[] = [];
     for (const node of nodes) {
@@ -353,29 +364,31 @@ export class Partition {
  */
 export function partitionsOf(...rings: readonly { readonly tokens: Uint32Array }[]): Partition[] {
   const tokens = [...new Set(rings.flatMap((ring) => [...ring.tokens]))].sort((a, b) => a - b);
-  assert(tokens.length > 0, "a ring has a token");
+  assert(tokens.length > 0, "a ring must have at least one token");
   return tokens.map((to, i) => new Partition(tokens[i > 0 ? i - 1 : tokens.length - 1]!, to));
 }
 
-// The key index is made right from the records of the data engine: all keys of an empty index
-// (`IndexBuild`), or single keys whose entry may be wrong (`DoubtfulKeys`). Writes go on meanwhile.
+// The key index is derived from the records of the data engine, either for all keys of an empty
+// index (`IndexBuild`), or for single dirty keys, whose entries may be wrong (`DirtyKeys`). Writes
+// continue in the meantime.
 //
-// Steps of a build, slice by slice in the order of keys:
-//  1. Scan the data behind the last key of the slice before, the frontier. Note each key beyond the
-//     frontier that is written meanwhile.
-//  2. In one turn: put the entries of the slice, and move the frontier behind its last key. Keys up
-//     to there that were noted are in doubt, since the scan may have seen them before the write.
-//  3. Let other work go on.
+// A build proceeds slice by slice in key order:
+//  1. Scan the data after the frontier, the last key of the previous slice. Record each key beyond
+//     the frontier that is written during the scan.
+//  2. In one event-loop tick, put the entries of the slice, and advance the frontier to its last
+//     key. Recorded keys up to the frontier become dirty, since the scan may have read them before
+//     the write.
+//  3. Yield to the event loop.
 //
-// Steps for a key in doubt:
-//  1. Read the record, and the entry of the index.
-//  2. If the key was written meanwhile, begin again.
-//  3. In the same turn, correct the index and forget the doubt.
+// Steps for a dirty key:
+//  1. Read the record and the index entry.
+//  2. If the key was written in the meantime, start again.
+//  3. In the same tick, correct the index and mark the key clean.
 //
 // Invariants:
-//  I1. Keys up to the frontier are in the index, and every write changes their entry. Keys beyond
-//      it are not in the index, and a write does not change that.
-//  I2. While a key is in doubt nobody else changes its entry; writers report the key here.
+//  I1. Keys up to the frontier are in the index, and every write updates their entry. Keys beyond
+//      it are not in the index, and a write does not add them.
+//  I2. While a key is dirty, only `DirtyKeys` changes its entry; writers just report the write.
 
 const SLICE_KEYS = 1024;
 const RETRY_MS = 1000;
@@ -386,7 +399,7 @@ interface IndexBuildParts {
   /** Puts an entry for a key that has none. */
   readonly put: (position: number, key: Uint8Array, hash: number) => void;
   readonly doubt: (key: Uint8Array) => void;
-  /** Whether to stop, since the index is broken or the node stops. */
+  /** Whether to stop, because the index is broken or the node is stopping. */
   readonly isOver: () => boolean;
 }
 
@@ -399,7 +412,7 @@ interface Slice {
 export class IndexBuild {
   readonly #parts: IndexBuildParts;
   #frontier: Uint8Array | undefined;
-  /** Keys that were written while a slice is read, by their text. */
+  /** The keys written while a slice is being read, by their string form. */
   readonly #touched = new Map<string, Uint8Array>();
   #isDone = false;
 
@@ -407,7 +420,7 @@ export class IndexBuild {
     this.#parts = parts;
   }
 
-  /** Whether a write of the key changes the index (I1). If not, the key is noted. */
+  /** Whether a write of the key must update the index (I1). If not, the key is recorded. */
   covers(key: Uint8Array): boolean {
     if (this.#isDone) return true;
     if (this.#frontier !== undefined && Buffer.compare(key, this.#frontier) <= 0) return true;
@@ -415,7 +428,7 @@ export class IndexBuild {
     return false;
   }
 
-  /** Settles when all keys are in the index, or `isOver`. Throws EngineError. */
+  /** Resolves when all keys are in the index, or the build is cancelled. Throws EngineError. */
   async run(): Promise<void> {
     const { runtime, put, doubt, isOver } = this.#parts;
     while (!this.#isDone && !isOver()) {
@@ -464,7 +477,7 @@ interface DoubtfulKeysParts {
 
 export class DoubtfulKeys {
   readonly #parts: DoubtfulKeysParts;
-  /** Maps each key in doubt, as text, to a number that grows with every write of the key. */
+  /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
   readonly #keys = new Map<string, number>();
   #writes = 0;
   #isWorking = false;
@@ -489,7 +502,10 @@ export class DoubtfulKeys {
     );
   }
 
-  /** Whether the key is in doubt. Then its write is seen when the key is looked up (I2). */
+  /**
+   * Records a write if the key is dirty, and returns whether it is. The correction then covers the
+   * write (I2).
+   */
   sees(key: Uint8Array): boolean {
     if (this.#keys.size === 0) return false;
     const text = textOf(key);
@@ -498,7 +514,7 @@ export class DoubtfulKeys {
     return true;
   }
 
-  /** Forgets all doubts, since the index will be built again. */
+  /** Drops all dirty keys, because the index will be rebuilt. */
   clear(): void {
     this.#keys.clear();
   }

@@ -28,14 +28,14 @@ export interface KeyspaceRepairParts {
   /** The open data engine, whose lock keeps other processes out of `dir`. */
   readonly data: Engine;
   readonly completeness: Completeness;
-  /** The folder in which the index gets its own subfolder. */
+  /** The folder in which the index's subfolder is created. */
   readonly dir: string;
   /** Opens the engine of the index. */
   readonly openEngine: (dir: string) => Promise<Engine>;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
   readonly confirmMs: number | undefined;
-  /** The longest time that any message can be on its way. */
+  /** The longest time for which any message can be in flight. */
   readonly graceMs: number;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
   readonly watch: (work: Promise<unknown>) => void;
@@ -79,7 +79,7 @@ export class KeyspaceRepair {
       engine = await parts.openEngine(folder.engineDir);
     } catch (error) {
       if (!(error instanceof EngineError) || error.code !== "ENGINE_CORRUPTION") throw error;
-      // The file of the trees is gone now, so that a second claim empties the folder.
+      // The first claim removed the trees file, so a second claim empties the folder.
       saved = folder.claim();
       engine = await parts.openEngine(folder.engineDir);
     }
@@ -88,7 +88,7 @@ export class KeyspaceRepair {
     return repair;
   }
 
-  /** Begins to answer other nodes. */
+  /** Starts to serve the repair requests of other nodes. */
   serve(replica: VersionStore & Pick<Replica, "drop">): void {
     const { runtime, keyspace, epoch, budget, confirmMs, send, watch, onEvent } = this.#parts;
     const { completeness, data, graceMs } = this.#parts;
@@ -171,18 +171,18 @@ export class KeyspaceRepair {
     return this.#witness!;
   }
 
-  /** Adopts another ring. */
+  /** Switches to a newer ring. */
   adopt(topology: Topology): void {
     this.#topology = topology;
     this.index.setPartitions(partitionsOf(topology.ring));
   }
 
-  /** Returns the nodes that hold a partition now or soon, in the order of the ring. */
+  /** Returns the current and pending replicas of a partition, in ring order. */
   replicasOf(partition: Partition): readonly NodeId[] {
     return this.#contactsOf(partition).map(({ node }) => node);
   }
 
-  /** Returns the nodes that hold a partition, in the order of the ring. */
+  /** Returns the current replicas of a partition, in ring order. */
   primariesOf(partition: Partition): NodeId[] {
     const contacts = this.#contactsOf(partition);
     return contacts.filter(({ role }) => role === "primary").map(({ node }) => node);
@@ -208,7 +208,7 @@ export class KeyspaceRepair {
     });
   }
 
-  /** Estimated bytes of the keys that belong to this node by the ring; others may be stored too. */
+  /** The estimated size of the keys that this node owns. Keys of other nodes are not counted. */
   get ownBytes(): number {
     const { runtime, data } = this.#parts;
     const { liveBytes, diskBytes = 0 } = data.stats();
@@ -221,7 +221,7 @@ export class KeyspaceRepair {
     return ((liveBytes ?? diskBytes) * own) / Math.max(1, all);
   }
 
-  /** Handles a message of another node. Throws ClusterError CLUSTER_MESSAGE. */
+  /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */
   receive(from: NodeId, payload: Uint8Array): void {
     this.#antiEntropy?.receive(from, payload);
   }
