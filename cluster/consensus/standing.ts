@@ -208,7 +208,7 @@ export class Standing implements DiskRegister {
 // The voter file stores the id of this disk and the known disk ids of other nodes. It is lost
 // together with the vote records, so its absence identifies a new disk.
 //
-//   file := "rbVD" format checksum body little-endian 32-bit words; the checksum covers the body
+//   file := "rbVD" format checksum body     32-bit little-endian; the checksum covers the body
 //   body := `voterFileBody`
 //
 // Invariants:

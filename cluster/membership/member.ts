@@ -68,8 +68,8 @@ export class Member {
 // All members that this node knows, including itself, and the order in which they are probed.
 //
 // `nextToProbe` returns the members in round-robin order. After each round, members that died long
-// ago are removed, and the order is shuffled (SWIM, section 4.3). New members get a random
-// position.
+// ago are removed from the order, and the order is shuffled (SWIM, section 4.3). New members get a
+// random position.
 //
 // Invariants:
 //  I1. A member that stays in the order is probed within 2n - 1 probes: at worst, it is first in

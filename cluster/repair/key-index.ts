@@ -7,8 +7,8 @@
 //   index key := position key     position: four bytes, big-endian
 //   value     := hash             six bytes, big-endian (versioning/codec.ts)
 //
-// For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is `0a 0b 0c 0d 6b
-// 37` = `11 22 33 44 55 aa`, in hexadecimal.
+// For example the key "k7" at position 0x0a0b0c0d with the hash 0x1122334455aa is
+// `0a 0b 0c 0d 6b 37` = `11 22 33 44 55 aa`, in hexadecimal.
 //
 // Invariants:
 //  I1. `get` and `visit` reflect the latest put, even if the engine writes it asynchronously.
