@@ -1,14 +1,15 @@
-// Measures the faults of a plan, and compares them with the envelope of the scenario: the limits
-// within which the promises hold. Within them a violation is a bug; beyond them it means nothing.
+// Measures the faults of a plan and compares them with the scenario's envelope: the fault limits
+// within which the cluster's guarantees hold. Within the envelope, a violation is a bug; outside
+// it, a violation is meaningless.
 //
-// Disk losses are counted as the number of nodes with the same keys that lose their disks between
-// two repairs. A node that loses its disk twice counts once. A repair is a time without faults of
-// at least `repairMs`.
+// Disk losses are counted as the number of replicas of the same keys that lose their disks between
+// two repairs. A node that loses its disk twice counts once. A repair is assumed to happen in any
+// fault-free period of at least `repairMs`.
 //
 // Invariants:
-//  I1. A plan that runs is within the envelope of its scenario.
-//  I2. Power losses require that acknowledged writes are on the device; kills of processes require
-//      that they are at least in the kernel.
+//  I1. Every plan that runs is within the envelope of its scenario.
+//  I2. Power losses are injected only if acknowledged writes are on the device, and process kills
+//      only if they have at least reached the kernel.
 
 import assert from "node:assert";
 import type { Durability } from "../../engines/engine.ts";
@@ -16,7 +17,7 @@ import type { NodeId } from "../runtime.ts";
 import type { Scenario, SeedPlan } from "./scenario.ts";
 import type { SimulatedFault } from "./world/faults.ts";
 
-/** The faults of one plan, or the maximum over several, by the names in envelopes. */
+/** The fault counts of one plan, or their maxima over several. Field names match Envelope's. */
 export interface PlanUse {
   readonly diskLosses: number;
   readonly diskLossesBetweenRepairs: number;
@@ -29,7 +30,7 @@ export const NO_USE: PlanUse = {
   membershipChanges: 0,
 };
 
-/** The larger number for each name. */
+/** Returns the maximum of each field. */
 export function worseUse(a: PlanUse, b: PlanUse): PlanUse {
   return {
     diskLosses: Math.max(a.diskLosses, b.diskLosses),
@@ -55,13 +56,22 @@ export function measurePlan(scenario: Scenario, plan: SeedPlan): PlanUse {
   for (const [name, count] of Object.entries(use)) {
     const allowed = envelope[name];
     if (typeof allowed !== "number") continue;
-    assert(count <= allowed, `I1: ${name} of the plan is ${count}, beyond ${allowed}`);
+    assert(
+      count <= allowed,
+      `I1: the plan has ${name} = ${count}, but the envelope allows at most ${allowed}`,
+    );
   }
   const { durability = envelope.durability, diskLossesMax = Number.POSITIVE_INFINITY } = plan;
   const losses = use.diskLossesBetweenRepairs;
-  assert(losses <= diskLossesMax, `I1: ${losses} disks are lost, beyond ${diskLossesMax}`);
+  assert(
+    losses <= diskLossesMax,
+    `I1: the plan loses ${losses} disks, but at most ${diskLossesMax} may be lost`,
+  );
   for (const { kind } of plan.faults) {
-    assert(survives(durability, kind), `I2: no ${kind} at ${durability}`);
+    assert(
+      survives(durability, kind),
+      `I2: fault ${kind} is not allowed at durability ${durability}`,
+    );
   }
   return use;
 }
@@ -69,8 +79,8 @@ export function measurePlan(scenario: Scenario, plan: SeedPlan): PlanUse {
 const POWER: readonly Durability[] = ["group", "sync"];
 const DEATH: readonly Durability[] = ["os", ...POWER];
 /**
- * The durabilities at which acknowledged writes survive a fault. Faults that are missing here
- * destroy nothing, or the whole disk.
+ * The durability levels at which acknowledged writes survive each fault. Faults that are not listed
+ * destroy either nothing or the entire disk.
  */
 const SAFE_FROM: Partial<Record<SimulatedFault["kind"], readonly Durability[]>> = {
   "power-loss": POWER,
@@ -84,7 +94,7 @@ export function survives(durability: Durability, kind: SimulatedFault["kind"]): 
   return SAFE_FROM[kind]?.includes(durability) ?? true;
 }
 
-/** Groups the faults by time. A time of `repairMs` without faults ends a group. */
+/** Groups the faults by time. A fault-free period of `repairMs` ends a group. */
 function betweenRepairs(faults: readonly SimulatedFault[], repairMs: number): SimulatedFault[][] {
   const groups: SimulatedFault[][] = [];
   let endMs = Number.NEGATIVE_INFINITY;

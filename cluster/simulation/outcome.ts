@@ -1,4 +1,4 @@
-// The outcome of a run: its digest, the verdicts, the counts of the judges, and the timeline.
+// The outcome of a simulation run: its digest, the checkers' verdicts and counts, and a timeline.
 
 import assert from "node:assert";
 import type { HistoryEvent, Verdict } from "../checking/history.ts";
@@ -11,29 +11,29 @@ import { errorText, type World } from "./world/world.ts";
 
 /** The outcome of the run of one seed. */
 export interface SeedOutcome {
-  /** 16 hexadecimal digits that cover all events of the run. */
+  /** A hash of all events of the run, as 16 hexadecimal digits. */
   readonly digest: string;
   readonly virtualMs: number;
   readonly events: number;
-  /** The number of requests of clients. */
+  /** The number of client requests. */
   readonly operations: number;
   readonly faultsByKind: Readonly<Record<string, number>>;
   readonly marks: Readonly<Record<string, number>>;
   readonly verdicts: readonly Verdict[];
-  /** Counts of the judges besides violations. */
+  /** Counts that the checkers report in addition to violations. */
   readonly measures: Measures;
-  /** The requests of clients and their answers. */
+  /** The clients' requests and their responses. */
   readonly history: readonly HistoryEvent[];
-  /** Faults and events of nodes over time. */
+  /** Faults and node events over time. */
   readonly timeline?: readonly TimelineEvent[];
 }
 
-/** Counts of the judges besides violations. A field is missing if no judge counted it. */
+/** Counts that checkers report in addition to violations. A field is absent if none counted it. */
 export interface Measures {
-  /** Violations of session guarantees that the settings do not promise. */
+  /** Violations of session guarantees that the run's settings do not provide. */
   readonly guarantees?: Readonly<Record<string, Pick<GuaranteeCount, "checked" | "violated">>>;
   readonly lostUpdates?: number;
-  /** Counts specific to the scenario; `Scenario.figures` converts them to figures. */
+  /** Counts specific to the scenario; `Scenario.computeMetrics` converts them to metrics. */
   readonly counts?: Counts;
 }
 
@@ -51,7 +51,7 @@ export interface TimelineEvent {
   readonly detail: string;
 }
 
-/** The outcome of a completed run. */
+/** Builds the outcome of a completed run. */
 export function outcomeOf(
   world: World,
   history: readonly HistoryEvent[],
@@ -71,7 +71,7 @@ export function outcomeOf(
   };
 }
 
-/** The outcome of a run that ended with an error of a client, the world or a judge. */
+/** Builds the outcome of a run in which a client, the simulator or a checker threw an error. */
 export function outcomeOfError(error: unknown): SeedOutcome {
   const violations = [{ message: errorText(error), key: "", events: [] }];
   const verdict: Verdict = { checker: "processes", operations: 0, violations, undecided: [] };
@@ -79,7 +79,7 @@ export function outcomeOfError(error: unknown): SeedOutcome {
   return { ...nothing, digest: "0".repeat(16), verdicts: [verdict], measures: {}, history: [] };
 }
 
-/** The sum of the counts in the verdicts. */
+/** Sums the counts in the verdicts. */
 function measuresOf(verdicts: readonly Verdict[]): Measures {
   return verdicts.reduce<Measures>((sum, verdict) => {
     const { guarantees, lostUpdates } = verdict as Partial<SessionsVerdict & LostWritesVerdict>;
@@ -107,16 +107,16 @@ export function addMeasures(a: Measures, b: Measures): Measures {
   };
 }
 
-/** Adds two groups. A name must be a count in both, or a group in both, or be in only one. */
+/** Adds two groups. A name that occurs in both must be a count in both, or a group in both. */
 function addCounts(a: Counts, b: Counts): Counts {
   const sums: Record<string, number | Counts> = { ...a };
   for (const [name, more] of Object.entries(b)) {
     const sum = sums[name];
     if (typeof more === "number") {
-      assert(typeof sum !== "object", `${name} is a count here and a group there`);
+      assert(typeof sum !== "object", `cannot add the count ${name} to a group of the same name`);
       sums[name] = (sum ?? 0) + more;
     } else {
-      assert(typeof sum !== "number", `${name} is a group here and a count there`);
+      assert(typeof sum !== "number", `cannot add the group ${name} to a count of the same name`);
       sums[name] = addCounts(sum ?? {}, more);
     }
   }
@@ -127,7 +127,7 @@ function countsOf({ guarantees = {} }: Measures) {
   return Object.entries(guarantees);
 }
 
-/** Adds counts to sums, name by name. */
+/** Adds each count to the sum with the same name. */
 export function addUp(
   sums: Record<string, number>,
   counts: Readonly<Record<string, number>>,
@@ -135,7 +135,7 @@ export function addUp(
   for (const [name, count] of Object.entries(counts)) sums[name] = (sums[name] ?? 0) + count;
 }
 
-/** All events in the order of their start. */
+/** Returns all faults and node events, sorted by start time. */
 function timelineOf(
   faults: readonly SimulatedFault[],
   told: readonly { readonly node: NodeId; readonly event: NodeEvent }[],
@@ -158,7 +158,7 @@ function ofNode(node: NodeId, event: NodeEvent): TimelineEvent {
   return { kind, startMs: atMs - forMs, endMs: atMs, detail };
 }
 
-/** Omits routine events: equal comparisons, and autoscaling decisions to do nothing. */
+/** Omits routine events: anti-entropy exchanges that found no difference, and no-op scaling. */
 function isNews(event: NodeEvent): boolean {
   if (event.kind === "scaling") return event.action !== "none";
   return event.kind !== "exchange" || event.end !== "equal";

@@ -1,5 +1,5 @@
-// The interface of a scenario: a plan determined by a seed, a run of it with its judges, and
-// figures.
+// The interface of a simulation scenario. A scenario generates a plan from a seed, runs and checks
+// the plan, and computes metrics.
 
 import type { Durability } from "../../engines/engine.ts";
 import type { HistoryFunction } from "../checking/history.ts";
@@ -7,17 +7,18 @@ import type { NodeId, RandomStream } from "../runtime.ts";
 import type { Counts, SeedOutcome } from "./outcome.ts";
 import type { SimulatedFault } from "./world/faults.ts";
 
-/** A request of a session, sent at this time, or later if the session still waits for an answer. */
+/** A request that a session sends at `atMs`, or later if its previous request is still pending. */
 export interface PlannedOperation {
   readonly session: number;
   readonly atMs: number;
+  /** The type of the operation; `f` is Jepsen's name for it. */
   readonly f: HistoryFunction;
   readonly key: string;
-  /** A put without the session's context of the key. */
+  /** Whether a put omits the causal context that the session has for the key. */
   readonly isBlind?: boolean;
   /** Other keys that a get reads in the same request. */
   readonly alsoKeys?: readonly string[];
-  /** The get is a scan over the range of its keys, which are then in order. */
+  /** If set, the get is a scan over the range of `key` and `alsoKeys`, which must be sorted. */
   readonly scan?: ScanPlan;
 }
 
@@ -31,34 +32,38 @@ export interface ScanPlan {
   readonly pauseMs: number;
 }
 
-/** Everything that a seed determines before the run. A part of a plan is also a valid plan. */
+/**
+ * Everything that a seed determines before the run. A plan stays valid when faults or operations
+ * are removed from it, which shrinking relies on.
+ */
 export interface SeedPlan {
   readonly nodes: readonly { readonly id: string; readonly engine: string }[];
+  /** The duration of the phase in which faults are injected. */
   readonly chaosMs: number;
   readonly faults: readonly SimulatedFault[];
   readonly operations: readonly PlannedOperation[];
   /** The times at which the members of the ring change. */
   readonly ringChanges?: readonly { readonly atMs: number }[];
-  /** The maximum number of holders of the same keys that lose their disks between repairs. */
+  /** The maximum number of replicas of the same keys that lose their disks between repairs. */
   readonly diskLossesMax?: number;
   /** The durability of the data, if it differs from that of the envelope. */
   readonly durability?: Durability;
 }
 
-/** A deliberate bug, which proves that a judge detects it. */
+/** A deliberate bug, which is enabled to prove that a checker detects it. */
 export interface PlantedBug {
   readonly name: string;
   readonly description: string;
 }
 
-/** The limits within which a scenario's promises hold. Numbers are maxima (envelope.ts). */
+/** The fault limits within which a scenario's guarantees hold. Numbers are maxima (envelope.ts). */
 export interface Envelope {
-  /** The durability of every store, unless the plan has another one. */
+  /** The durability of every store, unless the plan overrides it. */
   readonly durability: Durability;
   readonly [name: string]: string | number;
 }
 
-/** Counts, rates, and groups of them. Their names differ from all other figures of a simulation. */
+/** Counts, rates, and groups of them. Names must not clash with a simulation's general metrics. */
 export interface Figures {
   readonly [name: string]: number | Figures;
 }
@@ -69,15 +74,16 @@ export interface Scenario {
   readonly bugs: readonly PlantedBug[];
   /** Printed with every result, and checked for every plan. */
   readonly envelope: Envelope;
-  /** After this time without faults all replicas are equal. Default: nothing is repaired. */
+  /** After this long without faults, all replicas are equal. Default: nothing is repaired. */
   readonly repairMs?: number;
-  /** The holders of each set of keys. Default: every node holds every key. */
+  /** Returns the replicas of each set of keys. Default: every node holds every key. */
   holders?(plan: SeedPlan): readonly (readonly NodeId[])[];
-  /** Paths that some seeds must take. Paths that were never taken are printed with 0. */
+  /** Labels of code paths that some seed must reach. Paths never reached are printed with 0. */
   readonly marks?: readonly string[];
+  /** Generates a random plan for about `virtualMs` of simulated time. */
   draw(random: RandomStream, virtualMs: number): SeedPlan;
-  /** Runs the plan and judges the outcome. `planted` is the name of one of `bugs`. */
+  /** Runs the plan and checks the outcome. `planted` is the name of the bug to enable, if any. */
   run(plan: SeedPlan, random: RandomStream, planted: string | undefined): Promise<SeedOutcome>;
-  /** Converts the counts of its judges, summed over all seeds, to figures. */
+  /** Converts the checkers' counts, summed over all seeds, to metrics. */
   figures?(counts: Counts): Figures;
 }

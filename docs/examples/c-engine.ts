@@ -92,7 +92,7 @@ function openC(options: EngineOptions): Engine {
   const get = (key: Uint8Array): Uint8Array | undefined => {
     admit(key);
     const length = native.engine_get(store, key, key.length, room);
-    return length === -ENOENT ? undefined : room.slice(0, check(length)); // a copy for the caller (R3)
+    return length === -ENOENT ? undefined : room.slice(0, check(length)); // a copy (R3)
   };
   const write = (key: Uint8Array, value: Uint8Array | undefined, more: number): void => {
     const length = value?.length ?? DELETED;

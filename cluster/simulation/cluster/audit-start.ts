@@ -1,17 +1,18 @@
-// Decides when the audit of a run begins. A replica refuses reads until it is rebuilt, and the time
-// for that depends on its data and its bandwidth, so a fixed time after the faults is not enough.
+// Decides when the final audit of a run (cluster-run.ts) begins. A replica rejects reads until it
+// is rebuilt, and the rebuild time depends on its data and bandwidth, so a fixed delay after the
+// faults is not enough.
 
 import type { Verdict } from "../../checking/history.ts";
 import type { NodeId } from "../../runtime.ts";
 import { judgeClaims } from "../judges/claims.ts";
 import type { World } from "../world/world.ts";
 
-/** The longest delay of the audit. A rebuild that takes longer is a violation. */
+/** The maximum delay of the audit. A rebuild that takes longer is a violation. */
 export const REBUILDS_MAX_MS = 60_000;
 const POLL_MS = 100;
 
 export class AuditStart {
-  /** The planned time; after `wait`, the actual one. */
+  /** The planned start time, which `wait` updates to the actual start time. */
   atMs: number;
   /** The nodes that were still rebuilding after REBUILDS_MAX_MS. */
   overdue: readonly NodeId[] = [];
@@ -42,7 +43,7 @@ export class AuditStart {
   }
 }
 
-/** Returns a verdict only if a rebuild did not end, since most scenarios have none. */
+/** Reports overdue rebuilds. Returns no verdict otherwise, since most scenarios do not rebuild. */
 export function judgeRebuilds(overdue: readonly NodeId[]): Verdict[] {
   if (overdue.length === 0) return [];
   const late = `${REBUILDS_MAX_MS / 1000} s after the planned start of the audit`;

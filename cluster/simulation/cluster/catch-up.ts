@@ -1,12 +1,13 @@
-// Measures how long it takes after the return of nodes until all replicas have caught up.
+// Measures how long it takes all replicas to catch up after some nodes return from an outage.
 //
 // Steps:
 //  1. When the nodes return, the versions of each key on all running replicas are merged. Every
 //     replica of the key must eventually hold the result.
-//  2. Once the returned nodes have opened their stores, the replicas that lack versions are checked
-//     every LOOK_MS. Hints for the returned nodes are tracked separately, since they arrive first.
+//  2. Once the returned nodes have opened their stores, the replicas that are missing versions are
+//     polled every POLL_MS. Hints for the returned nodes are tracked separately, since they arrive
+//     first.
 //
-// The checks change nothing, and writes after the return do not count.
+// Polling does not modify the replicas, and writes made after the return are ignored.
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -20,7 +21,7 @@ import type { HintLedger } from "./hint-ledger.ts";
 
 const LOOK_MS = 50;
 
-/** Nodes that return together. */
+/** A group of nodes that return from an outage at the same time. */
 export interface Return {
   readonly atMs: number;
   readonly nodes: readonly NodeId[];
@@ -31,7 +32,7 @@ export interface CatchUpParts {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly keys: readonly string[];
-  /** The node on a machine; undefined until it has opened its stores. */
+  /** Returns the node with this id, or undefined until it has opened its stores. */
   readonly nodeOf: (id: NodeId) => ClusterNode | undefined;
   readonly hints: ReadonlyMap<NodeId, HintLedger>;
 }
@@ -45,10 +46,11 @@ interface Debt {
 
 export class CatchUp {
   readonly back: Return;
-  /** The number of copies of keys that replicas lacked at the first check. */
+  /** The number of (key, replica) pairs that were missing versions at the first poll. */
   lacking = 0;
-  /** The time until all hints were delivered, and until all replicas caught up; or undefined. */
+  /** The time until all hints were delivered; undefined while some are pending. */
   hintsMs: number | undefined;
+  /** The time until all replicas had caught up; undefined while some are behind. */
   doneMs: number | undefined;
   readonly #parts: CatchUpParts;
   readonly #policy: ConflictPolicy;
@@ -84,7 +86,7 @@ export class CatchUp {
     world.scheduler.schedule(LOOK_MS * 1000, () => this.#look(still, left, false));
   }
 
-  /** The merged versions of each key, for each of its replicas. */
+  /** Merges the versions of each key, and returns the result once for each of its replicas. */
   async #debts(): Promise<Debt[]> {
     const { ring, keyspace, keys } = this.#parts;
     const lists = new PreferenceLists(ring, keyspace.replicas);

@@ -1,10 +1,10 @@
 // The runtime of a simulated client: virtual time, network and randomness.
 //
-// It also has the planted bugs that change messages of clients, so that the product needs no code
-// for them:
-//   reads-unanswered       the answer to a read never arrives
-//   reads-answered-empty   a read returns nothing
-//   retries-renamed        a client retries under a new request id
+// It also implements the planted (deliberate) bugs that alter client messages, so that production
+// code needs no hooks for them:
+//   reads-unanswered       the response to a read is dropped
+//   reads-answered-empty   a read returns no values
+//   retries-renamed        a client retries with a new request id
 
 import type { ClientRuntime } from "../../client/options.ts";
 import type { NodeId, NodeProbes, RandomStream } from "../../runtime.ts";
@@ -38,16 +38,16 @@ export function clientRuntime(world: World, id: NodeId, random: RandomStream): C
   };
 }
 
-/** Each function returns the datagram to deliver, changed or not; undefined drops it. */
+/** Each function returns the datagram to deliver, possibly modified; undefined drops it. */
 interface PlantedMessages {
   readonly toNode: (datagram: Uint8Array) => Uint8Array;
   readonly toClient: (datagram: Uint8Array) => Uint8Array | undefined;
 }
 
-/** Higher than the number of any request of a client. */
+/** Higher than any request number that a client uses. */
 const ANOTHER_REQUEST = 1e9;
 
-/** The planted bug of a client; undefined in a run without one. */
+/** Creates the filter that implements a planted client bug; undefined if the run has none. */
 function plantedMessages(probes: NodeProbes): PlantedMessages | undefined {
   const isUnanswered = probes.isPlanted("reads-unanswered");
   const isEmpty = probes.isPlanted("reads-answered-empty");
@@ -59,7 +59,7 @@ function plantedMessages(probes: NodeProbes): PlantedMessages | undefined {
       const message = decodeMessage(datagram);
       if (message.kind === Kind.get) reads.add(message.attempt);
       if (message.kind !== Kind.put || !isRenamed) return datagram;
-      // Added to the client's number, so that each attempt gets a new id.
+      // The attempt number goes into the request id, so that each attempt gets a new id.
       const { client } = message.id;
       return encodeMessage({
         ...message,

@@ -1,12 +1,12 @@
-// One run of a simulated cluster: real nodes on real engines, clients, faults, and a final audit.
+// Runs a simulated cluster once: real nodes on real engines, clients, faults, and a final audit.
 //
 // Steps:
-//  1. Nodes and sessions start. There are faults until `chaosMs`, and sessions continue their
-//     operations until ASK_AFTER_MS later.
-//  2. `calmMs` after the chaos, every node is up again. When all rebuilds are done too
-//     (audit-start.ts), each session reads one more key. An auditor reads each key at ALL with
-//     blocking repair, and retries until it succeeds. Then the run ends.
-//  3. The final versions of each key are read from the store of each replica.
+//  1. Nodes and client sessions start. Faults are injected until `chaosMs`, and sessions keep
+//     issuing operations for another CLIENT_GRACE_MS.
+//  2. `settleMs` after the last fault, every node is up again. Once all rebuilds have finished too
+//     (audit-start.ts), each session reads one more key. An auditor session reads each key at ALL
+//     with blocking read repair, and retries on failure. Then the run ends.
+//  3. The final versions of each key are read directly from the store of each replica.
 
 import type { HistoryEvent } from "../../checking/history.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -29,14 +29,14 @@ import { newestRing, Operator } from "./operator.ts";
 import { type AskMode, type ClusterPlan, dcOfSession, ringOfCluster } from "./plan.ts";
 import { ClientSession, type ManyRead, type SessionAnswer, type SessionHabits } from "./session.ts";
 
-/** The default time between faults and audit: hints are delivered and deadlines pass. */
+/** The default time from the last fault to the audit, for hint delivery and pending timeouts. */
 const CALM_MS = 8000;
-/** The part of that time in which clients may complete delayed operations. */
+/** The first part of that time, in which clients may still issue delayed operations. */
 export const ASK_AFTER_MS = 2500;
 const QUIET_MS = 20_000;
 const REST_LOOK_MS = 100;
 const AUDITS_MAX = 10;
-/** The time between the last reads of two sessions. */
+/** The interval between the final reads of consecutive sessions. */
 const CLOSE_EVERY_MS = 20;
 
 export interface ClusterRun {
@@ -50,9 +50,9 @@ export interface ClusterRun {
   /** The data that nodes copied when they took over partitions. */
   readonly taken: { readonly keys: number; readonly bytes: number };
   readonly history: readonly HistoryEvent[];
-  /** The answers to successful operations, in order. */
+  /** The responses to successful operations, in order. */
   readonly answers: readonly SessionAnswer[];
-  /** Operations on several keys, in the order of their start. */
+  /** The multi-key reads and scans, in the order in which they started. */
   readonly many: readonly ManyRead[];
   readonly nodes: ReadonlyMap<NodeId, ClusterNode>;
   readonly hints: ReadonlyMap<NodeId, HintLedger>;
@@ -60,13 +60,13 @@ export interface ClusterRun {
   readonly final: ReadonlyMap<string, readonly HeldState[]>;
   /** The keys that the auditor could not read at ALL. */
   readonly unread: readonly string[];
-  /** The time to catch up after each return in the plan. */
+  /** The catch-up measurement for each entry in the plan's `returns`. */
   readonly catchUps: readonly CatchUp[];
   /** The time at which the audit began. */
   readonly auditMs: number;
-  /** The nodes that were still rebuilding then, although the audit had waited for them. */
+  /** The nodes that were still rebuilding when the audit stopped waiting for them. */
   readonly overdue: readonly NodeId[];
-  /** The state at that time, if the plan requests it. */
+  /** The state of the replicas when the audit began, if the plan requests it. */
   readonly beforeAudit: BeforeAudit | undefined;
 }
 
@@ -137,12 +137,27 @@ export async function runCluster(
   const endRing = newestRing(ring, nodes);
   const final = await finalOf(shape.keyspace, endRing, nodes, keys);
   const { atMs: auditMs, overdue } = auditStart;
-  const seen = { history, answers, many, unread: [...unread], catchUps, auditMs, beforeAudit };
-  const made = { rings: [...machines.rings.values()], taken: machines.taken, overdue };
-  return { world, ring, endRing, nodes, hints, final, ...made, ...seen };
+  return {
+    world,
+    ring,
+    endRing,
+    nodes,
+    hints,
+    final,
+    rings: [...machines.rings.values()],
+    taken: machines.taken,
+    overdue,
+    history,
+    answers,
+    many,
+    unread: [...unread],
+    catchUps,
+    auditMs,
+    beforeAudit,
+  };
 }
 
-/** The work of clients and the operator, which a run waits for. */
+/** Tracks the client and operator tasks that must finish before the run ends. */
 class Tasks {
   readonly errors: unknown[] = [];
   running = 0;
@@ -164,7 +179,7 @@ class Tasks {
   }
 }
 
-/** All keys in the operations, sorted. */
+/** Returns the distinct keys of the operations, sorted. */
 export function keysOf(operations: readonly PlannedOperation[]): string[] {
   const keys = new Set<string>();
   for (const { key, alsoKeys } of operations) {
@@ -191,8 +206,8 @@ async function ask(
 }
 
 /**
- * Waits until all other sessions have ended, and then for another `restMs`. The first look comes
- * after a pause, since this session may be the first that begins.
+ * Waits until all other tasks have finished, and then for another `idleMs`. It sleeps before the
+ * first poll, since the other tasks may not have started yet.
  */
 async function rest(
   session: ClientSession,

@@ -1,9 +1,9 @@
-// The common part of all scenarios with whole nodes: a seed determines a plan, a cluster runs it,
-// and the scenario judges the history of the clients and the final state of the replicas.
+// The common part of all scenarios that run complete nodes. A seed determines a plan, a simulated
+// cluster runs it, and the scenario checks the clients' history and the replicas' final state.
 //
-// `clusterScenario` runs each plan once. `comparingScenario` runs it with several settings, and
-// joins the runs to one outcome. In the joint history, keys, sessions and processes have the name
-// of the setting, and each run begins when the previous one ends.
+// `clusterScenario` runs each plan once. `comparingScenario` runs it once per setting and merges
+// the runs into one outcome. In the merged history, keys and sessions are prefixed with the name of
+// the setting, processes are renumbered, and each run begins when the previous one ends.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
 import type { RandomStream } from "../../runtime.ts";
@@ -27,10 +27,10 @@ import type { ClusterExtension } from "./machines.ts";
 import { type ClusterPlan, ringOfCluster, type SimulatedCluster } from "./plan.ts";
 import type { SessionHabits } from "./session.ts";
 
-/** The verdicts of a scenario on one run. */
+/** The results of a scenario's checkers for one run. */
 export interface RunVerdict {
   readonly verdicts: readonly Verdict[];
-  /** Summed over all seeds, and passed to `figures` of the scenario. */
+  /** Summed over all seeds, and passed to the scenario's `computeMetrics`. */
   readonly counts?: Counts;
 }
 
@@ -43,9 +43,9 @@ interface ScenarioParts<Drawn extends ClusterPlan>
 
 interface ClusterScenario<Drawn extends ClusterPlan, Extension extends ClusterExtension | undefined>
   extends ScenarioParts<Drawn> {
-  /** The names of bugs in the product's code, where they differ from those of the scenario. */
+  /** Maps the scenario's bug names to those used in production code, where they differ. */
   readonly plantedAs?: Readonly<Record<string, string>>;
-  /** The habits of each session. By default its puts return the values after the write. */
+  /** Creates the per-session overrides. By default, puts return the values after the write. */
   readonly habitsOf?: (plan: Drawn, random: RandomStream) => (session: string) => SessionHabits;
   readonly extensionOf?: (plan: Drawn, random: RandomStream) => Extension;
   readonly judge: (
@@ -95,11 +95,11 @@ interface ComparingScenario<Drawn extends ClusterPlan, Name extends string>
   extends ScenarioParts<Drawn> {
   /** At least one setting. */
   readonly settingsOf: (plan: Drawn) => readonly Setting<Name>[];
-  /** Errors of processes are judged separately. */
+  /** Checks one run. Process errors are checked automatically, in addition. */
   readonly judge: (setting: Name, run: ClusterRun, plan: Drawn) => RunVerdict | Promise<RunVerdict>;
 }
 
-/** The counts of its outcomes are grouped by the names of the settings. */
+/** Creates a scenario that compares settings. Its counts are grouped by setting name. */
 export function comparingScenario<Drawn extends ClusterPlan, Name extends string>(
   scenario: ComparingScenario<Drawn, Name>,
 ): Scenario {
@@ -113,7 +113,7 @@ export function comparingScenario<Drawn extends ClusterPlan, Name extends string
       const sides: Side[] = [];
       for (const { name, shape, habitsOf, faults = plan.faults } of settingsOf(drawn)) {
         const given = { ...drawn, faults, shape: { ...shape, ring } };
-        // Each run has the same random numbers, so that only the setting differs.
+        // Every run uses the same random stream, so that only the setting differs.
         const ran = await runCluster(given, random.split("run"), planted, habitsOf);
         const { verdicts, counts = {} } = await judge(name, ran, drawn);
         const all = [...verdicts, ...judgeRebuilds(ran.overdue), judgeProcesses(ran.world)];
@@ -169,7 +169,7 @@ function joinSides(sides: readonly Side[]): SeedOutcome {
   return { digest: trace.digest(), ...sums, verdicts, measures, history, timeline };
 }
 
-/** Joins the verdicts of one checker, of which there is at least one. */
+/** Merges the verdicts of one checker. `verdicts` must not be empty. */
 function united(verdicts: readonly Verdict[]): Verdict {
   return {
     checker: verdicts[0]!.checker,
@@ -179,7 +179,7 @@ function united(verdicts: readonly Verdict[]): Verdict {
   };
 }
 
-/** Adds the name of the setting to keys, and shifts event numbers to those of the joint history. */
+/** Prefixes keys with the setting's name, and shifts event numbers to match the merged history. */
 function shifted(verdict: Verdict, name: string, by: number): Verdict {
   return {
     ...verdict,

@@ -1,12 +1,14 @@
-// Draws the faults of a cluster: those of nemesis.ts in more variants, within the envelope.
+// Draws the random faults of a cluster run. It adds variants to the faults of nemesis.ts, and keeps
+// them within the scenario's fault limits (envelope.ts).
 //
 // Steps:
-//  1. nemesis.ts draws kinds, times and lengths.
-//  2. A partition separates halves, data centres or one node, has a bridge, or forms a ring in
-//     which each node reaches another majority. A clog becomes a swizzle: the nodes of a group are
-//     clogged one after the other, and released in another order (FoundationDB).
-//  3. Faults that destroy more than the durability of the stores allows are omitted.
-//  4. Fewer holders of a key lose their disks than an acknowledged write has copies.
+//  1. nemesis.ts draws the kinds, start times and durations.
+//  2. A partition splits the cluster in half (possibly with a bridge node that reaches both sides),
+//     isolates a data centre or one node, or forms a ring in which each node reaches a different
+//     majority. A clog (a link that holds back messages) may become a swizzle, as in FoundationDB:
+//     the nodes of a group are clogged one by one, and released in a different order.
+//  3. Faults that the stores' durability level is not meant to survive are omitted.
+//  4. Disk losses are limited so that at least one copy of every acknowledged write survives.
 
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { survives } from "../envelope.ts";
@@ -20,11 +22,11 @@ const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["full-disk", "noise", "kill", "kill-in-write", "power-loss", "blackout"] as const),
   ...(["clock-jump", "clock-jump"] as const),
 ];
-/** Half of the seeds lose no disk, since lost disks void promises about reads. */
+/** Added in only half of the seeds, since a lost disk voids the guarantees about reads. */
 const DISK_LOSSES: readonly SimulatedFault["kind"][] = ["disk-loss", "disk-loss"];
 /** In a smaller ring every node reaches all others. */
 const RING_NODES_MIN = 5;
-/** Less than half of the clock difference that replicas accept. */
+/** Less than half of the clock skew that replicas accept. */
 const CLOCK_OFF_MAX_MS = 4000;
 
 export function drawClusterFaults(
@@ -56,10 +58,10 @@ export function drawClusterFaults(
 }
 
 /**
- * Omits jumps after which a clock would be too far off. With `lww`, replicas refuse the writes of a
- * clock that is too far ahead of theirs (versioning/hybrid-clock.ts).
+ * Omits clock jumps that would skew a clock by more than CLOCK_SKEW_MAX_MS. With `lww`, replicas
+ * reject writes whose timestamp is too far ahead of their clock (versioning/hybrid-clock.ts).
  *
- * @param faults in the order of their times
+ * @param faults sorted by time
  */
 export function withNearClocks(faults: readonly SimulatedFault[]): SimulatedFault[] {
   const offMs = new Map<NodeId, number>();
@@ -72,7 +74,7 @@ export function withNearClocks(faults: readonly SimulatedFault[]): SimulatedFaul
   });
 }
 
-/** One less than the copies of an acknowledged write. */
+/** Returns the number of copies of an acknowledged write, minus one. */
 export function diskLossesMaxOf({ ask, keyspace }: SimulatedCluster): number {
   return Math.max(0, copiesOf(ask.write, keyspace.replicas) - 1);
 }

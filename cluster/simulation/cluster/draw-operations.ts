@@ -1,5 +1,5 @@
-// Draws the operations of clients: sessions that read and write a few keys, some of them hot, with
-// a total of about OPERATIONS_PER_SEC.
+// Draws the clients' operations: sessions that read and write a few keys, one of them hot, at a
+// total rate of about OPERATIONS_PER_SEC.
 
 import type { RandomStream } from "../../runtime.ts";
 import type { PlannedOperation } from "../scenario.ts";
@@ -14,7 +14,7 @@ const PAGE_PAUSE_MAX_MS = 60;
 
 interface Habits {
   readonly keys: number;
-  /** The share of operations on key 0. */
+  /** The percentage of operations that go to the hot key, k0. */
   readonly hotPercent: number;
   readonly readPercent: number;
   readonly deletePercent: number;
@@ -107,11 +107,11 @@ function keyOf(number: number): string {
 
 interface Pace {
   readonly sessions: readonly number[];
-  /** The first operations begin soon after this time, and all of them before `untilMs`. */
+  /** The first operations begin soon after `fromMs`, and all of them before `untilMs`. */
   readonly fromMs: number;
   readonly untilMs: number;
   readonly keys: number;
-  /** The pause between two reads of a session. */
+  /** A session pauses for `paceMinMs` plus up to `paceSpreadMs` between two of its reads. */
   readonly paceMinMs: number;
   readonly paceSpreadMs: number;
 }

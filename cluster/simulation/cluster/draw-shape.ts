@@ -1,5 +1,5 @@
-// Draws a cluster: the locations of its nodes, one keyspace, and the settings of requests. Every
-// setting of the product is random, within the limits of rings and keyspaces.
+// Draws the shape (configuration) of a cluster: the locations of its nodes, one keyspace, and the
+// request settings. Every setting is random, within the limits of rings and keyspaces.
 
 import type { Durability } from "../../../engines/engine.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
@@ -13,14 +13,16 @@ import { type Distances, drawWan, roundTripMaxMs, WAN_NAMES, wanOf } from "../wo
 import { type AskMode, ringOfCluster, type SimulatedCluster } from "./plan.ts";
 
 const REPLICAS_MAX = 5;
-/** Durabilities by frequency. Faults that they do not survive are omitted (draw-faults.ts). */
+/** Durability levels, repeated by weight. draw-faults.ts omits faults that one cannot survive. */
 const DURABILITIES: readonly Durability[] = [
   ...new Array<Durability>(8).fill("group"),
   ...(["sync", "sync", "os", "os", "memory"] as const),
 ];
-/** A low limit where overwritten siblings may remain, since every message contains them. */
+/**
+ * A low limit for policies that may keep overwritten siblings, since every message carries them.
+ */
 const EXPLODING_SIBLINGS_MAX = 20;
-/** The maximum hops of a request: to a far coordinator, to the first replica, to the others. */
+/** The maximum hops of a request: to a remote coordinator, to the first replica, to the others. */
 const TRIPS = 3;
 
 export function drawShape(random: RandomStream, nodes: SeedPlan["nodes"]): SimulatedCluster {
@@ -68,13 +70,13 @@ function drawReplicas(random: RandomStream, nodes: readonly RingNode[]): Replica
   const replicas: Record<string, number> = {};
   for (const [dc, { length }] of Map.groupBy(nodes, (node) => node.dc)) {
     replicas[dc] = 1 + random.nextBelow(Math.min(REPLICAS_MAX, length));
-    // Prefers several replicas, as little can go wrong with one.
+    // Favours several replicas, since little can go wrong with only one.
     if (random.nextBelow(2) === 0) replicas[dc] = Math.max(replicas[dc], Math.min(3, length));
   }
   return replicas;
 }
 
-/** One in three seeds with several data centres has long distances between them. */
+/** Draws WAN latencies for one in three of the seeds that have several data centres. */
 function drawWays(random: RandomStream, replicas: ReplicationRule): Distances | undefined {
   const dcs = Object.keys(replicas);
   if (dcs.length < 2 || random.nextBelow(3) > 0) return undefined;
@@ -91,6 +93,7 @@ function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace
     quorum: random.nextBelow(3) === 0 ? "sloppy" : "strict",
     durability: pick(random, DURABILITIES),
     siblingsMax: conflicts === "dvv" ? siblingsMax : Math.min(siblingsMax, EXPLODING_SIBLINGS_MAX),
+    // The number of overwritten writes whose request ids a replica keeps, to detect retries.
     requestMemory: pick(random, [3, 16, 64]),
   });
 }
@@ -131,8 +134,9 @@ function drawMode(random: RandomStream): ReadMode {
 }
 
 /**
- * One seed in three has anti-entropy, at short intervals so that it runs while replicas differ. Its
- * slow upkeep still brings dozens of siblings of each key back before the audit.
+ * Enables anti-entropy for one seed in three, with short intervals so that it runs while replicas
+ * differ. Even the lower of the two maintenance bandwidths is enough to restore dozens of siblings
+ * of each key before the audit.
  */
 function drawAntiEntropy(
   random: RandomStream,
@@ -149,13 +153,13 @@ function pick<T>(random: RandomStream, of: readonly T[]): T {
   return of[random.nextBelow(of.length)]!;
 }
 
-/** The maximum round trip of a probe, except to a slow node. */
+/** The maximum round-trip time of a probe, except to a slow node. */
 const PROBE_TIMEOUT_MS = 100;
 
 /**
- * Membership settings for runs of a minute: with those of a LAN it would take seven seconds to
- * detect a death (docs/membership.md).
- * @param roundTripMs the longest round trip between two nodes
+ * Returns fast membership settings for runs of about a minute. With the LAN settings, it would take
+ * seven seconds to detect a failure (docs/membership.md).
+ * @param roundTripMs the longest round-trip time between two nodes
  */
 export function quickProfile(roundTripMs: number): Partial<SwimSettings> {
   const probeTimeoutMs = PROBE_TIMEOUT_MS + Math.ceil(1.25 * roundTripMs);

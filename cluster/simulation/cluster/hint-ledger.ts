@@ -1,12 +1,12 @@
-// Records the hints of one node across restarts, from the events of its store, and judges these
-// records:
+// Records the hints of one node across restarts, from the events of its hint store, and checks:
 //
-//  - Every stored hint is found again after a crash, until it is removed.
-//  - When a hint is removed, its target has the versions that the node knew when it stored the
-//    hint. If the hint expired, or a new ring moved the key, its other owners have them.
-//  - At the end no hints remain.
+//  - Every stored hint survives crashes until it is removed.
+//  - When a hint is removed, its target has the versions that the node held when it stored the
+//    hint. If the hint expired, or a ring change moved the key, the key's other owners have them.
+//  - No hints remain at the end of the run.
 //
-//  I1. kept = ended + lost with disks + open.
+// Invariant:
+//  I1. hints stored = hints removed + hints lost + hints pending.
 
 import assert from "node:assert";
 import type { Verdict, Violation } from "../../checking/history.ts";
@@ -16,24 +16,24 @@ import type { HintObserver } from "../../replication/hint-store.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { ConflictPolicy } from "../../versioning/policy.ts";
 
-/** Returns a node's versions of the key of a hint; undefined when there are none. */
+/** Returns a node's versions of a hint's key, or undefined if it has none. */
 export type HeldOf = (
   node: NodeId,
   hint: Hint,
   isDurable: boolean,
 ) => Promise<Uint8Array | undefined>;
 
-/** Facts of the run that the judge needs. */
+/** The information about the run that the checker needs. */
 export interface RunFacts {
-  /** Whether the node never lost its disk. */
+  /** Whether the node's disk was never lost or damaged. */
   readonly hasDisk: (node: NodeId) => boolean;
-  /** Whether its disk was also never full, as a full disk may undo a visible write. */
+  /** Whether the node's disk was never full. A full disk may undo a write that was visible. */
   readonly isSteady: (node: NodeId) => boolean;
   /** The final owners of the hint's key. */
   readonly ownersOf: (hint: Hint) => readonly NodeId[];
 }
 
-/** What the node knew when it last stored a hint; without `set` it was not durable. */
+/** The versions that the node held when it last stored a hint; no `set` if none was durable. */
 interface Known {
   set?: Uint8Array;
 }
@@ -42,7 +42,7 @@ interface Known {
 export interface EndedHint {
   readonly hint: Hint;
   readonly end: HintEnd;
-  /** The time at which it was first stored. */
+  /** The time at which the hint was first stored. */
   readonly sinceMs: number;
   readonly endMs: number;
   readonly known: Known | undefined;
@@ -58,15 +58,15 @@ export class HintLedger implements HintObserver {
   readonly violations: Violation[] = [];
   readonly ended: EndedHint[] = [];
   readonly #open = new Map<string, OpenHint>();
-  /** Hints of earlier runs that this run has not found yet. */
+  /** Hints from before the last restart that the node has not loaded yet. */
   #missing = new Map<string, OpenHint>();
-  /** The versions known for the key of each open hint. */
+  /** The versions that the node held for the key of each pending hint. */
   readonly #known = new Map<string, Known>();
   readonly #heldOf: HeldOf;
   readonly #nowMs: () => number;
   #run = 0;
-  #kept = 0;
-  #keptAgain = 0;
+  #stored = 0;
+  #storedAgain = 0;
   #lost = 0;
 
   constructor(node: NodeId, heldOf: HeldOf, nowMs: () => number) {
@@ -75,7 +75,7 @@ export class HintLedger implements HintObserver {
     this.#nowMs = nowMs;
   }
 
-  /** Called when the node starts. With `isNewDisk` the disk was lost since the previous start. */
+  /** Called when the node starts. `isNewDisk` is true if the disk was lost since its last start. */
   begin(isNewDisk: boolean): void {
     if (isNewDisk) {
       this.#lost += this.#open.size;
@@ -86,19 +86,19 @@ export class HintLedger implements HintObserver {
     this.#run++;
   }
 
-  /** Called when the node has loaded its hints; missing ones are violations. */
+  /** Called when the node has loaded its hints. Each missing hint is a violation. */
   loaded(): void {
     for (const [text, { hint }] of this.#missing) {
       this.#open.delete(text);
       this.#lost++;
       const key = Buffer.from(hint.key).toString();
-      const message = `${this.node} forgot the hint of key ${key} for ${hint.target}`;
+      const message = `${this.node} lost its hint of key ${key} for ${hint.target} in a restart`;
       this.violations.push({ message, key, events: [] });
     }
     this.#missing.clear();
   }
 
-  /** A removed hint may reappear when a crash came before its removal was durable. */
+  /** Called for each loaded hint. A removed hint reappears if its removal was not durable. */
   found(hint: Hint): void {
     const text = textOf(hint);
     this.#missing.delete(text);
@@ -107,7 +107,7 @@ export class HintLedger implements HintObserver {
 
   kept(hint: Hint): void {
     const text = textOf(hint);
-    if (this.#open.has(text)) this.#keptAgain++;
+    if (this.#open.has(text)) this.#storedAgain++;
     else this.#add(text, hint);
     const run = this.#run;
     // Only durable versions count, since a crash may undo later writes that are already visible.
@@ -129,7 +129,7 @@ export class HintLedger implements HintObserver {
     this.#known.delete(text);
   }
 
-  /** Call this before anything else can deliver the versions to the targets. */
+  /** Checks the removed hints. Call this before anything else can repair their targets. */
   async checkTargets(
     policy: ConflictPolicy,
     { hasDisk, isSteady, ownersOf }: RunFacts,
@@ -137,7 +137,7 @@ export class HintLedger implements HintObserver {
     if (!isSteady(this.node)) return;
     for (const { hint, end, known } of this.ended) {
       const set = known?.set;
-      // The hint that replaced it is judged itself.
+      // A superseded hint is covered by the check of the hint that replaced it.
       if (set === undefined || end === "superseded") continue;
       const { target, key: name } = hint;
       const owners = ownersOf(hint);
@@ -151,27 +151,27 @@ export class HintLedger implements HintObserver {
       const isThere = (await Promise.all(orders)).every((it) => it === "before" || it === "equal");
       if (isThere) continue;
       const key = Buffer.from(name).toString();
-      const message = `${this.node} took its hint of key ${key} for ${target} away, which lacks it`;
+      const message = `${this.node} removed its hint of key ${key} before ${target} had the write`;
       this.violations.push({ message, key, events: [] });
     }
   }
 
-  /** The number of hints stored, counting each only when it was new. */
+  /** The number of hints stored, excluding repeated stores of a pending hint. */
   get count(): number {
     const ended = this.ended.length + this.#lost;
-    assert(this.#kept === ended + this.#open.size, "I1: the account is even");
-    return this.#kept;
+    assert(this.#stored === ended + this.#open.size, "I1: stored = removed + lost + pending");
+    return this.#stored;
   }
 
-  /** The totals that a node reports, over all its runs. `lost` counts hints on lost disks. */
+  /** The totals that the node should report, across restarts. `lost` counts lost hints. */
   get account(): Omit<HintAccount, "refused" | "bytes"> & { readonly lost: number } {
     const countOf = (wanted: HintEnd): number =>
       this.ended.filter(({ end }) => end === wanted).length;
     return {
-      stored: this.#kept + this.#keptAgain,
+      stored: this.#stored + this.#storedAgain,
       delivered: countOf("delivered"),
       expired: countOf("expired"),
-      superseded: countOf("superseded") + this.#keptAgain,
+      superseded: countOf("superseded") + this.#storedAgain,
       pending: this.#open.size,
       lost: this.#lost,
     };
@@ -182,12 +182,12 @@ export class HintLedger implements HintObserver {
   }
 
   #add(text: string, hint: Hint): void {
-    this.#kept++;
+    this.#stored++;
     this.#open.set(text, { hint, sinceMs: this.#nowMs() });
   }
 }
 
-/** Call this at the end of a run. This checker counts hints as operations. */
+/** Checks the ledgers at the end of a run. The verdict's `operations` is the number of hints. */
 export function judgeHints(ledgers: Iterable<HintLedger>): Verdict {
   const violations: Violation[] = [];
   let operations = 0;

@@ -1,9 +1,9 @@
-// Prevents losses of data that a run could not survive. The number of incomplete holders of a key
-// must be lower than the number of copies of an acknowledged write; a fault that would exceed this
-// is skipped.
+// Prevents data losses that the cluster could not survive. For each key, the number of replicas
+// with incomplete data must stay below the number of copies of an acknowledged write. A fault that
+// would break this limit is skipped.
 //
-// After a loss, a node is incomplete until it reports that it is whole again. Damage may be in data
-// that is never read, so a damaged node is incomplete until its store was replaced.
+// After a disk loss, a node is incomplete until it reports that its rebuild is done. Corruption may
+// be in data that is never read, so a corrupted node is incomplete until its store is replaced.
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { NodeEvent } from "../../node-parts.ts";
@@ -12,7 +12,10 @@ import type { Ring } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 
-/** Before this time, an empty node takes itself for a founder, and misses pending writes. */
+/**
+ * Before this time, a node that restarts with an empty disk would assume that the cluster is new,
+ * and would miss writes in flight.
+ */
 export const FOUNDED_MS = 4000;
 
 export class LossGuard {
@@ -21,7 +24,9 @@ export class LossGuard {
   readonly #lacking: Set<NodeId>;
 
   /**
-   * @param holders the holders of each set of keys; all are incomplete until the cluster is founded
+   * @param holders the replicas of each set of keys; all count as incomplete until they have
+   *        started
+   * @param copies the minimum number of copies of an acknowledged write
    */
   constructor(holders: readonly (readonly NodeId[])[], copies: number) {
     this.#holders = holders;
@@ -50,7 +55,7 @@ export class LossGuard {
   }
 }
 
-/** The holders of the keys of each vnode. */
+/** Returns the replicas of each vnode. */
 export function holdersOn(ring: Ring, { replicas }: Keyspace): (readonly NodeId[])[] {
   const lists = new PreferenceLists(ring, replicas);
   return Array.from(ring.tokens, (_, vnode) => lists.at(vnode).nodes);

@@ -1,5 +1,5 @@
-// The machines of a simulated cluster, each with a node of the product, and the records of their
-// runs for the judges.
+// The machines of a simulated cluster, each running a real ClusterNode. This module also records
+// the data about their runs that the checkers need.
 
 import assert from "node:assert";
 import { EngineError } from "../../../engines/errors.ts";
@@ -31,18 +31,18 @@ export interface BeforeAudit {
   readonly waiting: number;
 }
 
-/** Lets a scenario add parts to the nodes, and observe them. */
+/** Lets a scenario add components to the nodes, and observe the nodes. */
 export interface ClusterExtension {
   /** Machines that are off until the extension starts them. */
   readonly standBy: readonly NodeId[];
-  /** Parts that every node gets in addition to those of the plan. */
+  /** Options that every node gets in addition to those of the plan. */
   readonly parts: Partial<NodeParts>;
   /** Called before the run. `nodes` has the last node started on each machine. */
   begin(world: World, nodes: ReadonlyMap<NodeId, ClusterNode>): void;
   onEvent(node: NodeId, event: NodeEvent): void;
 }
 
-/** A world with a node of the cluster on each machine. */
+/** A simulated world with one cluster node on each machine. */
 export class ClusterMachines {
   readonly world: World;
   /** The last node started on each machine. */
@@ -58,7 +58,7 @@ export class ClusterMachines {
   readonly #extension: ClusterExtension | undefined;
   readonly #begunMs = new Map<NodeId, number>();
   readonly #opened = new Set<ClusterNode>();
-  /** The machines whose last process has begun a rebuild, and not ended it. */
+  /** The machines whose latest process has begun a rebuild and not yet finished it. */
   readonly #rebuilding = new Set<NodeId>();
 
   constructor(
@@ -142,14 +142,14 @@ export class ClusterMachines {
     return { start: () => node.start().then(opened), stop: () => node.stop() };
   }
 
-  /** The node, if it is serving and not stopping. */
+  /** Returns the node if it is serving and not stopping. */
   serving(id: NodeId): ClusterNode | undefined {
     const node = this.nodes.get(id);
     const { isRunning, isStopping } = this.world.machines.get(id)!;
     return isRunning && !isStopping && this.#opened.has(node!) ? node : undefined;
   }
 
-  /** The serving nodes that are rebuilding their store. */
+  /** Returns the serving nodes that are rebuilding their store. */
   rebuilding(): NodeId[] {
     return [...this.#rebuilding].filter((id) => this.serving(id) !== undefined);
   }
@@ -193,7 +193,7 @@ export class ClusterMachines {
   }
 }
 
-/** A damaged store, or one that was closed because of damage, has no versions. */
+/** Returns undefined (no versions) if the store is corrupt or was closed because of corruption. */
 function nothingOfDamaged(error: unknown): undefined {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_CLOSED"];
   if (!(error instanceof EngineError) || !codes.includes(error.code)) throw error;
@@ -202,16 +202,16 @@ function nothingOfDamaged(error: unknown): undefined {
 
 /** The final versions of one key on one replica. */
 export interface HeldState extends ReplicaState {
-  /** A hash of its versions; 0 without any. */
+  /** A hash of the versions; 0 if there are none. */
   readonly hash: number;
-  /** The newest hybrid timestamp of its versions, including tombstones; 0 and 0 without any. */
+  /** The newest hybrid timestamp of the versions, including tombstones; 0 if there are none. */
   readonly timeMs: number;
   readonly timeCounter: number;
 }
 
 /**
- * The versions of each key on each replica, read from its store. Replicas that cannot read the key
- * are omitted. A linearizable keyspace has no such states.
+ * Reads the versions of each key from the store of each replica. Replicas that cannot read the key
+ * are omitted. Returns an empty map for a linearizable keyspace, which has no versions.
  */
 export async function finalOf(
   keyspace: Keyspace,
@@ -227,7 +227,7 @@ export async function finalOf(
     const states: HeldState[] = [];
     for (const replica of lists.of(positionOf(Buffer.from(key))).nodes) {
       const node = nodes.get(replica);
-      assert(node !== undefined, "every node of the ring has run");
+      assert(node !== undefined, "every node of the ring has been started");
       const set = await heldBy(node, keyspace.name, Buffer.from(key));
       if (set === "damaged") continue;
       if (set === undefined) {
@@ -245,7 +245,7 @@ export async function finalOf(
   return final;
 }
 
-/** Reads the versions on a node. A replica that finds damage only now is left out. */
+/** Reads a key's versions on a node, or returns "damaged" if the read finds corruption. */
 async function heldBy(
   node: ClusterNode,
   keyspace: string,

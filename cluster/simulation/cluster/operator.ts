@@ -1,5 +1,5 @@
-// Requests changes of the ring like a human operator: it asks any node, retries until one accepts,
-// and waits until the change is complete.
+// Requests ring changes as a human operator would: it sends the request to a random node, retries
+// until a node accepts it, and waits until the change is complete.
 
 import { ClusterError } from "../../errors.ts";
 import type { ClusterNode } from "../../node.ts";
@@ -11,7 +11,7 @@ import type { World } from "../world/world.ts";
 import type { RingChangeAsked, SimulatedCluster } from "./plan.ts";
 
 const RETRY_MS = 400;
-/** The node may die during the request, so that no answer ever arrives. */
+/** The node may crash during the request, in which case no response ever arrives. */
 const PATIENCE_MS = 6000;
 
 export class Operator {
@@ -34,7 +34,7 @@ export class Operator {
     this.#random = random;
   }
 
-  /** Makes the changes one after the other, each at its time or later. */
+  /** Makes the changes in order, each no earlier than its planned time. */
   async work(changes: readonly RingChangeAsked[]): Promise<void> {
     for (const asked of changes) {
       await this.#sleep(Math.max(0, asked.atMs - this.#world.nowMs));
@@ -43,7 +43,7 @@ export class Operator {
     }
   }
 
-  /** Resolves when the ring has the requested nodes, or when the change was given up. */
+  /** Resolves when the ring has the requested nodes, or when the change was aborted. */
   async #change(asked: RingChangeAsked): Promise<void> {
     const wanted = this.#wanted(asked);
     const { givenUpAfterMs } = asked;
@@ -67,7 +67,7 @@ export class Operator {
     }
   }
 
-  /** Returns whether the change was given up. If it is too late for that, the change completes. */
+  /** Returns whether the change was aborted. If it is too late to abort, the change completes. */
   async #giveUp(): Promise<boolean> {
     for (;;) {
       const node = this.#anyNode();
@@ -89,7 +89,7 @@ export class Operator {
     return wanted.sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** A random node; undefined if it is down or does not know the ring. */
+  /** Picks a random node. Returns undefined if that node is down or has no ring yet. */
   #anyNode(): ClusterNode | undefined {
     const ids = [...this.#nodes.keys()].sort();
     const id = ids[this.#random.nextBelow(ids.length)]!;
@@ -97,7 +97,7 @@ export class Operator {
     return this.#world.machines.get(id)!.isRunning && node.epoch > 0 ? node : undefined;
   }
 
-  /** Whether the request succeeded. Refusals and timeouts count as failures. */
+  /** Returns whether the request succeeded. Rejections and timeouts count as failures. */
   #patient(asking: Promise<unknown>): Promise<boolean> {
     const asked = asking.then(
       () => true,
@@ -119,7 +119,7 @@ function isDone({ ownership }: ClusterNode, wanted: readonly RingNode[]): boolea
   return step === "stable" && JSON.stringify(ring.nodes) === JSON.stringify(wanted);
 }
 
-/** The request that leads from the node's ring to the wanted nodes, with replacements. */
+/** Builds the request that turns the node's ring into the target, using replacements if it can. */
 function requestOf({ ownership }: ClusterNode, wanted: readonly RingNode[]): ChangeRequest {
   const { nodes } = ownership.ring;
   const idsOf = (all: readonly RingNode[]): Set<NodeId> => new Set(all.map(({ id }) => id));
@@ -138,7 +138,7 @@ function requestOf({ ownership }: ClusterNode, wanted: readonly RingNode[]): Cha
   };
 }
 
-/** The final ring for reads. */
+/** Returns the ring that serves reads at the highest epoch that any node has reached. */
 export function newestRing(founding: Ring, nodes: ReadonlyMap<NodeId, ClusterNode>): Ring {
   let newest = foundingOwnership(CLUSTER, founding, []);
   for (const node of nodes.values()) {

@@ -1,7 +1,7 @@
-// Replaces the failure detector of a simulated node. It checks the real state periodically, so its
-// answers are late and sometimes wrong.
+// Replaces the failure detector of a simulated node. It polls the true state of the simulation, so
+// its results lag behind, and it occasionally reports a live node as down on purpose.
 //
-// A node counts as up if its process runs, and the links in both directions are not cut.
+// A node counts as up if its process is running and neither direction of the link to it is cut.
 
 import type { Liveness } from "../../membership/events.ts";
 import type { NodeId, Runtime } from "../../runtime.ts";
@@ -16,7 +16,7 @@ export class OracleLiveness implements Liveness {
   readonly #down = new Set<NodeId>();
   #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
 
-  /** Created anew for every start of a node. */
+  /** A new instance is created every time a node starts. */
   constructor(world: World, runtime: Runtime) {
     this.#world = world;
     this.#runtime = runtime;

@@ -1,6 +1,6 @@
 // The plan of a simulated cluster, determined by a seed: nodes in racks and data centres, one
-// keyspace, the settings of requests, and changes of the ring. It also has helpers for drawing such
-// plans.
+// keyspace, the settings of requests, and changes of the ring. This module also has helpers for
+// generating such plans.
 
 import type { Keyspace } from "../../keyspace.ts";
 import type { SwimSettings } from "../../membership/settings.ts";
@@ -31,32 +31,32 @@ export interface SimulatedCluster {
   /** The number of partitions, a power of two. */
   readonly partitions: number;
   readonly keyspace: Keyspace;
-  /** Shared by all sessions of a run, since the promises depend on it. */
+  /** Shared by all sessions of a run, since the consistency guarantees depend on them. */
   readonly ask: AskMode;
   /** The deadline of each request, and the timeout of each attempt, in ms. */
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
   /** The approximate size to which values are padded. */
   readonly valueBytes: number;
-  /** The limit on open requests per node. */
+  /** The limit on concurrent requests per node. */
   readonly requestsMax: number;
   /** Default: no anti-entropy. */
   readonly antiEntropy?: AntiEntropySettings;
-  /** The bandwidth of each node for upkeep. Default: that of the product. */
+  /** Each node's bandwidth for background repair and transfers. Default: as in production. */
   readonly upkeepBytesPerSecond?: number;
-  /** Missing limits are those of the product. */
+  /** Omitted limits have their production defaults. */
   readonly hints?: Partial<HintLimits>;
-  /** The distances between data centres. Default: none. */
+  /** The network latencies between data centres. Default: none. */
   readonly wan?: Distances;
   /** Settings of the failure detector. Default: an oracle replaces it (oracle.ts). */
   readonly membership?: Partial<SwimSettings>;
-  /** A node of the ring that is about to become a replica of every other key. */
+  /** A node of the ring that is treated as a pending replica of all keys that it does not own. */
   readonly pendingNode?: NodeId;
   /** The ring, if it is known before the run. It must have these nodes, and fit the keyspace. */
   readonly ring?: Ring;
 }
 
-/** A request for a ring with these nodes, from `atMs` on. */
+/** A ring change that the operator requests at `atMs`; `members` are the nodes of the new ring. */
 export interface RingChangeAsked {
   readonly atMs: number;
   readonly members: readonly NodeId[];
@@ -64,24 +64,24 @@ export interface RingChangeAsked {
   readonly gone?: readonly NodeId[];
   /** Capacities that differ from those of the shape. */
   readonly capacities?: Readonly<Record<NodeId, number>>;
-  /** The change is given up this long after it was decided, if that is still possible. */
+  /** If possible, the change is aborted this long after it was accepted. */
   readonly givenUpAfterMs?: number;
 }
 
 export interface ClusterPlan extends SeedPlan {
   readonly shape: SimulatedCluster;
-  /** In the order of their times; each change waits for the end of the previous one. */
+  /** Sorted by time; each change waits until the previous one has finished. */
   readonly ringChanges?: readonly RingChangeAsked[];
   /**
-   * The minimum number of replicas that have an acknowledged write on disk. If given, a fault is
-   * skipped when it would leave so many holders of a key incomplete at a time.
+   * The minimum number of replicas that have an acknowledged write on disk. If set, a fault is
+   * skipped if it would leave that many replicas of a key incomplete at once (loss-guard.ts).
    */
   readonly copies?: number;
-  /** The least time between the end of the faults and the audit. Default: 8000. */
+  /** The minimum time between the end of the faults and the audit. Default: 8000. */
   readonly calmMs?: number;
-  /** Returns of nodes for which the time to catch up is measured. */
+  /** The nodes that return from an outage, for which the catch-up time is measured. */
   readonly returns?: readonly Return[];
-  /** Disables random rare paths, so that only the faults of the plan happen. */
+  /** Disables the random `buggify` faults, so that only the faults of the plan happen. */
   readonly isCalm?: boolean;
   /** The length of the idle time at the end, in which nodes only do background work. */
   readonly restMs?: number;
@@ -89,7 +89,7 @@ export interface ClusterPlan extends SeedPlan {
   readonly looksBeforeAudit?: boolean;
 }
 
-/** The ring of the shape, which is the same for equal shapes. */
+/** Returns the shape's own ring if it has one, and otherwise plans a ring for the shape. */
 export function ringOfCluster(
   { ringNodes, partitions, keyspace, ring }: SimulatedCluster,
   random: RandomStream,
@@ -107,14 +107,17 @@ export function isRegular({ keyspace, ask }: SimulatedCluster): boolean {
 
 // The locations of nodes and clients, and their distances.
 
-/** Sessions rotate through the data centres with replicas, and through none. */
+/**
+ * Assigns sessions round-robin to the data centres that have replicas, plus one slot for sessions
+ * without a data centre.
+ */
 export function dcOfSession({ shape }: ClusterPlan, session: number): string | undefined {
   const { replicas } = shape.keyspace;
   const centres = Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
   return centres.length < 2 ? undefined : centres[session % (centres.length + 1)];
 }
 
-/** A client without a data centre is located in the first. */
+/** Creates the latency lookup between nodes. A client without a data centre is in the first. */
 export function distanceOf(plan: ClusterPlan): DistanceOf | undefined {
   const { ringNodes, wan } = plan.shape;
   if (wan === undefined) return undefined;
@@ -127,12 +130,12 @@ export function distanceOf(plan: ClusterPlan): DistanceOf | undefined {
   return (from, to) => wan[placeOf(from)]?.[placeOf(to)];
 }
 
-/** The network name of a session's client. */
+/** Returns the network id of a session's client. */
 export function clientOf(session: string): NodeId {
   return `client-${session}`;
 }
 
-/** Common settings of most scenarios, which override those that matter to them. */
+/** Default settings; each scenario overrides those that matter to it. */
 export const USUAL_CLUSTER = {
   partitions: 16,
   requestsMax: 1000,
@@ -142,13 +145,15 @@ export const USUAL_CLUSTER = {
 } as const;
 
 /**
- * For plans in which nodes are down for long, up to `maxMs`. A node may return with a write that
- * its client has repeated elsewhere. The others recognize it if they remember all overwritten
- * writes of the key since then. This is enough for the hottest keys (draw-operations.ts).
+ * Settings for plans in which nodes are down for up to `maxMs`. A node may return with a write that
+ * its client has since retried elsewhere. The other replicas detect the duplicate only if they
+ * still have the request ids of all writes that were overwritten in the meantime. `requestMemory`
+ * is the number of such ids kept per key; this value is enough for the hottest keys
+ * (draw-operations.ts).
  */
 export const LONG_ABSENCE = { maxMs: 60_000, requestMemory: 1000 } as const;
 
-/** Reads that ask all replicas, and repair none. */
+/** Reads that query all replicas, without read repair. */
 export const READ_ONLY_MODE: ReadMode = {
   fanOut: "all",
   digests: true,
@@ -156,7 +161,7 @@ export const READ_ONLY_MODE: ReadMode = {
   hedge: false,
 };
 
-/** Nodes of one data centre, each in a rack of its own. */
+/** Places the nodes in one data centre, each in its own rack. */
 export function inOneCentre(ids: readonly NodeId[]): RingNode[] {
   return ids.map((id) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
 }

@@ -1,10 +1,10 @@
-// Computes the quorums of consistency levels, in total and by data centre. It is independent of the
-// product's implementation, which the judges test.
+// Computes the quorum sizes of consistency levels, in total and per data centre. It is deliberately
+// independent of the production implementation, which the checkers test against it.
 
 import type { Consistency } from "../../replication/consistency.ts";
 import type { ReplicationRule } from "../../ring/ring.ts";
 
-/** The minimum numbers of answers. */
+/** The minimum numbers of responses: in total, from primaries, and per data centre. */
 export interface Quorum {
   readonly total: number;
   readonly primaries: number;
@@ -45,7 +45,7 @@ export function quorumsOf(
   }
 }
 
-/** Whether any two quorums of these levels overlap, under strict quorums. */
+/** Whether any two quorums of these levels always overlap, assuming strict quorums. */
 export function alwaysMeet(a: Consistency, b: Consistency, replicas: ReplicationRule): boolean {
   const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
   const meet = (x: Quorum, y: Quorum): boolean =>
@@ -54,7 +54,7 @@ export function alwaysMeet(a: Consistency, b: Consistency, replicas: Replication
   return quorumsOf(a, replicas).every((x) => quorumsOf(b, replicas).every((y) => meet(x, y)));
 }
 
-/** The minimum number of nodes that have an acknowledged write on disk. */
+/** Returns the minimum number of nodes that have an acknowledged write on disk. */
 export function copiesOf(write: Consistency, replicas: ReplicationRule): number {
   return Math.min(...quorumsOf(write, replicas).map(sizeOf));
 }

@@ -1,12 +1,12 @@
-// A client session of a simulated cluster. It sends one request at a time through the client of the
-// product, and records requests and answers in the history.
+// A client session of a simulated cluster. It sends one request at a time through the real
+// ClusterClient, and records requests and responses in a Jepsen-style history.
 //
 // Rules of the history (cluster/checking/history.ts):
-//  - An operation that ended in an error is `fail` if it is known not to have happened, else
-//    `info`, and the session continues as another process.
-//  - A compare-and-set that found another value is `fail`: it changed nothing.
-//  - A get of several keys is recorded as one get per key, each by a process of its own. The gets
-//    of a scan begin with the scan, and each ends with the page that passes its key.
+//  - An operation that ended in an error is `fail` if it is known not to have taken effect.
+//    Otherwise it is `info`, and the session continues under a new process number.
+//  - A compare-and-set that found a different value is `fail`, since it changed nothing.
+//  - A multi-key get is recorded as one get per key, each under its own process number. The gets of
+//    a scan all begin with the scan, and each ends with the page that covers its key.
 
 import type { HistoryEvent } from "../../checking/history.ts";
 import type { ClientOptions, ReadOptions } from "../../client/options.ts";
@@ -20,15 +20,17 @@ import type { World } from "../world/world.ts";
 import { clientRuntime } from "./client-runtime.ts";
 import { type AskMode, clientOf, type SimulatedCluster } from "./plan.ts";
 
-/** The pause between an answer and the next request. */
+/** The minimum pause between a response and the next request. */
 const PAUSE_MIN_MS = 1;
 
 type Details = Pick<HistoryEvent, "value" | "siblings" | "ctxIn" | "ctxOut" | "error">;
 
-/** Details of an answer that are not in the history. */
+/** Details of a response that are not in the history. */
 export interface SessionAnswer {
   readonly operation: PlannedOperation;
-  /** The positions of the invocation and its completion in the history, from 0. */
+  /**
+   * The zero-based indexes of the invocation (`call`) and its completion (`end`) in the history.
+   */
   readonly call: number;
   readonly end: number;
   readonly answeredBy: AnsweredBy;
@@ -49,7 +51,7 @@ interface SessionParts {
   readonly history: HistoryEvent[];
   /** Shared by all sessions. */
   readonly answers?: SessionAnswer[];
-  /** Operations on several keys, in the order of their start. */
+  /** The multi-key reads and scans, in the order in which they started. */
   readonly many?: ManyRead[];
   /** Returns an unused process number. */
   readonly nextProcess: () => number;
@@ -58,11 +60,11 @@ interface SessionParts {
   readonly habits?: SessionHabits;
 }
 
-/** Special behaviour of one session; missing fields have the common behaviour. */
+/** Settings of one session that override the defaults of the run. */
 export interface SessionHabits {
   readonly ask?: AskMode;
   readonly client?: Partial<ClientOptions>;
-  /** Puts return the values and the context after the write. Default: only reads do. */
+  /** Whether puts return the values and the context after the write. Default: only reads do. */
   readonly wantsValues?: boolean;
   /**
    * Returns the value of the next write, which must be unique for the key. `writes` is the number
@@ -71,14 +73,14 @@ export interface SessionHabits {
   readonly nextValue?: (writes: number, seen: readonly string[]) => string;
 }
 
-/** The client's result of a successful operation. */
+/** The result that the client returned for an operation that ended without an error. */
 interface Told extends Pick<SessionAnswer, "answeredBy" | "coordinator" | "attempts"> {
-  /** False for a compare-and-set that found another value. */
+  /** False for a compare-and-set that found a different value. */
   readonly isDone: boolean;
   readonly details: Details;
 }
 
-/** One get of an operation on several keys that has no answer yet. */
+/** The get of one key within a multi-key operation, while it has no response. */
 interface OpenGet {
   readonly each: PlannedOperation;
   readonly process: number;
@@ -115,7 +117,7 @@ export class ClientSession {
     );
   }
 
-  /** Performs the operations one after the other, each at its time or later, until `untilMs`. */
+  /** Performs the operations in order, each no earlier than its planned time, until `untilMs`. */
   async run(operations: readonly PlannedOperation[], untilMs: number): Promise<void> {
     for (const operation of operations) {
       await this.sleepUntil(operation.atMs);
@@ -157,7 +159,7 @@ export class ClientSession {
     });
   }
 
-  /** Returns whether all keys were read. Each key is answered with the page that passes it. */
+  /** Returns whether all keys were read. Each key's get ends with the page that covers it. */
   async #performMany(operation: PlannedOperation, ask: AskMode): Promise<boolean> {
     const { shape, nextProcess, many } = this.#parts;
     const open = [operation.key, ...operation.alsoKeys!].map((key, i): OpenGet => {
@@ -283,7 +285,7 @@ export class ClientSession {
     answers?.push({ operation, call, end, answeredBy, coordinator, attempts, ask, dc });
   }
 
-  /** Adds an event to the history, and returns its position. */
+  /** Appends an event to the history, and returns its index. */
   #note(
     type: HistoryEvent["type"],
     { f, key }: PlannedOperation,
@@ -304,7 +306,7 @@ function textOf(context: Uint8Array): string {
   return Buffer.from(context).toString("base64");
 }
 
-/** One answer with several keys. */
+/** One response to a multi-key get, or one page of a scan. */
 export interface ManyPage {
   readonly entries: readonly PageEntry[];
   /** The first key that the scan has not reached; undefined after the last page. */
@@ -318,10 +320,10 @@ export interface PageEntry extends Omit<ManyEntry, "key"> {
   readonly key: string;
 }
 
-/** All answers to one operation on several keys. */
+/** All responses to one multi-key get or scan. */
 export interface ManyRead {
   readonly operation: PlannedOperation;
-  /** The position of its first invocation in the history, from 0. */
+  /** The zero-based index of the operation's first invocation in the history. */
   readonly call: number;
   /** In order. The last page has no `next`, unless the operation ended in an error. */
   readonly pages: ManyPage[];
@@ -330,7 +332,7 @@ export interface ManyRead {
 /** The maximum number of errors after which a scan continues. */
 const RESUMES_MAX = 2;
 
-/** Yields the answers in order. Throws ClusterError after the last one if the operation failed. */
+/** Yields the responses in order. If the operation fails, throws ClusterError after the last. */
 async function* readMany(
   client: ClusterClient,
   keyspace: string,
@@ -377,15 +379,15 @@ function pageOf({ entries, next, answeredBy, coordinator, attempts }: PageAnswer
   };
 }
 
-/** The padding of values, which no client writes otherwise. */
+/** The character that pads values. It does not otherwise occur in a value. */
 const FILL = ".";
 
-/** The value, padded to `minBytes`. */
+/** Encodes the value, padded to `minBytes`. */
 function bytesOfValue(value: string, minBytes: number): Uint8Array {
   return Buffer.from(value.padEnd(minBytes, FILL));
 }
 
-/** The value without its padding. */
+/** Decodes a value and removes its padding. */
 export function textOfValue(bytes: Uint8Array): string {
   const text = Buffer.from(bytes).toString();
   const end = text.indexOf(FILL);

@@ -1,22 +1,22 @@
-// Judges the metadata of answers.
+// Checks the metadata of responses.
 //
-// Rules for the replicas named in an answer. There must be one ring of the run for which all of
-// them hold:
-//  A1. Primaries are replicas of the key, stand-ins are not, and no node is named twice. Strict
-//      quorums have no stand-ins, except for the one that keeps a write at level ANY. The named
-//      data centres are those of the nodes.
-//  A2. Their number satisfies the level, in total and by data centre (quorums.ts). Local levels
-//      refer to the data centre of the client, or else of the coordinator. An answer with several
-//      keys names all nodes that answered for any of them, and must include enough possible
-//      replicas for each key.
-//  A3. A write that was made once is among the values after it; with last-write-wins it is the only
-//      one.
+// Rules for the replicas that a response lists. They must all hold for some ring of the run:
+//  A1. Primaries are replicas of the key, fallbacks are not, and no node is listed twice. Strict
+//      quorums have no fallbacks, except for the one that stores a write at level ANY. The listed
+//      data centres are those of the listed nodes.
+//  A2. The number of nodes satisfies the level, in total and per data centre (quorums.ts). Local
+//      levels refer to the client's data centre, or else the coordinator's. A multi-key response
+//      lists all nodes that responded for any key, and must include enough possible replicas of
+//      each key.
+//  A3. A write that was executed only once is among the values returned after it; with
+//      last-write-wins there is only one value.
 //
-// Rules for answers with several keys (each key is also judged as a single get):
-//  M1. Several keys by name: the entries are these keys, in the order of the request.
+// Rules for multi-key responses (each key is also checked as a single get):
+//  M1. A multi-key get returns exactly the requested keys, in the order of the request.
 //  M2. A page of a scan begins at the first key of the range, or at `next` of the previous page. It
 //      has at most the requested number of keys.
-//  M3. Keys of a page ascend strictly, within its bounds. With M2, no key comes twice.
+//  M3. The keys of a page are strictly ascending and within its bounds. Together with M2, this
+//      means that no key is returned twice.
 //  M4. A key returned by a scan is one that clients write, and has a value.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
@@ -31,10 +31,10 @@ import type { ScanPlan } from "../scenario.ts";
 
 type Seen = Pick<ClusterRun, "answers" | "history" | "rings">;
 
-/** A second replica is asked to make a write only after this share of its time. */
+/** A coordinator retries a write on a second replica only after this fraction of the timeout. */
 const ONCE_SHARE = 0.25;
 
-/** @param areDoubled whether the network duplicates datagrams */
+/** @param hasDuplicates whether the network duplicates datagrams */
 export function judgeAnswers(run: Seen, shape: SimulatedCluster, areDoubled: boolean): Verdict {
   const places = run.rings.map((ring): Places => {
     const lists = new PreferenceLists(ring, shape.keyspace.replicas);
@@ -49,19 +49,23 @@ export function judgeAnswers(run: Seen, shape: SimulatedCluster, areDoubled: boo
     const wrong = isRight ? isJudged && wrongValues(run, answer, shape) : found[0];
     if (wrong === undefined || wrong === false) continue;
     const events = [answer.call + 1, answer.end + 1];
-    violations.push({ message: `the ${f} of line ${answer.call + 1} ${wrong}`, key, events });
+    violations.push({
+      message: `the ${f} at history line ${answer.call + 1} ${wrong}`,
+      key,
+      events,
+    });
   }
   const operations = run.answers.length;
   return { checker: "answers", operations, violations, undecided: [] };
 }
 
-/** The replicas of each key on a ring, and their locations. */
+/** The replicas of each key on one ring, and the data centre of each node. */
 interface Places {
   readonly lists: PreferenceLists;
   readonly dcOf: ReadonlyMap<NodeId, string>;
 }
 
-/** Checks A1 and A2. */
+/** Checks A1 and A2. Like the functions below, returns a description of the violation, if any. */
 function wrongPlaces(
   answer: SessionAnswer,
   shape: SimulatedCluster,
@@ -84,7 +88,10 @@ function wrongCentres(
 ): string | undefined {
   const theirs = new Set([...primaries, ...fallbacks].map((node) => dcOf.get(node)!));
   if (dcs.length === theirs.size && dcs.every((dc) => theirs.has(dc))) return undefined;
-  return `was answered in ${[...theirs].join(", ")}, and names ${dcs.join(", ") || "nothing"}`;
+  return (
+    `was served from ${[...theirs].join(", ")}, but lists the data centres ` +
+    `${dcs.join(", ") || "(none)"}`
+  );
 }
 
 /** Checks the nodes of A1. */
@@ -95,19 +102,20 @@ function wrongPeople(
 ): string | undefined {
   const all = [...answeredBy.primaries, ...answeredBy.fallbacks];
   const twice = all.find((node, i) => all.indexOf(node) < i);
-  if (twice !== undefined) return `was answered by ${twice} twice`;
+  if (twice !== undefined) return `lists ${twice} twice`;
   const strange = answeredBy.primaries.find((node) => !primaries.includes(node));
-  if (strange !== undefined) return `was answered by ${strange} as a primary, which it is not`;
+  if (strange !== undefined)
+    return `lists ${strange} as a primary, but it is not a replica of the key`;
   const standIn = answeredBy.fallbacks.find((node) => primaries.includes(node));
   if (standIn !== undefined && keyspace.quorum === "sloppy") {
-    return `was answered by the primary ${standIn} as a stand-in`;
+    return `lists the primary ${standIn} as a fallback`;
   }
   const isAny = operation.f !== "get" && ask.write.level === "ANY";
   if (keyspace.quorum === "sloppy" || isAny || answeredBy.fallbacks.length === 0) return undefined;
-  return `was answered by the stand-in ${answeredBy.fallbacks[0]} under strict quorums`;
+  return `lists the fallback ${answeredBy.fallbacks[0]}, although quorums are strict`;
 }
 
-/** The nodes of an answer with several keys that may have answered for this key. */
+/** Restricts a multi-key response to the nodes that may have responded for one key. */
 function ofKey(
   answer: SessionAnswer,
   primaries: readonly NodeId[],
@@ -140,7 +148,10 @@ function tooFew(
     });
   };
   if (quorumsOf(wanted, keyspace.replicas, localDc).some(isMet)) return undefined;
-  return `was answered by ${all.join(", ") || "nobody"}, and asked for ${JSON.stringify(wanted)}`;
+  return (
+    `was served by ${all.join(", ") || "no node"}, which does not satisfy ` +
+    `${JSON.stringify(wanted)}`
+  );
 }
 
 /** Checks A3. */
@@ -153,14 +164,18 @@ function wrongValues(
   if (siblings === undefined || typeof value !== "string") return undefined;
   const tookMs = (time - history[call]!.time) / 1e6;
   if (attempts > 1 || tookMs > ONCE_SHARE * timeoutMs) return undefined;
-  if (!siblings.includes(value)) return `is not among what it left: ${siblings.join(", ")}`;
+  if (!siblings.includes(value))
+    return `is missing from the values it returned: ${siblings.join(", ")}`;
   if (keyspace.conflicts !== "lww" || siblings.length === 1) return undefined;
-  return `left more than one version: ${siblings.join(", ")}`;
+  return `left more than one version under last-write-wins: ${siblings.join(", ")}`;
 }
 
 type Scanned = ManyRead["operation"] & { readonly scan: ScanPlan };
 
-/** This checker counts answers as operations. @param keys all keys in the plan */
+/**
+ * Checks M1 to M4. The verdict's `operations` is the number of responses.
+ * @param keys all keys in the plan
+ */
 export function judgeMany(reads: readonly ManyRead[], keys: readonly string[]): Verdict {
   const known = new Set(keys);
   const violations: Violation[] = [];
@@ -173,8 +188,8 @@ export function judgeMany(reads: readonly ManyRead[], keys: readonly string[]): 
         ? wrongNames(operation, pages[0])
         : wrongScan({ ...operation, scan }, pages, known);
     if (wrong === undefined) continue;
-    const what = scan === undefined ? "several keys" : "a scan";
-    const message = `the answer to ${what} of line ${call + 1} ${wrong}`;
+    const what = scan === undefined ? "the multi-key get" : "the scan";
+    const message = `the response to ${what} at history line ${call + 1} ${wrong}`;
     violations.push({ message, key: operation.key, events: [call + 1] });
   }
   return { checker: "many", operations, violations, undecided: [] };
@@ -188,7 +203,7 @@ function wrongNames(
   if (page === undefined) return undefined;
   const names = page.entries.map((entry) => entry.key).join(", ");
   const asked = [key, ...alsoKeys].join(", ");
-  return names === asked ? undefined : `has the keys ${names}, not ${asked}`;
+  return names === asked ? undefined : `has the keys ${names}, expected ${asked}`;
 }
 
 function wrongScan(
@@ -199,18 +214,18 @@ function wrongScan(
   let from = key;
   for (const { entries, next } of pages) {
     if (entries.length > scan.pageKeys) {
-      return `has ${entries.length} keys in a page of ${scan.pageKeys}`;
+      return `has ${entries.length} keys in a page, but the limit is ${scan.pageKeys}`;
     }
     const wrong = wrongKeys(entries, from, next ?? scan.to) ?? strangeKey(entries, known);
     if (wrong !== undefined) return wrong;
     if (next === undefined) return undefined;
-    if (next <= from) return `goes on at ${next}, and began at ${from}`;
+    if (next <= from) return `does not advance: a page starts at ${from} and continues at ${next}`;
     from = next;
   }
   return undefined;
 }
 
-/** Checks M2 and M3, from `from`, inclusive, to `to`, exclusive. */
+/** Checks M2 and M3 for the range from `from` (inclusive) to `to` (exclusive). */
 function wrongKeys(
   entries: readonly PageEntry[],
   from: string,
@@ -219,8 +234,8 @@ function wrongKeys(
   for (const [i, { key }] of entries.entries()) {
     const before = entries[i - 1]?.key;
     if (before !== undefined && key <= before) return `has the key ${key} after ${before}`;
-    if (key < from) return `has the key ${key} in a page from ${from} on`;
-    if (to !== undefined && key >= to) return `has the key ${key} in a page up to ${to}`;
+    if (key < from) return `has the key ${key} in a page that starts at ${from}`;
+    if (to !== undefined && key >= to) return `has the key ${key} in a page that ends before ${to}`;
   }
   return undefined;
 }
@@ -228,7 +243,7 @@ function wrongKeys(
 /** Checks M4. */
 function strangeKey(entries: readonly PageEntry[], known: ReadonlySet<string>): string | undefined {
   for (const { key, values, error } of entries) {
-    if (!known.has(key)) return `has the key ${key}, which nobody asked for`;
+    if (!known.has(key)) return `has the key ${key}, which no client wrote`;
     if (values.length === 0 || error !== undefined) return `has the key ${key} without a value`;
   }
   return undefined;

@@ -1,4 +1,5 @@
-// The claims of a scenario beyond the promises of the product, and their verdict.
+// Claims are assertions specific to one scenario, in addition to the cluster's general guarantees.
+// This module turns them into a verdict.
 
 import type { Verdict } from "../../checking/history.ts";
 
@@ -19,7 +20,7 @@ export function judgeClaims(
   return { checker, operations, violations, undecided: [] };
 }
 
-/** `count / of`, 0 to 1; 0 when `of` is 0. */
+/** Returns `count / total`, or 0 if `total` is 0. */
 export function share(count: number, of: number): number {
   return of === 0 ? 0 : count / of;
 }

@@ -1,5 +1,5 @@
-// Figures of scenarios: availability, latency, repair and linearizable keys. They are collected as
-// counts, so that those of many seeds can be added.
+// Metrics of scenarios: availability, latency, repair traffic and linearizable keys. They are
+// collected as counts, so that the results of many seeds can be summed.
 
 import type { HistoryEvent } from "../../checking/history.ts";
 import { checkLinearizability } from "../../checking/linearizability.ts";
@@ -8,15 +8,16 @@ import type { Counts } from "../outcome.ts";
 import type { Figures } from "../scenario.ts";
 import { share } from "./claims.ts";
 
+/** The number of requests sent, and of those that succeeded. The names appear in JSON output. */
 export interface AnswerCount {
   readonly asked: number;
   readonly answered: number;
 }
 
 /**
- * Counts all answers, since a client gives up at the deadline. A compare-and-set that found another
- * value counts as answered.
- * @param isMeant selects the invocations to count
+ * Counts requests and successful responses. Latency is not considered, since a client gives up at
+ * the deadline. A compare-and-set that found a different value counts as successful.
+ * @param isSelected selects the invocations to count
  */
 export function countAnswered(
   history: readonly HistoryEvent[],
@@ -36,7 +37,7 @@ export function countAnswered(
   return { asked, answered };
 }
 
-/** Adds the share of answered requests, 0 to 1. */
+/** Adds the availability: the fraction of requests that succeeded. */
 export function withAvailability(of: AnswerCount): AnswerCount & { readonly availability: number } {
   return { ...of, availability: share(of.answered, of.asked) };
 }
@@ -47,11 +48,14 @@ interface KeyOrders {
   readonly notLinearizable: number;
   /** The number of keys for which the search gave up. */
   readonly unknown: number;
-  /** The number of keys with siblings, which a register does not have. */
+  /** Keys not checked because they had siblings, unlike a register. The name is a JSON field. */
   readonly notJudged: number;
 }
 
-/** Judges each key as a register with compare-and-set. @param statesMax configurations per key */
+/**
+ * Checks each key for linearizability, as a register with compare-and-set.
+ * @param statesMax the maximum number of search states per key
+ */
 export function countKeyOrders(history: readonly HistoryEvent[], statesMax: number): KeyOrders {
   const counts = { histories: 0, linearizable: 0, notLinearizable: 0, unknown: 0, notJudged: 0 };
   for (const events of Map.groupBy(history, ({ key }) => key).values()) {
@@ -68,10 +72,10 @@ export function countKeyOrders(history: readonly HistoryEvent[], statesMax: numb
   return counts;
 }
 
-/** The number of occurrences of each time in milliseconds, rounded to two digits. */
+/** A histogram: counts by time in milliseconds, rounded to two significant digits. */
 export type TimeCounts = Record<string, number>;
 
-/** Counts the times; undefined, for events that never happened, is ignored. */
+/** Builds a histogram of the times, ignoring undefined (an event that never happened). */
 export function timeCounts(times: readonly (number | undefined)[]): TimeCounts {
   const counts: TimeCounts = {};
   for (const ms of times) if (ms !== undefined) countTime(counts, ms);
@@ -83,7 +87,7 @@ function countTime(counts: TimeCounts, ms: number): void {
   counts[name] = (counts[name] ?? 0) + 1;
 }
 
-/** The latencies of the selected invocations. */
+/** Builds a histogram of the latencies of the selected requests that succeeded. */
 export function answerTimes(
   history: readonly HistoryEvent[],
   isMeant: (invocation: HistoryEvent) => boolean,
@@ -101,7 +105,7 @@ export function answerTimes(
   return counts;
 }
 
-/** The percentiles of the times; all 0 without times. */
+/** Returns the percentiles of a histogram; all are 0 if it is empty. */
 function timesOf(counts: TimeCounts): Figures {
   const times = Object.entries(counts).map(([name, count]) => ({ ms: Number(name), count }));
   times.sort((a, b) => a.ms - b.ms);
@@ -115,7 +119,7 @@ function timesOf(counts: TimeCounts): Figures {
 
 type Told = readonly { readonly event: NodeEvent }[];
 
-/** Converts groups named `...Ms` to percentiles, and adds the availability to counts of answers. */
+/** Converts groups named `...Ms` to percentiles, and adds the availability to request counts. */
 export function figuresOf(counts: Counts): Figures {
   const figures = Object.entries(counts).map(([name, of]): [string, Figures | number] => {
     if (typeof of === "number") return [name, of];
@@ -128,7 +132,7 @@ export function figuresOf(counts: Counts): Figures {
   return Object.fromEntries(figures);
 }
 
-/** The numbers of stored, delivered and expired hints. */
+/** Counts the stored, delivered and expired hints. */
 export function countHints(told: Told) {
   let [stored, delivered, expired] = [0, 0, 0];
   for (const { event } of told) {
@@ -140,7 +144,7 @@ export function countHints(told: Told) {
   return { stored, delivered, expired };
 }
 
-/** The data sent by anti-entropy between the two times, and the size of the trees. */
+/** Sums the keys, data bytes and hash tree bytes that repair sent between the two times. */
 export function countRepair(told: Told, fromMs: number, toMs: number) {
   let [keys, dataBytes, treeBytes] = [0, 0, 0];
   for (const { event } of told) {

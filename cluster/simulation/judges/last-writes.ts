@@ -1,31 +1,32 @@
-// Judges a keyspace with last-write-wins. The age of a version follows from the contexts of
-// answers, and from the state of replicas.
+// Checks a keyspace with last-write-wins. The timestamp of a version is taken from the contexts in
+// responses, and from the final state of the replicas.
 //
 // Rules:
-//  N1. At the end every replica has a version at least as new as every acknowledged write. It may
-//      have none if tombstones are dropped and the newest write was a delete, or may have been one.
-//  N2. If reads are regular, this also applies to every read that began after the write was
-//      acknowledged. But a put that two nodes coordinated is two versions of one value, and its
-//      answer may have the age of the newer one while some replicas have the other. So a read of
-//      that value is not stale.
+//  N1. At the end, every replica has a version at least as new as every acknowledged write. It may
+//      have no version if tombstones are purged and the newest write was, or may have been, a
+//      delete.
+//  N2. If reads are regular, the same holds for every read that began after the write was
+//      acknowledged. There is one exception. A put that two nodes coordinated creates two versions
+//      with the same value, and its response may carry the newer timestamp while some replicas have
+//      the older one. A read of that value is therefore not stale.
 
 import type { HistoryEvent, Verdict, Violation } from "../../checking/history.ts";
 import { decodeContext } from "../../versioning/codec.ts";
 import { compareTimes } from "../../versioning/hybrid-clock.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 
-/** Promises that depend on more than the settings of requests. */
+/** Properties of a run that cannot be derived from the request settings alone. */
 export interface Promises {
   /** Whether a read returns every write that was acknowledged before it began. */
   readonly areReadsRegular: boolean;
-  /** Whether replicas drop tombstones, which also affects targets of hints. */
+  /** Whether replicas purge tombstones. A hint's target may then no longer have its versions. */
   readonly areDeletesForgotten?: boolean;
 }
 
 interface Newness {
   readonly timeMs: number;
   readonly timeCounter: number;
-  /** The position of the answer with this context in the history, from 0. */
+  /** The zero-based history index of the response that carried this timestamp. */
   readonly position: number;
   readonly isDelete: boolean;
   /** Undefined after a delete. Each value is written by one operation. */
@@ -40,7 +41,7 @@ export function judgeNewest(
   { areReadsRegular, areDeletesForgotten = false }: Promises,
 ): Verdict[] {
   const newest = new Map<string, Newness>();
-  /** For each process, the newest write of its key that was acknowledged before its request. */
+  /** For each process, the newest write to its key that was acknowledged before its read began. */
   const before = new Map<number, Newness>();
   const deleted = new Set<string>();
   /** The keys of deletes with an unknown outcome, by process. */
@@ -80,9 +81,9 @@ export function judgeNewest(
       if (hash === 0 && isGone) continue;
       if (!isOlder({ timeMs, timeCounter }, wanted)) continue;
       const line = wanted.position + 1;
-      const what = `what was acknowledged in line ${line}`;
+      const what = `the write acknowledged at history line ${line}`;
       lost.push({
-        message: `replica ${replica} has nothing as new as ${what}`,
+        message: `replica ${replica} has no version as new as ${what}`,
         key,
         events: [line],
       });
@@ -114,8 +115,8 @@ function staleRead({ key, siblings }: HistoryEvent, position: number, missed: Ne
   return {
     key,
     message:
-      `the get that ended in line ${position + 1} returned ${found}, and missed what was ` +
-      `acknowledged in line ${line}, before it began`,
+      `the get that completed at history line ${position + 1} returned ${found}, and missed ` +
+      `the write acknowledged at line ${line}, before the get began`,
     events: [line, position + 1],
   };
 }

@@ -1,14 +1,15 @@
-// Judges the beliefs of members about each other. Once a second they are compared with the truth:
+// Checks the members' views of each other by comparing them with the true state once per second:
 //
-//   detection      A member that is down or has left is not believed up for longer than the bound.
-//   accuracy       A live member is not believed dead for longer than a refutation takes. After a
+//   detection      A member that is down or has left is not seen as up for longer than the bound.
+//   accuracy       A live member is not seen as dead for longer than a refutation takes. After a
 //                  long time without network faults, no live member is declared dead. A member that
-//                  was always reachable is never declared dead, whatever an isolated one says.
-//   convergence    All members know each other, with their current metadata.
-//   incarnations   No incarnation decreases, neither at an observer nor across restarts of the
-//                  member on its disk.
+//                  was always reachable is never declared dead, whatever an isolated one reports.
+//   convergence    Every member lists all other members, with their current metadata.
+//   incarnations   No incarnation number decreases, either at an observer or across restarts of a
+//                  member that keeps its disk.
 //   stalls         On a healthy network, a process does not accuse live members after a stall.
-//   strangers      A stranger and the members never list each other, and both sides report why.
+//   strangers      A foreign node (from another cluster, or with a skewed clock) and the members
+//                  never list each other, and both sides report the reason.
 //
 // All bounds count from the time when the network is healthy and both members are up.
 
@@ -55,13 +56,15 @@ export class ViewJudge {
   readonly #lastMs: number;
   readonly #found = new Map<Name, Violation[]>(NAMES.map((name) => [name, []]));
   readonly #checked = new Map<Name, number>(NAMES.map((name) => [name, 0]));
-  /** For each observer and node, the time since which a belief is wrong or outdated. */
+  /** For each observer and node, since when the view has been wrong (dead) or outdated. */
   readonly #wrongSinceMs = new PairMap<number>();
   readonly #oldNewsSinceMs = new PairMap<number>();
   readonly #incarnations = new Map<string, number>();
-  /** The incarnation of a node that an observer held last, in its run since `upMs`. */
+  /** The last incarnation of a node that an observer has seen since it started at `upMs`. */
   readonly #heldIncarnations = new PairMap<{ upMs: number; incarnation: number }>();
-  /** The view of each member about itself at this check; undefined while it takes no part. */
+  /**
+   * Each member's view of itself at the current check; undefined while it is not in the cluster.
+   */
   #own: ReadonlyMap<NodeId, MemberView | undefined> = new Map();
 
   constructor(plan: MemberPlan, truth: Truth) {
@@ -117,7 +120,12 @@ export class ViewJudge {
     if (held === undefined) {
       const seedsMs = truth.allUpSinceMs(this.#plan.shape.seeds);
       const sinceMs = Math.max(up.sinceMs, seedsMs);
-      this.#hold("convergence", { ...up, sinceMs }, this.#bounds.convergeMs, "does not know");
+      this.#hold(
+        "convergence",
+        { ...up, sinceMs },
+        this.#bounds.convergeMs,
+        "is missing from the member list",
+      );
     } else if (isUp(held)) {
       this.#wrongSinceMs.delete(pair);
       this.#checkNews(up, held);
@@ -128,13 +136,18 @@ export class ViewJudge {
     const { held, node } = pair;
     const sinceMs = Math.max(pair.sinceMs, goneMs);
     if (held !== undefined && isUp(held)) {
-      this.#hold("detection", { ...pair, sinceMs }, this.#bounds.detectMs, "holds up");
+      this.#hold(
+        "detection",
+        { ...pair, sinceMs },
+        this.#bounds.detectMs,
+        "is down but still seen as up",
+      );
     } else {
       this.#count("detection");
     }
     const isLeft = this.#truth.leftAtMs(node) < Number.POSITIVE_INFINITY;
     if (isLeft && held?.state === "dead") {
-      const what = "holds for dead, and not for one that left,";
+      const what = "has left but is still seen as dead";
       this.#hold("convergence", { ...pair, sinceMs }, this.#lastMs, what);
     }
   }
@@ -145,13 +158,15 @@ export class ViewJudge {
     const knownMs = this.#wrongSinceMs.get(up);
     if (knownMs === undefined) {
       this.#wrongSinceMs.set(up, nowMs);
-      this.#hold("accuracy", up, convergeMs + suspicionMaxMs, "began to hold dead, though up,");
+      this.#hold("accuracy", up, convergeMs + suspicionMaxMs, "is up but was declared dead");
     }
     const sinceMs = Math.max(up.sinceMs, knownMs ?? nowMs);
-    this.#hold("accuracy", { ...up, sinceMs }, refuteMs, "still holds dead, though up,");
+    this.#hold("accuracy", { ...up, sinceMs }, refuteMs, "is up but still seen as dead");
   }
 
-  /** Metadata changes now and then, so it is overdue only if it was outdated at the last check. */
+  /**
+   * Metadata changes occasionally, so the bound counts from the first check that found it stale.
+   */
   #checkNews(up: Pair, held: MemberView): void {
     this.#count("accuracy");
     const own = this.#own.get(up.node);
@@ -169,7 +184,7 @@ export class ViewJudge {
     const sinceMs = this.#oldNewsSinceMs.get(up) ?? this.#truth.nowMs;
     this.#oldNewsSinceMs.set(up, sinceMs);
     const pair = { ...up, sinceMs: Math.max(up.sinceMs, sinceMs) };
-    this.#hold("convergence", pair, this.#bounds.convergeMs, "has old news of");
+    this.#hold("convergence", pair, this.#bounds.convergeMs, "has outdated state");
   }
 
   #checkBystander({ observer, node }: Pair, held: MemberView): void {
@@ -183,7 +198,7 @@ export class ViewJudge {
     if (upMs > isolation.atMs - convergeMs) return;
     this.#count("accuracy");
     if (isUp(held)) return;
-    const message = `${observer} holds ${node} dead, which it heard all along`;
+    const message = `${observer} sees ${node} as dead, although it was always reachable`;
     this.#violate("accuracy", message);
   }
 
@@ -199,7 +214,8 @@ export class ViewJudge {
     }
     this.#count("incarnations");
     if (incarnation >= last) return;
-    const message = `${observer} went from incarnation ${last} of ${node} to ${incarnation}`;
+    const message =
+      `at ${observer}, the incarnation of ${node} decreased ` + `from ${last} to ${incarnation}`;
     this.#violate("incarnations", `${message} (boot ${boot})`);
   }
 
@@ -218,7 +234,7 @@ export class ViewJudge {
     if (own.incarnation > last || (own.incarnation === last && !isNewRun)) return;
     this.#violate(
       "incarnations",
-      `${node} went from its incarnation ${last} to ${own.incarnation}`,
+      `the incarnation of ${node} did not increase: it went from ${last} to ${own.incarnation}`,
     );
   }
 
@@ -227,10 +243,10 @@ export class ViewJudge {
     this.#count(name);
     const forMs = this.#truth.nowMs - sinceMs;
     if (!(forMs > boundMs + SLACK_MS)) return;
-    const since = `${Math.round(forMs)} ms after all is well`;
+    const since = `${Math.round(forMs)} ms after the faults ended`;
     this.#violate(
       name,
-      `${observer} ${what} ${node} ${since}, and ${Math.round(boundMs)} is the bound`,
+      `at ${observer}, ${node} ${what} ${since}; the bound is ${Math.round(boundMs)} ms`,
     );
   }
 
@@ -246,7 +262,7 @@ export class ViewJudge {
   }
 }
 
-/** Values by observer and node. All pairs are looked up at each check, too often to join names. */
+/** Values by observer and node. Nested maps avoid building a string key per pair and check. */
 class PairMap<Value> {
   readonly #byObserver = new Map<NodeId, Map<NodeId, Value>>();
 
@@ -291,8 +307,8 @@ export class StallJudge {
     const hasHeard = thereMs < resumedAtMs - 2 * this.#intervalMs;
     if (!hasHeard || this.#truth.networkCalmSinceMs() > pausedAtMs) return;
     const message =
-      `${Math.round(nowMs)} ms: ${observer} calls ${event.node} ${event.kind} ` +
-      `${Math.round(nowMs - resumedAtMs)} ms after it was held up itself`;
+      `${Math.round(nowMs)} ms: ${observer} declared ${event.node} ${event.kind} ` +
+      `${Math.round(nowMs - resumedAtMs)} ms after its own stall ended`;
     this.#violations.push({ message, key: "", events: [] });
   }
 
@@ -328,17 +344,19 @@ export class StrangerJudge {
     if (this.#stranger === undefined) return;
     const { node } = this.#stranger;
     const outside = this.#truth.process(node)?.membership.members() ?? [];
-    if (outside.length > 1) this.#violate(`${node} was let in, and should not be`);
+    if (outside.length > 1) this.#violate(`the foreign node ${node} was admitted to the cluster`);
     for (const member of this.#plan.shape.members) {
       const views = this.#truth.process(member)?.membership.members() ?? [];
-      if (views.some((it) => it.node === node)) this.#violate(`${member} lists ${node}`);
+      if (views.some((it) => it.node === node))
+        this.#violate(`${member} lists the foreign node ${node}`);
     }
   }
 
   verdict(): Verdict {
     if (this.#stranger !== undefined) {
-      if (!this.#isToldOutside) this.#violate(`${this.#stranger.node} was not told why`);
-      if (!this.#isToldInside) this.#violate("nobody inside told of the refusal");
+      if (!this.#isToldOutside)
+        this.#violate(`the foreign node ${this.#stranger.node} did not report why it was rejected`);
+      if (!this.#isToldInside) this.#violate("no member reported rejecting the foreign node");
     }
     const operations = this.#stranger === undefined ? 0 : 1;
     const violations = [...this.#violations.values()];
@@ -350,12 +368,12 @@ export class StrangerJudge {
   }
 }
 
-/** The real state: which nodes are up, and since when the network is healthy. */
+/** The true state: which nodes are up, and since when the network has been healthy. */
 export class Truth {
   readonly #plan: MemberPlan;
   readonly #world: World;
   readonly #processes = new Map<NodeId, MemberProcess>();
-  /** For each node, the time since which its last process runs, or was found to be gone. */
+  /** For each node, when its latest process started, and when it was found to be down. */
   readonly #upSinceMs = new Map<NodeId, number>();
   readonly #downSinceMs = new Map<NodeId, number>();
 
@@ -374,7 +392,7 @@ export class Truth {
     this.#downSinceMs.delete(node);
   }
 
-  /** Call this periodically. */
+  /** Records the nodes that have gone down. Call this periodically. */
   look(): void {
     for (const [node, machine] of this.#world.machines) {
       const isKnown = this.#downSinceMs.has(node);
@@ -399,13 +417,13 @@ export class Truth {
     return this.#processes.get(node)?.leftAtMs ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The node's belief about each member; empty while it is down or takes no part. */
+  /** Returns the node's view of each member; empty while it is down or not in the cluster. */
   views(node: NodeId): ReadonlyMap<NodeId, MemberView> {
     const views = this.process(node)?.membership.members() ?? [];
     return new Map(views.map((view) => [view.node, view]));
   }
 
-  /** The time since which the network has no fault; infinite while there is one. */
+  /** Returns the time since which the network has been fault-free; infinite during a fault. */
   networkCalmSinceMs(): number {
     let sinceMs = 0;
     for (const fault of this.#plan.faults) {
@@ -416,7 +434,7 @@ export class Truth {
     return sinceMs;
   }
 
-  /** The time since which the network has no fault and no process is stalled. */
+  /** Returns the time since which there has been no network fault and no stalled process. */
   calmSinceMs(): number {
     let sinceMs = this.networkCalmSinceMs();
     for (const process of this.#processes.values()) {
@@ -425,7 +443,7 @@ export class Truth {
     return sinceMs;
   }
 
-  /** The time since which all these nodes are up. */
+  /** Returns the time since which all these nodes have been up. */
   allUpSinceMs(nodes: readonly NodeId[]): number {
     return Math.max(
       ...nodes.map((node) => {

@@ -1,9 +1,9 @@
-// The promises of the cluster to its clients. Each is judged if the settings of a run promise it,
-// and otherwise counted.
+// Checks the cluster's guarantees to its clients. An anomaly is a violation if the settings of the
+// run guarantee that it cannot happen; otherwise it is only counted.
 //
-// Quorums promise less than the full guarantee of monotonic writes. A read that began before the
-// earlier write was acknowledged may read one replica before that write arrives there, and another
-// replica after the later write has. Such a read is not a violation.
+// Quorums provide a weaker form of monotonic writes. A read that began before the earlier write was
+// acknowledged may read one replica before that write arrives, and another replica after the later
+// write has arrived. Such a read is not a violation.
 
 import type { HistoryEvent, Verdict, Violation } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -20,8 +20,8 @@ import { judgeNewest, type Promises } from "./last-writes.ts";
 import { judgeLiveness, judgeProcesses } from "./liveness.ts";
 
 /**
- * A replica that remembers this many requests recognizes each retry that comes within some seconds.
- * Plans in which one may come later need more (LONG_ABSENCE).
+ * A replica that keeps this many request ids per key (`requestMemory`) detects every retry that
+ * arrives within a few seconds. Plans with later retries need more (LONG_ABSENCE).
  */
 const MEMORY_ENOUGH = 64;
 
@@ -76,7 +76,7 @@ function judgeSiblings(
   ];
 }
 
-/** Violations are only counted if the settings do not promise regular reads. */
+/** Checks for stale reads. If the settings do not guarantee regular reads, only counts them. */
 function regularOrCounted(history: readonly HistoryEvent[], isClaimed: boolean): Verdict {
   const verdict = checkRegular(history, { values: "siblings" });
   if (isClaimed) return verdict;
@@ -85,7 +85,7 @@ function regularOrCounted(history: readonly HistoryEvent[], isClaimed: boolean):
   return { ...verdict, operations: 0, violations: [], guarantees } as Verdict;
 }
 
-/** Whether an overwritten value never returns. */
+/** Whether the keyspace guarantees that an overwritten value never reappears as a sibling. */
 export function keepsAntichains({ keyspace }: SimulatedCluster): boolean {
   return keyspace.conflicts === "dvv" && keyspace.requestMemory >= MEMORY_ENOUGH;
 }
@@ -106,7 +106,7 @@ function isOverlapped(history: readonly HistoryEvent[], { message, events }: Vio
   return read.index < acknowledged.index;
 }
 
-/** After the audit all replicas of a key are equal. This checker counts keys as operations. */
+/** Checks that all replicas of a key are equal after the audit. `operations` counts keys. */
 export function judgeConvergence({ final, unread }: Pick<ClusterRun, "final" | "unread">): Verdict {
   const violations: Violation[] = unread.map((key) => {
     return { message: `key ${key} could not be read from all its replicas`, key, events: [] };
@@ -119,10 +119,10 @@ export function judgeConvergence({ final, unread }: Pick<ClusterRun, "final" | "
   return { checker: "convergence", operations: final.size, violations, undecided: [] };
 }
 
-/** Each change of the ring completes, or is given up. This checker counts changes as operations. */
+/** Checks that each ring change completes or is aborted. `operations` counts changes. */
 export function judgeChanges({ world }: ClusterRun, { ringChanges = [] }: ClusterPlan): Verdict {
   const { "membership-change": ended = 0 } = world.counts.byKind();
   const asked = ringChanges.length;
-  const message = `${ended} of ${asked} changes of the ring came to their end`;
+  const message = `only ${ended} of ${asked} ring changes finished`;
   return judgeClaims("changes", asked, [{ holds: ended === asked, message }]);
 }

@@ -1,14 +1,15 @@
-// Judges the decisions of an autoscaler during a day, and computes their figures.
+// Checks the autoscaler's decisions during a simulated day, and computes their metrics.
 //
-//   plans      All nodes have the same ring for an epoch.
-//   bounds     The ring never has fewer nodes than the minimum, nor more than the maximum.
-//   flapping   No node leaves within the cool-down of an addition, and none is added before the
-//              load since a removal was measured.
-//   demand     The ring is too small or too large only for the time needed to detect this and to
-//              change the ring during faults. Before a removal the cool-down must pass, once per
-//              node, since one node leaves at a time. It restarts when the steward may have died.
+//   plans      All nodes have the same ring for a given epoch.
+//   bounds     The ring never has fewer nodes than the minimum, or more than the maximum.
+//   flapping   No node is removed during the cool-down after an addition, and none is added after a
+//              removal until a full smoothing window of load has been measured.
+//   demand     The ring is too small or too large only for as long as it takes to detect this and
+//              to change the ring despite faults. Nodes are removed one at a time, each after a
+//              cool-down. The cool-down restarts if the steward (the node that makes the scaling
+//              decisions) may have crashed.
 //
-// The world counts the requests to nodes, so that the judge does not depend on the autoscaler.
+// The simulation counts the requests itself, so that the checker does not depend on the autoscaler.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
 import type { Autoscale } from "../../ownership/autoscale-settings.ts";
@@ -26,11 +27,11 @@ export interface LoadSample {
   readonly requests: number;
   /** The size of the ring. */
   readonly nodes: number;
-  /** Whether a process restarted: if it is the steward, it has no samples yet. */
+  /** Whether a process restarted since the previous sample. A restarted steward has no samples. */
   readonly isAnew: boolean;
 }
 
-/** The time at which the first node adopted this plan. */
+/** An ownership plan, with the time at which the first node adopted it. */
 export interface SeenPlan {
   readonly atMs: number;
   readonly epoch: number;
@@ -42,7 +43,7 @@ export interface SeenPlan {
 /** The maximum time to start machines, move keys, and wait for faults that delay this. */
 const CHANGE_MS = 12_000;
 
-interface SeenDay {
+export interface SeenDay {
   readonly plans: readonly SeenPlan[];
   readonly samples: readonly LoadSample[];
   /** Epochs for which nodes had different rings. */
@@ -65,19 +66,19 @@ export function judgeScaling(day: SeenDay): Verdict[] {
     verdict(
       "plans",
       plans.length,
-      [...doubles].map(
-        (epoch) => `epoch ${epoch} is one ring to some nodes, and another to others`,
-      ),
+      [...doubles].map((epoch) => `nodes have different rings for epoch ${epoch}`),
     ),
     verdict(
       "bounds",
       sizes.length,
-      wrong.slice(0, 1).map((size) => `the ring has ${size} nodes: ${min} to ${max} are allowed`),
+      wrong.slice(0, 1).map((size) => `the ring has ${size} nodes, expected ${min} to ${max}`),
     ),
     verdict(
       "flapping",
       changes.length,
-      flaps.map(({ beginMs }) => `${textOf(beginMs)}: nodes go and come at once`),
+      flaps.map(
+        ({ beginMs }) => `${textOf(beginMs)}: the previous scaling decision was reversed too soon`,
+      ),
     ),
     verdict("demand", samples.length, latenessOf(day)),
   ];
@@ -88,7 +89,7 @@ function verdict(checker: string, operations: number, messages: readonly string[
   return { checker, operations, violations, undecided: [] };
 }
 
-/** The number of nodes needed at each sample, smoothed as in the autoscaler. */
+/** Returns the number of nodes needed at each sample, smoothed as in the autoscaler. */
 function needsOf({ samples, settings }: Pick<SeenDay, "samples" | "settings">): number[] {
   const { requestsPerSecond, smoothingMs } = settings;
   let first = 0;
@@ -107,8 +108,8 @@ function latenessOf(day: SeenDay): string[] {
   const lateness = (what: string, allowedMs: number, is: IsWrong) => {
     const { fromMs, forMs } = longest(samples, needs, is);
     if (forMs <= allowedMs) return [];
-    const times = `from ${textOf(fromMs)} on, for ${textOf(forMs)}`;
-    return [`the ring is too ${what} ${times}: ${textOf(allowedMs)} are allowed`];
+    const times = `for ${textOf(forMs)}, starting at ${textOf(fromMs)}`;
+    return [`the ring was too ${what} ${times}; the limit is ${textOf(allowedMs)}`];
   };
   return [
     ...lateness("small", smoothingMs + CHANGE_MS, (nodes, need) => {
@@ -121,10 +122,12 @@ function latenessOf(day: SeenDay): string[] {
   ];
 }
 
-/** Whether a ring of this size was wrong for the need at the sample `before`. */
+/**
+ * Whether a ring of `nodes` nodes would have been the wrong size at the earlier sample `before`.
+ */
 type IsWrong = (nodes: number, need: number, before: LoadSample) => boolean;
 
-/** The longest continuous time with a wrong ring size, even if it changed meanwhile. */
+/** Finds the longest period for which the ring size at its end would have been wrong throughout. */
 function longest(
   samples: readonly LoadSample[],
   needs: readonly number[],
@@ -145,25 +148,25 @@ function textOf(ms: number): string {
   return `${Math.round(ms)} ms`;
 }
 
-/** A change of the number of nodes, from its first step to its last. */
+/** A change in the number of nodes, from its first step to its last. */
 interface SeenChange {
   readonly beginMs: number;
   readonly endMs: number;
   /** The number of added nodes; negative for removed ones. */
   readonly by: number;
-  /** The share of the ring that moved, and the lowest possible share, 0 to 1. */
+  /** The fraction of the ring that moved, and the minimum fraction that had to move. */
   readonly movedShare: number;
   readonly idealShare: number;
 }
 
-/** The changes in order. `plans` begins with the founding one. */
+/** Returns the size changes in order. `plans` must begin with the cluster's initial plan. */
 function changesOf(plans: readonly SeenPlan[]): SeenChange[] {
   const changes: SeenChange[] = [];
   let before = plans[0]!.ring;
   let beginMs = 0;
   for (const { step, atMs, ring } of plans) {
     if (step === "transfer") beginMs = atMs;
-    // A change that was given up ends with the same number of nodes.
+    // An aborted change ends with the same number of nodes.
     if (step !== "stable" || ring.nodes.length === before.nodes.length) continue;
     changes.push({
       beginMs,
@@ -181,7 +184,7 @@ const HOURS = ["h00", "h03", "h06", "h09", "h12", "h15", "h18", "h21"] as const;
 
 type Flat = Readonly<Record<string, number>>;
 
-/** The counts of one day. */
+/** Returns the counts for one simulated day. */
 export function scalingCounts(day: SeenDay, dayMs: number, taken: ClusterRun["taken"]): Counts {
   const { settings, plans } = day;
   const { tolerance, coolDownMs } = settings;
@@ -218,7 +221,7 @@ export function scalingCounts(day: SeenDay, dayMs: number, taken: ClusterRun["ta
   };
 }
 
-/** Means per day, except for flaps and keys, which are sums. */
+/** Returns means per day, except for flaps and transferred keys and bytes, which are totals. */
 export function scalingFigures(counts: Counts): Figures {
   const { nodes, needed, ...rest } = counts;
   const { days = 1, flaps = 0, keysTaken = 0, bytesTaken = 0, ...sums } = rest as Flat;

@@ -1,16 +1,17 @@
-// Measures the cost and the speed of gossip among many members, on a network without faults.
+// Measures the cost and the speed of gossip in a large cluster, on a network without faults.
 //
-// Members know each other from the start: each gets a list of all others, like a newcomer. A member
-// that joins later does nothing before `begin`.
+// Members start with a complete member list, which each receives as if it had just joined. A member
+// that joins later is inactive until `join` is called.
 //
 // `measureCrowd` goes through these phases:
 //
-//   idle     Nothing happens, and the messages of members are counted.
-//   join     One member joins, until all others know it.
-//   meta     One member changes its metadata, until all others have it.
-//   deaths   Some members die at different times, until all others have declared them dead.
+//   idle     Nothing happens, and the members' messages are counted.
+//   join     One member joins; measures the time until all others list it.
+//   meta     One member changes its metadata; measures the time until all others have it.
+//   deaths   Some members crash at different times; measures the time until all others have
+//            declared them dead.
 //
-// `measureColdStart` starts all members within a second. At first they only know one seed.
+// `measureColdStart` starts all members within a second, each with the address of one seed only.
 
 import assert from "node:assert";
 import type { MembershipEvent } from "../../membership/events.ts";
@@ -24,7 +25,7 @@ import { World } from "../world/world.ts";
 import { MemberProcess } from "./member-process.ts";
 
 const CLUSTER = "crowd";
-/** The number of members per datagram of a list. */
+/** The number of member states per datagram of a member list. */
 const STATES_PER_DATAGRAM = 20;
 const ACQUAINT_MS = 10;
 const IDLE_FROM_MS = 5000;
@@ -32,14 +33,16 @@ const IDLE_MS = 20_000;
 const JOIN_MS = 25_000;
 const META_MS = 32_000;
 const DEATHS_MS = 40_000;
-/** Members die within a second, at different moments of an interval. */
+/**
+ * The crashes are spread over a second, so that they fall at different points of a probe interval.
+ */
 const DEATHS_SPAN_MS = 1000;
 
 interface CrowdSettings {
   readonly random: RandomStream;
   readonly members: number;
   readonly deaths: number;
-  /** The time from the last death to the end. */
+  /** The time from the last crash to the end of the run. */
   readonly afterMs: number;
   readonly detector: NonNullable<MembershipParts["detector"]>;
   readonly planted: string | undefined;
@@ -50,17 +53,17 @@ export interface CrowdMeasure {
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
-  /** Messages and bytes sent per member and second. */
+  /** Messages and bytes sent per member per second while idle. */
   readonly idleMessages: number;
   readonly idleBytes: number;
   readonly joinMs: number;
   readonly metaMs: number;
-  /** Means over all deaths, and the maximum. */
+  /** Detection times, as means over all crashes; `allDeadMaxMs` is the maximum. */
   readonly firstSuspectMs: number;
   readonly firstDeadMs: number;
   readonly allDeadMs: number;
   readonly allDeadMaxMs: number;
-  /** Messages and bytes sent per member and second while the news of the deaths spread. */
+  /** Messages and bytes sent per member per second while the crashes are detected and gossiped. */
   readonly deathMessages: number;
   readonly deathBytes: number;
   /** How often a live member was declared dead. */
@@ -135,7 +138,7 @@ export async function measureCrowd(settings: CrowdSettings): Promise<CrowdMeasur
   };
 }
 
-/** Records which members have received some news, and the times of the first and the last. */
+/** Records which members have received an update, and how long the first and the last took. */
 class Spread {
   readonly #fromMs: number;
   readonly #heard = new Set<NodeId>();
@@ -159,10 +162,10 @@ export interface ColdMeasure {
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
-  /** The time until all members knew each other, and until 99 % did. */
+  /** The time until every member listed all others, and until 99 % of those entries existed. */
   readonly allMs: number;
   readonly mostMs: number;
-  /** Messages and bytes sent per member in this time. */
+  /** Messages and bytes sent per member until `allMs`. */
   readonly messages: number;
   readonly bytes: number;
 }
@@ -232,6 +235,7 @@ interface Traffic {
   readonly bytes: number;
 }
 
+/** A simulated cluster of membership-only processes, with counters for their traffic. */
 export class Crowd {
   readonly world: World;
   readonly nodes: readonly NodeId[];
@@ -274,7 +278,7 @@ export class Crowd {
     });
   }
 
-  /** The member joins now. */
+  /** Makes the member join the cluster now. */
   begin(node: NodeId): Promise<void> {
     this.#begun.add(node);
     return this.process(node).start();
@@ -303,7 +307,7 @@ export class Crowd {
     for (const { atMs, run } of this.#steps) this.world.scheduler.schedule(atMs * 1000, run);
     await this.world.run(untilMs, 0);
     const [error] = this.world.errors;
-    assert(error === undefined, `no member fails: ${error?.message}`);
+    assert(error === undefined, `a member failed: ${error?.message}`);
   }
 
   /** Sends the list of all joined members to each of them. */
@@ -322,7 +326,7 @@ export class Crowd {
     }
   }
 
-  /** The traffic since the last call. */
+  /** Returns the traffic since the last call, and resets the counters. */
   traffic(): Traffic {
     const traffic = { messages: this.#messages, bytes: this.#bytes };
     this.#messages = 0;

@@ -1,13 +1,13 @@
-// Measures the failure detector by the figures of its paper: A. Das, I. Gupta, A. Motivala, "SWIM",
-// DSN 2002.
+// Measures the failure detector with the metrics of the paper that it is based on: A. Das, I.
+// Gupta, A. Motivala, "SWIM", DSN 2002. There are two phases:
 //
-//   quiet   Nobody stops. Whoever is suspected or declared dead is so by mistake.
-//   stops   A member stops until the first other one suspects it, and starts again; then the next.
+//   quiet   No member stops, so every suspicion or declared death is a false positive.
+//   stops   One member at a time is stopped until another suspects it, and is then restarted.
 //
-// The paper counts protocol periods up to the one in which somebody pings the stopped member, and
-// lets all members begin their periods at once. Ours begin them at different moments, so periods
-// are counted from the stop on: each member sends one ping in each of them, as in the paper. The
-// suspicion itself comes one period after that ping.
+// The paper counts protocol periods up to the one in which some member pings the stopped member,
+// and assumes that all members begin their periods simultaneously. Here they begin at different
+// times, so periods are counted from the stop: each member sends one ping per period, as in the
+// paper. The suspicion follows one period after that ping.
 
 import assert from "node:assert";
 import type { MembershipEvent } from "../../membership/events.ts";
@@ -18,33 +18,33 @@ import { Crowd } from "./crowd.ts";
 
 interface DetectionSettings {
   readonly random: RandomStream;
-  /** What members do: only what the paper has, with one helper, or all that nodes do. */
+  /** "swim" is the paper's protocol, with one indirect probe; "ringbench" is the full protocol. */
   readonly protocol: "swim" | "ringbench";
   /** At least 3. */
   readonly members: number;
-  /** The share of messages that are lost, an integer. */
+  /** The percentage of messages that are lost, an integer. */
   readonly lossPercent: number;
   /** The length of the quiet phase, in protocol periods. */
   readonly periods: number;
-  /** How often a member stops. */
+  /** The number of times that a member is stopped. */
   readonly stops: number;
 }
 
 interface DetectionMeasure {
-  /** Probes of live members without an answer, and deaths that follow, by member and period. */
+  /** Unanswered probes of live members, and the resulting false deaths, per member per period. */
   readonly falseSuspicions: number;
   readonly falseDeaths: number;
-  /** Means over all stops, in periods; absent without any. */
+  /** Means over all stops, in periods; absent if there were no stops. */
   readonly firstPing?: number;
   readonly firstSuspicion?: number;
 }
 
-/** Without the adaptive timeouts of Lifeguard. */
+/** The paper's protocol, without the adaptive timeouts of the Lifeguard extensions. */
 const PAPER: Partial<SwimSettings> = { indirectChecks: 1, awarenessMax: 1, suspicionMaxMult: 1 };
 const ACQUAINT_MS = 10;
-/** All members probe by then. */
+/** All members have started probing by this time. */
 const QUIET_FROM_MS = 2000;
-/** Between a start and the next stop, so that all have heard of the start. */
+/** The periods between a restart and the next stop, so that the restart reaches all members. */
 const REST_PERIODS = 3;
 
 export async function measureDetection(settings: DetectionSettings): Promise<DetectionMeasure> {
@@ -64,7 +64,7 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
     faults: lossPercent === 0 ? [] : [flaky],
     planted: undefined,
     onEvent: (observer, event) => {
-      // Others only repeat what the accuser says.
+      // Only the accuser's event counts; other members merely relay it.
       if (next === undefined && event.kind === "dead" && event.by === observer) deaths++;
       next?.see(event);
     },
@@ -108,13 +108,13 @@ class Stops {
     this.#waits.push((atMs - this.#stopped.atMs) / this.#settings.profile.probeIntervalMs);
     this.#stopped = undefined;
     const { scheduler, machines } = this.#crowd.world;
-    // A process does not start within an event of another one.
+    // The restart is deferred, since a process must not start inside another's event handler.
     scheduler.schedule(0, () => machines.get(node)!.start());
     this.#plan();
   }
 
   means(): Required<Pick<DetectionMeasure, "firstPing" | "firstSuspicion">> {
-    assert(this.#waits.length === this.#settings.stops, "every stop is noticed");
+    assert(this.#waits.length === this.#settings.stops, "every stop was detected");
     const meanOf = (values: readonly number[]) => {
       return values.reduce((sum, value) => sum + value, 0) / values.length;
     };
@@ -131,7 +131,7 @@ class Stops {
     }
     const delayMs = (REST_PERIODS + random.nextDouble()) * profile.probeIntervalMs;
     world.scheduler.schedule(delayMs * 1000, () => {
-      // The first member admits those that start.
+      // The first member is never stopped, since it is the seed through which the others rejoin.
       const node = nodes[1 + random.nextBelow(nodes.length - 1)]!;
       this.#stopped = { node, atMs: world.nowMs };
       this.#crowd.kill(node);

@@ -7,12 +7,12 @@ import { Membership, type MembershipParts } from "../../membership/membership.ts
 import type { NodeId, NodeTimers, Runtime } from "../../runtime.ts";
 import type { Process } from "../world/machine.ts";
 
-/** The approximate size of an epoch, a data centre and an address. */
+/** The approximate size of real metadata: an epoch, a data centre and an address. */
 const META_BYTES = 32;
 
 interface MemberProcessOptions
   extends Pick<MembershipParts, "cluster" | "seeds" | "profile" | "detector"> {
-  /** The offset of its wall clock. */
+  /** How far the process's wall clock is ahead of the true time. */
   readonly aheadMs: number;
   readonly onEvent: (event: MembershipEvent) => void;
   /** Called when the process has joined. */
@@ -27,13 +27,13 @@ export class MemberProcess implements Process {
   readonly #runtime: Runtime;
   readonly #pausable: Pausable;
   readonly #onStart: () => void;
-  /** The version of its metadata. */
+  /** The version of the process's metadata. */
   #version = 0;
-  /** The length of the stall that begins after its next message. */
+  /** The duration of the stall that begins after the next message is sent; 0 for none. */
   #pauseDueMs = 0;
-  /** The time at which it began to leave. */
+  /** The time at which the member began to leave the cluster. */
   leftAtMs = Number.POSITIVE_INFINITY;
-  /** The times of the last stall. The end is infinite while it lasts. */
+  /** The start and end of the last stall. The end is infinite while the stall lasts. */
   pausedAtMs = Number.NEGATIVE_INFINITY;
   resumedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -89,7 +89,7 @@ export class MemberProcess implements Process {
     void this.membership.leave();
   }
 
-  /** Stalls the process for this time, right after its next message. */
+  /** Stalls the process for `forMs`, right after it sends its next message. */
   pauseAfterSend(forMs: number): void {
     this.#pauseDueMs = forMs;
   }
@@ -109,8 +109,8 @@ export class MemberProcess implements Process {
 }
 
 /**
- * Timers and datagrams that can be delayed by a stall. At its end, pending callbacks run as in
- * Node: first all timers, then received messages.
+ * Timers and datagrams that can be delayed by a stall. When the stall ends, pending callbacks run
+ * as in Node: first all timers, then received messages.
  */
 class Pausable {
   readonly #runtime: Runtime;
@@ -142,7 +142,7 @@ class Pausable {
     });
   }
 
-  /** Begins a stall unless there is one. `onEnd` is called before the pending callbacks. */
+  /** Begins a stall unless one is in progress. `onEnd` is called before the pending callbacks. */
   pause(forMs: number, onEnd: () => void): void {
     if (this.#isPaused) return;
     this.#isPaused = true;

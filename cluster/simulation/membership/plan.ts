@@ -1,21 +1,21 @@
-// The plan of a run with members only, determined by a seed. After the chaos follows a script:
+// The plan of a membership-only run, determined by a seed. Random faults are followed by a script:
 //
-//   chaos       There are faults of all kinds, ten times as long as in other scenarios.
-//   deaths      One or two members die, sometimes with their disks, and restart.
+//   chaos       Random faults of all kinds, lasting ten times as long as in other scenarios.
+//   deaths      One or two members crash, sometimes losing their disks, and restart.
 //   isolation   One member is cut off for long enough to declare all others dead.
-//   pauses      Some members stall, one after the other, on a slow network without faults.
+//   pauses      Some members stall, one after the other, on a slow but otherwise healthy network.
 //   leave       One member changes its metadata, and one leaves.
 //
-// After each part there is time for all members to agree again. `boundsOf` computes this time from
-// the settings, for n members on a network without faults:
+// After each phase, the members get time to converge. `boundsOf` computes the time bounds from the
+// settings, for n members on a network without faults:
 //
-//   round      (2n - 1) intervals, the longest time until a member probes another. There are 28
-//              more for a member with the worst health score: 8 + 7 + ... + 2 intervals instead of
-//              seven, since each answer improves the score by one.
-//   detect     A round and the longest suspicion; with phi, 18.42 times the longest interval that
-//              counts.
-//   refute     The time to contact n - 1 members wrongly believed dead, three at a time.
-//   converge   Refute and a round: a member that missed a rumour gets it with the next ping.
+//   round      (2n - 1) probe intervals, the longest time until a member probes a given peer. A
+//              member with the worst health score needs 28 more: its next seven probes take
+//              8 + 7 + ... + 2 intervals, since each response improves the score by one.
+//   detect     One round plus the longest suspicion timeout. With the phi accrual detector, 18.42
+//              times the longest heartbeat interval that the detector records.
+//   refute     The time to contact n - 1 members that were wrongly declared dead, three at a time.
+//   converge   Refute plus one round: a member that missed a rumour gets it with the next ping.
 
 import type { MembershipParts } from "../../membership/membership.ts";
 import {
@@ -38,7 +38,7 @@ export interface MemberAction {
   readonly forMs: number;
 }
 
-/** A process that must not be admitted. */
+/** A node that must not be admitted: it belongs to another cluster, or its clock is skewed. */
 export interface Stranger {
   readonly node: NodeId;
   readonly reason: "cluster" | "clock";
@@ -51,7 +51,7 @@ interface MemberShape {
   readonly profile: "lan" | "local";
   readonly actions: readonly MemberAction[];
   readonly stranger: Stranger | undefined;
-  /** The deaths in the script, which are also faults of the plan. */
+  /** The crashes in the script, which are also faults of the plan. */
   readonly deaths: readonly DeathFault[];
   readonly isolation: PartitionFault;
   readonly endMs: number;
@@ -66,7 +66,7 @@ export const DEATHS_WITHIN_MS = 1000;
 const MEMBERS_MIN = 5;
 const MEMBERS_MAX = 15;
 const PAUSES = 4;
-/** Answers then take up to half a second, which is less than the interval of probes. */
+/** At this slowdown, responses take up to half a second, which is less than the probe interval. */
 const SLOWNESS = 60;
 
 const KINDS: readonly SimulatedFault["kind"][] = [
@@ -117,7 +117,7 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
   };
 }
 
-/** One seed in three has a stranger. */
+/** One seed in three has a foreign node. */
 function drawStranger(random: RandomStream): Stranger | undefined {
   const kind = random.nextBelow(6);
   if (kind > 1) return undefined;
@@ -185,20 +185,20 @@ export function isDisturbing({ kind, atMs }: SimulatedFault, chaosMs: number): b
 
 const WORST_HEALTH_INTERVALS = 28;
 const LOOKS = 3;
-/** Corresponds to threshold 8 in the exponential model. */
+/** The number of intervals at which phi reaches its threshold of 8, in the exponential model. */
 const PHI_INTERVALS = 8 * Math.LN10;
 const PHI_LONGEST_INTERVALS = 2;
-/** The number of intervals in which heartbeats and other news reach all members. */
+/** The number of intervals in which heartbeats and other updates reach all members. */
 const GOSSIP_INTERVALS = 5;
 
 export interface Bounds {
-  /** The maximum time until all live members believe that a dead one is dead. */
+  /** The maximum time until all live members have declared a crashed member dead. */
   readonly detectMs: number;
-  /** The maximum time during which a live member is believed dead. */
+  /** The maximum time for which a live member is seen as dead. */
   readonly refuteMs: number;
-  /** The maximum time until all live members know each other's metadata. */
+  /** The maximum time until all live members have each other's metadata. */
   readonly convergeMs: number;
-  /** The longest suspicion. */
+  /** The longest suspicion timeout. */
   readonly suspicionMaxMs: number;
   /** The maximum time until all effects of an isolation are over. */
   readonly isolationMs: number;

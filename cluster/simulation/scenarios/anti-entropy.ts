@@ -2,8 +2,8 @@
 // make the replicas equal, and after that it must find no more differences.
 //
 // Steps:
-//  1. Clients write, and read only to get the context for the write. One node after the other is
-//     cut off, for longer than hints for it are kept.
+//  1. Clients only write. One node after another is cut off, each for longer than its hints are
+//     kept.
 //  2. After the last node has returned, there are no requests. The time until all replicas have
 //     caught up is measured (catch-up.ts).
 //  3. From then on, every comparison must find equal replicas.
@@ -31,9 +31,9 @@ const CUTS = 3;
 const HINT_WINDOW_MS = 500;
 const INTERVAL_MS = 3000;
 const CONFIRM_MS = 200;
-/** A returning member is compared at once, and failed comparisons are repeated. */
+/** A returning node is compared immediately, and a failed comparison is retried. */
 const CONVERGED_MAX_MS = 2 * INTERVAL_MS;
-/** The time in which every pair of replicas is compared once more. */
+/** Long enough for every pair of replicas to be compared once more after they converge. */
 const CALM_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
@@ -61,6 +61,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       ...USUAL_CLUSTER,
       ringNodes,
       valueBytes: 100,
+      // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, requestMemory: 64 }),
       ask: {
         read: level,
@@ -86,17 +87,19 @@ function drawWrites(random: RandomStream, untilMs: number): PlannedOperation[] {
 
 function judgeRepair({ catchUps }: ClusterRun, keysAfter: number): Verdict {
   const claims = catchUps.map(({ doneMs = Number.POSITIVE_INFINITY }): Claim => {
-    const message = `replicas were equal ${doneMs} ms after the last cut, not ${CONVERGED_MAX_MS}`;
+    const message =
+      `replicas converged ${doneMs} ms after the last partition; the limit is ` +
+      `${CONVERGED_MAX_MS} ms`;
     return { holds: doneMs <= CONVERGED_MAX_MS, message };
   });
-  const message = `${keysAfter} keys were moved between replicas that were equal`;
+  const message = `${keysAfter} keys were transferred between replicas that had already converged`;
   return judgeClaims("repair", claims.length + 1, [...claims, { holds: keysAfter === 0, message }]);
 }
 
 function countsOf({ catchUps, world, auditMs }: ClusterRun) {
   const [{ back, doneMs = 0, lacking }] = catchUps as [ClusterRun["catchUps"][number]];
   const equalMs = back.atMs + doneMs;
-  // Keys that were in transit when the last one arrived count as repair.
+  // Transfers that were still in flight when the replicas converged count as part of the repair.
   const quietMs = equalMs + INTERVAL_MS;
   return {
     runs: 1,
@@ -111,7 +114,7 @@ function countsOf({ catchUps, world, auditMs }: ClusterRun) {
 
 export const antiEntropy = clusterScenario({
   name: "anti-entropy",
-  description: "replicas that missed writes become equal, without reads and without hints",
+  description: "replicas that missed writes converge without read repair or hints",
   bugs: [{ name: "entropy-omits-deletes", description: "deletes are not compared" }],
   marks: ["a comparison repaired replicas"],
   envelope: { diskLosses: 0, membershipChanges: 0 },

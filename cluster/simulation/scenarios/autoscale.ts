@@ -1,9 +1,9 @@
-// Scenario: a day of traffic, compressed into one run, on a cluster that adds and removes nodes by
-// itself (ownership/), with light faults.
+// Scenario: a day of traffic, compressed into one run, on an autoscaling cluster (ownership/), with
+// light faults.
 //
-// Machines are started when the autoscaler requests them, and switched off together with their
-// data. The promises of the cluster are judged as in any scenario, and the decisions by
-// judges/scaling.ts.
+// Machines are started when the autoscaler requests them, and lose their data when it stops them.
+// The cluster's guarantees are checked as in any scenario, and the scaling decisions by
+// checkers/scaling.ts.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
@@ -35,6 +35,7 @@ import { judgeConvergence } from "../judges/promises.ts";
 import {
   judgeScaling,
   type LoadSample,
+  type SeenDay,
   type SeenPlan,
   scalingCounts,
   scalingFigures,
@@ -94,7 +95,7 @@ function draw(random: RandomStream, virtualMs: number): DayPlan {
       min: MIN,
       max: MAX,
       requestsPerSecond: peakPerSecond / PEAK_NODES,
-      // For a day of 24 hours, the autoscaler checks the load of the last 36 minutes every 6
+      // Scaled to a day of 24 hours, the autoscaler checks the load of the last 36 minutes every 6
       // minutes, and waits two hours after an addition.
       intervalMs: virtualMs / 240,
       smoothingMs: virtualMs / 40,
@@ -111,6 +112,7 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
     ...USUAL_CLUSTER,
     ringNodes,
     partitions: PARTITIONS,
+    // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
     keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
     ask: {
       read: { count: n - write + 1 },
@@ -123,7 +125,7 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
   };
 }
 
-/** Times are shares of the day, levels are shares of the peak. */
+/** A point of the load curve: `at` is a fraction of the day, `level` a fraction of the peak. */
 interface Point {
   readonly at: number;
   readonly level: number;
@@ -131,10 +133,10 @@ interface Point {
 
 const STEPS = 1000;
 
-/** A day of traffic: a night, a morning, a peak, an evening, and a sudden crowd. */
+/** A day of traffic: a night, a morning ramp, a peak, an evening decline, and a sudden spike. */
 class Day {
   readonly #points: readonly Point[];
-  /** The sum of all levels up to each step of the day. */
+  /** The cumulative load up to each step of the day. */
   readonly #sums = new Float64Array(STEPS + 1);
   readonly #crowd: { readonly at: number; readonly until: number; readonly level: number };
 
@@ -157,7 +159,7 @@ class Day {
     for (let i = 0; i < STEPS; i++) sums[i + 1] = sums[i]! + this.levelAt((i + 0.5) / STEPS);
   }
 
-  /** The load at this time, as a share of the peak. */
+  /** Returns the load at this fraction of the day, as a fraction of the peak. */
   levelAt(share: number): number {
     const points = this.#points;
     const next = Math.max(
@@ -170,12 +172,12 @@ class Day {
     return share >= at && share < until ? Math.max(usual, level) : usual;
   }
 
-  /** The peak rate of a day with this mean rate. */
+  /** Returns the peak rate of a day with this mean rate. */
   peakOf(mean: number): number {
     return (mean * STEPS) / this.#sums[STEPS]!;
   }
 
-  /** Moves evenly spread operations to match the traffic of the day, in the same order. */
+  /** Reschedules evenly spaced operations to follow the load curve, preserving their order. */
   spread(operations: readonly PlannedOperation[], dayMs: number): PlannedOperation[] {
     const sums = this.#sums;
     const total = sums[STEPS]!;
@@ -189,7 +191,7 @@ class Day {
   }
 }
 
-/** A requested machine is running after this time. */
+/** A requested machine starts after START_MIN_MS plus up to START_JITTER_MS. */
 const START_MIN_MS = 100;
 const START_SPREAD_MS = 600;
 
@@ -214,7 +216,7 @@ class MachinePool implements ClusterExtension {
   readonly #parts: PoolParts;
   readonly #unused: RingNode[];
   readonly #texts = new Map<number, string>();
-  /** The last counted process of each node, and its number of requests. */
+  /** For each machine, the process at the last sample and its request count at that time. */
   readonly #counted = new Map<NodeId, { readonly node: ClusterNode; readonly requests: number }>();
   #world: World | undefined;
   #nodes: ReadonlyMap<NodeId, ClusterNode> = new Map();
@@ -256,7 +258,7 @@ class MachinePool implements ClusterExtension {
     const { random } = this.#parts;
     const { scheduler, machines } = this.#world!;
     const started = this.#unused.splice(0, Math.min(count, racks.length));
-    if (started.length === 0) throw new Error("no machine is left");
+    if (started.length === 0) throw new Error("the machine pool is exhausted");
     for (const { id } of started) {
       const delayMs = START_MIN_MS + random.nextBelow(START_SPREAD_MS);
       scheduler.schedule(delayMs * 1000, () => machines.get(id)!.switchOn());
@@ -285,7 +287,7 @@ class MachinePool implements ClusterExtension {
 
 export const autoscale = clusterScenario({
   name: "autoscale",
-  description: "a day of traffic on a cluster that adds and removes nodes by itself",
+  description: "a day of traffic on a cluster that adds and removes nodes automatically",
   bugs: [
     { name: "autoscale-no-hysteresis", description: "no tolerance and no cool-down" },
     { name: "autoscale-ignores-minimum", description: "the ring may shrink to one node" },
@@ -296,9 +298,10 @@ export const autoscale = clusterScenario({
     { name: "autoscale-sees-itself", description: "only the load of the deciding node counts" },
     {
       name: "two-scalers-act",
-      description: "all voters decide, and skip the compare-and-set of the plan",
+      description: "every voter makes scaling decisions, without a compare-and-set of the plan",
     },
   ],
+  // The coverage label of a node that has received all keys of its new partitions.
   marks: ["a node has all that it takes over"],
   envelope: { machinesDownAtOnce: 1, diskLosses: 0 },
   draw,
@@ -314,7 +317,7 @@ export const autoscale = clusterScenario({
   },
   judge: (run, { shape, settings, chaosMs }, { plans, samples, doubles }) => {
     const { history, final, world, auditMs } = run;
-    const day = { plans, samples, doubles, settings: createAutoscale(settings) };
+    const day: SeenDay = { plans, samples, doubles, settings: createAutoscale(settings) };
     const verdicts = [
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),

@@ -1,4 +1,4 @@
-// Scenario: a partition, once with CP and once with AP settings, and with the same operations.
+// Scenario: a network partition, run with the same operations under CP and under AP settings.
 //
 // Steps of each run:
 //  1. Sessions on both sides read a key, and then write it with the context of the read.
@@ -41,7 +41,7 @@ const KEYS = 12;
 /** The number of sessions on each side. */
 const SESSIONS = 8;
 const RECONCILER = 2 * SESSIONS;
-/** By this deadline a client has asked every node. */
+/** Long enough for a client to try every node. */
 const TIMEOUT_MS = 3000;
 const ATTEMPT_MS = 80;
 /** The pause between two reads of a session, long enough to keep up despite failed attempts. */
@@ -55,7 +55,7 @@ const AVAILABLE_SHARE = 0.99;
 
 interface CapPlan extends ClusterPlan {
   readonly cut: { readonly fromMs: number; readonly toMs: number };
-  /** The number of operations in the complete plan. A reduced plan need not show every effect. */
+  /** The number of operations in the original plan. A shrunk plan need not show every effect. */
   readonly drawn: number;
 }
 
@@ -125,7 +125,7 @@ function reconciliation(fromMs: number): PlannedOperation[] {
   }).flat();
 }
 
-/** Clients do not know their side, and try nodes until one answers. */
+/** Clients are unaware of the partition, and try nodes until one responds. */
 function habitsOf({ ask }: SimulatedCluster): (session: string) => SessionHabits {
   const client = { route: "any", attemptsMax: NODES } as const;
   return (session) => {
@@ -135,12 +135,15 @@ function habitsOf({ ask }: SimulatedCluster): (session: string) => SessionHabits
 }
 
 interface Seen {
-  /** Requests during the partition whose deadline was before its end. */
+  /** The requests of each side that began during the partition, with a deadline before its end. */
   readonly minority: AnswerCount;
   readonly majority: AnswerCount;
   readonly reads: number;
   readonly staleReads: number;
-  /** The keys with siblings found by the reconciler, those it wrote, and those still with some. */
+  /**
+   * Keys in which the reconciler found siblings, keys it rewrote, and keys with siblings
+   * afterwards.
+   */
   readonly keysWithSiblings: number;
   readonly keysReconciled: number;
   readonly keysWithSiblingsAfter: number;
@@ -186,12 +189,12 @@ function availabilityOf(
 
 function judgeAvailability(mode: Mode, { minority }: Seen): Verdict {
   const { asked, answered } = minority;
-  const told = `${answered} of ${asked} operations of the minority were answered`;
+  const told = `${answered} of ${asked} operations on the minority side succeeded`;
   const holds = mode === "cp" ? answered === 0 : answered > AVAILABLE_SHARE * asked || asked === 0;
   return judgeClaims("availability", asked, [{ holds, message: told }]);
 }
 
-/** With CP no read is stale. With AP some are, if the complete plan ran. */
+/** With CP, no read may be stale. With AP, some must be, unless the plan was shrunk. */
 function judgeReads(
   mode: Mode,
   { history }: ClusterRun,
@@ -200,7 +203,7 @@ function judgeReads(
 ): Verdict {
   if (mode === "cp") return checkRegular(history, { values: "siblings" });
   const holds = staleReads > 0 || plan.operations.length < plan.drawn;
-  const message = `none of ${reads} reads was stale although both sides took writes`;
+  const message = `none of ${reads} reads was stale, although both sides accepted writes`;
   return judgeClaims("staleness", reads, [{ holds, message }]);
 }
 
@@ -210,17 +213,17 @@ function judgeReconciliation(mode: Mode, plan: CapPlan, seen: Seen): Verdict {
   return judgeClaims("reconciliation", KEYS, [
     {
       holds: keysWithSiblings > 0 || mode === "cp" || !isWhole,
-      message: "both sides wrote, and no key had siblings",
+      message: "no key had siblings, although both sides accepted writes",
     },
     {
       holds: keysReconciled === KEYS || !isWhole,
-      message: `${keysReconciled} of ${KEYS} keys could be read at ALL and written on top of`,
+      message: `only ${keysReconciled} of ${KEYS} keys could be read at ALL and overwritten`,
     },
     {
       holds: keysWithSiblingsAfter === 0,
-      message: `${keysWithSiblingsAfter} keys have siblings after a write on top of them`,
+      message: `${keysWithSiblingsAfter} keys still have siblings after they were overwritten`,
     },
-    { holds: keysUnequal === 0, message: `replicas of ${keysUnequal} keys are not equal` },
+    { holds: keysUnequal === 0, message: `the replicas of ${keysUnequal} keys differ` },
   ]);
 }
 
@@ -239,11 +242,15 @@ function figures(counts: Counts): Figures {
 
 export const cap = comparingScenario({
   name: "cap",
-  description: "a partition with strict and with sloppy quorums: what each of them gives up",
+  description:
+    "a network partition under strict and sloppy quorums: availability versus consistency",
   bugs: [
-    { name: "context-ignored", description: "a write does not replace what its client had read" },
-    { name: "digest-as-data", description: "a digest counts as the versions" },
-    { name: "read-first-answer", description: "a read returns the answer of one replica" },
+    {
+      name: "context-ignored",
+      description: "a write does not replace the versions that its client read",
+    },
+    { name: "digest-as-data", description: "a digest is treated as if it contained the versions" },
+    { name: "read-first-answer", description: "a read returns the response of a single replica" },
   ],
   envelope: { n: 3, diskLosses: 0, membershipChanges: 0 },
   draw,

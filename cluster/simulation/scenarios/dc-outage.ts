@@ -1,20 +1,21 @@
 // Scenario: one of two or three data centres fails for a while, and returns.
 //
 // Steps:
-//  1. Clients in every data centre read a key and then write it, some at each level, with the
-//     latencies between real regions.
+//  1. Clients in every data centre read a key and then write it, at each consistency level. The
+//     latencies are those between real regions.
 //  2. One data centre is cut off with its clients, or all of its machines lose power.
-//  3. It returns, and the time until all replicas have caught up is measured (catch-up.ts).
+//  3. The data centre returns, and the time until all replicas have caught up is measured
+//     (catch-up.ts).
 //
 // Each plan runs twice: with hints that outlast the outage, and with hints that expire earlier, so
 // that anti-entropy has to repair the rest.
 //
 // Rules:
-//  O1. If the reachable replicas can satisfy a level, its requests are answered as usual.
+//  O1. If the reachable replicas can satisfy a level, requests at that level succeed as usual.
 //  O2. At all other levels no request succeeds. Once the nodes have detected the outage, which
 //      takes the majority at most NOTICE_MAX_MS, each request is refused with CLUSTER_UNAVAILABLE.
-//      (The judge of siblings detects a refused write that was stored.)
-//  O3. CATCH_UP_MAX_MS after the return of the data centre, all replicas have caught up.
+//      (The siblings checker detects a refused write that was stored anyway.) O3. CATCH_UP_MAX_MS
+//      after the return of the data centre, all replicas have caught up.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -62,7 +63,7 @@ const REPLICAS = 3;
 const KEYS = 30;
 const TIMEOUT_MS = 2000;
 const ATTEMPT_MS = 500;
-/** By then all nodes have compared themselves with the others, and know that they are whole. */
+/** Clients start at this time, when all nodes have finished their initial sync with their peers. */
 const START_MS = 5000;
 /** The pause between two reads of a session. */
 const PACE_MIN_MS = 400;
@@ -71,13 +72,13 @@ const PACE_SPREAD_MS = 800;
 const WINDOW_MS = 2000;
 const OUTAGE_AT_MS = 9500;
 const OUTAGE_LEAST_MS = 9000;
-/** The time for which clients continue after the return. */
+/** How long clients keep running after the data centre returns. */
 const AFTER_MS = 5000;
 const ANSWERED_SHARE = 0.99;
 const NOTICE_MAX_MS = 6000;
 const CATCH_UP_MAX_MS = 8000;
 
-/** The times of the failure and the return, and the time that everything then needs to recover. */
+/** The start and end of the outage, and the time that the cluster needs to recover afterwards. */
 interface Outage {
   readonly fromMs: number;
   readonly toMs: number;
@@ -128,6 +129,7 @@ function shapeOf(ringNodes: readonly RingNode[], dcs: readonly string[]): Simula
     ringNodes,
     wan,
     membership: quickProfile(roundTripMaxMs(wan)),
+    // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
     keyspace: createKeyspace({ name: "data", replicas, requestMemory: 64 }),
     ask: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
@@ -137,7 +139,7 @@ function shapeOf(ringNodes: readonly RingNode[], dcs: readonly string[]): Simula
   };
 }
 
-/** Cuts off the machines and clients of a data centre. Each side is a group. */
+/** Cuts off the machines and clients of a data centre, with one partition fault for each side. */
 function cutOff(plan: ClusterPlan, lostDc: string, { fromMs, toMs }: Outage): SimulatedFault[] {
   const { ringNodes } = plan.shape;
   const sessions = new Set(plan.operations.map(({ session }) => session));
@@ -155,8 +157,8 @@ function loseDc(lost: readonly string[], { fromMs, toMs }: Outage): SimulatedFau
 }
 
 /**
- * Each data centre has one session at each level. Sessions rotate through the data centres and
- * through none (plan.ts); those without a data centre are omitted.
+ * Creates one session per level in each data centre. `dcOfSession` also assigns some session
+ * numbers to no data centre; those are skipped.
  */
 function drawOperations(random: RandomStream, dcs: number, untilMs: number): PlannedOperation[] {
   const sessions = [...Array(LEVELS.length * (dcs + 1)).keys()];
@@ -175,7 +177,7 @@ function levelOf({ shape }: ClusterPlan, session: number): (typeof LEVELS)[numbe
   return LEVELS[Math.floor(session / (dcs + 1))]!;
 }
 
-/** Sessions rotate through the levels; the auditor has settings of its own. */
+/** Gives each session its consistency level. The auditor keeps its own settings. */
 function habitsAt(plan: OutagePlan): (session: string) => SessionHabits {
   return (session) => {
     if (!session.startsWith("s")) return {};
@@ -199,7 +201,7 @@ type LevelCounts = Readonly<Record<Phase, PhaseCounts>>;
 /**
  * Counts the results of requests before, during and after the outage, by the time of the request.
  * Requests whose deadline is after the next phase has begun are not counted.
- * @param isAsked selects requests at the level by the relevant clients
+ * @param isInGroup selects the requests of one client group
  */
 function countLevel(
   history: readonly HistoryEvent[],
@@ -227,14 +229,16 @@ function phaseOf(atMs: number, { fromMs, toMs, settleMs, timeoutMs }: Outage): P
 /** Clients at one level that reach the same data centres during the outage. */
 interface Askers {
   readonly level: Level;
-  /** The data centres they reach; their own comes first. */
+  /** The data centres that the clients can reach; their own comes first. */
   readonly reach: readonly string[];
   readonly counts: LevelCounts;
-  /** If the level cannot be satisfied: the time after which all requests were refused at once. */
+  /** If the level cannot be satisfied: the time after which all requests failed immediately. */
   readonly noticedMs: number | undefined;
 }
 
-/** The clients at the level in these data centres, which can reach each other during the outage. */
+/**
+ * Measures the clients at `level` in the data centres `reach`, which stay connected to each other.
+ */
 function askersOf(
   { history }: ClusterRun,
   plan: OutagePlan,
@@ -257,7 +261,7 @@ function askersOf(
   return { level, reach, counts: countLevel(history, outage, isAsked), noticedMs };
 }
 
-/** Whether replicas in these data centres, the first of them local, satisfy the level. */
+/** Whether the replicas in these data centres can satisfy the level. The first one is local. */
 function isMetIn(level: Level, reach: readonly string[], replicas: ReplicationRule): boolean {
   const left = (dc: string): number => (reach.includes(dc) ? replicas[dc]! : 0);
   const all = reach.reduce((sum, dc) => sum + left(dc), 0);
@@ -266,7 +270,7 @@ function isMetIn(level: Level, reach: readonly string[], replicas: ReplicationRu
   });
 }
 
-/** The time until all further requests ended with CLUSTER_UNAVAILABLE; 0 if all did. */
+/** Returns the time after which all requests failed with CLUSTER_UNAVAILABLE; 0 if all did. */
 function noticedAfterMs(
   history: readonly HistoryEvent[],
   fromMs: number,
@@ -290,16 +294,18 @@ function noticedAfterMs(
 function judgeLevels(askers: readonly Askers[], replicas: ReplicationRule): Verdict {
   const claims = askers.map(({ level, reach, counts, noticedMs = 0 }): Claim => {
     const { asked, answered } = counts.during;
-    const who = `clients at ${level} that reach ${reach.join(", ")}`;
+    const who = `clients at ${level} that can reach ${reach.join(", ")}`;
     if (isMetIn(level, reach, replicas)) {
       const holds = asked === 0 || share(answered, asked) > ANSWERED_SHARE;
-      return { holds, message: `${who} had ${answered} answers of ${asked}` };
+      return { holds, message: `${who}: only ${answered} of ${asked} requests succeeded` };
     }
     // An isolated node suspects that it is unhealthy itself, and takes longer to declare others
     // dead (membership/local-health.ts).
     const isSlow = 2 * reach.length < Object.keys(replicas).length;
     const holds = answered === 0 && (isSlow || noticedMs <= NOTICE_MAX_MS);
-    const message = `${who} had ${answered} answers, and were refused after ${noticedMs} ms`;
+    const message =
+      `${who}: ${answered} requests succeeded (expected 0), and ` +
+      `requests were refused after ${noticedMs} ms`;
     return { holds, message };
   });
   const operations = askers.reduce((sum, { counts }) => sum + counts.during.asked, 0);
@@ -310,7 +316,7 @@ function judgeLevels(askers: readonly Askers[], replicas: ReplicationRule): Verd
 function judgeCatchUp(catchUps: readonly CatchUp[]): Verdict {
   const claims = catchUps.map(({ doneMs, hintsMs, back }): Claim => {
     const tookMs = Math.max(doneMs ?? Number.POSITIVE_INFINITY, hintsMs ?? 0);
-    const message = `${back.nodes.join(", ")} were back, and ${tookMs} ms later all was there`;
+    const message = `${back.nodes.join(", ")} took ${tookMs} ms to catch up after the outage`;
     return { holds: tookMs <= CATCH_UP_MAX_MS, message };
   });
   return judgeClaims("catch-up", catchUps.length, claims);
@@ -329,6 +335,7 @@ function countsOf(
   const { lacking, hintsMs, doneMs } = catchUps[0]!;
   return {
     outages: 1,
+    // Clients in the surviving data centres, and clients in the failed one.
     left: levels(false),
     lost: levels(true),
     lackingCopies: lacking,
@@ -341,7 +348,7 @@ function countsOf(
 
 export const dcOutage = comparingScenario({
   name: "dc-outage",
-  description: "a data centre fails and returns: the levels that keep working, and the catch-up",
+  description: "a data centre fails and returns: which levels keep working, and the catch-up time",
   bugs: [
     { name: "each-quorum-by-sum", description: "EACH_QUORUM counts nodes of any data centre" },
     { name: "refused-is-written", description: "a refused write is stored anyway" },
@@ -352,6 +359,7 @@ export const dcOutage = comparingScenario({
   settingsOf: (plan) => {
     const { shape } = plan;
     const habitsOf = habitsAt(plan);
+    // The outage ends either within the hint window or beyond it.
     return [
       { name: "within", shape, habitsOf },
       { name: "beyond", shape: { ...shape, hints: { windowMs: WINDOW_MS } }, habitsOf },

@@ -1,5 +1,5 @@
-// Scenario: a cluster with random settings, mixed engines, and all kinds of faults. Each promise is
-// judged if the settings make it, and otherwise counted.
+// Scenario: a cluster with random settings, mixed engines, and all kinds of faults. An anomaly is a
+// violation if the settings guarantee that it cannot happen; otherwise it is only counted.
 
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf, type Ring } from "../../ring/ring.ts";
@@ -21,12 +21,21 @@ import { drawNodes } from "../world/stores.ts";
 
 const BUGS: readonly PlantedBug[] = [
   { name: "ack-after-one", description: "a write is acknowledged when one replica has it" },
-  { name: "ack-before-durable", description: "a replica answers before the write is on its disk" },
-  { name: "always-not-done", description: "every failed write is reported as not done" },
-  { name: "context-ignored", description: "a write does not replace what its client had read" },
+  {
+    name: "ack-before-durable",
+    description: "a replica acknowledges a write before it is on disk",
+  },
+  {
+    name: "always-not-done",
+    description: "every failed write is reported as definitely not applied",
+  },
+  {
+    name: "context-ignored",
+    description: "a write does not replace the versions that its client read",
+  },
   {
     name: "digest-as-data",
-    description: "matching digests count as an answer without the versions",
+    description: "matching digests complete a read, although no replica sent the versions",
   },
   { name: "each-quorum-by-sum", description: "EACH_QUORUM counts nodes of any data centre" },
   {
@@ -35,57 +44,69 @@ const BUGS: readonly PlantedBug[] = [
   },
   {
     name: "fresh-request-id",
-    description: "a second coordinator repeats a write under another request id",
+    description: "a second coordinator retries a write with a new request id",
   },
   { name: "hint-removed-early", description: "a hint is deleted before its target has the write" },
-  { name: "hints-count", description: "a hint for an unresponsive replica counts as its answer" },
-  { name: "hints-forgotten", description: "a node that starts does not load its hints" },
+  {
+    name: "hints-count",
+    description: "a hint for an unresponsive replica counts as its acknowledgement",
+  },
+  { name: "hints-forgotten", description: "a restarted node does not load its hints" },
   { name: "local-anywhere", description: "local levels count nodes of any data centre" },
-  { name: "merge-overwrites", description: "a repair replaces what is stored, newer or not" },
+  {
+    name: "merge-overwrites",
+    description: "a repair overwrites the stored versions even if they are newer",
+  },
   { name: "mint-twice", description: "a duplicated message becomes two writes" },
   {
     name: "no-epochs",
-    description: "a replica that lost its data keeps its actor id, and reuses numbers",
+    description: "a replica that lost its data keeps its actor id, and reuses counters",
   },
-  { name: "no-hints", description: "a stand-in keeps no hint for the primary" },
+  { name: "no-hints", description: "a fallback node stores no hint for the primary" },
   {
     name: "pending-not-added",
-    description: "a node that is about to become a replica counts as one",
+    description: "a pending replica is counted towards the quorum",
   },
-  { name: "read-first-answer", description: "a read returns the answer of one replica" },
+  { name: "read-first-answer", description: "a read returns the response of a single replica" },
   { name: "read-one-less", description: "a read waits for one replica too few" },
   { name: "repair-not-blocking", description: "a read does not wait for its blocking repair" },
   {
     name: "scan-beyond-parts",
-    description: "a page continues beyond the part that a node answers for",
+    description: "a scan page extends beyond the range that a node's response covers",
   },
   { name: "scan-first-set", description: "a scan returns the versions of one replica per key" },
-  { name: "scan-part-short", description: "a node is asked for one vnode too few" },
-  { name: "scan-repeats-a-key", description: "a page begins with the last key of the page before" },
-  { name: "scan-skips-a-key", description: "a page begins one key too late" },
-  { name: "stand-ins-in-strict", description: "stand-ins count under strict quorums" },
-  { name: "tombstones-dropped", description: "a replica ignores deletes that others send" },
-  { name: "wall-clock", description: "last write wins by the wall clock alone" },
+  { name: "scan-part-short", description: "a scan request to a node covers one vnode too few" },
+  {
+    name: "scan-repeats-a-key",
+    description: "a scan page repeats the last key of the previous page",
+  },
+  { name: "scan-skips-a-key", description: "a scan page begins one key too late" },
+  { name: "stand-ins-in-strict", description: "fallback nodes count under strict quorums" },
+  { name: "tombstones-dropped", description: "a replica ignores deletes that other replicas send" },
+  { name: "wall-clock", description: "last-write-wins uses only the wall clock" },
 ];
 
-/** Paths of the product, each of which must be taken by some of 200 seeds. */
+/**
+ * Code paths that at least one of 200 seeds must reach. Each string is the fixed label of a
+ * `probes.mark` or `buggify` call in the cluster code, and must match it exactly.
+ */
 const MARKS: readonly string[] = [
-  "a datagram was no message",
-  "a hand-back met a failing store",
+  "a datagram was no message", // it could not be decoded
+  "a hand-back met a failing store", // a storage error during hint delivery
   "a hint could not be kept",
-  "a hint was handed back",
+  "a hint was handed back", // delivered to its target
   "a hint was kept",
-  "a key took an epoch",
+  "a key took an epoch", // a write used a new actor epoch
   "a late answer differed",
   "a node stood in for a primary",
   "a read repaired a replica",
   "a read waited for its repair",
   "a read was hedged",
-  "a read went on without versions that it knew of",
-  "a replica had forgotten its own events",
-  "a retry met its own write",
-  "a scan went around a node",
-  "a silent replica was passed over",
+  "a read went on without versions that it knew of", // it timed out after seeing their digest
+  "a replica had forgotten its own events", // it received its own writes, which it had lost
+  "a retry met its own write", // the retry was deduplicated
+  "a scan went around a node", // it used other replicas after a node failed
+  "a silent replica was passed over", // an unresponsive replica was skipped
   "buggify a replica fails a read",
   "buggify a replica says that it is overloaded",
   "buggify an epoch ends early",
@@ -98,7 +119,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const operations = drawOperations(random.split("operations"), {
     untilMs: virtualMs + ASK_AFTER_MS,
     hasDeletes: shape.keyspace.conflicts === "lww" || keepsAntichains(shape),
-    // A read after a scan may return less, since scans repair nothing.
+    // Scans do no read repair, so a later read may return older data than the scan did.
     hasScans: shape.ask.mode.repair !== "blocking",
   });
   const holders = [...new Set(holdersOf(ringOfCluster(shape, random), shape, operations))];
@@ -107,7 +128,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   return { nodes, chaosMs: virtualMs, faults, operations, durability, shape };
 }
 
-/** The nodes that hold each requested key. */
+/** Returns the replicas of each key in the operations. */
 function holdersOf(
   ring: Ring,
   { keyspace }: SimulatedCluster,
@@ -119,13 +140,14 @@ function holdersOf(
 
 export const defaultScenario = clusterScenario({
   name: "default",
-  description: "the cluster: 3 to 9 nodes, with random settings and random faults",
+  description: "a cluster of 3 to 9 nodes, with random settings and random faults",
   bugs: BUGS,
   marks: MARKS,
   envelope: {
-    os: "where no power is lost",
-    memory: "where no process is killed",
-    diskLossesBetweenRepairs: "W-1 of the holders of a key",
+    // Plans may also use the weaker durability levels `os` and `memory`.
+    os: "only in plans without power losses",
+    memory: "only in plans without process kills",
+    diskLossesBetweenRepairs: "W-1 replicas of each key",
     membershipChanges: 0,
   },
   holders: (plan) => {

@@ -1,15 +1,15 @@
-// Scenario: deleted keys stay deleted, and their tombstones are eventually dropped.
+// Scenario: deleted keys stay deleted, and their tombstones are eventually purged.
 //
-// Clients delete as often as they write, and some maintain queues of short-lived keys. Each seed
-// has one of the situations in which it is hardest to drop tombstones, and other faults:
+// Clients delete as often as they write, and some maintain queues of short-lived keys. In addition
+// to random faults, each seed has one of the situations in which purging tombstones is hardest:
 //
 //   away   A node is down for longer than the others would keep tombstones.
-//   off    The dead node is also removed from the ring, and returns with its old disk.
-//   full   Some nodes are cut off, and others stand in for them. When they return, their disks are
-//          full, so that hints cannot be delivered.
-//   late   Links delay messages until a key may have been written, deleted and dropped.
+//   off    As `away`, but the node is also removed from the ring, and rejoins with its old disk.
+//   full   Some nodes are cut off, and fallback nodes take their writes. When they return, their
+//          disks are full, so that hints cannot be delivered.
+//   late   Links delay messages for long enough that a key may be written, deleted and purged.
 //
-// Then there are no requests for `restMs`. After that, no node may hold a tombstone, or a key that
+// Then there are no requests for `idleMs`. After that, no node may hold a tombstone, or a key that
 // belongs to other nodes.
 
 import type { Verdict, Violation } from "../../checking/history.ts";
@@ -46,12 +46,15 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 ];
 
 const GRACE_MS = 3000;
-/** Plain vector clocks are rarer: a delete may leave values that it has seen. */
+/** Plain vector clocks are drawn less often, since a delete may leave values that it has seen. */
 const CONFLICTS = ["dvv", "dvv", "lww", "vector-clock"] as const;
 const TIMEOUT_MS = 1000;
-/** In this multiple of `graceMs`, all nodes return foreign keys, and all are asked twice. */
+/**
+ * The number of grace periods in which all nodes hand off the keys that they do not own, and the
+ * tombstone reaper polls all nodes twice.
+ */
 const REST_GRACES = 4;
-/** Each of these sessions has a queue. */
+/** Each of these sessions maintains a queue. */
 const QUEUE_SESSIONS = [100, 101, 102];
 const QUEUE_EVERY_MS = 300;
 /** The maximum length of a queue. */
@@ -89,7 +92,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
 function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): SimulatedCluster {
   const n = drawReplicas(random, story);
   const write = drawWrite(random, n, story);
-  // The reaper would have to wait for the stand-ins of a node that is down.
+  // In "away", sloppy quorums would make the reaper wait for the fallbacks of the dead node.
   const isSloppy = story === "full" || (story !== "away" && random.nextBelow(2) === 0);
   return {
     ringNodes: inOneCentre(ids),
@@ -121,13 +124,13 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
 function drawReplicas(random: RandomStream, story: Story): number {
   // With only two replicas, both can be on one side of a partition.
   if (story === "full") return 2;
-  // With three replicas, messages between two can be delayed while the third asks both.
+  // With three replicas, messages between two can be delayed while the third polls both.
   return story === "late" ? 3 : 2 + random.nextBelow(2);
 }
 
 /** Draws W. */
 function drawWrite(random: RandomStream, n: number, story: Story): number {
-  // A replica that may have the only copy of an acknowledged write cannot be declared gone.
+  // A replica cannot be removed while dead if it may have the only copy of an acknowledged write.
   if (story === "off") return 2 + random.nextBelow(n - 1);
   // Deletes must succeed without a replica that is down or delayed.
   return 1 + random.nextBelow(story === "full" ? n : n - 1);
@@ -162,13 +165,15 @@ interface StoryFrame {
   readonly ids: readonly NodeId[];
   /** All faults end before this time. */
   readonly untilMs: number;
-  /** The setting of the reaper. Messages are delayed by less than half of it. */
+  /** The tombstone reaper's grace period. Messages are delayed by less than half of it. */
   readonly graceMs: number;
 }
 
 const CLOG_EVERY_MS = 250;
 
-/** @param others random faults, without deaths of the nodes in the story */
+/**
+ * @param randomFaults added to the result, except for crashes of the nodes that the situation uses
+ */
 function drawStory(
   story: Story,
   random: RandomStream,
@@ -186,7 +191,7 @@ function drawStory(
   }
 }
 
-/** The faults without deaths of these nodes. */
+/** Returns the faults without the crashes of these nodes. */
 function sparing(
   faults: readonly SimulatedFault[],
   nodes: readonly NodeId[],
@@ -203,7 +208,7 @@ function drawDeath(
   others: readonly SimulatedFault[],
 ): StoryPart {
   const node = ids[random.nextBelow(ids.length)]!;
-  // Clients with open requests to the node first wait some seconds for an answer.
+  // Clients with requests in flight to the node first wait a few seconds for a response.
   const atMs = beginOf(random, untilMs);
   const forMs = Math.min(untilMs - atMs, LONG_ABSENCE.maxMs);
   const faults = byTime([...sparing(others, [node]), { kind: "kill", atMs, forMs, node }]);
@@ -254,7 +259,9 @@ function beginOf(random: RandomStream, untilMs: number): number {
   return 1 + random.nextBelow(Math.ceil(untilMs / 8));
 }
 
-/** Checks the end of the idle time. This checker counts keys as operations. */
+/**
+ * Checks that no tombstones or foreign keys remain after the idle time. `operations` counts keys.
+ */
 async function judgeRest(
   { final, nodes, endRing }: Pick<ClusterRun, "final" | "nodes" | "endRing">,
   { keyspace }: SimulatedCluster,
@@ -272,10 +279,10 @@ async function judgeRest(
     for (const [id, node] of nodes) {
       const set = await node.held(name, Buffer.from(key));
       if (set === undefined) continue;
-      if (!owners.includes(id)) tell(`${id} has not given it back`);
+      if (!owners.includes(id)) tell(`${id} does not own the key, but has not handed it off`);
       const { siblings } = policy.read(policy.decode(set));
       if (siblings.some(({ state }) => state === VersionState.value)) continue;
-      tell(`${id} has not forgotten that it was deleted`);
+      tell(`${id} has not purged the tombstone`);
     }
   }
   return { checker: "rest", operations: final.size, violations, undecided: [] };
@@ -293,16 +300,29 @@ function countsOf({ world, final }: ClusterRun): Record<string, number> {
 
 export const deletes = clusterScenario({
   name: "deletes",
-  description: "deleted keys stay deleted, and tombstones are dropped once all nodes agree",
+  description: "deleted keys stay deleted, and tombstones are purged once all nodes agree",
   bugs: [
-    { name: "reap-after-time", description: "tombstones are dropped after a fixed time" },
-    { name: "reap-asks-replicas-alone", description: "stand-ins are not asked for versions" },
-    { name: "reap-asks-who-is-up", description: "a node that is down is not waited for" },
-    { name: "reap-at-once", description: "messages in flight are not waited for" },
-    { name: "reap-whatever-is-there", description: "writes after the confirmation are dropped" },
-    { name: "old-members-keep-all", description: "a node that returns to the ring keeps old data" },
-    { name: "give-back-unasked", description: "a node drops versions that no other may have" },
+    { name: "reap-after-time", description: "tombstones are purged after a fixed time" },
+    { name: "reap-asks-replicas-alone", description: "the reaper does not query fallback nodes" },
+    {
+      name: "reap-asks-who-is-up",
+      description: "the reaper does not wait for nodes that are down",
+    },
+    { name: "reap-at-once", description: "the reaper does not wait for messages in flight" },
+    {
+      name: "reap-whatever-is-there",
+      description: "the reaper also purges writes made after the confirmation",
+    },
+    {
+      name: "old-members-keep-all",
+      description: "a node that rejoins the ring keeps its old data",
+    },
+    {
+      name: "give-back-unasked",
+      description: "a node drops versions without checking that their owners have them",
+    },
   ],
+  // The coverage label of a completed ring change.
   marks: ["a change of the ring came to its end"],
   envelope: { machinesDownAtOnce: 2, diskLosses: 0 },
   draw,

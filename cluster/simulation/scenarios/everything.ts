@@ -1,9 +1,10 @@
-// Scenario: all mechanisms of repair and change run at the same time. Nodes join and leave during
-// lost and damaged disks, power losses, partitions and clock jumps; hints, anti-entropy, transfers,
-// rebuilds and the removal of tombstones run beside requests.
+// Scenario: all repair and membership mechanisms run at the same time. Nodes join and leave during
+// disk losses, corruption, power losses, partitions and clock jumps. Hinted handoff, anti-entropy,
+// transfers, rebuilds and tombstone purging run concurrently with requests.
 //
 // Settings are random as in the default scenario, but everything that a node needs to recover
-// without an operator is enabled. So more is promised: reads stay regular despite lost disks.
+// without an operator is enabled. The guarantee is therefore stronger: reads stay regular despite
+// lost disks.
 
 import { createKeyspace } from "../../keyspace.ts";
 import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
@@ -30,7 +31,7 @@ const NODES_MIN = 3;
 const NODES_SPREAD = 5;
 /** The number of nodes beyond those needed for the replicas, so that some can leave. */
 const SPARE = 2;
-/** The time after the faults in which all nodes become complete, and replicas equal. */
+/** The time after the faults in which all nodes finish rebuilding and the replicas converge. */
 const CALM_MS = 20_000;
 const DAMAGE_EVERY_MS = 2000;
 const DAMAGE_BITS_MAX = 40;
@@ -82,7 +83,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   };
 }
 
-/** Changes bits of other keys on each node, so that a key loses at most one more copy. */
+/** Flips bits in a disjoint set of keys on each node, so that a key loses at most one more copy. */
 function drawDamage(
   random: RandomStream,
   { ringNodes, ask, keyspace }: SimulatedCluster,
@@ -101,7 +102,7 @@ function drawDamage(
   return faults;
 }
 
-/** Nodes that can leave: every data centre keeps at least one node per replica. */
+/** Picks nodes that can leave while every data centre keeps at least one node per replica. */
 function movingOf(
   random: RandomStream,
   nodes: readonly RingNode[],
@@ -120,7 +121,7 @@ function movingOf(
   return moving;
 }
 
-/** All nodes, since the ring changes, and any of them may become a replica of a key. */
+/** Returns all nodes as one set, since the ring changes and any node may become a key's replica. */
 function allHolders({ ringNodes }: SimulatedCluster): (readonly NodeId[])[] {
   return [idsOf(ringNodes)];
 }
@@ -136,11 +137,12 @@ export const everything = clusterScenario({
     { name: "transfer-from-none", description: "a node takes over a partition without its keys" },
     {
       name: "ack-before-durable",
-      description: "a replica answers before the write is on its disk",
+      description: "a replica acknowledges a write before it is on disk",
     },
   ],
+  // The coverage labels of a completed ring change and a completed partition transfer.
   marks: ["a change of the ring came to its end", "a node has all that it takes over"],
-  envelope: { diskLossesBetweenRepairs: "W-1 of all nodes", membershipChanges: 2 },
+  envelope: { diskLossesBetweenRepairs: "W-1 nodes in total", membershipChanges: 2 },
   draw,
   judge: (run, plan) => {
     const claims = { areReadsRegular: isRegular(plan.shape) };

@@ -1,17 +1,17 @@
-// Scenario: a thousand and a hundred members on a network without faults. It measures the cost of
-// membership per member, and the time until all members know of a join, a change and a death. The
-// figures are compared with these formulas:
+// Scenario: clusters of 1,000 and of 100 members on a network without faults. It measures the
+// membership traffic per member, and the time until a join, a metadata change and a crash reach all
+// members. The measurements are compared with these formulas:
 //
 //   rumour        Push gossip with fan-out f reaches n members within about log(n) / log(f + 1) +
 //                 ln(n) / f intervals (Pittel, "On spreading a rumor", 1987).
 //   first probe   In each interval every member probes one other, at a random moment. A dead
 //                 member is probed after one interval on average, and the probe takes another one.
-//                 SWIM counts e / (e - 1) whole intervals until some member has chosen it.
-//   death         Then follow the shortest suspicion, if enough others confirm it, and the time for
-//                 the final probe.
-//   exchange      Both sides send whole lists, once per interval, which grows with log n.
+//                 SWIM counts e / (e - 1) full intervals until some member has chosen it.
+//   death         The first probe is followed by the shortest suspicion timeout (if enough other
+//                 members confirm the suspicion) and by a final probe.
+//   exchange      Two members swap complete member lists once per interval, which grows with log n.
 //
-// For random processes, up to twice the result of the formula is allowed.
+// Since these processes are random, a measurement may be up to twice the predicted value.
 
 import type { Verdict } from "../../checking/history.ts";
 import {
@@ -41,7 +41,7 @@ const PHI_AFTER_MS = 60_000;
 const SWIM_AFTER_MS = 30_000;
 
 function draw(): SeedPlan {
-  // There are no faults, so the seed only affects timing, and the crowds create their own worlds.
+  // There are no faults, so the seed only affects timing. Each measurement creates its own world.
   return { nodes: [{ id: "n1", engine: "none" }], chaosMs: 0, faults: [], operations: [] };
 }
 
@@ -76,7 +76,7 @@ async function run(
     digest: trace.digest(),
     virtualMs: all.reduce((sum, { virtualMs }) => sum + virtualMs, 0),
     events: all.reduce((sum, { events }) => sum + events, 0),
-    // Each crowd has a join and a change in addition to its deaths.
+    // Each of the three clusters has a join and a metadata change in addition to its crashes.
     operations: THOUSAND_DEATHS + 2 * HUNDRED_DEATHS + 3 * 2,
     faultsByKind: {},
     marks: {},
@@ -86,14 +86,14 @@ async function run(
   };
 }
 
-/** The time in which a rumour reaches all members, in ms. */
+/** Predicts the time until a rumour reaches all members. */
 function rumourMs(members: number): number {
   const { gossipNodes, gossipIntervalMs } = SETTINGS;
   const intervals = Math.log(members) / Math.log(gossipNodes + 1) + Math.log(members) / gossipNodes;
   return intervals * gossipIntervalMs;
 }
 
-/** The mean time until a death is known: two intervals, the suspicion, and a last probe. */
+/** Predicts the mean time to detect a crash: two intervals, the suspicion, and a final probe. */
 function deadMs(members: number): number {
   const { suspicionMult, probeIntervalMs, probeTimeoutMs } = SETTINGS;
   const suspicionMs = suspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
@@ -105,15 +105,18 @@ function judge(it: CrowdMeasure, members: number): Verdict {
   const rumour = rumourMs(members);
   const dead = deadMs(members);
   return judgeClaims(`gossip-${members}`, 7, [
-    within("a join is known to all", it.joinMs, 2 * rumour),
-    within("a change is known to all", it.metaMs, 2 * rumour),
-    within("the first suspects a death", it.firstSuspectMs, 2 * 2 * probeIntervalMs),
-    within("on average a death is known to all", it.allDeadMs, dead + 2 * rumour),
-    within("each death is known to all", it.allDeadMaxMs, 2 * dead),
-    { holds: it.falseDeaths === 0, message: `${it.falseDeaths} times one was held dead wrongly` },
+    within("propagating a join", it.joinMs, 2 * rumour),
+    within("propagating a metadata change", it.metaMs, 2 * rumour),
+    within("the first suspicion of a crashed member", it.firstSuspectMs, 2 * 2 * probeIntervalMs),
+    within("propagating a crash, on average,", it.allDeadMs, dead + 2 * rumour),
+    within("propagating a crash, in the worst case,", it.allDeadMaxMs, 2 * dead),
+    {
+      holds: it.falseDeaths === 0,
+      message: `live members were declared dead ${it.falseDeaths} times`,
+    },
     {
       holds: it.idleMessages < 3,
-      message: `${it.idleMessages} messages of a member each second, with nothing to tell`,
+      message: `an idle member sent ${it.idleMessages} messages per second, expected fewer than 3`,
     },
   ]);
 }
@@ -122,26 +125,36 @@ function judge(it: CrowdMeasure, members: number): Verdict {
 function judgePhi(it: CrowdMeasure): Verdict {
   const { probeIntervalMs } = SETTINGS;
   return judgeClaims("gossip-phi", 3, [
-    within("a join is known to all", it.joinMs, 2 * rumourMs(100)),
-    within("each death is known to all", it.allDeadMaxMs, 2 * PHI_INTERVALS * probeIntervalMs),
-    { holds: it.falseDeaths === 0, message: `${it.falseDeaths} times one was held dead wrongly` },
+    within("propagating a join", it.joinMs, 2 * rumourMs(100)),
+    within(
+      "propagating a crash, in the worst case,",
+      it.allDeadMaxMs,
+      2 * PHI_INTERVALS * probeIntervalMs,
+    ),
+    {
+      holds: it.falseDeaths === 0,
+      message: `live members were declared dead ${it.falseDeaths} times`,
+    },
   ]);
 }
 
-/** Gossip reaches most members; the others are found by exchanges of lists. */
+/** Gossip reaches most members; the rest are discovered through member list exchanges. */
 function judgeCold({ mostMs, allMs }: ColdMeasure): Verdict {
   return judgeClaims("gossip-cold", 2, [
-    within("after a cold start 99 of 100 know each other", mostMs, 10_000),
-    within("after a cold start all know all", allMs, 90_000),
+    within("discovering 99% of the members after a cold start", mostMs, 10_000),
+    within("discovering all members after a cold start", allMs, 90_000),
   ]);
 }
 
 function within(what: string, ms: number, boundMs: number): { holds: boolean; message: string } {
-  const message = `${what} after ${Math.round(ms)} ms, and not within ${Math.round(boundMs)}`;
+  const message = `${what} took ${Math.round(ms)} ms; the limit is ${Math.round(boundMs)} ms`;
   return { holds: ms <= boundMs, message };
 }
 
-/** Sums over seeds, without events that did not reach all. Phi has no state "suspect". */
+/**
+ * Returns counts that can be summed over seeds. Infinite times are omitted: the event did not reach
+ * all members, or never happens (the phi detector has no "suspect" state).
+ */
 function countsOf({ digest, events, virtualMs, ...measure }: CrowdMeasure, predicted: Counts) {
   const ended = Object.entries(measure).filter(([, value]) => Number.isFinite(value));
   return { runs: 1, ...Object.fromEntries(ended), predicted };
@@ -192,7 +205,7 @@ function figures(counts: Counts): Figures {
 
 export const gossip1000: Scenario = {
   name: "gossip-1000",
-  description: "a thousand members: the cost of membership, and the speed of gossip",
+  description: "1,000 members: the cost of membership and the speed of gossip",
   bugs: [
     { name: "order-kept", description: "all members probe in the same order, newcomers last" },
     { name: "rumours-once", description: "an update is sent to one member only" },
