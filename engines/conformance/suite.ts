@@ -92,7 +92,10 @@ export function conformanceCases(): readonly ConformanceCase[] {
   ];
 }
 
-/** Returns the part of a result that does not depend on its outcome. */
+/**
+ * Returns the description of a case as it appears in its result: name, rule and tested
+ * capabilities. The name of this function is part of the public API.
+ */
 export function judgedCase(one: ConformanceCase): JudgedCase {
   return { name: one.name, rule: one.rule, claims: claimsOf(one) };
 }

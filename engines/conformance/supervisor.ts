@@ -131,7 +131,7 @@ async function ask(server: Child, name: string, deadlineMs: number): Promise<Out
   server.tell(name);
   let line = parse(await server.nextLine(deadlineMs));
   if (line.kind === "finished") {
-    server.tell("go on");
+    server.tell("go on"); // The child waits for this before it sends the result.
     line = parse(await server.nextLine(deadlineMs));
   }
   if (line.kind === "result") return line.outcome;

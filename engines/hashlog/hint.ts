@@ -11,7 +11,7 @@
 // Entries are complete and in the order of the segment, so that offsets follow from the lengths.
 // keyLength, valueLength and step are LEB128 numbers; step is the difference from the sequence
 // number of the previous entry, zigzag-coded. Other numbers are little-endian. A block's checksum
-// is the XXH32 of its payload, and the foot's covers the preceding fields of the foot. Both are
+// is the XXH32 of its payload, and the foot's checksum covers its preceding fields. Both are
 // seeded like those of records, with the file id and the offset in the hint.
 //
 // The fingerprint is that of the segment's last bytes (`fingerprintOf`). The sequence numbers of

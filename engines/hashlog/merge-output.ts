@@ -43,6 +43,7 @@ export interface MergedStore {
   readonly written: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
   /** Called when the manifest no longer lists these segments. */
   readonly dropped: (victims: readonly Segment[]) => void;
+  /** Adds to the merge I/O counters that `stats` reports. */
   readonly count: (bytesRead: number, bytesWritten: number) => void;
 }
 

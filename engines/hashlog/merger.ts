@@ -11,8 +11,8 @@
 //        key (bitcask issue 82), and there is no newer record of the key.
 //  sync  The outputs are synced, and so is the log.
 //  list  The manifest replaces the victims by the outputs, all at once.
-//  move Each index entry is updated by compare-and-swap: a key that was written or deleted since it
-//        was copied keeps its newer entry (merge-output.ts).
+//  move  Each index entry is updated by compare-and-swap: a key that was written or deleted since
+//        it was copied keeps its newer entry (merge-output.ts).
 //  drop  The victims are removed as soon as no snapshot reads them.
 //
 // A crash before `list` leaves unlisted outputs, and a crash after it leaves unlisted victims. The

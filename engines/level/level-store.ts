@@ -4,9 +4,9 @@
 // Write path (`put`, `delete`, `batch`, `clear`):
 //   1. encode     keys and values into reused buffers
 //   2. engine     put, delete or batch, acknowledged at the engine's durability
-//   3. sync a flush, if requested and the durability is below `group` Read path (`get`, `getNow`,
-// `getMany`): encode the key, call the engine, and return its result without copying it, as the
-// caller already owns it.
+//   3. sync       a flush, if requested and the durability is below `group`
+// Read path (`get`, `getNow`, `getMany`): encode the key, call the engine, and return its result
+// without copying it, as the caller already owns it.
 //
 // Invariants:
 //  I1. The engine is closed only when no call to it is running.

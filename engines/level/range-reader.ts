@@ -3,7 +3,7 @@
 //
 // Steps of `advance`:
 //   1. pause      After many records, let the event loop run.
-//   2. cursor Open one if there is none. The first cursor is limited to a few records, since most
+//   2. cursor     Open one if there is none. The first is limited to a few records, since most
 //                 callers need only one or two after a seek; the next cursor has no such limit.
 //   3. chunk      Read the next chunk of the cursor. If there is none, the range has ended.
 //

@@ -1,16 +1,18 @@
-// Step 2 of the write path holds writers back when background work does not keep up.
+// Step 2 of the write path (lsm.ts): stalls writers when background work does not keep up. There
+// are three cases:
 //
-//   room     the memtable is full, and the one before is not flushed yet: writes wait for the flush
-//   stop     level 0 has twice as many tables as where pacing begins: writes wait for a compaction
-//   pacing   level 0 has more tables than the policy leaves there, and SLOW_TABLES at least, or a
-//            third of the space for what is not yet merged is taken: each step of the compaction
-//            lets a share of its bytes of writes through
+//  - Memtable full: the previous memtable is not flushed yet, so writes wait for the flush.
+//  - Stopped: level 0 has twice the number of tables at which pacing begins, so writes wait for a
+//    compaction.
+//  - Paced: level 0 has at least SLOW_TABLES tables and more than the policy leaves there, or about
+//    a third of the spare space (the disk space allowed for unmerged data) is used. Each step of
+//    the compaction then admits writes up to a fraction of the bytes that it has merged.
 //
 // Pacing needs no clock and no estimated rate: writers proceed in small steps, as the compaction
-// does. So many writes wait briefly, instead of a few for long. The share falls as the space is
-// taken, and so finds the rate at which as much is merged as is written.
+// does. So many writes wait briefly, instead of a few waiting for a long time. The fraction falls
+// as the spare space fills up, and so converges on the rate at which merging keeps up with writing.
 //
-// I3 and I4 are invariants of lsm.ts.
+// I3 and I4 refer to the invariants in lsm.ts.
 
 import assert from "node:assert";
 import { WriteBatch } from "../batch.ts";
@@ -19,15 +21,18 @@ import type { EngineError } from "../errors.ts";
 
 interface PressureGauges {
   readonly level0Tables: number;
-  /** The part of the space for what is not yet merged that is taken (compaction-plan.ts). */
+  /** The fraction of the spare space that unmerged data uses (compaction-plan.ts). */
   readonly spareShare: number;
   readonly isCompacting: boolean;
 }
 
 const SLOW_TABLES = 12;
-/** The bytes of writes that a compaction lets through per byte that it merges: by level 0. */
+/** The bytes of writes admitted per byte merged, when level 0 has too many tables. */
 const LEVEL0_PACE = 1 / 4;
-/** From here on it is less than 1, and falls in proportion up to the end. Merges need the rest. */
+/**
+ * As the used fraction of the spare space goes from `from` to `to`, the pace falls linearly from 1
+ * to PACE_MIN. The space above `to` is left for the output of merges.
+ */
 const PACED_SHARE = { from: 0.35, to: 0.6 };
 const PACE_MIN = 1 / 32;
 
@@ -43,18 +48,18 @@ export class BackPressure {
   readonly #slowTables: number;
   readonly #waiting: WaitingWrite[] = [];
   #mode: "free" | "paced" | "stopped" = "free";
-  /** Whether writes go on at once, which is all that most of them ask. */
+  /** Whether writes can proceed immediately. This is the only check on the fast path. */
   isFree = true;
-  /** The bytes of writes let through per byte merged. */
+  /** The bytes of writes admitted per byte merged. */
   #pace = 1;
   #creditBytes = 0;
   #waitingSince = 0;
-  /** The event number of the current wait; 0 if no write waits. */
+  /** The event id of the current stall; 0 if no write is waiting. */
   #event = 0;
   stalls = 0;
   stallNs = 0;
 
-  /** @param runs the tables that the policy leaves in level 0 */
+  /** @param runs the maximum number of tables that the policy leaves in level 0 */
   constructor(options: EngineOptions, nextEvent: () => number, runs: number) {
     this.#options = options;
     this.#nextEvent = nextEvent;
@@ -65,7 +70,7 @@ export class BackPressure {
     return this.#waiting.length > 0;
   }
 
-  /** Measures again how much background work is due. */
+  /** Recomputes the mode and the pace from the current backlog of background work. */
   measure({ level0Tables, spareShare, isCompacting }: PressureGauges): void {
     const { from, to } = PACED_SHARE;
     const bySpace = Math.max(PACE_MIN, 1 - Math.max(0, spareShare - from) / (to - from));
@@ -75,13 +80,13 @@ export class BackPressure {
     this.#updateFree();
   }
 
-  /** Lets writes through in proportion to the bytes that the compaction has processed. */
+  /** Admits more writes, in proportion to the bytes that the compaction has processed. */
   credit(bytes: number): void {
     if (this.#mode === "paced")
       this.#creditBytes = Math.min(bytes, this.#creditBytes + bytes * this.#pace);
   }
 
-  /** Returns whether `length` bytes may be written now. */
+  /** Returns whether `length` bytes may be written now, and if so deducts them from the credit. */
   admits(length: number): boolean {
     if (this.#mode === "free") return true;
     if (this.#mode === "stopped" || this.#creditBytes <= 0) return false;
@@ -89,7 +94,7 @@ export class BackPressure {
     return true;
   }
 
-  /** Makes a write wait; `fill` copies its arguments. */
+  /** Queues a stalled write. `fill` must copy the write's arguments into the batch. */
   wait(fill: (batch: WriteBatch) => void): Promise<void> {
     const batch = new WriteBatch();
     fill(batch);
@@ -104,7 +109,7 @@ export class BackPressure {
     return new Promise((resolve, reject) => this.#waiting.push({ batch, resolve, reject }));
   }
 
-  /** Tries the waiting writes in order (I3), until `write` returns "wait". */
+  /** Retries the waiting writes in order (I3), until `write` returns "wait". */
   resume(write: (batch: WriteBatch) => MaybePromise<void> | "wait"): void {
     if (this.#waiting.length === 0) return;
     while (this.#waiting.length > 0) {
@@ -121,11 +126,11 @@ export class BackPressure {
     this.#endWait();
   }
 
-  /** Rejects the waiting writes, since the job that they wait for failed (I4). */
+  /** Rejects the waiting writes, because the job that they are waiting for has failed (I4). */
   refuse(error: EngineError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
     this.#endWait();
-    assert(this.#waiting.length === 0, "I4: all were told");
+    assert(this.#waiting.length === 0, "I4: writes are still waiting after all were rejected");
   }
 
   #updateFree(): void {

@@ -1,13 +1,15 @@
-// Runs the background jobs of a store, on this thread between other work, or on a worker thread.
+// Runs the background jobs of a store, either on the calling thread between other work, or on a
+// worker thread.
 //
 // Invariants:
-//  I1. Every job settles: it is done, fails, or ends with the thread.
-//  I2. The thread keeps the process alive only while it loads its modules (I4), or while a job
+//  I1. Every job settles: it completes, fails, or is rejected when its thread exits.
+//  I2. A worker thread keeps the process alive only while it loads its modules (I4), or while a job
 //      runs.
-//  I3. A close keeps the process alive until the thread is gone.
-//  I4. The thread is not ended before it has loaded its modules: V8 may end the process with a
-//      thread whose modules are being evaluated.
-//  I5. If `ulimit -v` leaves no space for a thread, its jobs run on another one, or inline.
+//  I3. `close` keeps the process alive until the thread has exited.
+//  I4. A thread is not terminated before it has loaded its modules: V8 may abort the process if a
+//      thread is terminated while its modules are being evaluated.
+//  I5. If `ulimit -v` leaves no address space for a thread, its jobs run on another thread, or
+//      inline.
 
 import { getCompileCacheDir } from "node:module";
 import { Worker } from "node:worker_threads";
@@ -30,15 +32,18 @@ import {
 
 export interface Background {
   /**
-   * Runs the job. A flush goes before a compaction, even one that has begun. Rejects with
-   * EngineError. `onProgress` gets the bytes of keys and values that were processed.
+   * Runs the job. A flush has priority over a compaction, even one that has already started.
+   * Rejects with EngineError. `onProgress` receives the bytes of keys and values that were
+   * processed.
    */
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult>;
-  /** Does now what the first job would have to wait for. */
+  /**
+   * Starts the worker thread, if there is one, so that the first job does not have to wait for it.
+   */
   prepare(): void;
-  /** Applies to jobs that have begun too. At first it is `full`. */
+  /** Sets the pace of all jobs, including running ones. The initial pace is `full`. */
   setPace(pace: Pace): void;
-  /** Stops at once whatever can be stopped. */
+  /** Stops the running jobs as soon as possible. */
   close(): Promise<void>;
 }
 
@@ -55,7 +60,7 @@ export class InlineBackground implements Background {
   }
 
   async run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
-    // The job must not run in the turn of the write that triggered it.
+    // The job must not run synchronously inside the write that triggered it.
     await undefined;
     const steps: JobSteps = runJob(job, this.#fileSystem);
     for (let step = steps.next(); ; step = steps.next()) {
@@ -94,12 +99,18 @@ function syncNow(file: File, steps: JobSteps): void {
   }
 }
 
-/** V8 ends the process if it cannot reserve the memory of a new thread. */
+/** The address space that a new thread needs. V8 aborts the process if it cannot reserve it. */
 const THREAD_ADDRESS_BYTES = 2 ** 30;
-/** Node strips the types of a thread's modules in WebAssembly, which reserves up to this much. */
+/**
+ * When run from source, Node strips the types from a thread's modules with a WebAssembly module,
+ * which reserves up to this much address space.
+ */
 const STRIPPER_ADDRESS_BYTES = import.meta.url.endsWith(".ts") ? 10 * 2 ** 30 : 0;
 
-/** The threads of all stores that have yet to make their reservations. */
+/**
+ * The number of threads, across all stores, that are still loading and may yet reserve address
+ * space.
+ */
 let loadingThreads = 0;
 let hasWarned = false;
 
@@ -115,9 +126,10 @@ interface Pending {
   readonly onProgress: (bytes: number) => void;
 }
 
-// Flushes are done by the first thread, which is started before the first one is due; a compaction
-// there pauses between its steps. A second thread takes the compactions, or the parts of one, for
-// which the first has no time, and is started by the first of them. Work that is spread needs none.
+// Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
+// the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
+// The second thread is started on demand, and runs compactions, or parts of one, when the first
+// thread is busier. At `Pace.spread` only the first thread is used.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));
@@ -149,8 +161,9 @@ export class WorkerBackground implements Background {
   #runInline(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     if (!hasWarned) {
       process.emitWarning(
-        "lsm has no address space for a worker thread, so flushes and compactions delay reads " +
-          "and writes; raise ulimit -v, or start Node with --disable-wasm-trap-handler",
+        "lsm cannot start a worker thread because address space is limited, so flushes and " +
+          "compactions will delay reads and writes; raise ulimit -v, or start Node with " +
+          "--disable-wasm-trap-handler",
       );
     }
     hasWarned = true;
@@ -166,7 +179,7 @@ class JobThread {
   /** Whether the thread cannot start, so that `fallback` runs the jobs (I5). */
   #isUnavailable = false;
   #isClosed = false;
-  /** Settles with the first message of the thread, or its end. */
+  /** Resolves when the thread sends its first message or exits. */
   #loaded: Promise<void> = Promise.resolve();
   readonly #pending = new Map<number, Pending>();
   #lastNumber = 0;
@@ -208,7 +221,8 @@ class JobThread {
     const gone = this.#worker.terminate().finally(() => {
       isGone = true;
     });
-    // I3: while the thread ends, Node may find nothing else that keeps the process alive, and exit.
+    // I3: while the thread terminates, Node may find nothing else that keeps the process alive, and
+    // exit.
     while (!isGone) await turn();
     await gone;
   }
@@ -219,8 +233,9 @@ class JobThread {
       execArgv: workerExecArgv(),
       env: environment(),
       workerData: this.#pace,
-      // A job leaves little garbage, but its buffers are freed with it: frequent collections keep
-      // memory low. By default 50 MB would accumulate.
+      // A job creates few garbage objects, but its large buffers are freed only when they are
+      // collected. A small young generation makes collections frequent and keeps memory low; by
+      // default 50 MB would accumulate.
       resourceLimits: { maxYoungGenerationSizeMb: 3 },
     });
     loadingThreads++;
@@ -230,8 +245,10 @@ class JobThread {
       loadingThreads--;
     });
     worker.on("message", (report: JobReport) => this.#receive(report));
-    worker.on("error", (cause) => this.#end(worker, `the worker failed: ${String(cause)}`, cause));
-    worker.on("exit", () => this.#end(worker, "the worker thread ended", undefined));
+    worker.on("error", (cause) =>
+      this.#end(worker, `the lsm worker thread failed: ${String(cause)}`, cause),
+    );
+    worker.on("exit", () => this.#end(worker, "the lsm worker thread exited", undefined));
     return worker;
   }
 
@@ -253,9 +270,12 @@ class JobThread {
     else pending.reject(engineError(report.failure));
   }
 
-  /** Rejects all waiting jobs, whatever ended the thread (I1). The next job starts another. */
+  /**
+   * Handles the exit or failure of the thread: rejects its pending jobs (I1), or passes them to the
+   * fallback (I5). The next job starts a new thread.
+   */
   #end(worker: Worker, what: string, cause: unknown): void {
-    // A thread exits after its error, perhaps when the next one is already running.
+    // A failed thread emits "exit" after "error", possibly when its replacement is already running.
     if (this.#worker !== worker) return;
     this.#worker = undefined;
     const error = new EngineError("ENGINE_IO", what, cause === undefined ? {} : { cause });
@@ -270,8 +290,9 @@ class JobThread {
 }
 
 /**
- * A thread uses the compile cache of its process only if a variable names it (Node's documentation
- * of `module.enableCompileCache`). Without it, loading the modules takes five times as long.
+ * Returns the environment for a worker thread. A thread uses the compile cache of its process only
+ * if NODE_COMPILE_CACHE is set (see Node's documentation of `module.enableCompileCache`). Without
+ * the cache, loading the modules takes five times as long.
  */
 function environment(): NodeJS.ProcessEnv {
   const NODE_COMPILE_CACHE = getCompileCacheDir();

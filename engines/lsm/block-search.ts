@@ -1,16 +1,18 @@
-// Finds the blocks of a table whose index cannot be read, by their checksums, and tells which of
-// them have entries.
+// Finds the blocks of a table whose index cannot be read, by their checksums, and determines which
+// of them are data blocks.
 //
-// A stored block ends with its type and a checksum of all before it, whose seed is the place of the
-// block. So the end of a block is the first place where the checksum of the bytes so far follows.
+// A stored block ends with its type and a checksum of all its preceding bytes, seeded with the file
+// id and the block's offset. So a block ends at the first position where the next four bytes equal
+// the checksum of the bytes so far.
 //
 // Steps:
-//  1. Blocks are back to back from offset 0: at the end of one, the search for the next begins.
-//  2. Where a block has no end, it is damaged. Every later place that looks like a beginning is
-//     tried, until a block verifies.
+//  1. Blocks are contiguous from offset 0, so the search for the next block begins at the end of
+//     the previous block.
+//  2. If no end is found, the block is damaged. Every later offset that looks like the start of a
+//     block is then tried, until a checksum matches.
 //
-// Downsides: every byte that could be a type costs a checksum, so this is slow. After a damaged
-// block, blocks longer than RESYNC_BYTES_MAX are not found.
+// Limitations: every byte that could be a block type costs a checksum, so the search is slow. After
+// a damaged block, blocks longer than RESYNC_BYTES_MAX are not found.
 
 import type { File } from "../storage/filesystem.ts";
 import { compareRanges } from "../storage/keys.ts";
@@ -25,7 +27,7 @@ const RESYNC_BYTES_MAX = 64 * 1024;
 const CHECKSUM_BYTES = 4;
 /** The type and the checksum. */
 const TRAILER_BYTES = 5;
-/** The highest type of a block. */
+/** The highest valid value of a block's type byte. */
 const TYPE_MAX = 1;
 
 interface FoundBlock {
@@ -33,7 +35,10 @@ interface FoundBlock {
   readonly storedLength: number;
 }
 
-/** Yields the blocks before `limit` in order, and undefined as a pause for other work. */
+/**
+ * Yields the blocks before offset `limit` in order. Also yields undefined at intervals, so that the
+ * caller can let other work run.
+ */
 export function* findBlocks(
   file: File,
   fileId: number,
@@ -52,17 +57,24 @@ export function* findBlocks(
   }
 }
 
-/** Whether a type is where that of the block before would be, and a short number begins here. */
+/**
+ * Whether a block could start at `offset`: the previous block's trailer would have a valid type,
+ * and the first bytes are plausible.
+ */
 function looksLikeStart(window: LogWindow, offset: number): boolean {
   if (offset < TRAILER_BYTES) return false;
   const at = window.locate(offset - TRAILER_BYTES, TRAILER_BYTES + 4);
   if (at < 0 || window.buffer.bytes[at]! > TYPE_MAX) return false;
   const start = at + TRAILER_BYTES;
-  // A block begins with a whole key, which shares 0 bytes, or with its length before compression.
+  // An uncompressed block begins with a 0 byte, as its first key has no shared prefix. A compressed
+  // block begins with its uncompressed length, whose high byte is 0.
   return window.buffer.bytes[start] === 0 || window.buffer.bytes[start + 3] === 0;
 }
 
-/** Returns the end of the block that begins at `start`; 0 if it has none before `limit`. */
+/**
+ * Returns the end offset of the block that begins at `start`, or 0 if no end is found before
+ * `limit`.
+ */
 function blockEnd(window: LogWindow, fileId: number, start: number, limit: number): number {
   const checksum = new RunningHash32(placeSeed(fileId, start));
   for (let offset = start; offset + CHECKSUM_BYTES < limit; ) {
@@ -85,8 +97,9 @@ function blockEnd(window: LogWindow, fileId: number, start: number, limit: numbe
 }
 
 /**
- * Whether intact bytes are a block of entries, and not a filter or a tail. A small filter is mostly
- * zeros, which have the shape of short entries, so their order counts too.
+ * Whether a block with a valid checksum is a data block, rather than a filter or the table's tail.
+ * A small filter is mostly zeros, which parse as short entries, so the order of the entries is
+ * checked too.
  */
 export function isEntryBlock(bytes: Uint8Array): boolean {
   if (!hasEntryShape(bytes)) return false;
@@ -101,7 +114,10 @@ export function isEntryBlock(bytes: Uint8Array): boolean {
   return true;
 }
 
-/** Whether the lengths of the entries lead to the restarts, and no key is longer than it can be. */
+/**
+ * Whether the bytes parse as entries: the entry lengths agree with the restart offsets, and no
+ * shared prefix is longer than the previous key.
+ */
 function hasEntryShape(bytes: Uint8Array): boolean {
   const restartCount = bytes.length < 8 ? 0 : wordAt(bytes, bytes.length - 4);
   const restartsAt = bytes.length - 4 - 4 * restartCount;

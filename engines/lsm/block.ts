@@ -1,17 +1,19 @@
-// Blocks of a table: entries in order, packed. BlockBuilder fills one, BlockSeeker looks up one
-// key, and EntryRun unpacks all entries for scans and compactions.
+// The data blocks of a table, which hold sorted, prefix-compressed entries. BlockBuilder builds a
+// block, BlockSeeker looks up one key, and EntryRun unpacks all entries for scans and compactions.
 //
 //   block    := entry*, restart: u32 *, restartCount: u32
-//   entry    := shared: varint, unshared: varint, tag: varint, age: varint, key tail, value
+//   entry    := shared: varint, unshared: varint, tag: varint, age: varint, key suffix, value
 //
-// `shared` is the length of what the key has in common with the one before it; it is 0 at every
-// 16th entry, a restart, whose offset stands at the end of the block. `tag` is twice the length of
-// the value, plus 1 for a delete. If a delete has a value, that is the pointer to a large value
-// (value-file.ts). `age` is 0 for an entry older than every snapshot, else
-// sequence - baseSequence + 1, where the base is the table's.
+// `shared` is the length of the prefix that the key shares with the previous key. It is 0 at every
+// 16th entry, a restart point, whose offset is stored at the end of the block. `tag` is twice the
+// length of the value, plus 1 for a delete. An odd tag with a non-empty value is not a delete: the
+// value is a pointer to a large value (value-file.ts). `age` encodes the sequence number: it is 0
+// for an entry older than every snapshot, else sequence - baseSequence + 1, where `baseSequence` is
+// stored in the table.
 //
-// After the table format of LevelDB (doc/table_format.md), with the sequence beside the key. The
-// bytes were verified when they were read from the file, so a parse error is a bug.
+// The format follows that of LevelDB (doc/table_format.md), except that the sequence number is
+// stored separately from the key. The bytes were verified when they were read from the file, so a
+// parse error is a bug.
 
 import assert from "node:assert";
 import { compareRanges } from "../storage/keys.ts";
@@ -31,7 +33,10 @@ export class BlockBuilder {
   #lastKeyLength = 0;
   readonly #hasWholeKeys: boolean;
 
-  /** With whole keys every entry is a restart, which can be read by itself. */
+  /**
+   * With `hasFullKeys`, keys are not prefix-compressed: every entry is a restart point and can be
+   * read on its own.
+   */
   constructor(hasWholeKeys = false) {
     this.#hasWholeKeys = hasWholeKeys;
   }
@@ -54,7 +59,10 @@ export class BlockBuilder {
     return this.#used + 4 * (this.#restartCount + 1);
   }
 
-  /** Adds an entry, whose key sorts at or after the previous one. `age` and `tag` are as above. */
+  /**
+   * Adds an entry, whose key must sort at or after the previous key. See the top of this file for
+   * `age` and `tag`.
+   */
   add(
     keyBytes: Uint8Array,
     keyStart: number,
@@ -146,7 +154,7 @@ export class BlockBuilder {
   }
 }
 
-/** What an entry has in place of a value. */
+/** Whether an entry holds an inline value, a delete marker, or a pointer into a value file. */
 export const EntryKind = { value: 0, delete: 1, pointer: 2 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
@@ -159,26 +167,28 @@ function kindOf(tag: number): EntryKind {
 export const LookupResult = { nothing: 0, value: 1, tombstone: 2, pointer: 3 } as const;
 export type LookupResult = (typeof LookupResult)[keyof typeof LookupResult];
 
-/** Reads the word at `at`, which need not be aligned. */
+/** Reads the little-endian 32-bit integer at `at`, which need not be aligned. */
 export function wordAt(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
 }
 
-// A point lookup steps over entries without restoring their keys: it remembers how many bytes the
-// key sought has in common with the last key passed (`matched`). Where the next entry shares more
-// than that with its predecessor, it sorts before the key sought too; where it shares less, it
-// sorts after it; only where both are equal are bytes compared.
+// A point lookup steps over entries without reconstructing their keys. It tracks the length of the
+// prefix that the target key shares with the last key passed (`matched`). If the next entry shares
+// more than that with its predecessor, it also sorts before the target. If it shares less, it sorts
+// after the target. Bytes are compared only when the two lengths are equal.
 //
 // Steps of `seekPoint`:
-//  1. Binary search over the restarts, whose keys are whole, for the last one before the key.
-//  2. Entries from there on, until one sorts at or after the key.
+//  1. Binary-search the restart points, which store full keys, for the last one before the target.
+//  2. Scan the entries from there, until an entry sorts at or after the target.
 
 /**
- * Looks up a key in one block after another, without allocating an object for each.
+ * Looks up keys in blocks. One instance is reused for many blocks, so that a lookup allocates
+ * nothing.
  *
- * Hot: numbers are mostly one byte long, and are read here rather than by a call each.
+ * This is a hot path: most varints are one byte long, so that case is decoded inline instead of by
+ * a call.
  */
 export class BlockSeeker {
   /** The offset in the block of the value that was found. */
@@ -186,13 +196,13 @@ export class BlockSeeker {
   valueLength = 0;
   /** 0 when the entry is older than every snapshot, else sequence - baseSequence + 1. */
   age = 0;
-  /** Where the number ends that `#rest` has read. */
+  /** The offset just after the varint that `#rest` read last. */
   #restEnd = 0;
 
   /** Finds the newest entry of the key whose age is at most `ageMax`. */
   seekPoint(bytes: Uint8Array, key: Uint8Array, ageMax: number): LookupResult {
     const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    assert(restartsAt > 0, "a block has an entry");
+    assert(restartsAt > 0, "a block must have at least one entry");
     const keyLength = key.length;
     let matched = 0;
     for (let at = this.restartBefore(bytes, key); at < restartsAt; ) {
@@ -220,7 +230,7 @@ export class BlockSeeker {
       const valueLength = Math.floor(tag / 2);
       at = tailAt + unshared + valueLength;
       if (shared > matched) continue;
-      // The key of a restart is whole, and is compared as a whole.
+      // A restart point stores its full key, which is compared from the first byte.
       if (shared < matched && shared > 0) return LookupResult.nothing;
       const length = shared + unshared;
       const limit = Math.min(length, keyLength);
@@ -243,7 +253,10 @@ export class BlockSeeker {
     return LookupResult.nothing;
   }
 
-  /** Reads the entry at `at`, whose key is whole: nothing if it has another key. */
+  /**
+   * Reads the entry at `at`, which must store its full key. Returns `notFound` if it has a
+   * different key.
+   */
   readAt(bytes: Uint8Array, at: number, key: Uint8Array): LookupResult {
     const keyLength = key.length;
     let next = at + 1;
@@ -270,21 +283,24 @@ export class BlockSeeker {
     return resultOf(tag);
   }
 
-  /** Returns the offset of the last restart whose key sorts before the key, or of the first. */
+  /**
+   * Returns the offset of the last restart point whose key sorts before `key`, or else of the first
+   * restart point.
+   */
   restartBefore(bytes: Uint8Array, key: Uint8Array): number {
     const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
     let low = 0;
     let high = (bytes.length - 4 - restartsAt) / 4 - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      // The key shares nothing, which is a byte 0.
+      // Skip `shared`, which is a single 0 byte at a restart point.
       let at = wordAt(bytes, restartsAt + 4 * middle) + 1;
       let length = bytes[at++]!;
       if (length > 127) {
         length = this.#rest(bytes, at, length);
         at = this.#restEnd;
       }
-      // The tag and the age.
+      // Skip the tag and the age.
       while (bytes[at++]! > 127);
       while (bytes[at++]! > 127);
       if (sortsBefore(bytes, at, length, key)) low = middle;
@@ -293,7 +309,7 @@ export class BlockSeeker {
     return wordAt(bytes, restartsAt + 4 * low);
   }
 
-  /** Reads the number whose first byte is `first`, and whose second is at `at`. */
+  /** Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`. */
   #rest(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
     const low = (first & 127) | ((second & 127) << 7);
@@ -322,17 +338,18 @@ function sortsBefore(bytes: Uint8Array, start: number, length: number, key: Uint
   return length < key.length;
 }
 
-/** More than any block has. */
+/** More entries than any block has. */
 const ENTRIES_MAX = 2 ** 30;
 const RUNS_KEPT = 32;
 const KEY_BYTES_KEPT = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
-// Entries side by side: an unpacked block, or a range of a memtable. Scans and compactions work on
-// runs, so that both directions cost the same, and no call per entry.
+// A sequence of decoded entries in parallel arrays: an unpacked block, or a range of a memtable.
+// Scans and compactions work on such runs, so that both directions cost the same and there is no
+// function call per entry.
 
 export class EntryRun {
-  /** Unpacked keys, back to back, unless `keys` is a block that has them whole. */
+  /** The decoded keys, back to back. Unused if `keys` points to a block that stores full keys. */
   #unpackedKeys = new Uint8Array(1024);
   keys: Uint8Array = this.#unpackedKeys;
   keyStarts = new Uint32Array(64);
@@ -340,19 +357,22 @@ export class EntryRun {
   values: Uint8Array = new Uint8Array(0);
   valueStarts = new Uint32Array(64);
   valueLengths = new Uint32Array(64);
-  /** Sequences; 0 for an entry older than every snapshot. */
+  /** The sequence number of each entry; 0 for an entry older than every snapshot. */
   sequences = new Float64Array(64);
   /** An `EntryKind` for each entry. */
   kinds = new Uint8Array(64);
   count = 0;
-  /** Whether the values are in a block of a table, and not in a log. */
+  /** Whether the values are in a table block rather than in a log image. */
   isBlock = false;
-  /** The chunk of a scan that has a copy of the block, 0 for none, and where (scan-records.ts). */
+  /**
+   * The generation of the scan chunk that holds a copy of this block (0 for none), and the offset
+   * of the copy in that chunk. See scan-records.ts.
+   */
   heldBy = 0;
   heldAt = 0;
-  /** The offset of the keys in the chunk of a scan that has copied them. */
+  /** The offset of the copied keys in that scan chunk. */
   keysHeldAt = 0;
-  /** How many values of the block scans have asked for. */
+  /** The number of values that scans have read from this block. */
   taken = 0;
 
   keyStart(i: number): number {
@@ -378,14 +398,15 @@ export class EntryRun {
   }
 
   /**
-   * Unpacks the entries of a block, from that at the offset `from` on, whose key is whole. Ends at
-   * the next such entry once there are `entriesMin`, and returns its offset; 0 at the end.
+   * Decodes the entries of a block, starting at offset `from`, which must be a restart point. Once
+   * there are `entriesMin` entries, it stops at the next entry that stores its full key, and
+   * returns the offset of that entry. Returns 0 at the end of the block.
    */
   decode(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
     this.clear(bytes);
     this.isBlock = true;
     const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    assert(restartsAt > 0, "a block has an entry");
+    assert(restartsAt > 0, "a block must have at least one entry");
     let keyEnd = 0;
     let keyStart = 0;
     let count = 0;
@@ -437,21 +458,23 @@ export class EntryRun {
     return 0;
   }
 
-  /** The same for a block of whole keys, which stay where they are. */
+  /**
+   * Like `decode`, for a block that stores full keys. The keys are referenced in place, not copied.
+   */
   decodeWhole(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
     this.clear(bytes);
     this.isBlock = true;
     this.keys = bytes;
-    // Each entry is a restart.
+    // Every entry is a restart point.
     const entryCount = wordAt(bytes, bytes.length - 4);
     const restartsAt = bytes.length - 4 - 4 * entryCount;
-    assert(restartsAt > 0, "a block has an entry");
+    assert(restartsAt > 0, "a block must have at least one entry");
     while (this.keyEnds.length < entryCount) this.#growEntries();
     const { keyStarts, keyEnds, valueStarts, valueLengths, sequences, kinds } = this;
     let count = 0;
     let at = from;
     while (at < restartsAt && count < entriesMin) {
-      assert(bytes[at] === 0, "a whole key shares nothing");
+      assert(bytes[at] === 0, "an entry in a block of full keys has a shared prefix");
       let length = bytes[at + 1]!;
       at += 2;
       if (length > 127) {
@@ -468,7 +491,7 @@ export class EntryRun {
         age = this.#rest(bytes, at, age);
         at = this.#restEnd;
       }
-      // The tag fits 32 bits, since an image has at most 1 GiB.
+      // The tag fits in 32 bits, since a table image is at most 1 GiB.
       const valueLength = tag >>> 1;
       keyStarts[count] = at;
       at += length;
@@ -484,7 +507,9 @@ export class EntryRun {
     return at < restartsAt ? at : 0;
   }
 
-  /** Shows records of a log, whose keys and values stay where they are. */
+  /**
+   * Points the run at records of a log image. Keys and values are referenced in place, not copied.
+   */
   viewLog(image: LogImage, offsets: Uint32Array, count: number): void {
     const { bytes } = image.buffer;
     this.clear(bytes);
@@ -507,8 +532,9 @@ export class EntryRun {
   #restEnd = 0;
 
   /**
-   * Reads the number whose first byte is `first`, and whose second is at `at`; sets `#restEnd`. The
-   * same as in BlockSeeker: a function of the module that both call makes seeks markedly slower.
+   * Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`, and
+   * sets `#restEnd`. It duplicates the method in BlockSeeker on purpose: a shared module-level
+   * function makes seeks markedly slower.
    */
   #rest(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
@@ -545,7 +571,7 @@ export class EntryRun {
   }
 }
 
-/** Keeps unused runs, since a seek would spend most of its time allocating them. */
+/** Pools unused runs, since a seek would otherwise spend most of its time allocating them. */
 export class RunPool {
   readonly #free: EntryRun[] = [];
 
@@ -554,7 +580,7 @@ export class RunPool {
   }
 
   give(run: EntryRun): void {
-    // The run releases its references; if it has grown large, it is not kept.
+    // Clearing drops the run's references to its block. A run that has grown large is not pooled.
     run.clear(NO_BYTES);
     if (this.#free.length < RUNS_KEPT && run.keyCapacity <= KEY_BYTES_KEPT) this.#free.push(run);
   }

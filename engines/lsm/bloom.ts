@@ -1,21 +1,28 @@
-// A Bloom filter in lines of 64 bytes: all bits of a key are in one line, so that a check costs one
-// cache miss (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom Filters, WEA 2007,
-// section 3). A line has more or fewer keys by chance, which costs a little accuracy:
+// A blocked Bloom filter with cache lines of 64 bytes: all bits of a key are in one line, so that a
+// check costs one cache miss (Putze, Sanders, Singler: Cache-, Hash- and Space-Efficient Bloom
+// Filters, WEA 2007, section 3). The number of keys per line varies randomly, which slightly raises
+// the false positive rate for k probes:
 //
 //   rate = sum over i of Poisson(i; 512 / bitsPerKey) * (1 - (1 - 1/512)^(k i))^k
 //
-// Steps of a check: the high part of hash * lines names the line; k numbers of 9 bits, made from
-// the hash by repeated multiplication, name the bits.
+// In a lookup, the high 32 bits of hash * lines select the line. Then k 9-bit numbers, derived from
+// the hash by repeated multiplication, select the bits.
 
 const LINE_BYTES = 64;
 const LINE_BITS = LINE_BYTES * 8;
 const PROBES_MAX = 16;
 const GOLDEN = 0x9e3779b1 | 0;
 
-/** Caches the probes by bits per key, since computing them takes longer than a small filter. */
+/**
+ * Caches the best number of probes by bits per key, since computing it takes longer than building a
+ * small filter.
+ */
 const bestProbes = new Map<number, number>();
 
-/** Returns the number of probes with the lowest expected rate, 1 to 16; 0 for no filter. */
+/**
+ * Returns the number of probes, 1 to 16, with the lowest expected false positive rate; 0 for no
+ * filter.
+ */
 export function probesFor(bitsPerKey: number): number {
   if (bitsPerKey === 0) return 0;
   let best = bestProbes.get(bitsPerKey);
@@ -38,7 +45,7 @@ function findBestProbes(bitsPerKey: number): number {
   return best;
 }
 
-/** Computes the rate of the formula above, 0 to 1. */
+/** Computes the false positive rate, 0 to 1, by the formula at the top of this file. */
 function expectedFalsePositives(bitsPerKey: number, probes: number): number {
   const mean = LINE_BITS / bitsPerKey;
   let rate = 0;
@@ -51,14 +58,20 @@ function expectedFalsePositives(bitsPerKey: number, probes: number): number {
   return rate;
 }
 
-/** Returns the expected rate, 0 to 1, of filters of about so many keys. */
+/**
+ * Returns the expected false positive rate, 0 to 1, of a filter with about the given number of
+ * keys.
+ */
 export function bloomRate(keys: number, bitsPerKey: number): number {
   if (bitsPerKey === 0) return 1;
-  // The last line is filled up, which is half a line on average.
+  // The size is rounded up to full lines, which adds half a line on average.
   return expectedFalsePositives(bitsPerKey + LINE_BITS / 2 / keys, probesFor(bitsPerKey));
 }
 
-/** Builds the filter of these hashes (`hashKey`); empty without hashes or bits. */
+/**
+ * Builds a filter from these key hashes (`hashKey`). It is empty if there are no hashes or
+ * `bitsPerKey` is 0.
+ */
 export function buildFilter(hashes: Uint32Array, bitsPerKey: number): Uint8Array {
   if (hashes.length === 0 || bitsPerKey === 0) return new Uint8Array(0);
   const lines = Math.max(1, Math.ceil((hashes.length * bitsPerKey) / LINE_BITS));

@@ -1,13 +1,16 @@
-// Divides the cache of a store between the images of its tables (table-image.ts) and the threads
-// that read it:
+// Divides the cache budget of a store between table images (decompressed in-memory copies of
+// tables, see table-image.ts) and the threads that read the store:
 //
-//   while all images fit       images          and for each thread its blocks, indexes and filters
-//   otherwise, one thread      nothing         and the same
-//   otherwise, several         shared blocks   and for each thread its indexes and filters
+//  - If the images of all tables fit, they are kept. Each thread also has its own cache of blocks,
+//    indexes and filters.
+//  - Otherwise, with one thread, there are no images, and that thread's cache has the entire
+//    budget.
+//  - Otherwise, with several threads, blocks are kept in a shared cache, and each thread caches its
+//    own indexes and filters.
 //
 // Invariants:
 //  I1. An image counts once, however many threads read it.
-//  I2. Images, shared blocks, and the caches of all threads together are at most `cacheBytes`.
+//  I2. Images, shared blocks, and the caches of all threads take at most `cacheBytes` in total.
 
 import assert from "node:assert";
 import type { LsmSettings } from "./settings.ts";
@@ -16,9 +19,12 @@ import { releaseShared } from "./shared-memory.ts";
 import type { BlockCache, Table } from "./table.ts";
 import { imageBytes } from "./table-image.ts";
 
-/** About what the index of a table takes in memory for each block. */
+/** The approximate memory that a table's index takes per block. */
 const MAP_BYTES_PER_BLOCK = 48;
-/** The share of the cache that images may take once they had to go, so that they do not flicker. */
+/**
+ * Once images were dropped, they are allowed again only if they fit in this fraction of the cache.
+ * This hysteresis avoids rebuilding them repeatedly.
+ */
 const RETURN_SHARE = 7 / 8;
 
 export class CacheBudget {
@@ -27,7 +33,7 @@ export class CacheBudget {
   readonly #cacheBytes: number;
   readonly #blockBytes: number;
   #threads = 1;
-  /** The size of the shared blocks, if there are any. */
+  /** The size of the shared block cache; 0 if there is none. */
   #sharedBytes = 0;
   #hadToGo = false;
 
@@ -37,19 +43,22 @@ export class CacheBudget {
     this.#blockBytes = blockBytes;
   }
 
-  /** Whether there is room for the images of all tables. */
+  /** Whether the images of all tables fit in the cache. */
   fits(tables: readonly Table[]): boolean {
     let bytes = (this.#threads - 1) * mapsBytes(tables);
     for (const { facts } of tables) bytes += imageBytes(facts);
     return bytes <= this.#cacheBytes * (this.#hadToGo ? RETURN_SHARE : 1);
   }
 
-  /** Whether an image of this size fits beside those that exist. */
+  /** Whether an image of this size fits in addition to the existing images. */
   hasRoom(tables: readonly Table[], sizeBytes: number): boolean {
     return imagesBytesOf(tables) + sizeBytes <= this.#cacheBytes;
   }
 
-  /** Call it when tables, images or threads have changed. Drops images that do not fit. */
+  /**
+   * Redistributes the budget, and drops all images if they do not fit. Call it whenever tables,
+   * images or the number of threads have changed.
+   */
   divide(tables: readonly Table[], threads = this.#threads): void {
     const isOther = threads !== this.#threads;
     this.#threads = threads;
@@ -64,12 +73,16 @@ export class CacheBudget {
       this.#cache.resize(Math.floor((this.#cacheBytes - imagesBytesOf(tables)) / threads));
     }
     const usedBytes = imagesBytesOf(tables) + this.#sharedBytes;
-    assert(usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes, "I2: all fits");
+    assert(
+      usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes,
+      "I2: the caches exceed cacheBytes",
+    );
   }
 
   #shareBlocks(tables: readonly Table[]): void {
     const threads = this.#threads;
-    // Tables come and go, and some blocks are too long to be shared.
+    // Each thread needs headroom beyond the current indexes and filters: tables are added and
+    // removed, and some blocks are too long for the shared cache.
     const wantedBytes = Math.max(this.#cacheBytes / (4 * threads), 1.5 * mapsBytes(tables));
     const ownBytes = Math.floor(Math.min(wantedBytes, this.#cacheBytes / threads));
     this.#cache.resize(ownBytes);
@@ -77,7 +90,10 @@ export class CacheBudget {
     this.#replaceShared(SharedBlocks.ofSize(this.#sharedBytes, this.#longestBytes(tables)));
   }
 
-  /** Makes larger frames once there are tables with longer entries. */
+  /**
+   * Recreates the shared cache with larger frames (block slots) if some tables now have longer
+   * blocks.
+   */
   #fitFrames(tables: readonly Table[]): void {
     const { shared } = this.#cache;
     const longestBytes = this.#longestBytes(tables);
@@ -91,7 +107,10 @@ export class CacheBudget {
     if (before !== undefined) releaseShared(before.sizeBytes);
   }
 
-  /** The usual length of the longest blocks: the entry that makes one full is part of it. */
+  /**
+   * Estimates the length of the longest blocks. A block can exceed `blockBytes`, because it
+   * includes the entry that fills it.
+   */
   #longestBytes(tables: readonly Table[]): number {
     const lengths = tables.map(({ facts }) => {
       const entryBytes = Math.max(1, (facts.keyBytes + facts.valueBytes) / facts.entryCount);
@@ -105,7 +124,7 @@ export function imagesBytesOf(tables: readonly Table[]): number {
   return tables.reduce((sum, { image }) => sum + (image?.memoryBytes ?? 0), 0);
 }
 
-/** About what the indexes and filters take in each thread. */
+/** Estimates the memory that the indexes and filters take in each thread. */
 function mapsBytes(tables: readonly Table[]): number {
   return tables.reduce((sum, { facts: { filterLength, blockCount } }) => {
     return sum + filterLength + MAP_BYTES_PER_BLOCK * blockCount;

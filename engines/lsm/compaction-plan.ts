@@ -1,27 +1,33 @@
-// Decides what to compact next, as a pure function of the version. The policy (policy.ts) chooses
-// tables; this file makes a plan of its choice that changes no answer:
-//  1. The choice is checked against P1 and P2.
-//  2. What overlaps on the way to the level of the result is merged too. Tables of a level from 1
-//     on are merged each by itself, unless they overlap the same tables.
-//  3. Tables that overlap nothing on the way are moved without being read. If a plan has some, they
-//     go first, and the policy is asked again.
-//  4. The plan lists the tables that may hold older versions of its keys. Only keys without them
-//     lose their deletes.
+// Decides what to compact next, as a pure function of the tree version. The policy (policy.ts)
+// chooses tables, and this file turns its choice into a plan that does not change the result of any
+// read:
+//  1. The choice is checked against rules P1 and P2 of policy.ts.
+//  2. Overlapping tables in all levels down to the output level are added to the merge. Chosen
+//     tables of level 1 or deeper are merged separately, unless they overlap the same tables.
+//  3. Tables that overlap nothing down to the output level are moved without being read. If a
+//     choice has such tables, they are moved first, and the policy is then called again.
+//  4. The plan lists the other tables that may hold older versions of its keys. A delete is dropped
+//     only if none of these tables can hold its key.
 //
-// A plan of many tables has parts, which can run at the same time and are installed one by one, so
-// that the space for inputs and outputs at once stays small. Parts of level 0 are ranges of keys:
-// its tables stay until all are done. Meanwhile their entries are also in the level below, which
-// changes no answer, since those of level 0 are at least as new.
+// A plan with many tables is split into parts, which can run concurrently and are installed one by
+// one, so that little disk space holds both inputs and outputs at once. A compaction of level 0 is
+// split by key range, and the level 0 tables stay until all parts are done. Meanwhile their entries
+// also exist in the level below, which does not affect reads, since the entries in level 0 are at
+// least as new.
 //
-// Two things go without the policy. Deletes in the way go first, since a seek has to skip them one
-// by one, with all that they hide:
+// Two kinds of compaction are planned without the policy. The first has priority over the policy,
+// and removes deletes that slow down reads, since a seek has to skip each delete and the entries
+// that it hides:
 //  1. A table is due when reads have skipped `DELETES_SKIPPED_MAX` deletes in it.
-//  2. It is merged into the next level, or by itself when no deeper table overlaps it: there a
-//     delete hides nothing, and goes. With only runs it is merged with all that is older.
-//  3. The output takes over the count, until its deletes have met everything older.
+//  2. The table is merged into the next level. If no deeper table overlaps it, it is rewritten in
+//     place: its deletes then hide nothing and are dropped. If the policy keeps all runs in level 0
+//     (`onlyRuns`), the table is merged with all older data.
+//  3. The output inherits the count of skipped deletes, until the deletes have been merged with all
+//     older data.
 //
-// Value files (value-file.ts) go last: when nothing else is due, and they are more garbage than
-// live, a table that points to a file that is mostly garbage is rewritten in its place.
+// The second kind collects garbage in value files (value-file.ts), and has the lowest priority.
+// When nothing else is due and the value files hold more garbage than live data, a table that
+// points to a file that is mostly garbage is rewritten in place.
 
 import { EngineError } from "../errors.ts";
 import { compareKeys } from "../storage/keys.ts";
@@ -36,7 +42,7 @@ import {
 import type { Table } from "./table.ts";
 import { LEVELS_MAX, TreeVersion } from "./version.ts";
 
-/** The policy, and what it is told of the settings. */
+/** The policy, and the settings that are passed to it. */
 export interface PlanSettings extends Omit<PolicyTree, "levels"> {
   readonly policy: CompactionPolicy;
 }
@@ -48,53 +54,68 @@ export interface SpaceSettings extends Pick<PlanSettings, "policy" | "memtableBy
 
 /** The tables that one job merges. */
 export interface PlanPart {
-  /** Groups are newest first; the tables of a group ascend, and have no key in common. */
+  /**
+   * The input tables, in groups ordered from newest to oldest. The tables of a group are sorted by
+   * key and do not overlap.
+   */
   readonly groups: readonly (readonly Table[])[];
-  /** Only the last group is merged as a whole, and of the others the keys in this range. */
+  /**
+   * If set, the last group is merged completely, and the other groups only within this key range.
+   */
   readonly range?: PartRange;
 }
 
 export interface CompactionPlan extends PlanPart {
   readonly fromLevel: number;
   readonly toLevel: number;
-  /** Together they are the plan; absent if it is a single one. */
+  /** The parts into which the plan is split; absent if it runs as a single job. */
   readonly parts?: readonly PlanPart[];
-  /** Other tables that may hold older versions of the keys; each list ascends. */
+  /** Other tables that may hold older versions of the keys. Each list is sorted by key. */
   readonly older: readonly (readonly Table[])[];
   /** Whether the tables only change their level, and are not read. */
   readonly isMove: boolean;
-  /** Whether the output is split into tables; if not, a run is one table. */
+  /** Whether the output is split into several tables; if not, it is a single table. */
   readonly splits: boolean;
 }
 
-/** A table is due when reads have skipped this many deletes in it. */
+/** A table is due for compaction when reads have skipped this many deletes in it. */
 export const DELETES_SKIPPED_MAX = 100_000;
 
-/** A merge by ranges has so many parts, each of which opens all its tables. */
+/**
+ * The usual number of parts of a merge that is split by key range. Each part opens all its input
+ * tables.
+ */
 const PARTS = 6;
 
 const MIB = 1024 * 1024;
-/** A store has at least so many tables, unless they would be smaller than `TABLE_BYTES_MIN`. */
+/**
+ * The table size is chosen so that a store has at least this many tables, unless they would be
+ * smaller than `TABLE_BYTES_MIN`.
+ */
 const TABLES_MIN = 64;
 const TABLE_BYTES_MIN = MIB;
 
-/** Returns the size of new tables: small in a small store, where merging one takes space too. */
+/**
+ * Returns the target size of new tables. It is smaller in a small store, to limit the extra disk
+ * space that a merge needs.
+ */
 export function tableBytesOf(version: TreeVersion, most: number): number {
   return Math.min(most, Math.max(TABLE_BYTES_MIN, bytesOf(version.tables()) / TABLES_MIN));
 }
 
-/** A small store has at least the space of so many memtables for what is not yet merged. */
+/** Even a small store has spare space for this many memtables of unmerged data. */
 const SPARE_MEMTABLES = 16;
 
 /**
- * Returns how much of the space that a store may take beyond its data is taken, from 0 on. As data
- * counts the deepest level, which has no key twice. A policy with only runs has no such limit.
+ * Returns the used fraction of the spare space, which is the disk space that a store may take
+ * beyond its data. The result can exceed 1. The deepest level counts as the data, since it holds
+ * each key only once. Returns 0 for an `onlyRuns` policy, which has no such limit.
  */
 export function spareShare(version: TreeVersion, settings: SpaceSettings): number {
   return spareShareOf(version.levels.map(bytesOf), settings);
 }
 
-/** As `spareShare`, from the bytes of each level. */
+/** Like `spareShare`, but computed from the size of each level. */
 export function spareShareOf(
   levelBytes: readonly number[],
   { policy, spacePercentMax, memtableBytes }: SpaceSettings,
@@ -108,8 +129,8 @@ export function spareShareOf(
 }
 
 /**
- * Returns the plan that is due, or undefined. Throws ENGINE_UNAVAILABLE if the policy fails or
- * breaks a rule.
+ * Returns the plan that is due, or undefined. Throws ENGINE_UNAVAILABLE if the policy throws or
+ * violates a rule.
  */
 export function planCompaction(
   version: TreeVersion,
@@ -129,8 +150,9 @@ export function planCompaction(
 }
 
 /**
- * Plans to merge runs that came after those of a plan, while that one goes through a large level
- * range by range. Undefined if the policy would not merge them with each other.
+ * Plans a merge of the level 0 runs that were flushed after the `running` plan started, while that
+ * plan works through a large level range by range. Returns undefined if the policy would not merge
+ * these runs with each other.
  */
 export function planNewer(
   version: TreeVersion,
@@ -144,7 +166,7 @@ export function planNewer(
   return choice?.toLevel === 0 ? planChoice(version, choice, settings) : undefined;
 }
 
-/** Returns the value files that are mostly garbage. */
+/** Returns the ids of the value files that are mostly garbage. */
 export function emptiedFiles(version: TreeVersion): number[] {
   const files = [...version.valueFiles];
   return files
@@ -152,7 +174,7 @@ export function emptiedFiles(version: TreeVersion): number[] {
     .map(([id]) => id);
 }
 
-/** Returns how many bytes of the value files no table points to. */
+/** Returns the number of bytes in value files that no table points to. */
 export function garbageBytes(version: TreeVersion): number {
   let bytes = 0;
   for (const { fileBytes, liveBytes } of version.valueFiles.values())
@@ -160,7 +182,9 @@ export function garbageBytes(version: TreeVersion): number {
   return bytes;
 }
 
-/** Returns how many skipped deletes an output of the plan takes over from the inputs. */
+/**
+ * Returns the count of skipped deletes that an output table of the plan inherits from the inputs.
+ */
 export function deletesSkippedIn(plan: CompactionPlan, { facts }: Table): number {
   const isDeepest = plan.older.every((list) => list.length === 0);
   if (isDeepest || facts.deleteCount === 0) return 0;
@@ -172,8 +196,8 @@ export function deletesSkippedIn(plan: CompactionPlan, { facts }: Table): number
 }
 
 /**
- * Returns how many bytes have to be compacted as far as is known, at least the inputs of the next
- * plan. 0 if and only if nothing is due.
+ * Estimates the number of bytes that remain to be compacted: the policy's estimate, or else the
+ * size of the next plan's inputs. Returns 0 if and only if no compaction is due.
  */
 export function compactionDebtBytes(version: TreeVersion, settings: PlanSettings): number {
   const plan = planCompaction(version, settings);
@@ -182,7 +206,7 @@ export function compactionDebtBytes(version: TreeVersion, settings: PlanSettings
   return settings.policy.debtBytes?.(tree) || bytesOf(plan.groups.flat());
 }
 
-/** Plans to merge everything into one level. Undefined if that would change nothing. */
+/** Plans to merge all tables into one level. Returns undefined if that would change nothing. */
 export function planFull(version: TreeVersion, settings: PlanSettings): CompactionPlan | undefined {
   const tables = version.tables();
   const used = version.levels.filter((level) => level.length > 0).length;
@@ -213,7 +237,7 @@ interface Answer {
   readonly error?: EngineError;
 }
 
-/** The policy is asked once for each version. */
+/** Caches the policy's result, so that the policy is called once per version. */
 const answers = new WeakMap<TreeVersion, Answer>();
 
 function ask(version: TreeVersion, settings: PlanSettings): Answer {
@@ -234,19 +258,22 @@ function answerOf(
   try {
     choice = policy.plan(tree) ?? undefined;
   } catch (cause) {
-    return { error: policyError(policy, `fails: ${firstLine(cause)}`, cause) };
+    return { error: policyError(policy, `failed: ${firstLine(cause)}`, cause) };
   }
   if (choice === undefined) return {};
-  // A promise is refused, and must not end the process by its own failure.
+  // A promise is an invalid plan. If it rejects, that must not end the process as an unhandled
+  // rejection.
   if (choice instanceof Promise) choice.catch(() => {});
-  // Not those of the tree, which the policy may have changed.
+  // Validate against the version's own levels, because the policy may have modified `tree`.
   const levels = version.levels.map((tables) => tables.map(({ facts }) => facts));
   const broken = brokenRule(levels, choice);
-  return broken === undefined ? { choice } : { error: policyError(policy, `breaks ${broken}`) };
+  return broken === undefined
+    ? { choice }
+    : { error: policyError(policy, `violates rule ${broken}`) };
 }
 
 export function policyError({ name }: CompactionPolicy, what: string, cause?: unknown) {
-  const message = `compaction policy ${name} ${what}; correct it, or choose another`;
+  const message = `compaction policy ${name} ${what}; fix the policy, or choose another`;
   return new EngineError("ENGINE_UNAVAILABLE", message, { cause });
 }
 
@@ -267,7 +294,7 @@ function treeOf(version: TreeVersion, settings: PlanSettings): PolicyTree {
   return { levels, sizeRatio, memtableBytes, level0Trigger, levelBaseBytes };
 }
 
-/** Makes a plan of a choice that keeps to P1 and P2. */
+/** Turns a choice that satisfies P1 and P2 into a plan. */
 function planChoice(
   version: TreeVersion,
   { tables, toLevel }: CompactionChoice,
@@ -295,7 +322,7 @@ function planChoice(
   return joined(moves.length > 0 ? moves : steps);
 }
 
-/** Makes one plan of several that have no key in common. */
+/** Combines several plans with disjoint key ranges into one plan with parts. */
 function joined(steps: readonly CompactionPlan[]): CompactionPlan {
   const [first] = steps;
   if (steps.length === 1) return first!;
@@ -306,7 +333,10 @@ function joined(steps: readonly CompactionPlan[]): CompactionPlan {
   return { ...first!, groups, older, parts: steps.map((step) => ({ groups: step.groups })) };
 }
 
-/** Plans to merge tables of a level, and what they overlap down to another one, into that one. */
+/**
+ * Plans to merge the `from` tables into `toLevel`, together with all tables that they overlap down
+ * to that level.
+ */
 function planStep(
   version: TreeVersion,
   from: readonly Table[],
@@ -321,7 +351,7 @@ function planStep(
     if (level > toLevel) older.push(met);
     else if (met.length > 0) {
       inputs[level] = met;
-      // They may cover a wider range, whose older versions count as well.
+      // The added tables may widen the key range, and older versions in the wider range matter too.
       ({ smallest, largest } = rangeOf(inputs.flat()));
     }
   }
@@ -335,13 +365,14 @@ function planStep(
   return { ...plan, ...partsOf(groups.slice(0, -1), below, count) };
 }
 
-/** Divides a merge where the tables of the level that it ends in begin. */
+/** Splits a merge into key ranges, at the table boundaries of the output level. */
 function partsOf(
   newer: readonly (readonly Table[])[],
   below: readonly Table[],
   partsMax: number,
 ): Pick<CompactionPlan, "parts"> {
-  // Values that both levels point to meanwhile would count twice in their file.
+  // Do not split if there are value pointers: while both levels pointed to the same values, those
+  // would be counted twice as live in their file.
   if ([...newer.flat(), ...below].some(({ facts }) => facts.valueUses.length > 0)) return {};
   const count = Math.min(partsMax, below.length);
   const firstOf = (part: number) => Math.round((part * below.length) / count);
@@ -356,12 +387,14 @@ function partsOf(
   return { parts };
 }
 
-/** Plans to merge neighbours in age of level 0 into one run in their place. */
+/**
+ * Plans to merge level 0 tables that are adjacent in age into one run, which takes their position.
+ */
 function planRuns({ levels }: TreeVersion, merged: readonly Table[]): CompactionPlan {
   const [runs = [], ...deeper] = levels;
   const end = runs.indexOf(merged.at(-1)!) + 1;
   const groups = merged.map((table) => [table]);
-  // A store that had another policy before has tables in deeper levels.
+  // Deeper levels can hold tables if the store previously used another policy.
   const older = [...runs.slice(end).map((table) => [table]), ...deeper];
   return { fromLevel: 0, toLevel: 0, groups, older, isMove: false, splits: false };
 }
@@ -381,7 +414,7 @@ function planDeletes(
   return { ...step, isMove: step.isMove && !isDeepest };
 }
 
-/** Plans to merge a run with all that is older. */
+/** Plans to merge a run with all older data. */
 function planDeletesOfRuns({ levels }: TreeVersion, table: Table): CompactionPlan {
   const [runs = [], ...deeper] = levels;
   const at = runs.indexOf(table);
@@ -389,7 +422,7 @@ function planDeletesOfRuns({ levels }: TreeVersion, table: Table): CompactionPla
   return { fromLevel: 0, toLevel: 0, groups, older: [], isMove: false, splits: false };
 }
 
-/** Plans to write a table anew, at its place. */
+/** Plans to rewrite a table within its level. */
 function planRewrite(
   version: TreeVersion,
   level: number,
@@ -400,7 +433,10 @@ function planRewrite(
   return planStep(version, [table], { fromLevel: level, toLevel: level }, settings);
 }
 
-/** Returns a plan that empties value files, if they are more garbage than live. */
+/**
+ * Returns a plan that moves live values out of value files, if these files hold more garbage than
+ * live data.
+ */
 export function planValues(
   version: TreeVersion,
   settings: PlanSettings,
@@ -420,7 +456,7 @@ function bytesOf(tables: readonly Table[]): number {
   return tables.reduce((sum, { facts }) => sum + facts.sizeBytes, 0);
 }
 
-/** Returns one group per table of level 0, and one for another level. */
+/** Returns one group per table of level 0, and one group per non-empty deeper level. */
 function groupsOf([level0, ...rest]: readonly (readonly Table[])[]): (readonly Table[])[] {
   return [...level0!.map((table) => [table]), ...rest.filter((level) => level.length > 0)];
 }

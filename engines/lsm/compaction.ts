@@ -1,20 +1,23 @@
-// Writes tables in the background: a flush makes one of a memtable, a compaction merges several.
+// Writes tables in the background: a flush turns a memtable into a table, and a compaction merges
+// several tables.
 //
 // Steps of a flush:
-//  1. Sort the records of the log's image by key, the newest of a key first.
-//  2. Keep the newest record of each key, and those that a snapshot sees. Deletes are kept, since
-//     older tables may hold the key.
+//  1. Sort the records of the log image by key, with the newest record of each key first.
+//  2. Keep the newest record of each key, and older records that a snapshot sees. Deletes are kept,
+//     since older tables may hold the key.
 //
 // Steps of a compaction, for each entry in order (keys ascending, the newest version of a key
 // first):
-//  1. The newest version of a key is kept, and an older one only when a snapshot sees it.
+//  1. The newest version of a key is kept, and an older version only if a snapshot sees it.
 //  2. If no other table can hold an older version of the key, and no snapshot distinguishes the
-//     versions, a delete is dropped, and a value loses its sequence.
-//  3. A table ends when it is large enough, never between two versions of a key. From half of that
-//     size on it ends where a table of the next level does, so that the two overlap no others when
-//     it is merged into that level.
-//  4. A value in a file that is mostly garbage moves to that of the output (value-file.ts).
-//  5. The number of entries read must match that of the tables; a missing entry is damage.
+//     versions, a delete is dropped, and the sequence number of a value is set to 0.
+//  3. An output table ends when it reaches the target size, but never between two versions of a
+//     key. Once it is half that size, it also ends at a table boundary of the next level, so that a
+//     later merge into that level involves fewer tables.
+//  4. A value in a value file that is mostly garbage is moved to the output's value file
+//     (value-file.ts).
+//  5. The number of entries read must match the tables' entry counts; a missing entry means
+//     corruption.
 
 import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
@@ -38,7 +41,7 @@ import { ValueReader } from "./value-reader.ts";
 const STEP_BYTES = 64 * 1024;
 const FETCHED_RECORDS = 32;
 
-/** Throws EngineError, and then leaves no files behind. */
+/** Runs a job in steps. If it throws EngineError, it leaves no files behind. */
 export function runJob(job: Job, fileSystem: FileSystem): JobSteps {
   if (job.kind === "unpack") return unpackTable(job, fileSystem);
   return job.kind === "flush" ? runFlush(job, fileSystem) : runCompaction(job, fileSystem);
@@ -102,7 +105,10 @@ function writtenBytes(tables: readonly TableFacts[]): number {
   }, 0);
 }
 
-/** Small, since each input has such a buffer, which stays as garbage long after the job. */
+/**
+ * The read-ahead size. It is small because each input has such a buffer, which is garbage-collected
+ * only long after the job.
+ */
 const AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
@@ -137,7 +143,8 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   let stepBytes = 0;
   for (let source = merged.top; source !== undefined; source = merged.top) {
     const { run, keyStart, keyLength, sequence } = source;
-    // The last group has only keys before the end.
+    // The last group has only keys before `end`, so the range is complete once that group is
+    // exhausted.
     if (end !== undefined && lastGroup.done && compareTo(end, run.keys, keyStart, keyLength) <= 0) {
       break;
     }
@@ -180,7 +187,8 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   }
   if (entriesRead !== inputs.entryCount) {
     const first = inputs.groups.flat()[0]!;
-    const what = `${inputs.entryCount} entries were expected, ${entriesRead} found`;
+    const what =
+      `expected ${inputs.entryCount} entries in the ` + `compaction inputs, found ${entriesRead}`;
     throw corruption(first.file.path, 0, what);
   }
   yield* output.finish();
@@ -189,17 +197,23 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
 }
 
-/** What an output has of an entry's value. */
+/** The value or value pointer of an entry, as it is written to the output. */
 interface KeptValue {
   kind: EntryKind;
   bytes: Uint8Array;
   start: number;
   length: number;
-  /** The sequence of a value that moves, which its entry may have lost. */
+  /**
+   * The sequence number stored with a value that is moved out of a value file; otherwise 0. It is
+   * needed because an earlier compaction may have set the entry's own sequence number to 0.
+   */
   sequence: number;
 }
 
-/** The input tables of a job, and the value files that it empties, opened for it alone. */
+/**
+ * The input tables of a job, and the value files that it moves values out of. The job opens its own
+ * file handles for them.
+ */
 class Inputs {
   readonly groups: Table[][] = [];
   readonly #dir: string;
@@ -229,7 +243,9 @@ class Inputs {
     }
   }
 
-  /** Entries of the tables that are merged as a whole. */
+  /**
+   * The number of entries in the tables that are merged completely, not just within a key range.
+   */
   get entryCount(): number {
     const whole = this.#range === undefined ? this.groups.flat() : this.groups.at(-1)!;
     return whole.reduce((sum, { facts }) => sum + facts.entryCount, 0);
@@ -252,7 +268,11 @@ class Inputs {
     this.bytesRead += bytes;
   };
 
-  /** Returns the value of an entry, or its pointer unless the value moves; until the next call. */
+  /**
+   * Returns the entry's value or value pointer. If the pointer refers to a file that is mostly
+   * garbage, returns the value read from that file instead. The result is valid until the next
+   * call.
+   */
   valueOf(source: EntrySource): Readonly<KeptValue> {
     const { run, kind, keyLength, valueStart, valueLength } = source;
     const kept = this.#kept;
@@ -303,13 +323,16 @@ class Inputs {
   }
 }
 
-/** Ends the tables of the output. Keys must be asked for in ascending order. */
+/** Decides where to end each output table. Keys must be passed in ascending order. */
 class Seams {
   /** The tables of the next level. */
   readonly #next: readonly KeyRange[];
   readonly #tableBytes: number;
   #at = 0;
-  /** Whether the place is that of the last key; if not, the next key only finds it. */
+  /**
+   * Whether `#at` was updated for the previous key. If not, the next key only repositions it, and
+   * does not count as crossing a boundary.
+   */
   #isFollowed = false;
 
   constructor(next: readonly KeyRange[], tableBytes: number) {
@@ -317,7 +340,7 @@ class Seams {
     this.#tableBytes = tableBytes;
   }
 
-  /** Returns whether the current table is to end before this key. */
+  /** Returns whether the current table should end before this key. */
   endsTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
     if (!output.isFull(this.#tableBytes / 2)) return false;
     const next = this.#next;
@@ -332,10 +355,13 @@ class Seams {
   }
 }
 
-/** Tells where older versions of a key may be. Keys must be asked for in ascending order. */
+/**
+ * Determines whether other tables may hold an older version of a key. Keys must be passed in
+ * ascending order.
+ */
 class RangesBelow {
   readonly #lists: readonly (readonly KeyRange[])[];
-  /** For each list, the first range that does not end before the last key asked for. */
+  /** For each list, the index of the first range that does not end before the last key passed. */
   readonly #at: number[];
 
   constructor(lists: readonly (readonly KeyRange[])[]) {

@@ -1,15 +1,16 @@
 // Schedules flushes and compactions, and installs their results.
 //
 // Invariants:
-//  I1. At most one flush and one compaction run at a time; memtables are flushed oldest first.
-//      Several parts of a compaction may run at a time; and beside one that merges level 0 into a
-//      large level another one, which merges the runs that came since.
-//  I2. The inputs of a job are pinned until its result is installed or given up.
-//  I3. A job that failed is tried again with the next flush, or when a write waits for it, never by
-//      itself, so that a full disk is not retried in a loop.
+//  I1. At most one flush and one compaction run at a time, and memtables are flushed oldest first.
+//      Several parts of a compaction may run concurrently. As an exception, while a compaction
+//      merges level 0 into a large level, a second compaction may merge the runs that were flushed
+//      since.
+//  I2. The inputs of a job are pinned until its result is installed or discarded.
+//  I3. A failed job is retried with the next flush, or when a write waits for it, but never
+//      automatically, so that a full disk does not cause a retry loop.
 //  I4. The output of a job is removed only if it was not installed.
-//  I5. Between two flushes there are at most `MERGES_PER_TABLE` compactions for each table, so that
-//      a policy that breaks P3 does not wear out the disk.
+//  I5. Between two flushes there are at most `MERGES_PER_TABLE` compactions per table, so that a
+//      policy that violates rule P3 (policy.ts) does not wear out the disk.
 
 import assert from "node:assert";
 import type { EngineEvent, EngineOptions } from "../engine.ts";
@@ -37,9 +38,12 @@ import { VALUE_FILE_TABLES } from "./table-writer.ts";
 import type { Tree } from "./tree.ts";
 import { valueFilePath } from "./value-file.ts";
 
-/** Two threads merge them (background.ts), and find another when they have done one. */
+/**
+ * The number of parts in flight. There are two worker threads (background.ts), so a thread that
+ * finishes a part finds another one queued.
+ */
 const PARTS_AT_ONCE = 3;
-/** More than any table needs to get down to the deepest level. */
+/** More merges than any table needs to reach the deepest level. */
 const MERGES_PER_TABLE = 10;
 
 export interface CompactorParts {
@@ -48,12 +52,18 @@ export interface CompactorParts {
   readonly tree: Tree;
   readonly snapshots: SnapshotList;
   readonly background: Background;
-  /** Called when a flush or a compaction was installed, or has processed so many bytes. */
+  /**
+   * Called with 0 when a flush or a compaction was installed, and with the number of bytes
+   * processed after each compaction step.
+   */
   readonly onProgress: (bytes: number) => void;
   readonly onFailure: (error: EngineError) => void;
-  /** Whether writes wait that came after the last failure, and before the failed job was over. */
+  /**
+   * Whether writes are waiting that arrived after the last failure was reported, while the failed
+   * job was still finishing.
+   */
   readonly isAwaited: () => boolean;
-  /** Returns the next number for an event. */
+  /** Returns the id for the next event. */
   readonly nextEvent: () => number;
 }
 
@@ -62,13 +72,15 @@ export class Compactor {
   #flushing: Promise<void> | undefined;
   #compacting: Promise<void> | undefined;
   #running: CompactionPlan | undefined;
-  /** The compaction beside the other one. */
+  /**
+   * The second compaction (I1), which merges newer level 0 runs while `#compacting` is in progress.
+   */
   #merging: Promise<void> | undefined;
   #unpacking: Promise<void> | undefined;
   #closing = false;
   #flushFailure: EngineError | undefined;
   #compactionFailure: EngineError | undefined;
-  /** Why the policy has not chosen anything for the current version. */
+  /** The error of the compaction policy for the current version, if it failed. */
   policyFailure: EngineError | undefined;
   #mergesSinceFlush = 0;
   bytesWritten = { table: 0, compaction: 0 };
@@ -78,7 +90,10 @@ export class Compactor {
     this.#parts = parts;
   }
 
-  /** The last failure of a kind of job that has not succeeded since. */
+  /**
+   * The last failure of a flush, a compaction or the policy, unless that kind of work has succeeded
+   * since.
+   */
   get failure(): EngineError | undefined {
     return this.#flushFailure ?? this.#compactionFailure ?? this.policyFailure;
   }
@@ -111,7 +126,10 @@ export class Compactor {
     else this.unpackNext();
   }
 
-  /** Without it level 0 would fill while a large level is rewritten, and writes would stop. */
+  /**
+   * Merges newly flushed runs during a long compaction. Otherwise level 0 would fill up while a
+   * large level is rewritten, and writes would stop.
+   */
   #mergeNewer(): void {
     const { tree, settings, onProgress } = this.#parts;
     const plan = this.#running && planNewer(tree.version, this.#running, settings);
@@ -136,7 +154,10 @@ export class Compactor {
       const count = tree.version.levels[0]!.length;
       // Otherwise writes would wait for a compaction that never comes.
       if (plan === undefined && count > settings.policy.runs) {
-        throw policyError(settings.policy, `breaks P4: it leaves ${count} tables in level 0`);
+        throw policyError(
+          settings.policy,
+          `violates rule P4: it leaves ${count} tables in level 0`,
+        );
       }
       const endless = plan && this.#endlessError();
       if (endless !== undefined) throw endless;
@@ -148,16 +169,20 @@ export class Compactor {
     }
   }
 
-  /** The error for a policy whose plans do not end (I5), if they should have by now. */
+  /**
+   * Returns an error if the policy has exceeded the limit of compactions between two flushes (I5).
+   */
   #endlessError(): EngineError | undefined {
     const { tree, settings } = this.#parts;
     const mergesMax = MERGES_PER_TABLE * (1 + tree.version.tables().length);
     if (this.#mergesSinceFlush < mergesMax) return undefined;
-    const what = `breaks P3: ${mergesMax} compactions since the last flush, and no end`;
+    const what =
+      "violates rule P3: it still plans more work after " +
+      `${mergesMax} compactions since the last flush`;
     return policyError(settings.policy, what);
   }
 
-  /** Waits until every sealed memtable is a table. Throws the error of a failed flush. */
+  /** Waits until every sealed memtable is flushed. Throws the error of a failed flush. */
   async flushAll(): Promise<void> {
     const { tree } = this.#parts;
     while (tree.sealed.length > 0) {
@@ -166,15 +191,18 @@ export class Compactor {
       this.assertOpen();
       // A successful flush has started the next one; after a failed one none is running.
       if (this.#flushing === undefined && tree.sealed.length > 0) {
-        assert(this.#flushFailure !== undefined, "I1: what does not run has failed");
+        assert(
+          this.#flushFailure !== undefined,
+          "I1: a sealed memtable remains, but no flush is running or has failed",
+        );
         throw this.#flushFailure;
       }
     }
   }
 
   /**
-   * Merges everything into one level, and empties the value files that are mostly garbage by then.
-   * Throws the error of the failed job.
+   * Merges all tables into one level, and then moves live values out of the value files that are
+   * mostly garbage. Throws the error of a failed job.
    */
   async compactAll(): Promise<void> {
     while (this.isCompacting) await (this.#compacting ?? this.#merging);
@@ -189,10 +217,16 @@ export class Compactor {
     }
   }
 
-  /** Throws ENGINE_CLOSED after `close`, so that nothing that waited for a job starts another. */
+  /**
+   * Throws ENGINE_CLOSED after `close`, so that a caller that was waiting for a job does not start
+   * another.
+   */
   assertOpen(): void {
     if (!this.#closing) return;
-    throw new EngineError("ENGINE_CLOSED", "the engine was closed meanwhile");
+    throw new EngineError(
+      "ENGINE_CLOSED",
+      "the engine was closed while the operation was in progress",
+    );
   }
 
   get debtBytes(): number {
@@ -209,7 +243,10 @@ export class Compactor {
     await this.#unpacking;
   }
 
-  /** Unpacks the tables that reads use, while the store fits into its cache as a whole. */
+  /**
+   * Builds the in-memory image (table-image.ts) of the next table that reads need, as long as the
+   * entire store fits in the cache.
+   */
   unpackNext(): void {
     const { tree, options, background } = this.#parts;
     if (this.#closing || this.isCompacting) return;
@@ -222,7 +259,7 @@ export class Compactor {
       .run(job, () => {})
       .then(
         ({ image }) => tree.takeImage(table, image!),
-        // Reads go on with single blocks, and tell of damage when they meet it.
+        // Reads continue to use single blocks, and report any damage when they reach it.
         () => table.refuseImage(),
       )
       .finally(() => {
@@ -233,7 +270,7 @@ export class Compactor {
   }
 
   #startCompaction(plan: CompactionPlan): Promise<void> {
-    assert(!this.isCompacting, "I1: one compaction at a time");
+    assert(!this.isCompacting, "I1: a compaction is already running");
     const { onProgress } = this.#parts;
     this.#running = plan;
     this.#compacting = this.#compact(plan).finally(() => {
@@ -279,7 +316,7 @@ export class Compactor {
     const tables = plan.groups.flat();
     const from = `${tables.length} tables into level ${plan.toLevel}`;
     if (plan.isMove) {
-      // The result arrives in the next turn, like any other.
+      // Install the result asynchronously, like that of any other job.
       await undefined;
       try {
         tree.installTables(
@@ -311,7 +348,8 @@ export class Compactor {
       };
       const ends = await Promise.allSettled(Array.from({ length: PARTS_AT_ONCE }, work));
       const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
-      // I4: it decides for all parts, since the manifest may list the output of one.
+      // I4: an ENGINE_READ_ONLY error takes precedence over the errors of other parts, since the
+      // manifest may list the output of the part that threw it.
       const isUnknown = (error: { code?: unknown }) => error.code === "ENGINE_READ_ONLY";
       if (errors.length > 0) throw errors.find(isUnknown) ?? errors[0];
       this.#endRanges(plan, rangeEntries);
@@ -319,7 +357,7 @@ export class Compactor {
       isDone = true;
     } catch (error) {
       this.#compactionFailure = ioError(error, "cannot compact");
-      // I3: otherwise every read that skips another delete would try again.
+      // I3: reset the count, or every read that skips another delete would trigger a retry.
       for (const table of tables) table.deletesSkipped = 0;
       this.#giveUp(this.#compactionFailure, [...unlisted]);
     } finally {
@@ -329,16 +367,17 @@ export class Compactor {
   }
 
   /**
-   * Merges a part, and installs it. Returns the number of entries that it read of ranges of tables.
+   * Merges one part of a plan, and installs the result. Returns the number of entries read from
+   * tables that the part merges only within its key range.
    *
-   * @param unlisted gets the ids of the output until it is installed
+   * @param unlisted holds the ids of the output tables until they are installed
    */
   async #merge(plan: CompactionPlan, part: PlanPart, unlisted: Set<number>): Promise<number> {
     const { tree, background, onProgress } = this.#parts;
     const { groups, range } = part;
     const job = this.#jobOf(plan, part);
     for (const id of job.outputIds) unlisted.add(id);
-    // No longer than the part: what it replaces takes space.
+    // Pin the version only for this part, because a pin keeps replaced tables on disk.
     const pinned = tree.version.hold();
     try {
       const result = await background.run(job, onProgress);
@@ -356,14 +395,14 @@ export class Compactor {
     }
   }
 
-  /** Removes the tables that were merged range by range. */
+  /** After all parts are done, removes the tables that were merged range by range. */
   #endRanges({ parts, groups }: CompactionPlan, entriesRead: number): void {
     if (parts?.[0]?.range === undefined) return;
     const tables = groups.slice(0, -1).flat();
     if (tables.length === 0) return;
     const entries = tables.reduce((sum, { facts }) => sum + facts.entryCount, 0);
     if (entries !== entriesRead) {
-      const what = `${entries} entries were expected, ${entriesRead} found`;
+      const what = `expected ${entries} entries in the compaction inputs, found ${entriesRead}`;
       throw corruption(tables[0]!.file.path, 0, what);
     }
     this.#parts.tree.installTables(tables, []);
@@ -375,7 +414,7 @@ export class Compactor {
     let inputBytes = 0;
     for (const { facts } of groups.flat()) {
       inputBytes += facts.sizeBytes;
-      // Values that move fill value files.
+      // Moved values fill value files, and a full value file also ends an output table.
       for (const { liveBytes } of facts.valueUses) inputBytes += liveBytes / VALUE_FILE_TABLES;
     }
     const outputs = plan.splits ? Math.ceil((2 * inputBytes) / tableBytes) + 1 : 1;
@@ -399,7 +438,10 @@ export class Compactor {
   #giveUp(error: EngineError, ids: readonly number[]): void {
     const { tree, options, onFailure } = this.#parts;
     const listed = new Set(tree.version.tables().map(({ facts }) => facts.id));
-    assert(!ids.some((id) => listed.has(id)), "I4: a table of the store is not removed");
+    assert(
+      !ids.some((id) => listed.has(id)),
+      "I4: cannot remove a table that is part of the store",
+    );
     if (error.code !== "ENGINE_READ_ONLY") {
       for (const id of ids) {
         for (const path of [tablePath(options.dir, id), valueFilePath(options.dir, id)]) {
@@ -422,7 +464,11 @@ export class Compactor {
   }
 }
 
-/** @param runs returns the keys of each run of the store, of which the new one is the first */
+/**
+ * Returns the options for a new table.
+ *
+ * @param runs returns the key count of each sorted run of the store, with the new run first
+ */
 function tableOptionsOf(settings: LsmSettings, runs: () => number[]) {
   const { blockBytes, filter, compress, largeValueBytes } = settings;
   const given = settings.filterBitsPerKey;

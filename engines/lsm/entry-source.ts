@@ -1,9 +1,10 @@
-// Entries of one part of the store, in order: a memtable, a table, or a level of tables. Scans and
-// compactions merge them. A source works on a run of entries at a time, which its feeder fills.
+// Iterates in key order over the entries of one part of the store: a memtable, a table, or a level
+// of tables. Scans and compactions merge several such sources. A source works on one batch of
+// entries (an EntryRun) at a time, which its feeder fills.
 //
 // Invariants:
-//  I1. If keys were added to a memtable or undone since the last run, the source seeks again from
-//      the last returned key.
+//  I1. If keys were added to a memtable or rolled back since the last run was filled, the source
+//      seeks again from the last returned key.
 
 import assert from "node:assert";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
@@ -19,11 +20,14 @@ export interface Bound {
   readonly inclusive: boolean;
 }
 
-/** Returns ranges of entries in order; entries within a range ascend in either direction. */
+/**
+ * Supplies consecutive ranges of entries in scan order. Within a range the entries are always
+ * ascending, even in a reverse scan.
+ */
 interface Feeder {
   /** Fills the run with the next range, which is never empty; returns false at the end. */
   fill(run: EntryRun): boolean;
-  /** Where the last range is from. */
+  /** The memtable or table that the last range came from. */
   readonly origin: Pick<Memtable | Table, "deletesSkipped">;
 }
 
@@ -31,15 +35,21 @@ export class EntrySource {
   readonly run: EntryRun;
   readonly #feeder: Feeder;
   readonly #reverse: boolean;
-  /** The number of the current entry in the run. */
+  /** The index of the current entry in the run. */
   at = -1;
-  /** The number of the entry with which the run ends, in the direction of the scan. */
+  /** The index of the run's last entry in scan direction. */
   lastAt = -1;
-  /** Stands for the current key while sources are merged (single-sources.ts). */
+  /**
+   * A numeric prefix of the current key, for fast comparisons during a merge
+   * (single-sources.ts).
+   */
   head = 0;
-  /** Lower for a newer part of the store, while they are merged. */
+  /** The priority of this source during a merge; lower for a newer part of the store. */
   rank = 0;
-  /** The key of the current entry; all its fields are invalid when the source is `done`. */
+  /**
+   * The location of the current key in `run.keys`. All fields of the current entry are invalid when
+   * the source is `done`.
+   */
   keyStart = 0;
   keyLength = 0;
   done = false;
@@ -81,7 +91,10 @@ export class EntrySource {
     }
   }
 
-  /** Counts the current entry as a delete that a read skipped; returns the count of its origin. */
+  /**
+   * Counts the current entry as a delete that a read skipped. Returns the new count of the memtable
+   * or table that it came from.
+   */
   countSkipped(): number {
     return ++this.#feeder.origin.deletesSkipped;
   }
@@ -109,12 +122,17 @@ export class EntrySource {
   }
 }
 
-/** Merges several sources. They are kept in order by insertion, the fastest way for so few. */
+/**
+ * Merges several sources. They are kept in order by insertion sort, which is fastest for so few
+ * sources.
+ */
 export class MergedSources {
   readonly #sources: EntrySource[];
   readonly #sign: number;
 
-  /** If two sources hold a key with sequence 0, the earlier source counts as the newer. */
+  /**
+   * If two sources hold the same key with sequence number 0, the earlier source counts as newer.
+   */
   constructor(sources: readonly EntrySource[], reverse: boolean) {
     this.#sign = reverse ? -1 : 1;
     this.#sources = [];
@@ -131,7 +149,7 @@ export class MergedSources {
     return this.#sources[0];
   }
 
-  /** Moves the top source on. */
+  /** Advances the top source, and restores the order of the sources. */
   advance(): void {
     const sources = this.#sources;
     const moved = sources[0]!;
@@ -150,7 +168,10 @@ export class MergedSources {
   }
 }
 
-/** Returns below 0 if the left entry comes first: by ascending key, then the newest first. */
+/**
+ * Returns a negative number if the left entry comes first. Entries are ordered by ascending key,
+ * then newest first.
+ */
 function compareSources(left: EntrySource, right: EntrySource): number {
   const order = compareRanges(
     left.run.keys,
@@ -163,12 +184,15 @@ function compareSources(left: EntrySource, right: EntrySource): number {
   return order !== 0 ? order : right.sequence - left.sequence;
 }
 
-/** Copies the last key into a buffer that is reused. */
+/** Holds a copy of the last key in a reused buffer. */
 export class LastKey {
   #bytes = new Uint8Array(256);
   #length = -1;
 
-  /** Returns below 0 if the last key sorts before this one, or if there is none yet. */
+  /**
+   * Compares the last key with the given key. The result is negative if the last key sorts first,
+   * or if there is no last key yet.
+   */
   compareTo(keys: Uint8Array, start: number, length: number): number {
     if (this.#length < 0) return -1;
     return compareRanges(this.#bytes, 0, this.#length, keys, start, length);
@@ -180,7 +204,7 @@ export class LastKey {
     this.#length = length;
   }
 
-  /** Returns whether this key differs from the last one, and replaces it. */
+  /** Stores the given key as the last key, and returns whether it differs from the previous one. */
   changesTo(keys: Uint8Array, start: number, length: number): boolean {
     if (this.compareTo(keys, start, length) === 0) return false;
     this.set(keys, start, length);
@@ -188,11 +212,11 @@ export class LastKey {
   }
 }
 
-/** Entries of a run: few at first, so that a short scan does not pay for a long one. */
+/** The number of entries per run starts small and then grows, so that short scans stay cheap. */
 const RUN_ENTRIES_MIN = 2;
 const RUN_ENTRIES_MAX = 128;
 
-// Fills runs with the entries of a memtable, as of a sequence.
+// Fills runs with the entries of a memtable, as of a sequence number.
 
 export class MemtableFeeder implements Feeder {
   readonly #memtable: Memtable;
@@ -236,7 +260,7 @@ export class MemtableFeeder implements Feeder {
     return true;
   }
 
-  /** Returns how many ids of the order it has written to `ids`. */
+  /** Writes the next ids from the ordered index to `ids`, and returns their number. */
   #nextIds(ids: Uint32Array): number {
     const order = this.#order;
     const place = this.#place;
@@ -255,7 +279,10 @@ export class MemtableFeeder implements Feeder {
     this.#order = order;
     this.#changesSeen = order.changes;
     this.#place = this.#seek();
-    assert(this.#order.changes === this.#changesSeen, "I1: the place is that of the order");
+    assert(
+      this.#order.changes === this.#changesSeen,
+      "I1: the ordered index changed during the seek",
+    );
   }
 
   #seek(): OrderedPosition {
@@ -271,7 +298,7 @@ export class MemtableFeeder implements Feeder {
 
 const AHEAD_BYTES_MIN = 16 * 1024;
 const SEEKER = new BlockSeeker();
-/** So many entries are unpacked where a scan begins, and the rest of the block when it goes on. */
+/** A scan first decodes only about this many entries, and the rest of the block if it continues. */
 const FIRST_ENTRIES = 2;
 
 interface FeederOptions {
@@ -281,17 +308,17 @@ interface FeederOptions {
   readonly aheadBytesMax: number;
   /** Called with the number of bytes read. */
   readonly onRead: (bytes: number) => void;
-  /** Reads everything from the file. Default false. */
+  /** Reads all blocks from the file, bypassing the cache. Default: false. */
   readonly ignoresCache?: boolean;
 }
 
-// Fills runs with the blocks of tables, forward or back, reading ahead.
+// Fills runs with the blocks of tables, forwards or backwards, with read-ahead.
 //
 // Steps of `fill`:
-//  1. Take a cached block from the cache, without marking it as used. Only the first is marked, or
-//     added, so that short scans find their blocks again.
-//  2. Otherwise read neighbouring blocks with one call: one at first, then twice as many each time,
-//     up to `aheadBytesMax`, so that short scans stay cheap.
+//  1. If the block is cached, use it without marking it as recently used. Only the first block of a
+//     scan is marked, or added to the cache, so that repeated short scans hit the cache.
+//  2. Otherwise read neighbouring blocks with one call. The first read is one block, and the size
+//     then doubles up to `aheadBytesMax`, so that short scans stay cheap.
 
 export class TableFeeder implements Feeder {
   readonly #tables: readonly Table[];
@@ -300,17 +327,17 @@ export class TableFeeder implements Feeder {
   #index: TableIndex | undefined;
   #reader: BlockReader | undefined;
   #blockAt = 0;
-  /** The reader holds the blocks from `#aheadFrom` to before `#aheadTo`. */
+  /** The reader holds the blocks from `#aheadFrom` (inclusive) to `#aheadTo` (exclusive). */
   #aheadFrom = 0;
   #aheadTo = 0;
   #aheadBytes = 0;
   #isFirst = true;
-  /** Whether the last block is of an image (table-image.ts). */
+  /** Whether the last block came from a table image (table-image.ts), which stores full keys. */
   #hasWholeKeys = false;
-  /** The offset of what is left to unpack of the first block; 0 for nothing. */
+  /** The offset of the undecoded remainder of the first block; 0 if there is none. */
   #restAt = 0;
 
-  /** @param tables in ascending order, without a common key */
+  /** @param tables sorted by key, and not overlapping */
   constructor(tables: readonly Table[], options: FeederOptions) {
     this.#tables = tables;
     this.#options = options;

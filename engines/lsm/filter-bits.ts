@@ -1,23 +1,24 @@
 // Divides the memory for filters among the sorted runs of a store (Dayan, Athanassoulis, Idreos:
-// Monkey, SIGMOD 2017, section 4). A get of an absent key asks the filter of each run, and a small
-// run needs little memory for many bits per key. The sum of the false positive rates is smallest if
-// the rate of a run is proportional to its number of keys.
+// Monkey, SIGMOD 2017, section 4). A get of an absent key probes the filter of every run, and many
+// bits per key cost little memory in a small run. The sum of the false positive rates is smallest
+// if the rate of a run is proportional to its number of keys.
 //
-// A new table gets the bits for its run as the store is then. Older tables keep theirs until they
-// are merged, so the memory is right on average only.
+// The bits per key of a new table are computed from the shape of the store when the table is
+// written. Older tables keep their filters until they are merged, so the memory budget is met only
+// on average.
 
 import type { CompactionPlan } from "./compaction-plan.ts";
 import type { FilterKind } from "./filter.ts";
 import type { Table } from "./table.ts";
 import type { TreeVersion } from "./version.ts";
 
-/** The bits per key that divide the false positive rate by e. */
+/** The additional bits per key that reduce the false positive rate by a factor of e. */
 const BITS_PER_FACTOR: Readonly<Record<FilterKind, number>> = {
   bloom: 1 / Math.LN2 ** 2,
   fuse: 1.125 / Math.LN2,
 };
 
-/** Returns the bits per key of the run `runs[at]`, of which each has its number of keys. */
+/** Returns the filter bits per key for run `at`. `runs` has the key count of each run. */
 export function bitsOfRun(
   runs: readonly number[],
   at: number,
@@ -25,7 +26,7 @@ export function bitsOfRun(
   kind: FilterKind,
 ): number {
   const keys = runs[at]!;
-  // The largest runs go without a filter if there is not enough memory for all.
+  // The largest runs get no filter if there is not enough memory for all runs.
   let filtered = runs.filter((count) => count > 0);
   const allBits = bitsPerKey * sumOf(filtered);
   for (;;) {
@@ -41,13 +42,18 @@ export function bitsOfRun(
   }
 }
 
-/** The keys of each run once a new table of level 0 has so many. The new run is the first. */
+/**
+ * Returns the key count of each run after a flush adds a table with `keyCount` keys to level 0. The
+ * new run comes first.
+ */
 export function runsWithFlush({ levels }: TreeVersion, keyCount: number): number[] {
   const [level0 = [], ...deeper] = levels;
   return [keyCount, ...level0.map((table) => keysOf([table])), ...deeper.map(keysOf)];
 }
 
-/** The keys of each run after the plan. The run of its output is the first. */
+/**
+ * Returns the key count of each run after the plan is carried out. The output's run comes first.
+ */
 export function runsAfter({ levels }: TreeVersion, { groups, toLevel }: CompactionPlan): number[] {
   const merged = new Set(groups.flat());
   const [level0 = [], ...deeper] = levels.map((tables) => tables.filter((it) => !merged.has(it)));

@@ -1,21 +1,21 @@
-// The filter of a table says no for most keys that are not there. There are two kinds, and each
-// table says which one it has.
+// The filter of a table rules out most keys that the table does not contain. There are two kinds,
+// Bloom and binary fuse, and each table records which kind it has.
 
 import { bloomRate, buildFilter, mayContain, probesFor } from "./bloom.ts";
 import { buildFuse, FuseFilter, widthFor } from "./fuse.ts";
 
-/** The kinds by their numbers in the file. */
+/** The filter kinds, indexed by the number that is stored in the table file. */
 export const FILTER_KINDS = ["bloom", "fuse"] as const;
 
 export type FilterKind = (typeof FILTER_KINDS)[number];
 
-/** The facts of a table that say how its filter is asked. */
+/** The table metadata that is needed to query its filter. */
 export interface FilterFacts {
-  /** 0 without a filter. */
+  /** The size of the filter in bytes; 0 if the table has no filter. */
   readonly filterLength: number;
   /** Bits that each key sets in a Bloom filter, or the length of a fingerprint in a fuse filter. */
   readonly filterProbes: number;
-  /** The number of the kind. */
+  /** An index into FILTER_KINDS. */
   readonly filterKind: number;
 }
 
@@ -25,11 +25,11 @@ export interface Filter {
 }
 
 interface BuiltFilter extends Omit<FilterFacts, "filterLength"> {
-  /** Empty for no filter. */
+  /** Empty if there is no filter. */
   readonly bytes: Uint8Array;
 }
 
-/** Builds the filter of these hashes (`hashKey`), whose order may change. */
+/** Builds a filter from these key hashes (`hashKey`). May reorder `hashes`. */
 export function filterOf(kind: FilterKind, hashes: Uint32Array, bitsPerKey: number): BuiltFilter {
   const isFuse = kind === "fuse";
   return {
@@ -39,12 +39,15 @@ export function filterOf(kind: FilterKind, hashes: Uint32Array, bitsPerKey: numb
   };
 }
 
-/** Returns the share of absent keys that filters of about so many keys are expected to let pass. */
+/** Returns the expected false positive rate of a filter with about the given number of keys. */
 export function falsePositiveRate(kind: FilterKind, keys: number, bitsPerKey: number): number {
   return kind === "fuse" ? 2 ** -widthFor(bitsPerKey) : bloomRate(keys, bitsPerKey);
 }
 
-/** Undefined without a filter, and for a kind that is not known here: each key may be there. */
+/**
+ * Returns undefined if the table has no filter, or a filter of an unknown kind. The caller must
+ * then assume that any key may be present.
+ */
 export function openFilter(
   { filterLength, filterProbes, filterKind }: FilterFacts,
   bytes: Uint8Array,

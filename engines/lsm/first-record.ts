@@ -1,16 +1,16 @@
-// The short way of a scan that returns one record, which is what a seek does. A cursor (scan.ts)
-// unpacks entries, merges, and pins the state of the store; here the record is found and copied
-// before `scan` returns.
+// The fast path for a scan that returns one record, as a seek does. A regular cursor (scan.ts)
+// decodes entries, merges them, and pins the state of the store; here the record is found and
+// copied before `scan` returns.
 //
 // Steps:
-//  1. Find the first entry at or after the bound in every memtable, table of level 0, and deeper
-//     level, the newest first. Of those the smallest decides, and of equal keys the first found.
-//  2. If it is a delete, or points to a large value, the scan goes the long way after all; also if
-//     something cannot be read, since a scan reports that when it is asked for the record.
+//  1. Find the first entry at or after the bound in every memtable, level 0 table and deeper level,
+//     from newest to oldest. The smallest key wins, and among equal keys the first one found.
+//  2. If that entry is a delete, or points to a large value, fall back to a regular cursor. Also
+//     fall back if a read fails, since a scan must report errors from `next`, not from `scan`.
 //
-// In a block the search steps over entries as BlockSeeker does (block.ts). When it ends, the entry
-// has in common with the key sought what it has in common with the entry before, so its key is that
-// beginning and its own tail.
+// Within a block the search steps over entries as BlockSeeker does (block.ts). The entry at which
+// it stops shares its `shared` prefix not only with the previous entry but also with the target
+// key. So its key is that prefix of the target, followed by the entry's own suffix.
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
@@ -35,10 +35,10 @@ export class FirstRecord {
   readonly #pool = new ReadPool();
   readonly #restarts = new BlockSeeker();
   readonly #ids = new Uint32Array(1);
-  /** The key sought, and whether it is itself excluded. */
+  /** The target key, and whether the target itself is excluded. */
   #bound: Uint8Array = EMPTY;
   #isExclusive = false;
-  /** The smallest entry so far. */
+  /** This field and the following ones describe the smallest entry found so far. */
   #hasFound = false;
   #isValue = false;
   #keys: Uint8Array = EMPTY;
@@ -54,7 +54,7 @@ export class FirstRecord {
     this.#assertOpen = assertOpen;
   }
 
-  /** Returns the scan, or undefined if it must go the long way. */
+  /** Returns a cursor with the result, or undefined if the scan needs a regular cursor. */
   scan(options: ScanOptions): Cursor | undefined {
     const { version, sequence } = this.#tree;
     if (options.reverse === true || sequence < version.singleFrom) return undefined;
@@ -68,7 +68,7 @@ export class FirstRecord {
       if (error instanceof EngineError) return undefined;
       throw error;
     } finally {
-      // Blocks and memtables can go.
+      // Drop the references, so that blocks and memtables can be garbage-collected.
       this.#keys = EMPTY;
       this.#values = EMPTY;
       this.#bound = EMPTY;
@@ -88,7 +88,8 @@ export class FirstRecord {
     for (let level = 1; level < levels.length; level++) {
       const tables = levels[level]!;
       if (tables.length === 0) continue;
-      // The next table has it if the last key of the first is excluded.
+      // If the bound is exclusive and equals the last key of the first table, the entry is in the
+      // next table.
       for (let i = placeOf(tables, this.#bound); i < tables.length; i++) {
         if (this.#searchTable(tables[i]!)) break;
       }
@@ -168,7 +169,10 @@ export class FirstRecord {
     return false;
   }
 
-  /** The same for a key that begins with `shared` bytes of the bound, and ends with a tail. */
+  /**
+   * Like `#isSmallest`, for a key that consists of the first `shared` bytes of the bound and a
+   * suffix.
+   */
   #isSmallestTail(bytes: Uint8Array, shared: number, tailAt: number, tailLength: number): boolean {
     if (shared === 0) return this.#isSmallest(bytes, tailAt, tailLength);
     const key = new Uint8Array(shared + tailLength);
@@ -177,7 +181,10 @@ export class FirstRecord {
     return this.#isSmallest(key, 0, key.length);
   }
 
-  /** Keeps the key if it sorts before the one found so far, and returns whether it does. */
+  /**
+   * Keeps the key if it sorts before the smallest key found so far, and returns whether it was
+   * kept.
+   */
   #isSmallest(keys: Uint8Array, start: number, length: number): boolean {
     const order = this.#hasFound
       ? compareRanges(keys, start, length, this.#keys, this.#keyStart, this.#keyLength)
@@ -209,7 +216,7 @@ export class FirstRecord {
   }
 }
 
-/** A cursor that is its only chunk, with one record or none. */
+/** A cursor with at most one record, which also serves as its own chunk. */
 class OneRecord implements Cursor, ScanChunk {
   readonly count: number;
   readonly #assertOpen: () => void;
@@ -247,12 +254,12 @@ class OneRecord implements Cursor, ScanChunk {
   }
 
   key(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     return new Uint8Array(this.#memory, this.#start, this.#keyLength);
   }
 
   value(i: number): Uint8Array {
-    assert(i >= 0 && i < this.count, "record of a chunk out of range");
+    assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
     return new Uint8Array(this.#memory, this.#start + this.#keyLength, this.#valueLength);
   }
 }

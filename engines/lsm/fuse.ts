@@ -1,40 +1,47 @@
-// A binary fuse filter: each key has three slots, whose exclusive or is its fingerprint (Graf and
-// Lemire: Binary Fuse Filters, JEA 2022). It takes a tenth less memory than a Bloom filter of half
-// the accuracy, but all keys have to be known before it is built.
+// A binary fuse filter: each key has three slots, whose XOR is its fingerprint (Graf and Lemire:
+// Binary Fuse Filters, JEA 2022). It takes a tenth less memory than a Bloom filter with twice the
+// false positive rate, but all keys have to be known before it is built.
 //
 //   filter := partitionCount: u32, segmentBits: u32, partition*
-//   partition := seed: i32, slots of `width` bits, zeros              all are equally long
+//   partition := seed: i32, slots of `width` bits, zeros              all of equal length
 //
-// The slots of a key are in three neighbouring segments. A filter of many keys is cut into
-// partitions by the upper part of the hash, so that the memory to build it is bounded.
+// The slots of a key are in three neighbouring segments. A filter with many keys is split into
+// partitions by the high bits of the hash, so that the memory to build it is bounded.
 //
 // Steps of building a partition:
-//  1. Each key is added to its three slots. A slot with one key belongs to that key, which is then
-//     removed from its other two, and so on, until no key is left.
-//  2. In the reverse order each key sets its own slot, so that its three slots give its
+//  1. Peeling: each key is added to its three slots. A slot with a single key is assigned to that
+//     key, which is then removed from its other two slots, and so on, until no key is left.
+//  2. In reverse order, each key's assigned slot is set so that the XOR of its three slots is its
 //     fingerprint.
-// If keys are left in step 1, the next seed is tried; if many seeds fail, there are more slots.
+// If keys are left in step 1, the next seed is tried; if all seeds fail, the number of slots is
+// increased.
 
 const HEAD_BYTES = 8;
 const SEED_BYTES = 4;
-/** A slot is read with the two bytes behind its first. */
+/** A slot is read as three bytes, so two bytes of padding follow the last slot. */
 const PADDING_BYTES = 2;
 const WIDTH_MAX = 16;
-/** The slots for each key of a large filter. */
+/** The number of slots per key in a large filter. */
 const SLOTS_PER_KEY = 1.125;
 const PARTITION_KEYS = 2 ** 20;
 const SEEDS_MAX = 32;
 const SLOTS_OF_A_KEY = 3;
-/** With segments of eight slots, whole bytes tell how many slots there are. */
+/**
+ * With at least eight slots per segment, the slots fill an integer number of bytes, so the slot
+ * count can be derived from the length.
+ */
 const SEGMENT_BITS_MIN = 3;
 const SEGMENT_BITS_MAX = 16;
 
-/** The bits of a fingerprint for which so many bits per key suffice; 0 for no filter. */
+/** Returns the fingerprint width, in bits, that fits in the given bits per key; 0 for no filter. */
 export function widthFor(bitsPerKey: number): number {
   return Math.min(WIDTH_MAX, Math.floor(bitsPerKey / SLOTS_PER_KEY));
 }
 
-/** Builds the filter of these hashes, which it sorts; empty without hashes or bits. */
+/**
+ * Builds a filter from these key hashes, and sorts `hashes` in place. The filter is empty if there
+ * are no hashes or too few bits per key.
+ */
 export function buildFuse(hashes: Uint32Array, bitsPerKey: number): Uint8Array {
   const width = widthFor(bitsPerKey);
   if (hashes.length === 0 || width === 0) return new Uint8Array(0);
@@ -45,7 +52,7 @@ export function buildFuse(hashes: Uint32Array, bitsPerKey: number): Uint8Array {
   }
 }
 
-/** Equal keys would never be alone in a slot. */
+/** Sorts the hashes and removes duplicates, which could never be peeled. */
 function distinct(hashes: Uint32Array): Uint32Array {
   hashes.sort();
   let count = 1;
@@ -55,11 +62,11 @@ function distinct(hashes: Uint32Array): Uint32Array {
   return hashes.subarray(0, count);
 }
 
-/** Where the slots of a key are, and its fingerprint. */
+/** Computes the three slots and the fingerprint of a key. */
 class Places {
   readonly segmentBits: number;
   readonly #segment: number;
-  /** The slots in which the first of a key may be. */
+  /** The number of slots that can be the first slot of a key. */
   readonly #firstCount: number;
   seed = 0;
   first = 0;
@@ -75,7 +82,7 @@ class Places {
 
   find(hash: number): void {
     const shift = 32 - this.segmentBits;
-    // The upper bits of a product depend on all of its factor.
+    // Use the high bits of each product, since they depend on all bits of the input.
     const place = mix(hash ^ this.seed);
     const offset = Math.imul(place, 0x9e3779b1);
     const other = Math.imul(offset ^ (offset >>> 15), 0x85ebca6b);
@@ -86,7 +93,7 @@ class Places {
   }
 }
 
-/** The last steps of MurmurHash3: each bit of the result depends on all of the number. */
+/** The finaliser of MurmurHash3: each bit of the result depends on all bits of the input. */
 function mix(number: number): number {
   let bits = Math.imul(number ^ (number >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
@@ -99,12 +106,12 @@ class FuseBuilder {
   readonly #partitionCount: number;
   readonly #slotCount: number;
   readonly #places: Places;
-  /** For each slot its number of keys, and their exclusive or. */
+  /** For each slot, the number of its keys, and the XOR of these keys. */
   readonly #counts: Uint32Array;
   readonly #sums: Uint32Array;
-  /** Slots that have had a single key, and were not looked at since. */
+  /** A stack of slots that have had exactly one key, and are not processed yet. */
   readonly #alone: Uint32Array;
-  /** Keys in the order in which they were alone in a slot, and that slot. */
+  /** The keys in the order in which they were peeled, and the slot assigned to each key. */
   readonly #order: Uint32Array;
   readonly #ownSlots: Uint32Array;
 
@@ -118,7 +125,7 @@ class FuseBuilder {
       end = this.#endOf(i);
       most = Math.max(most, end - start);
     }
-    // The sizes of the paper, section 3.
+    // These sizes are from section 3 of the paper.
     const logarithm = Math.log(Math.max(most, 2));
     const bestBits = Math.floor(logarithm / Math.log(3.33) + 2.25);
     const segmentBits = Math.min(SEGMENT_BITS_MAX, Math.max(SEGMENT_BITS_MIN, bestBits));
@@ -133,7 +140,7 @@ class FuseBuilder {
     this.#ownSlots = new Uint32Array(most);
   }
 
-  /** Undefined if a partition needs more slots. */
+  /** Returns the filter, or undefined if a partition needs more slots. */
   build(): Uint8Array | undefined {
     const partitionBytes = partitionBytesOf(this.#slotCount, this.#width);
     const filter = new Uint8Array(HEAD_BYTES + this.#partitionCount * partitionBytes);
@@ -152,7 +159,7 @@ class FuseBuilder {
     return filter;
   }
 
-  /** The number of keys up to the end of a partition. */
+  /** Returns the index in `#keys` at which the partition ends. */
   #endOf(partition: number): number {
     const limit = ((partition + 1) * 0x1_0000_0000) / this.#partitionCount;
     let low = 0;
@@ -165,7 +172,7 @@ class FuseBuilder {
     return low;
   }
 
-  /** Step 1, for the keys of a partition. Returns false if no seed leads to its end. */
+  /** Step 1, for the keys of a partition. Returns false if peeling fails with every seed. */
   #peel(keys: Uint32Array): boolean {
     for (let seed = 1; seed <= SEEDS_MAX; seed++) {
       this.#places.seed = Math.imul(seed, 0x9e3779b1);
@@ -211,14 +218,14 @@ class FuseBuilder {
     return found === keys.length;
   }
 
-  /** Step 2. The slots begin at `from`, and are zero. */
+  /** Step 2. The slots begin at byte `from`, and must be zero. */
   #fill(filter: Uint8Array, from: number, keyCount: number): void {
     const [places, width] = [this.#places, this.#width];
     for (let i = keyCount - 1; i >= 0; i--) {
       const own = this.#ownSlots[i]!;
       places.find(this.#order[i]!);
       const { first, second, third, fingerprint } = places;
-      // The own slot is still zero.
+      // The key's assigned slot is still zero, so it does not affect the XOR.
       const bits =
         fingerprint ^
         slotAt(filter, from, first, width) ^
@@ -233,7 +240,10 @@ class FuseBuilder {
   }
 }
 
-/** Returns the slot in the lowest `width` bits; above them are others. */
+/**
+ * Returns the slot's value in the lowest `width` bits. The higher bits belong to the following
+ * slots, and must be masked off.
+ */
 function slotAt(filter: Uint8Array, from: number, slot: number, width: number): number {
   const bit = slot * width;
   const at = from + (bit >>> 3);
@@ -244,7 +254,7 @@ function partitionBytesOf(slotCount: number, width: number): number {
   return SEED_BYTES + (slotCount * width) / 8 + PADDING_BYTES;
 }
 
-/** Asks a filter that `buildFuse` has made. */
+/** Queries a filter that `buildFuse` has built. */
 export class FuseFilter {
   readonly #filter: Uint8Array;
   readonly #seeds: Int32Array;

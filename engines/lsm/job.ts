@@ -9,7 +9,7 @@ import type { TableOptions } from "./table-writer.ts";
 interface CommonJob {
   readonly dir: string;
   readonly tableOptions: TableOptions;
-  /** The sequences of the open snapshots, ascending. */
+  /** The sequence numbers of the open snapshots, in ascending order. */
   readonly snapshots: readonly number[];
 }
 
@@ -17,18 +17,18 @@ interface CommonJob {
 export interface FlushJob extends CommonJob {
   readonly kind: "flush";
   readonly tableId: number;
-  /** The image of the log (`LogImage`), and the end of its last record. */
+  /** The memory of the log image (`LogImage`), and the offset at which its last record ends. */
   readonly memory: ArrayBufferLike;
   readonly endOffset: number;
 }
 
-/** A range of keys, both inclusive. */
+/** A range of keys; both bounds are inclusive. */
 export interface KeyRange {
   readonly smallest: Uint8Array;
   readonly largest: Uint8Array;
 }
 
-/** From the start on, up to before the end; undefined for the first or the last key. */
+/** A key range from `start` (inclusive) to `end` (exclusive). An undefined bound is unlimited. */
 export interface PartRange {
   readonly start: Uint8Array | undefined;
   readonly end: Uint8Array | undefined;
@@ -37,17 +37,20 @@ export interface PartRange {
 /** Merges tables. */
 export interface CompactionJob extends CommonJob {
   readonly kind: "compaction";
-  /** Keys that are merged of all groups but the last, which has no others; absent for all keys. */
+  /**
+   * Limits the merge to this key range; absent to merge all keys. The last group has no keys
+   * outside the range.
+   */
   readonly range?: PartRange | undefined;
-  /** The ids of tables, newest group first; the tables of a group ascend. */
+  /** The ids of the input tables, newest group first. The tables of a group are sorted by key. */
   readonly groups: readonly (readonly number[])[];
-  /** Ranges of keys of which other tables may hold older versions; each list ascends. */
+  /** The key ranges of other tables that may hold older versions. Each list is sorted by key. */
   readonly older: readonly (readonly KeyRange[])[];
-  /** Ids for the output. When they are used up, the last table grows. */
+  /** The ids for the output tables. If they run out, the last table grows beyond `tableBytes`. */
   readonly outputIds: readonly number[];
-  /** The size at which a table ends, in bytes. */
+  /** The target size of an output table, in bytes. */
   readonly tableBytes: number;
-  /** The ids of value files that are mostly garbage: values move out of them. */
+  /** The ids of value files that are mostly garbage. The job moves live values out of them. */
   readonly emptied: readonly number[];
 }
 
@@ -65,18 +68,22 @@ export interface JobResult {
   readonly tables: readonly TableFacts[];
   readonly bytesRead: number;
   readonly bytesWritten: number;
-  /** Entries that were read of tables of which the job merges a range of keys. */
+  /** The number of entries read from tables that the job merges only within its key range. */
   readonly rangeEntries?: number;
   readonly image?: TableImageParts;
 }
 
 /**
- * Runs a job in steps, so that urgent work can go first. Yields the bytes of each step, and also
- * finished files, which have to be synced and closed before the result counts.
+ * Runs a job in steps, so that urgent work can run in between. Yields the number of bytes processed
+ * in each step. Also yields finished files, which the caller must sync and close before using the
+ * result.
  */
 export type JobSteps = Generator<number | File, JobResult>;
 
-/** How jobs run: without a pause, or with rests in which other threads have the cores. */
+/**
+ * How jobs run: `full` without pauses, or `spread` with pauses that leave the cores to other
+ * threads.
+ */
 export const Pace = { full: 0, spread: 1 } as const;
 export type Pace = (typeof Pace)[keyof typeof Pace];
 

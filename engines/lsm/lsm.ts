@@ -1,20 +1,21 @@
-// The log-structured merge tree (O'Neil, Cheng, Gawlick, O'Neil, 1996; levels after LevelDB).
+// The log-structured merge tree (O'Neil, Cheng, Gawlick, O'Neil, 1996; levels as in LevelDB).
 //
 // Write path (`put`, `delete`, `batch`):
 //   1. check      limits, and that the engine is open
-//   2. admit      background work keeps up, and the memtable has room; else the write waits
+//   2. admit      the write stalls if background work lags or no memtable has free space
 //   3. append     the record goes into the log's image (log-writer.ts)
-//   4. index      the memtable's slot of the key names the record    -> visible
-//   5. commit     to the kernel and the device, as the level says    -> acknowledged
-// When 5 fails, 4 is undone and the log is cut, so a failed write leaves no trace.
-// In the background a full memtable becomes a table, and tables are merged (compactor.ts).
-// With `spreadsWork` that takes its time, until the next memtable is nearly full or somebody waits.
+//   4. index      the key's memtable slot points to the record       -> visible
+//   5. commit     to the kernel and device, as durability requires   -> acknowledged
+// If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
+// In the background a full memtable becomes a table, and tables are merged (compactor.ts). With
+// `spreadsWork` these jobs are throttled, until the next memtable is nearly full or a caller has to
+// wait for them.
 //
 // Read path (`get`): Tree.get in tree.ts.
 //
 // Invariants:
-//  I1. Sequences of records grow; a snapshot sees those up to its own.
-//  I2. A batch is in one memtable, so that it is flushed as a whole.
+//  I1. Sequence numbers increase; a snapshot sees the records up to its own sequence number.
+//  I2. A batch is in one memtable, so that it is flushed atomically.
 //  I3. Waiting writes proceed in the order of their calls, before any later one.
 //  I4. A write waits only while a job runs that can end the wait; otherwise it fails or proceeds.
 
@@ -88,7 +89,10 @@ export const lsmModule: EngineModule = {
     if (!hasLsmModules(options.settings)) await loadLsmModules(options.settings);
     const settings = readLsmSettings(options);
     if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError("ENGINE_UNSUPPORTED", `lsm has no level ${options.durability}`);
+      throw new EngineError(
+        "ENGINE_UNSUPPORTED",
+        `lsm does not support durability ${options.durability}`,
+      );
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, LSM_IDENTITY, errorIfMissing);
@@ -124,7 +128,7 @@ class Lsm implements Engine {
   readonly #tree: Tree;
   readonly #snapshots = new SnapshotList();
   readonly #background: Background;
-  /** Whether the background was told that the flush of the active memtable comes. */
+  /** Whether the background runner was already prepared for the flush of the active memtable. */
   #isPrepared = false;
   readonly #ahead: SyncAhead;
   readonly #compactor: Compactor;
@@ -136,7 +140,7 @@ class Lsm implements Engine {
   #closing: Promise<void> | undefined;
   #closed = false;
 
-  /** Throws EngineError; then nothing is open. */
+  /** Throws EngineError, and in that case leaves no files open. */
   constructor(
     options: EngineOptions,
     settings: LsmSettings,
@@ -339,7 +343,10 @@ class Lsm implements Engine {
     }
   }
 
-  /** Does step 2. Returns false if the write has to wait. Throws if no job can end the wait. */
+  /**
+   * Step 2 of the write path. Returns false if the write has to wait. Throws if no job can end the
+   * wait.
+   */
   #admits(length: number): boolean {
     const pressure = this.#pressure;
     if (pressure.isFree) return this.#hasRoom(length);
@@ -372,14 +379,21 @@ class Lsm implements Engine {
     this.#compactor.kick();
   }
 
-  /** Not with inline work, whose steps depend only on the calls. */
+  /**
+   * Starts syncing the active log in the background as it fills, so that little is left to sync
+   * when it is sealed. Skipped for inline background work, whose steps must depend only on the
+   * calls.
+   */
   #syncAheadOfSeal(): void {
     if (this.#background instanceof InlineBackground || !wantsSyncAhead(this.#options)) return;
     const { log, image } = this.#tree.active;
     this.#ahead.enter(log.file.path, image.capacityBytes);
   }
 
-  /** Has deletes compacted that reads keep skipping; those of the memtable are flushed first. */
+  /**
+   * Triggers the compaction of deletes that reads keep skipping. If they are in the memtable, it is
+   * flushed first.
+   */
   #compactDeletes(): void {
     const { active, sealed, writer } = this.#tree;
     const isInMemtable = active.deletesSkipped >= DELETES_SKIPPED_MAX;
@@ -390,7 +404,7 @@ class Lsm implements Engine {
     try {
       this.#roll(0);
     } catch {
-      // The read is right without it. The next writes tell of the failure if it lasts.
+      // The read is correct without the flush. If the failure persists, later writes report it.
       active.deletesSkipped = 0;
     }
   }
@@ -416,7 +430,10 @@ class Lsm implements Engine {
     this.#refuseVain();
   }
 
-  /** I4: if the policy of compactions fails, no job runs that could end a wait. */
+  /**
+   * I4: rejects the waiting writes if the compaction policy has failed, since no job is running
+   * that could end their wait.
+   */
   #refuseVain(): void {
     const { policyFailure, isBusy } = this.#compactor;
     const isVain = policyFailure !== undefined && !isBusy && this.#pressure.hasWaiting;
@@ -436,7 +453,10 @@ class Lsm implements Engine {
     });
   }
 
-  /** For other threads: one batch, but their reads need not wait until all of it is visible. */
+  /**
+   * Applies writes forwarded by other threads. They share one commit, but are not atomic, so
+   * readers need not wait until all of them are visible.
+   */
   readonly #writeEach = (writes: WriteBatch): MaybePromise<void> => {
     this.#assertOpen();
     const { writer } = this.#tree;
@@ -448,7 +468,7 @@ class Lsm implements Engine {
     return writer.commit();
   };
 
-  /** Does steps 3 to 5 of a batch for which there is room. */
+  /** Steps 3 to 5 of the write path, for a batch that was admitted. */
   #write(batch: WriteBatch): MaybePromise<void> {
     if (this.#owned === undefined) this.#appendAll(batch);
     else this.#owned.atomically(() => this.#appendAll(batch));
@@ -471,15 +491,15 @@ class Lsm implements Engine {
       }
     }
     this.#counters.userBytesWritten += batch.byteLength;
-    assert(memtable === tree.active, "I2: a batch is in one memtable");
+    assert(memtable === tree.active, "I2: a batch spans two memtables");
   }
 
-  /** Does steps 3 and 4. */
+  /** Steps 3 and 4 of the write path. */
   #append(kind: RecordKind, key: Uint8Array, value: Uint8Array): void {
     const tree = this.#tree;
     const sequence = tree.sequence + 1;
     const offset = tree.writer.append(kind, 0, sequence, key, value);
-    assert(sequence > tree.sequence, "I1: sequences grow");
+    assert(sequence > tree.sequence, "I1: the sequence number did not increase");
     tree.sequence = sequence;
     tree.active.add(hashKey(key, 0, key.length), offset, !this.#snapshots.isEmpty);
     this.#counters.userBytesWritten += key.length + value.length;
@@ -488,7 +508,7 @@ class Lsm implements Engine {
   #asOf(snapshot: Snapshot): number {
     const ours = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
     if (ours && snapshot.open) return snapshot.sequence;
-    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or is not of this engine");
+    throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
   #assertOpen(): void {
@@ -529,7 +549,8 @@ function lsmStats(
     stallNs: pressure.stallNs,
     compactionDebtBytes: compactor.debtBytes,
     files: version.tables().length + version.valueFiles.size + memtables.length,
-    // Old versions in tables are not known before a compaction meets them.
+    // Obsolete versions in tables are not counted, as they are unknown until a compaction finds
+    // them.
     ...(version.valueFiles.size > 0 ? { deadBytes: garbageBytes(version) } : {}),
     diskBytes: tree.diskBytes,
     levels: version.levels.map((tables, level) => ({

@@ -1,13 +1,15 @@
-// The memtable: a hash index over the image of a log that is being written. A get is one probe; the
-// order of the keys is built by the first scan, and maintained from then on. A flush sorts the
-// records on its own thread. This file also has the image of the log, and the open snapshots, for
-// which older records are kept.
+// The memtable is a hash index over the in-memory image of the log that is being written. A get is
+// one hash lookup. The ordered index of the keys is built by the first scan, and maintained from
+// then on. A flush sorts the records on its own thread. This file also defines the log image, and
+// the list of open snapshots, for which older records are kept.
 //
 // Invariants:
-//  I1. A slot has the log offset of the newest record of its key, or VACANT if that was undone.
-//  I2. While a snapshot is open, the records that a newer one replaced can be reached from it.
-//  I3. The table is at most 5/8 full, so that a probe ends.
-//  I4. Nothing is added once it is sealed.
+//  I1. A slot has the log offset of the newest record of its key, or VACANT if that record was
+//      rolled back.
+//  I2. While a snapshot is open, superseded records can be reached from the record that replaced
+//      them.
+//  I3. The hash table is at most 5/8 full, so that probing terminates.
+//  I4. Nothing is added once the memtable is sealed.
 
 import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
@@ -32,7 +34,7 @@ import {
 } from "../storage/record.ts";
 
 const SLOTS_MIN = 16 * 1024;
-/** Marks the slot of an undone key: probes continue past it. No record has this offset. */
+/** Marks the slot of a rolled-back key: probes continue past it. No record has this offset. */
 const VACANT = 1;
 
 interface MemtableLog {
@@ -47,7 +49,10 @@ export class Memtable {
   sealedBytes = 0;
   /** Counts rollbacks, after which bytes of the image may have changed. */
   rollbacks = 0;
-  /** How many deletes reads have skipped here that no snapshot needs; its table takes it over. */
+  /**
+   * The number of times that reads skipped a delete here that no snapshot needs. The flushed table
+   * inherits this count.
+   */
   deletesSkipped = 0;
   #slots: Uint32Array = new Uint32Array(2 * SLOTS_MIN);
   #mask = 2 * SLOTS_MIN - 1;
@@ -56,12 +61,15 @@ export class Memtable {
   #undo = new Uint32Array(2 * 64);
   #undoCount = 0;
   #recordCount = 0;
-  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
+  /** Written by `fetch` only so that the compiler cannot optimise away its reads. */
   fetched = 0;
   #order: OrderedIndex | undefined;
-  /** `#recordCount` when the order was made. As long as it stays, ids are the newest records. */
+  /**
+   * The value of `#recordCount` when the ordered index was built. While the two are equal, the ids
+   * in that index are the offsets of the newest records.
+   */
   #orderedCount = 0;
-  /** Called with new slots, if other threads read them. */
+  /** Called when the slot array is replaced. Set only if other threads read the slots. */
   #onSlots: (() => void) | undefined;
 
   constructor(log: MemtableLog, image: LogImage) {
@@ -74,7 +82,7 @@ export class Memtable {
     return this.#slotCount;
   }
 
-  /** Whether it has no records. */
+  /** Whether the memtable has no records. */
   get isEmpty(): boolean {
     return this.#recordCount === 0;
   }
@@ -89,25 +97,30 @@ export class Memtable {
     return this.#slots;
   }
 
-  /** Moves the slots to shared memory; `onSlots` is called when others take their place. */
+  /**
+   * Moves the slots to shared memory. `onSlots` is called whenever the slot array is replaced by a
+   * larger one.
+   */
   share(onSlots: () => void): void {
     this.#onSlots = onSlots;
     this.#slots = toShared(this.#slots);
   }
 
-  /** Returns the newest record of the key, or 0. */
+  /** Returns the offset of the key's newest record, or 0. */
   find(hash: number, key: Uint8Array): number {
     return findRecord(this.#slots, this.image, hash, key);
   }
 
-  /** Returns the newest record of the key up to `sequence`, or 0. */
+  /**
+   * Returns the offset of the key's newest record with a sequence number up to `sequence`, or 0.
+   */
   findAsOf(hash: number, key: Uint8Array, sequence: number): number {
     return this.#asOf(this.find(hash, key), sequence);
   }
 
   /**
-   * Reads the slots of keys that are about to be added. They lie anywhere, and in a short loop the
-   * processor fetches several at once.
+   * Prefetches the slots of keys that are about to be added. The slots are scattered in memory, and
+   * a tight loop lets the CPU overlap their cache misses.
    */
   fetch(hashes: Uint32Array, count: number): void {
     const slots = this.#slots;
@@ -117,7 +130,10 @@ export class Memtable {
     this.fetched = fetched;
   }
 
-  /** Makes a record of the image the newest of its key, which has this hash. */
+  /**
+   * Makes the record at `offset` of the image the newest record of its key. `hash` is the hash of
+   * that key.
+   */
   add(hash: number, offset: number, keepOlder: boolean): void {
     assert(this.sealedBytes === 0, "I4: the memtable is sealed");
     if (this.#slotCount * 16 >= this.#slots.length * 5) this.#grow();
@@ -167,11 +183,11 @@ export class Memtable {
       let at = (hash << 1) & mask;
       while (this.#slots[at + 1] !== offset) at = (at + 2) & mask;
       this.#slots[at + 1] = older === 0 ? VACANT : older;
-      // A later record will have the same offset.
+      // Clear the link, because a later record will reuse this offset.
       if (this.#older.get(offset) > 0) this.#older.set(offset, 0);
     }
     this.rollbacks++;
-    // The order may refer to undone records, whose bytes are overwritten next.
+    // The ordered index may refer to rolled-back records, whose bytes are overwritten next.
     this.#order = undefined;
   }
 
@@ -179,7 +195,10 @@ export class Memtable {
     this.sealedBytes = endOffset;
   }
 
-  /** The order of the keys; each is identified by the oldest record that introduced it. */
+  /**
+   * The ordered index of the keys. The id of a key is the offset of the record with which it
+   * entered this index, which need not be its newest record.
+   */
   get order(): OrderedIndex {
     if (this.#order === undefined) {
       this.#order = new OrderedIndex(this.image, this.#newestOffsets());
@@ -189,8 +208,8 @@ export class Memtable {
   }
 
   /**
-   * Replaces the first `count` ids of the order by their records as of a sequence, and drops those
-   * that have none. Returns how many are left.
+   * Replaces the first `count` ids from the ordered index by the offsets of their records as of
+   * `sequence`, and drops the ids that have no such record. Returns the number of ids left.
    */
   resolveAll(ids: Uint32Array, count: number, sequence: number): number {
     const isNewest = this.#recordCount === this.#orderedCount;
@@ -230,7 +249,10 @@ export class Memtable {
     return Math.max(offset, 0);
   }
 
-  /** In the order of the log, in which their keys are read fastest. */
+  /**
+   * Returns the offset of the newest record of each key, in log order, in which the keys can be
+   * read fastest.
+   */
   #newestOffsets(): Uint32Array {
     const offsets = new Uint32Array(this.#slotCount);
     let count = 0;
@@ -255,7 +277,10 @@ export class Memtable {
       this.#slots[at + 1] = offset;
       this.#slotCount++;
     }
-    assert(this.#slotCount * 2 < this.#slots.length, "I3: a table that grew has room");
+    assert(
+      this.#slotCount * 2 < this.#slots.length,
+      "I3: the hash table has no free slot after growing",
+    );
     if (this.#onSlots === undefined) return;
     this.#slots = toShared(this.#slots);
     this.#onSlots();
@@ -268,7 +293,7 @@ export class Memtable {
   }
 }
 
-/** Returns the newest record of the key in a memtable, or 0. */
+/** Returns the offset of the key's newest record in a memtable, or 0. */
 function findRecord(slots: Uint32Array, image: LogImage, hash: number, key: Uint8Array): number {
   const mask = slots.length - 1;
   for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
@@ -278,7 +303,7 @@ function findRecord(slots: Uint32Array, image: LogImage, hash: number, key: Uint
   }
 }
 
-/** Does the same in a memtable that another thread writes. */
+/** Like `findRecord`, for a memtable that another thread writes to. */
 export function findSharedRecord(
   slots: Uint32Array,
   image: LogImage,
@@ -298,10 +323,13 @@ export function findSharedRecord(
 // of the log and the memory of the memtable's keys and values, so a write is encoded once. The
 // worker thread can read it, so a flush needs no copy.
 
-/** Keys are identified by the offsets of their records. Of equal keys the newest comes first. */
+/**
+ * Keys are identified by the offsets of their records. Among equal keys, the newest record sorts
+ * first.
+ */
 export class LogImage implements KeySource {
   readonly buffer: RecordBuffer;
-  /** Written by `fetch`, whose reads the compiler would drop if nothing came of them. */
+  /** Written by `fetch` only so that the compiler cannot optimise away its reads. */
   fetched = 0;
 
   constructor(buffer: RecordBuffer) {
@@ -312,7 +340,7 @@ export class LogImage implements KeySource {
     return new LogImage(newSharedRecordBuffer(sizeBytes));
   }
 
-  /** Views memory that another thread filled. */
+  /** Wraps memory that another thread has filled, without copying it. */
   static view(memory: ArrayBufferLike): LogImage {
     return new LogImage(viewRecordBuffer(memory));
   }
@@ -322,8 +350,8 @@ export class LogImage implements KeySource {
   }
 
   /**
-   * Reads the first three cache lines of records that are about to be copied. They lie anywhere,
-   * and in a short loop the processor fetches several at once.
+   * Prefetches the first three cache lines of records that are about to be copied. The records are
+   * scattered in memory, and a tight loop lets the CPU overlap their cache misses.
    */
   fetch(offsets: Uint32Array, from: number, end: number): void {
     const { bytes } = this.buffer;
@@ -389,7 +417,10 @@ export class LogImage implements KeySource {
     return true;
   }
 
-  /** Whether two records have the same key. Records are aligned, so words are compared. */
+  /**
+   * Whether two records have the same key. Records are aligned, so keys are compared as 32-bit
+   * words.
+   */
   hasSameKey(left: number, right: number): boolean {
     const { words } = this.buffer;
     const length = this.keyLength(left);
@@ -478,20 +509,23 @@ export class SnapshotList {
     this.#open.delete(snapshot);
   }
 
-  /** The sequence of the oldest open snapshot; infinite if there is none. */
+  /** The sequence number of the oldest open snapshot; Infinity if there is none. */
   get oldest(): number {
     let oldest = Number.POSITIVE_INFINITY;
     for (const { sequence } of this.#open) if (sequence < oldest) oldest = sequence;
     return oldest;
   }
 
-  /** Returns the sequences of the open snapshots, ascending, each once. */
+  /** Returns the distinct sequence numbers of the open snapshots, in ascending order. */
   sequences(): number[] {
     return [...new Set([...this.#open].map(({ sequence }) => sequence))].sort((a, b) => a - b);
   }
 }
 
-/** Returns whether one of the ascending sequences is at least `from` and below `to`. */
+/**
+ * Returns whether the sorted array `sequences` has a value that is at least `from` and less than
+ * `to`.
+ */
 export function hasBetween(sequences: readonly number[], from: number, to: number): boolean {
   let low = 0;
   let high = sequences.length;
