@@ -1,8 +1,8 @@
-// A batch in one flat buffer, without an object per operation.
+// A write batch in one flat buffer, without an object per operation.
 //
-// Engines with a log read the operations where they are packed, by number: a view of each key and
-// value would cost more than its record. Like a record, an operation begins at a multiple of 4, and
-// its value follows the key, so that it is copied word by word.
+// Engines with a log read the operations in place, by index: creating a view of each key and value
+// would cost more than writing its log record. Like a log record, an operation begins at a multiple
+// of 4, and its value follows the key, so that it can be copied in 32-bit words.
 //
 // Invariants:
 //  I1. `ends` has 3 numbers per operation: start of the key, start of the value, end of the value.
@@ -22,7 +22,7 @@ import {
 
 const DELETE_MARK = 0xffff_ffff;
 const EMPTY = new Uint8Array(0);
-/** Longer keys are copied by the runtime's own function. */
+/** Keys up to this length are copied by a loop, longer ones by `TypedArray.set`. */
 const LOOP_BYTES_MAX = 64;
 
 /** The operations of a batch as plain data, for another thread. */
@@ -40,7 +40,7 @@ export class WriteBatch implements Batch {
   #keyBytesMax = 0;
   #valueBytesMax = 0;
 
-  /** Returns the batch itself, or a copy of one that is packed in another way. */
+  /** Returns the batch itself if it is a WriteBatch, and otherwise a WriteBatch copy of it. */
   static of(batch: Batch): WriteBatch {
     if (batch instanceof WriteBatch) return batch;
     checkBatch(batch);
@@ -60,7 +60,7 @@ export class WriteBatch implements Batch {
     return this.#byteLength;
   }
 
-  /** Keys and values, until the batch changes. */
+  /** The buffer with the keys and values; valid until the batch changes. */
   get buffer(): RecordBuffer {
     return this.#buffer;
   }
@@ -101,12 +101,14 @@ export class WriteBatch implements Batch {
     return end === DELETE_MARK ? 0 : end - this.#ends[i * 3 + 1]!;
   }
 
-  /** The hash of key `i` by which an index finds it. */
+  /** Returns the hash of key `i`, as used by hash indexes. */
   keyHash(i: number): number {
     return hashKey(this.#buffer.bytes, this.keyStart(i), this.keyLength(i));
   }
 
-  /** The size of the records of all operations in a log. Throws ENGINE_LIMIT like `checkLimits`. */
+  /**
+   * Returns the total size of the operations' log records. Throws ENGINE_LIMIT like `checkLimits`.
+   */
   recordBytes(): number {
     if (this.#keyBytesMax > KEY_BYTES_MAX || this.#valueBytesMax > LOGGED_VALUE_BYTES_MAX) {
       this.forEach((key, value = EMPTY) => {
@@ -133,7 +135,7 @@ export class WriteBatch implements Batch {
     }
   }
 
-  /** A copy of the operations. */
+  /** Returns a copy of the operations as plain data. */
   pack(): PackedBatch {
     const bytes = new Uint8Array((this.#used + 3) & ~3);
     bytes.set(this.#buffer.bytes.subarray(0, bytes.length));
@@ -144,7 +146,7 @@ export class WriteBatch implements Batch {
     return new WriteBatch().load(packed);
   }
 
-  /** Replaces the operations by a copy of the packed ones. */
+  /** Replaces the operations with a copy of the packed ones. */
   load({ bytes, ends }: PackedBatch<ArrayBufferLike>): this {
     this.clear();
     if (bytes.length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(bytes.length);
@@ -174,7 +176,7 @@ export class WriteBatch implements Batch {
   /** Reserves space for the operation, copies its key, and stores where key and value start. */
   #append(key: Uint8Array, valueLength: number): void {
     checkBytes("key", key);
-    // Not by a mask: from 2 GiB on it would give a negative number.
+    // Rounds up by adding: masking the offset would give a negative number from 2 GiB on.
     const start = this.#used + (-this.#used & 3);
     const needed = start + key.length + valueLength;
     assert(needed < DELETE_MARK, "I2: a batch stays below 4 GiB");

@@ -1,5 +1,6 @@
-// Refuses keys and values that are not bytes. A JavaScript caller may pass a string, as Level and
-// Map take them, and copying one into a Uint8Array silently stores zeros.
+// Rejects keys and values that are not bytes. A JavaScript caller may pass a string, because the
+// `level` package and Map accept strings, and copying a string into a Uint8Array silently stores
+// zeros.
 
 import { types } from "node:util";
 import type { Batch, ScanOptions } from "./engine.ts";
@@ -14,7 +15,7 @@ function describeType(value: unknown): string {
   return typeof value === "object" ? (value?.constructor?.name ?? "null") : typeof value;
 }
 
-/** Says what was given instead of bytes, and how to convert it. */
+/** Describes the type that was passed instead of bytes, and how to convert it. */
 export function describeNotBytes(name: string, value: unknown): string {
   const type = describeType(value);
   return `the ${name} must be a Uint8Array, not ${type}; convert text with Buffer.from(text)`;
@@ -26,8 +27,9 @@ export function checkBytes(name: string, value: unknown): void {
 }
 
 /**
- * Throws ENGINE_TYPE for what is not a batch. An array, as Level takes it, and a Map also have
- * `forEach`, but it passes other arguments: a Map would be stored with keys and values swapped.
+ * Throws ENGINE_TYPE unless the argument is a batch. An array (which the `level` package accepts as
+ * a batch) and a Map also have `forEach`, but with different callback arguments: a Map would be
+ * stored with keys and values swapped.
  */
 export function checkBatch(batch: Batch): void {
   const isCollection = Array.isArray(batch) || batch instanceof Map || batch instanceof Set;

@@ -1,5 +1,6 @@
-// Refuses options of the wrong type, and misspelled names. A JavaScript caller has no compiler for
-// that, and a store that ignored `durabilty: "sync"` would lose acknowledged writes.
+// Rejects engine options of the wrong type, and misspelled option names. A JavaScript caller has no
+// compiler to catch these, and a store that ignored `durabilty: "sync"` would lose acknowledged
+// writes.
 
 import { inspect } from "node:util";
 import type { EngineOptions } from "./engine.ts";
@@ -34,9 +35,9 @@ function withMethod(expected: string, method: string): Rule {
 }
 
 /**
- * Throws ENGINE_OPTION for a missing `dir`, a value of the wrong type or out of range, and a name
- * that is nearly that of an option. Other names are allowed, since programs pass their own fields
- * along. An option that is undefined or null counts as absent.
+ * Throws ENGINE_OPTION for a missing `dir`, a value of the wrong type or out of range, or a name
+ * that looks like a misspelled option. Other unknown names are allowed, because programs pass along
+ * their own fields. An option that is undefined or null counts as absent.
  */
 export function checkOptions(options: unknown): void {
   const given = (typeof options === "object" ? (options ?? {}) : {}) as Record<string, unknown>;
@@ -44,7 +45,7 @@ export function checkOptions(options: unknown): void {
     if (Object.hasOwn(RULES, name)) continue;
     const meant = Object.keys(RULES).find((known) => isNearMiss(name, known));
     if (meant === undefined) continue;
-    throw new EngineError("ENGINE_OPTION", `there is no option ${name}; did you mean ${meant}?`);
+    throw new EngineError("ENGINE_OPTION", `unknown option ${name}; did you mean ${meant}?`);
   }
   const example = 'pass the options as an object, such as { dir: "data" }';
   if (given.dir === undefined || given.dir === null) {
@@ -54,14 +55,15 @@ export function checkOptions(options: unknown): void {
     const value = given[name];
     if (value === undefined || value === null || accepts(value)) continue;
     const shown = inspect(value, { depth: -1 });
-    const cure = name === "dir" ? example : "correct it, or leave it out for its default";
-    const message = `the option ${name} must be ${expected}, not ${shown}; ${cure}`;
+    const cure = name === "dir" ? example : "correct it, or omit it to use the default";
+    const message = `the option ${name} must be ${expected}, got ${shown}; ${cure}`;
     throw new EngineError("ENGINE_OPTION", message);
   }
 }
 
 function isNearMiss(name: string, known: string): boolean {
-  // One edit turns a short name into another word: `lock` is not a misspelled `clock`.
+  // Short names allow no edits, because one edit gives another word: `lock` is not a typo of
+  // `clock`.
   const editsMax = known.length <= 5 ? 0 : known.length < 10 ? 1 : 2;
   return isWithinEdits(name.toLowerCase().replace(/[-_]/g, ""), known.toLowerCase(), editsMax);
 }

@@ -1,31 +1,32 @@
-// The network of several nodes and clients in one process, which passes datagrams by reference.
+// An in-process network for several nodes and clients, which passes datagrams by reference.
 //
 // Steps:
 //  1. `send` queues a datagram, and schedules a microtask if none is scheduled.
-//  2. The microtask delivers the datagrams that were queued when it began, in order. Later ones
-//     wait for the next microtask, so that continuations of promises run in between, and an engine
-//     commits the writes of one round as a group.
-//  3. After `DELIVERIES_MAX` deliveries the next round waits for a turn of the event loop, so that
-//     timers, files and sockets are served under any load.
+//  2. The microtask runs one round: it delivers, in order, the datagrams that were queued when it
+//     began. Later ones wait for the next microtask, so that promise continuations run in between,
+//     and an engine commits the writes of one round as a group.
+//  3. After `DELIVERIES_MAX` deliveries the next round waits for the next event-loop tick, so that
+//     timers, files and sockets are not starved under load.
 //
+// Invariants:
 //  I1. Every datagram to a node that stays attached is delivered once, in the order of sending, and
 //      never within the call of `send`.
 //  I2. A detached node neither sends nor receives. A later node of the same name gets none of its
 //      datagrams.
-//  I3. While datagrams wait, exactly one round is running or scheduled.
+//  I3. While datagrams are queued, exactly one round is running or scheduled.
 
 import assert from "node:assert";
 import type { NodeId, NodeNetwork } from "../runtime.ts";
 
-/** Schedules callbacks in this turn of the event loop, or the next. */
+/** Schedules callbacks in the current tick (iteration) of the event loop, or in the next one. */
 export interface Turns {
-  /** Calls back in this turn of the event loop, after the microtasks that are queued now. */
+  /** Runs the callback in the current tick, after the microtasks that are already queued. */
   microtask(callback: () => void): void;
-  /** Calls back in the next turn of the event loop. */
+  /** Runs the callback in the next tick of the event loop, like `setImmediate`. */
   nextTurn(callback: () => void): void;
 }
 
-/** These take about a millisecond. */
+/** The number of deliveries before yielding to the event loop; they take about a millisecond. */
 const DELIVERIES_MAX = 1024;
 const QUEUE_START = 256;
 
@@ -51,7 +52,10 @@ class Port implements NodeNetwork {
   }
 }
 
-/** A ring buffer of waiting datagrams. It has three arrays, to save an object per datagram. */
+/**
+ * A ring buffer of queued datagrams. It uses three parallel arrays, to avoid allocating an object
+ * per datagram.
+ */
 class Queue {
   #ports: (Port | undefined)[] = new Array<Port | undefined>(QUEUE_START).fill(undefined);
   #senders: (NodeId | undefined)[] = new Array<NodeId | undefined>(QUEUE_START).fill(undefined);
@@ -101,22 +105,22 @@ export class LocalNetwork {
   readonly #ports = new Map<NodeId, Port>();
   readonly #queue = new Queue();
   #isScheduled = false;
-  /** The deliveries left before the event loop gets a turn. */
+  /** The number of deliveries left before yielding to the event loop. */
   #left = DELIVERIES_MAX;
 
   constructor(turns: Turns) {
     this.#turns = turns;
   }
 
-  /** Returns the network for a node or client, whose name must not be attached already. */
+  /** Attaches a node or client, and returns its network. The name must not be attached already. */
   networkOf(node: NodeId): NodeNetwork {
-    assert(!this.#ports.has(node), `${node} is attached already`);
+    assert(!this.#ports.has(node), `${node} is already attached`);
     const port = new Port(node, this.#enqueue);
     this.#ports.set(node, port);
     return port;
   }
 
-  /** Cuts the node off as if its process had ended; does nothing when it is not attached. */
+  /** Disconnects the node as if its process had exited; does nothing if it is not attached. */
   detach(node: NodeId): void {
     const port = this.#ports.get(node);
     if (port === undefined) return;
@@ -144,7 +148,7 @@ export class LocalNetwork {
   };
 
   readonly #round = (): void => {
-    assert(this.#isScheduled, "I3: a round that nobody asked for");
+    assert(this.#isScheduled, "I3: a round runs only after it was scheduled");
     const queue = this.#queue;
     let due = Math.min(queue.count, this.#left);
     this.#left -= due;

@@ -1,19 +1,21 @@
-// The bytes of a set of versions, as engines store them and replicas send them; the bytes of a
-// context, as clients have it (`Context`); and the hash of a set, by which replicas compare it.
-// Numbers and names are those of wire/bytes.ts.
+// This file defines the encoding of a version set, as engines store it and replicas send it;
+// the encoding of a context, as clients receive it (`Context`); and the hash of a set, by which
+// replicas compare their sets. Numbers (varints) and node names are encoded as in wire/bytes.ts.
+// The terms actor, event and slot are defined in dvv-set.ts.
 //
 //   set     := policy entries                  policy: one byte, PolicyTag
 //   entries := count entry*                    in ascending order of actors
 //   entry   := node epoch counter count slot*  node: length, ASCII; slots newest first, <= counter
 //   slot    := flags client number [timeMs timeCounter] [length value]
-//   flags   := 0 superseded | 1 value | 2 tombstone, + 4 with a timestamp (only when alive)
+//   flags   := 0 superseded | 1 value | 2 tombstone, + 4 with a timestamp (only when live)
 //
-// For example `01 01 01 61 02 05 02 01 07 0c 02 68 69 00 07 0b` in hexadecimal: policy dvv, one
-// entry, node "a", epoch 2, counter 5, two slots; the first is a value of client 7, request 12, two
-// bytes "hi"; the second only remembers client 7, request 11.
+// For example, `01 01 01 61 02 05 02 01 07 0c 02 68 69 00 07 0b` in hexadecimal is: policy dvv, one
+// entry, node "a", epoch 2, counter 5, two slots. The first slot is the two-byte value "hi",
+// written by client 7 in request 12; the second is superseded, and keeps only the id of client 7,
+// request 11.
 //
-// Downsides: a remembered request costs some ten bytes, and every entry repeats the name of its
-// node.
+// Downsides: each retained request id costs about ten bytes, and every entry repeats the name of
+// its node.
 
 import { hashKey } from "../../engines/storage/record.ts";
 import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
@@ -29,7 +31,7 @@ import {
 } from "./dvv-set.ts";
 import { contextError, stateError, VersioningError } from "./errors.ts";
 
-/** The first byte of a set; a policy refuses the sets of other policies. */
+/** The first byte of a set. A policy rejects sets that another policy wrote. */
 export const PolicyTag = { dvv: 1, vectorClock: 2, lww: 3 } as const;
 export type PolicyTag = (typeof PolicyTag)[keyof typeof PolicyTag];
 
@@ -51,16 +53,19 @@ export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
 
 /**
  * Decodes a set. Its values are views into `bytes`, which must not change while the set is used.
- * Throws VERSION_STATE for anything that `encodeSet` does not make.
+ * Throws VERSION_STATE for any input that `encodeSet` cannot have produced.
  */
 export function decodeSet(bytes: Uint8Array, tag: PolicyTag): DvvSet {
   const reader = new ByteReader(bytes, 1, stateError);
   if (bytes[0] !== tag) {
     reader.at = 0;
-    reader.fail(`it begins with ${bytes[0]}, not with ${tag}: another policy wrote it, or nobody`);
+    reader.fail(
+      `expected policy tag ${tag}, got ${bytes[0]}: the data was written under another ` +
+        "conflict policy, or is not a version set",
+    );
   }
   const entries = readEntries(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return { entries, anonymous: EMPTY_SET.anonymous };
 }
 
@@ -108,8 +113,8 @@ function readEntries(reader: ByteReader): DvvEntry[] {
     const epoch = reader.number();
     const counter = reader.number();
     const slotCount = reader.number();
-    if (counter === 0) reader.fail("an actor of whom nothing is known");
-    if (slotCount > counter) reader.fail("an actor with more events than it counts");
+    if (counter === 0) reader.fail("an actor with a counter of 0");
+    if (slotCount > counter) reader.fail("an actor with more slots than its counter");
     const slots: Version[] = [];
     for (let k = 0; k < slotCount; k++) slots.push(readSlot(reader));
     const entry = new DvvEntry({ node, epoch }, counter, slots);
@@ -123,17 +128,17 @@ function readSlot(reader: ByteReader): Version {
   const flags = reader.number();
   const state = flags & STATE_MASK;
   if (flags > (STATE_MASK | TIMED) || state > VersionState.tombstone || flags === TIMED) {
-    reader.fail(`flags of an event that do not exist: ${flags}`);
+    reader.fail(`invalid slot flags ${flags}`);
   }
   const client = reader.number();
   const number = reader.number();
-  if (client === 0) reader.fail("an event of client 0, who is nobody");
+  if (client === 0) reader.fail("an event with the invalid client id 0");
   let timeMs = 0;
   let timeCounter = 0;
   if (flags >= TIMED) {
     timeMs = reader.number();
     timeCounter = reader.number();
-    if (timeMs === 0 && timeCounter === 0) reader.fail("a timestamp that says nothing");
+    if (timeMs === 0 && timeCounter === 0) reader.fail("a timestamp of 0");
   }
   const length = state === VersionState.value ? reader.number() : 0;
   const start = reader.skip(length);
@@ -153,9 +158,9 @@ const FORMAT = 0xc1;
 const HEADER_BYTES = 5;
 
 /**
- * The causal context of a key: every event that the answering replicas knew, and the newest
- * requests among them (dvv-set.ts). A read returns it, and a write passes it back. Clients get it
- * as opaque bytes; histories and command lines show it as text.
+ * The causal context of a key: every event that the responding replicas had seen, and the request
+ * ids of the newest events (dvv-set.ts). A read returns it, and a write passes it back. Clients get
+ * it as opaque bytes; histories and command lines show it as text.
  *
  *   bytes := 0xc1 checksum timeMs timeCounter entries      checksum: 4 bytes, little-endian, of all
  *                                                          that follows; entries as above
@@ -173,7 +178,7 @@ export interface Context {
   readonly timeCounter: number;
 }
 
-/** Returns the context of a client that has read the whole set. */
+/** Returns the context that a client gets from reading the set. */
 export function contextOf(set: DvvSet): Context {
   let timeMs = 0;
   let timeCounter = 0;
@@ -217,21 +222,21 @@ export function takeContext(writer: ByteWriter): Uint8Array {
   return writer.take();
 }
 
-/** Throws VERSION_CONTEXT for anything that `encodeContext` does not make. */
+/** Throws VERSION_CONTEXT for any input that `encodeContext` cannot have produced. */
 export function decodeContext(bytes: Uint8Array): Context {
   const reader = new ByteReader(bytes, HEADER_BYTES, contextError);
-  if (bytes.length < HEADER_BYTES) throw contextError(bytes.length, "it is too short");
-  if (bytes[0] !== FORMAT) throw contextError(0, `format ${bytes[0]} is unknown`);
+  if (bytes.length < HEADER_BYTES) throw contextError(bytes.length, "truncated header");
+  if (bytes[0] !== FORMAT) throw contextError(0, `unknown format ${bytes[0]}`);
   const checksum = bytes[1]! | (bytes[2]! << 8) | (bytes[3]! << 16) | (bytes[4]! << 24);
   if (checksum >>> 0 !== hashKey(bytes, HEADER_BYTES, bytes.length - HEADER_BYTES)) {
-    throw contextError(1, "its checksum is wrong");
+    throw contextError(1, "checksum mismatch");
   }
   const timeMs = reader.number();
   const timeCounter = reader.number();
   const entries = readEntries(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   for (const { slots } of entries) {
-    if (slots.some(isLive)) reader.fail("it has values");
+    if (slots.some(isLive)) reader.fail("a live version, which a context cannot contain");
   }
   return { entries, timeMs, timeCounter };
 }
@@ -268,23 +273,23 @@ export function parseContext(text: string): Context {
 }
 
 function parseActor(scanner: TextScanner, before: DvvEntry | undefined): DvvEntry {
-  const node = scanner.match(/[A-Za-z0-9._-]{1,64}/y, "the name of a node");
+  const node = scanner.match(/[A-Za-z0-9._-]{1,64}/y, "a node name");
   scanner.take("@");
   const epoch = scanner.number();
   scanner.take(":");
   const counter = scanner.number();
-  if (counter === 0) scanner.fail("an actor of whom nothing is known");
+  if (counter === 0) scanner.fail("an actor with a counter of 0");
   const slots: Version[] = [];
   if (scanner.skip("[")) {
     do {
       const client = scanner.number();
-      if (client === 0) scanner.fail("client 0 is nobody");
+      if (client === 0) scanner.fail("invalid client id 0");
       scanner.take("#");
       slots.push(new Version(client, scanner.number(), VersionState.superseded));
     } while (scanner.skip(","));
     scanner.take("]");
   }
-  if (slots.length > counter) scanner.fail("an actor with more events than it counts");
+  if (slots.length > counter) scanner.fail("an actor with more slots than its counter");
   const entry = new DvvEntry({ node, epoch }, counter, slots);
   if (before !== undefined && compareActors(before, entry) >= 0) {
     scanner.fail("actors out of order");
@@ -308,26 +313,26 @@ class TextScanner {
   }
 
   take(character: string): void {
-    if (!this.skip(character)) this.fail(`"${character}" should be here`);
+    if (!this.skip(character)) this.fail(`expected "${character}"`);
   }
 
   /** `pattern` must be sticky. */
   match(pattern: RegExp, what: string): string {
     pattern.lastIndex = this.#at;
     const found = pattern.exec(this.#text)?.[0];
-    if (found === undefined) this.fail(`${what} should be here`);
+    if (found === undefined) this.fail(`expected ${what}`);
     this.#at += found.length;
     return found;
   }
 
   number(): number {
-    const value = Number(this.match(/0|[1-9][0-9]{0,15}/y, "a whole number"));
-    if (!Number.isSafeInteger(value)) this.fail("a number beyond 2^53 - 1");
+    const value = Number(this.match(/0|[1-9][0-9]{0,15}/y, "a non-negative integer"));
+    if (!Number.isSafeInteger(value)) this.fail("a number greater than 2^53 - 1");
     return value;
   }
 
   finish(): void {
-    if (this.#at < this.#text.length) this.fail("it goes on behind its end");
+    if (this.#at < this.#text.length) this.fail("unexpected trailing data");
   }
 
   fail(what: string): never {
@@ -335,28 +340,31 @@ class TextScanner {
   }
 }
 
-// The hash of a key and its versions has 48 bits. Two replicas have the same hash of a key when
-// merging their versions would change neither. It is computed from the bytes of the versions,
-// without decoding them.
+// The hash of a key and its versions has 48 bits. Two replicas have the same hash for a key when
+// merging their versions would change neither. It is computed from the encoded versions, without
+// decoding them.
 //
-// The hash covers what `isEqual` of the policies compares: per actor the number of known events,
-// and each live version with its number, request, kind, time and length. Two things are left out.
-// Values: the same event has the same value. Remembered requests of overwritten versions: a merge
-// does not copy them, so replicas that remember different ones would differ for ever.
+// The hash covers what the policies' `isEqual` compares: each actor's counter, and each live
+// version with its position, request id, kind, timestamp and length. Two things are omitted. Values
+// are omitted because the same event always has the same value. The request ids retained for
+// overwritten versions are omitted because a merge does not copy them, so replicas that retain
+// different ids would differ forever.
 //
 // Steps:
-//  1. The key goes into two lanes of 32 bits, each mixed as in MurmurHash3 (A. Appleby), with
+//  1. The key is fed into two 32-bit lanes, each mixed as in MurmurHash3 (A. Appleby), with
 //     different constants.
-//  2. For each actor: its name and number of events; then each live version, behind its place.
-//  3. One lane gives the low 32 bits, the other one the high 16.
-//  4. The lowest bit is 1 when only tombstones are left. So the key index can list deleted keys.
+//  2. For each actor, its name and counter follow; then each live version, preceded by its position
+//     among the slots.
+//  3. One lane gives the low 32 bits, the other the high 16.
+//  4. The lowest bit is set to 1 if only tombstones are left, so that the key index can list
+//     deleted keys.
 //
-// The hash does not protect against somebody who crafts versions with the same hash.
+// The hash does not protect against deliberately crafted collisions.
 //
-// Hot: every write computes two hashes. The lanes are fields of a class, since variables of a
-// module cost a load and a store each time.
+// Hot path: every write computes two hashes. The lanes are fields of a class, because module-level
+// variables cost a load and a store on each access.
 
-/** This word ends the versions of an actor. Each version follows its place, counted from 1. */
+/** The word that ends an actor's versions. It cannot be a slot position, since those start at 1. */
 const END = 0;
 const HIGH = 2 ** 32;
 
@@ -429,9 +437,9 @@ const lanes = new Lanes();
 const hashed = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /**
- * The hash of a key with the versions in a record: 1 to 2^48 - 1. The replica's own epoch, which
- * the record begins with, is left out. Throws VERSION_STATE for bytes that do not have the shape of
- * a record, but does not check everything that decoding would.
+ * Returns the hash of a key and the versions in its stored record: 1 to 2^48 - 1. The replica's own
+ * epoch, with which the record begins, is omitted. Throws VERSION_STATE for bytes that do not have
+ * the structure of a record, but does not check everything that decoding would.
  */
 export function recordHashOf(key: Uint8Array, record: Uint8Array): number {
   hashed.bytes = record;
@@ -479,7 +487,7 @@ function hashEntries(): number {
     for (let place = 1; place <= slots; place++) values += hashSlot(bytes, place);
     lanes.word(END);
   }
-  if (hashed.at !== bytes.length) hashed.fail("it goes on behind its end");
+  if (hashed.at !== bytes.length) hashed.fail("unexpected trailing data");
   return values;
 }
 
@@ -506,7 +514,10 @@ export const HASH_BYTES = 6;
 /** Stands for an absent key; no key has this hash. */
 export const NO_HASH = 0;
 
-/** Sets the lowest bit of a hash for a deleted key, and clears it for others; never NO_HASH. */
+/**
+ * Sets the lowest bit of the hash for a deleted key, and clears it otherwise. Never returns
+ * NO_HASH.
+ */
 function markedHash(hash: number, isDeleted: boolean): number {
   const even = hash - (hash % 2);
   if (isDeleted) return even + 1;

@@ -1,23 +1,26 @@
 // Dotted version vector sets: the siblings of one key and their causality in one clock (Almeida,
 // Baquero, Goncalves, Preguica, Fonte: "Scalable and Accurate Causality Tracking for Eventually
 // Consistent Stores", DAIS 2014; Goncalves et al.: "Concise Server-Wide Causality Management for
-// Eventually Consistent Data Stores", DAIS 2015).
+// Eventually Consistent Data Stores", DAIS 2015). The functions `join`, `values`, `sync`, `event`,
+// `update`, `last`, `lww` and `reconcile` are named as in the papers and their reference
+// implementation.
 //
-// An entry (actor, counter, slots) says that the first `counter` events of the actor are known;
-// slot i is the event counter - i. Events older than the slots are known and overwritten. An event
-// survives a merge if it is alive on both sides, or alive on one and unknown to the other.
+// An event is one write, numbered by an actor. An entry (actor, counter, slots) records that the
+// set has seen the actor's first `counter` events; slot i holds event counter - i. Events older
+// than the slots have been seen and overwritten (superseded). An event survives a merge if it is
+// live on both sides, or live on one side and not seen by the other.
 //
-// Steps of a merge of two entries of one actor:
-//  1. Take the slots of the higher counter, and below them those of the lower one.
-//  2. A slot that the other side knows and does not hold alive is superseded.
+// Steps to merge two entries of the same actor:
+//  1. Take the slots of the entry with the higher counter, followed by the older slots of the
+//     other.
+//  2. Mark a slot superseded if the other side has seen its event and does not hold it live.
 //
-// Unlike in the papers, a superseded slot may stay to remember its request (`syncRequests`); `trim`
-// removes such slots, the oldest first.
-//
+// Unlike in the papers, a superseded slot may be kept to retain its request id (`syncRequests`);
+// `trim` removes such slots, oldest first.
 
 import type { NodeId } from "../runtime.ts";
 
-/** Numbers events: an actor is a node in one of its epochs (replica-versions.ts). */
+/** The source of events, which numbers them: a node in one of its epochs (replica-versions.ts). */
 export interface Actor {
   readonly node: NodeId;
   /** 0 to 2^53 - 1. */
@@ -25,14 +28,14 @@ export interface Actor {
 }
 
 export interface ClockEntry extends Actor {
-  /** The number of known events of the actor, 1 to 2^53 - 1; 0 is the same as no entry. */
+  /** The number of the actor's events seen, 1 to 2^53 - 1; 0 is the same as no entry. */
   readonly counter: number;
 }
 
 /**
- * The number of known events of each actor (Fidge 1988, Mattern 1989), in ascending order of
- * actors, each once. It is exact only while every actor is serial, that is, never gives one number
- * to two events.
+ * The number of events seen from each actor (Fidge 1988, Mattern 1989), in ascending order of
+ * actors, without duplicates. It is exact only while every actor is serial, that is, never assigns
+ * the same number to two events.
  */
 export type VectorClock = readonly ClockEntry[];
 
@@ -48,8 +51,8 @@ export function compareActors(a: Actor, b: Actor): number {
 }
 
 /**
- * Compares two clocks by the actors of which one knows more events than the other. They are
- * concurrent when each knows more of some actor.
+ * Compares two clocks. They are concurrent if each has seen more events of some actor than the
+ * other.
  */
 export function compareClocks(a: VectorClock, b: VectorClock): Order {
   let more = false;
@@ -70,13 +73,15 @@ export function compareClocks(a: VectorClock, b: VectorClock): Order {
   return orderOf(more, less);
 }
 
-/** Converts "the first knows more" and "the first knows less" to an order; both may be true. */
+/**
+ * Converts "the first has seen more" and "the first has seen less" to an order; both may be true.
+ */
 function orderOf(more: boolean, less: boolean): Order {
   if (more) return less ? "concurrent" : "after";
   return less ? "before" : "equal";
 }
 
-/** Returns the clock of every event that either knows. */
+/** Returns the clock that covers every event of either clock. */
 export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
   const merged: ClockEntry[] = [];
   let i = 0;
@@ -92,7 +97,7 @@ export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
   return merged;
 }
 
-/** Returns how many events of the actor the clock knows. */
+/** Returns the clock's counter for the actor, or 0 if it has none. */
 export function counterOf(clock: VectorClock, actor: Actor): number {
   for (const entry of clock) {
     if (entry.epoch === actor.epoch && entry.node === actor.node) return entry.counter;
@@ -102,7 +107,7 @@ export function counterOf(clock: VectorClock, actor: Actor): number {
 
 const NOTHING = new Uint8Array(0);
 
-/** Identifies a request for ever: a client draws its number at random, and counts its requests. */
+/** Uniquely identifies a request: each client picks a random id, and numbers its requests. */
 export interface RequestId {
   /** 1 to 2^53 - 1. */
   readonly client: number;
@@ -114,10 +119,10 @@ export const VersionState = { superseded: 0, value: 1, tombstone: 2 } as const;
 export type VersionState = (typeof VersionState)[keyof typeof VersionState];
 
 /**
- * One version of a value, with the id of the request that wrote it. A client without an answer asks
- * another coordinator with the same id, so one request may become two events; the id shows that
- * they are one write. After a version was overwritten, its id alone is kept for a while
- * (`superseded`), so that a late duplicate is recognized.
+ * One version of a value, with the id of the request that wrote it. A client that gets no response
+ * retries on another coordinator with the same id, so one request may become two events; the id
+ * shows that they are the same write. After a version is overwritten, only its id is kept for a
+ * while (`superseded`), so that a late duplicate is recognized.
  *
  * A version is immutable. Its value is a range of `bytes`, which must not change while it is used.
  */
@@ -157,7 +162,9 @@ export class Version implements RequestId {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /** Returns what is remembered of this version after a later write has seen it. */
+  /**
+   * Returns what is retained of this version once a later write has overwritten it: the request id.
+   */
   superseded(): Version {
     return new Version(this.client, this.number, VersionState.superseded);
   }
@@ -173,7 +180,7 @@ export function isSameRequest(a: RequestId, b: RequestId): boolean {
 
 const NONE: readonly never[] = [];
 
-/** The known events of one actor; immutable. */
+/** The events seen from one actor; immutable. */
 export class DvvEntry implements ClockEntry {
   readonly node: string;
   readonly epoch: number;
@@ -197,7 +204,7 @@ export interface DvvSet {
   readonly anonymous: readonly Version[];
 }
 
-/** Returns whether the first is not newer than the second; anonymous values have no actor. */
+/** Returns whether `a` is not newer than `b`. The actor is undefined for an anonymous value. */
 export type LessOrEqual = (
   a: Version,
   aBy: Actor | undefined,
@@ -207,7 +214,7 @@ export type LessOrEqual = (
 
 export const EMPTY_SET: DvvSet = { entries: NONE, anonymous: NONE };
 
-/** Makes the set of a write whose context is `context`; it is empty for a write without one. */
+/** Creates the set for an incoming write. `context` is empty for a write without a context. */
 export function newWithContext(context: readonly DvvEntry[], version: Version): DvvSet {
   return { entries: context, anonymous: [version] };
 }
@@ -230,8 +237,8 @@ export function liveCount(set: DvvSet): number {
 }
 
 /**
- * Merges the entries of both sides. Superseded slots are kept as long as they are contiguous. Of
- * those that are not, the ones that were alive on one side are added to `dropped`.
+ * Merges the entries of both sides. Superseded slots are kept as long as they are contiguous. A
+ * slot that is cut off by a gap, and was live on its side, is added to `dropped`.
  */
 function syncEntries(
   a: readonly DvvEntry[],
@@ -256,7 +263,10 @@ function syncEntries(
   return merged;
 }
 
-/** Returns `given` itself if `merged` has the same events, as when the other side was its past. */
+/**
+ * Returns `given` itself if `merged` has the same events, as when `given` dominated the other side;
+ * otherwise returns `merged`.
+ */
 function unlessSame(merged: readonly DvvEntry[], given: readonly DvvEntry[]): readonly DvvEntry[] {
   if (merged.length !== given.length) return merged;
   for (let i = 0; i < merged.length; i++) {
@@ -297,7 +307,7 @@ function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
   return slots === undefined ? high : new DvvEntry(high, high.counter, slots);
 }
 
-/** Merges one slot. A side without it knows the event as overwritten; one of the two is present. */
+/** Merges one slot. At least one side has it; a side without it has seen the event overwritten. */
 function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
   const held = a ?? b!;
   if (!isLive(held)) return held;
@@ -305,7 +315,10 @@ function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
   return isLive(b) ? held : b;
 }
 
-/** Removes the oldest superseded slots, down to `memory` slots or the oldest live one. */
+/**
+ * Removes each entry's oldest superseded slots, until `memory` slots are left or the oldest slot is
+ * live.
+ */
 export function trim(entries: readonly DvvEntry[], memory: number): readonly DvvEntry[] {
   let trimmed: DvvEntry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
@@ -320,8 +333,9 @@ export function trim(entries: readonly DvvEntry[], memory: number): readonly Dvv
 }
 
 /**
- * Merges two sets as in the papers: commutative, associative, idempotent. It remembers the last
- * `memory` superseded events of each actor. The entries are those of `b` if `a` is its past.
+ * Merges two sets as in the papers: commutative, associative, idempotent. Retains the request ids
+ * of superseded events among each actor's last `memory` events. If `b` dominates `a`, the result
+ * shares `b`'s entries array.
  */
 export function sync(a: DvvSet, b: DvvSet, memory = 0): DvvSet {
   const entries = unlessSame(trim(syncEntries(a.entries, b.entries, []), memory), b.entries);
@@ -337,7 +351,7 @@ function syncAnonymous(a: DvvSet, b: DvvSet): readonly Version[] {
   return [...a.anonymous, ...b.anonymous.filter(isNew)];
 }
 
-/** Adds a new event of the actor to those that the entries know. */
+/** Returns the entries with a new event of the actor added. */
 export function event(entries: readonly DvvEntry[], actor: Actor, version: Version): DvvEntry[] {
   const result: DvvEntry[] = [];
   let at = 0;
@@ -353,14 +367,17 @@ export function event(entries: readonly DvvEntry[], actor: Actor, version: Versi
   return result;
 }
 
-/** Numbers the one anonymous value of `written`, and drops what it has seen from `stored`. */
+/**
+ * Turns the single anonymous value of `written` into an event of the actor, and drops the versions
+ * of `stored` that the write's context covers.
+ */
 export function update(written: DvvSet, stored: DvvSet, actor: Actor, memory = 0): DvvSet {
   const known = sync({ entries: written.entries, anonymous: NONE }, stored, memory);
   const entries = event(known.entries, actor, written.anonymous[0]!);
   return { entries: trim(entries, memory), anonymous: known.anonymous };
 }
 
-/** The winning value, and the entry that numbers it; an anonymous value has none. */
+/** The winning value, and the entry that holds it; an anonymous value has no entry. */
 interface Winner {
   readonly version: Version;
   readonly by: DvvEntry | undefined;
@@ -385,12 +402,15 @@ function findLast(lessOrEqual: LessOrEqual, set: DvvSet): Winner | undefined {
   return version === undefined ? undefined : { version, by };
 }
 
-/** Returns the value that is not older than any other; undefined when none is alive. */
+/** Returns the value that is not older than any other; undefined if no value is live. */
 export function last(lessOrEqual: LessOrEqual, set: DvvSet): Version | undefined {
   return findLast(lessOrEqual, set)?.version;
 }
 
-/** Reduces the set to its last value; of the others it remembers what `sync` would. */
+/**
+ * Reduces the set to its newest value. The request ids of the other values are retained as in
+ * `sync`.
+ */
 export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
   const winner = findLast(lessOrEqual, set);
   const entries: DvvEntry[] = [];
@@ -405,12 +425,12 @@ export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
   return { entries: trim(entries, memory), anonymous: isAnonymous ? [winner.version] : NONE };
 }
 
-/** Replaces all values by one that is made from them, and not numbered yet. */
+/** Replaces all values with the result of `resolve`, as an anonymous value. */
 export function reconcile(resolve: (versions: readonly Version[]) => Version, set: DvvSet): DvvSet {
   return { entries: join(set), anonymous: [resolve(values(set))] };
 }
 
-/** Compares the known events of two sets, and the events that each knows to be overwritten. */
+/** Compares two sets by the events that each has seen, and those that each has seen overwritten. */
 export function compareSets(a: DvvSet, b: DvvSet): Order {
   let more = false;
   let less = false;
@@ -432,7 +452,7 @@ export function compareSets(a: DvvSet, b: DvvSet): Order {
   return orderOf(more, less);
 }
 
-/** Returns whether `a` knows a live event of `b` to be overwritten. */
+/** Returns whether an event that is live in `b` is overwritten in `a`. */
 function supersedes(a: DvvEntry, b: DvvEntry): boolean {
   if (a.slots === b.slots && a.counter === b.counter) return false;
   const shift = a.counter - b.counter;
@@ -444,7 +464,9 @@ function supersedes(a: DvvEntry, b: DvvEntry): boolean {
   return false;
 }
 
-/** Above this number of live versions, requests are found with a table instead of a scan. */
+/**
+ * Above this number of live versions, requests are looked up in a hash set instead of by a scan.
+ */
 const SCAN_MAX = 24;
 
 /**
@@ -452,19 +474,19 @@ const SCAN_MAX = 24;
  *
  * A write that has seen one event of a request has seen the request. So when an event is
  * superseded, every other event of its request is as well, even one that arrives later. To
- * recognize those, each actor's last `memory` events keep their request when they are superseded.
- * Two live events of one request both stay, since a later write may have seen either; readers get
- * them as one.
+ * recognize those, each actor's last `memory` events keep their request id when they are
+ * superseded. Two live events of one request both stay, since a later write may have seen either;
+ * readers get them as one sibling.
  *
  * Steps of a merge:
- *  1. Merge the sets, superseded slots included.
- *  2. A live slot whose request is superseded anywhere is superseded too.
- *  3. Forget superseded slots beyond the memory.
+ *  1. Merge the sets, including superseded slots.
+ *  2. Mark a live slot superseded if its request is superseded anywhere.
+ *  3. Drop the superseded slots beyond each actor's last `memory` events.
  *
- * A duplicate that arrives after more than `memory` later events of the first one's actor appears
- * as a sibling, which the next write resolves. So forgetting loses no data.
+ * A duplicate that arrives after the original's actor has had more than `memory` later events
+ * appears as a sibling, which the next write resolves. So dropping request ids loses no data.
  *
- * Returns `b` itself if `a` is its past.
+ * Returns `b` itself if `b` dominates `a`.
  */
 export function syncRequests(
   a: readonly DvvEntry[],
@@ -475,7 +497,10 @@ export function syncRequests(
   return unlessSame(trim(supersedeTwins(syncEntries(a, b, dropped), dropped), memory), b);
 }
 
-/** Does step 2; `dropped` has the superseded versions that are no longer among the entries. */
+/**
+ * Performs step 2 of `syncRequests`. `dropped` holds the superseded versions that are no longer in
+ * the entries.
+ */
 function supersedeTwins(
   entries: readonly DvvEntry[],
   dropped: readonly Version[],
@@ -554,7 +579,7 @@ function includes(versions: readonly Version[], request: RequestId): boolean {
   return false;
 }
 
-/** Finds an event of the request, if one is remembered. */
+/** Finds an event of the request, if the entries still retain its id. */
 export function findRequest(entries: readonly DvvEntry[], request: RequestId): Dot | undefined {
   for (const { node, epoch, counter, slots } of entries) {
     for (let i = 0; i < slots.length; i++) {
@@ -564,7 +589,7 @@ export function findRequest(entries: readonly DvvEntry[], request: RequestId): D
   return undefined;
 }
 
-/** Returns the entries as seen by a reader: all events known, none alive. */
+/** Returns the entries as they appear in a reader's context: the same events, all superseded. */
 export function asSeen(entries: readonly DvvEntry[]): readonly DvvEntry[] {
   return entries.map((entry) => {
     const slots = entry.slots.map((slot) => (isLive(slot) ? slot.superseded() : slot));

@@ -1,4 +1,4 @@
-// Errors of versions that a user can meet. Dispatch on `code`, never on the message.
+// The versioning errors that a user can encounter. Dispatch on `code`, never on the message.
 
 /**
  * - `VERSION_STATE`: stored or received bytes are not a valid set of versions. Has `position`.
@@ -9,7 +9,7 @@ export type VersioningErrorCode = "VERSION_STATE" | "VERSION_CONTEXT" | "VERSION
 
 export class VersioningError extends Error {
   readonly code: VersioningErrorCode;
-  /** Offset of the mistake, in bytes or characters; undefined for a clock drift. */
+  /** The offset of the error in the input, in bytes or characters; undefined for clock drift. */
   readonly position: number | undefined;
 
   constructor(code: VersioningErrorCode, message: string, position?: number) {
@@ -20,18 +20,18 @@ export class VersioningError extends Error {
   }
 }
 
-/** Makes the error for bytes that are not a valid set of versions of this policy. */
+/** Creates the error for bytes that are not a valid version set under the keyspace's policy. */
 export function stateError(position: number, what: string): VersioningError {
   const message =
-    `not a set of versions at byte ${position}: ${what}; ` +
-    "read the key from another replica, and check which conflict policy the keyspace has";
+    `invalid version set at byte ${position}: ${what}; read the key from another replica, ` +
+    "and check the keyspace's conflict policy";
   return new VersioningError("VERSION_STATE", message, position);
 }
 
-/** The error for a context that this store did not give out. */
+/** Creates the error for a context that was not returned by a read. */
 export function contextError(position: number, what: string): VersioningError {
   const message =
-    `not a context at position ${position}: ${what}; ` +
-    "read the key again, and pass the context of that answer on as it is";
+    `invalid context at position ${position}: ${what}; read the key again, and pass the ` +
+    "context from that response unchanged";
   return new VersioningError("VERSION_CONTEXT", message, position);
 }

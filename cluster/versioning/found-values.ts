@@ -1,15 +1,15 @@
-// What a client gets of the stored versions of a key: their values, and the context for its next
-// write (`foundIn`).
+// Converts the stored versions of a key to what a client receives: their values, and the context
+// for its next write (`foundIn`).
 //
-// Most sets have one living version. Then value and context are taken from the bytes of the set
-// (`readQuickly`), without an object for each entry and slot. The result is the same as to decode
-// the set, read it and encode the context (codec.ts).
+// Most sets have exactly one live version. The fast path (`readQuickly`) then takes the value and
+// the context directly from the encoded set, without allocating an object for each entry and slot.
+// The result is the same as decoding the set, reading it and encoding the context (codec.ts).
 //
-// Steps of the quick way:
-//  1. Go over the entries, and write the context beside them: the same entries, with every slot
+// Steps of the fast path:
+//  1. Walk the entries, and write the context along the way: the same entries, with every slot
 //     superseded.
-//  2. Give up at a second living version, a tombstone, a timestamp or anything that is not plain.
-//     The general way then decides, and finds the error if there is one.
+//  2. Bail out at a second live version, a tombstone, a timestamp or malformed data. The general
+//     path then handles the set, and reports the error if there is one.
 
 import { ByteReader, ByteWriter } from "../wire/bytes.ts";
 import { beginContext, encodeContext, PolicyTag, takeContext } from "./codec.ts";
@@ -18,7 +18,7 @@ import { stateError } from "./errors.ts";
 import type { ConflictPolicy, PolicyName } from "./policy.ts";
 
 export interface Found {
-  /** One value for each sibling; none when nothing is stored, or the key was deleted. */
+  /** One value for each sibling; empty if nothing is stored, or the key was deleted. */
   readonly values: readonly Uint8Array[];
   /** Undefined when nothing was ever written. */
   readonly context: Uint8Array | undefined;
@@ -26,7 +26,7 @@ export interface Found {
 
 export const NOTHING: Found = { values: [], context: undefined };
 
-/** The values and the context that a client gets of the stored versions. */
+/** Returns the values and the context that a client receives for the stored versions. */
 export function foundIn(policy: ConflictPolicy, versions: Uint8Array | undefined): Found {
   if (versions === undefined) return NOTHING;
   const quick = readQuickly(versions, policy.name);
@@ -42,11 +42,11 @@ export function foundIn(policy: ConflictPolicy, versions: Uint8Array | undefined
 interface QuickReading {
   /** A view into the set. */
   readonly value: Uint8Array;
-  /** The bytes that `encodeContext` would make. */
+  /** The bytes that `encodeContext` would produce. */
   readonly context: Uint8Array;
 }
 
-/** Sets of `lww` are never read quickly, since each version has a timestamp. */
+/** `lww` sets never take the fast path, because each of their versions has a timestamp. */
 const TAGS: Readonly<Record<PolicyName, PolicyTag | undefined>> = {
   dvv: PolicyTag.dvv,
   "vector-clock": PolicyTag.vectorClock,
@@ -56,12 +56,15 @@ const TAGS: Readonly<Record<PolicyName, PolicyTag | undefined>> = {
 const reader = new ByteReader(new Uint8Array(0), 0, stateError);
 const writer = new ByteWriter();
 
-/** Undefined when the set is not of this kind, or of another policy. Throws VERSION_STATE. */
+/**
+ * The fast path. Returns undefined unless the set has exactly one live value and belongs to this
+ * policy. Throws VERSION_STATE.
+ */
 export function readQuickly(versions: Uint8Array, policy: PolicyName): QuickReading | undefined {
   if (versions[0] !== TAGS[policy]) return undefined;
   reader.bytes = versions;
   reader.at = 1;
-  // A slot of the context is no longer than that of the set.
+  // The context is never longer than the set, because none of its slots is longer.
   beginContext(writer, versions.length, 0, 0);
   const count = reader.number();
   writer.number(count);

@@ -1,37 +1,37 @@
 // A hybrid logical clock (Kulkarni, Demirbas, Madappa, Avva, Leone: "Logical Physical Clocks",
-// OPODIS 2014, figure 5): close to the wall clock, and never behind anything that it has seen.
+// OPODIS 2014, Fig. 5): it stays close to the wall clock, and is never behind any timestamp that it
+// has received.
 //
-// Steps, with (timeMs, counter) the clock, and pt the wall clock: whole milliseconds, and p
-// microseconds beyond them:
-//  - own event: timeMs := max(timeMs, pt); counter + 1 if timeMs stayed as it was, else 0.
-//  - message (m, c): timeMs := max(timeMs, m, pt); counter := one more than the larger counter of
-//    those two, clock and message, whose time it is; 0 if it is pt alone.
-//  - then, where timeMs is pt: counter := max(counter, p). This is not in the paper: of two events
-//    of one millisecond that have not heard of each other the later one is newer, as far as the
-//    wall clocks can tell.
+// Update rules. The clock is (timeMs, counter); the wall clock is pt milliseconds (an integer) plus
+// p microseconds.
+//  - Local event: timeMs := max(timeMs, pt); counter := counter + 1 if timeMs is unchanged, else 0.
+//  - Message (m, c): timeMs := max(timeMs, m, pt); counter := 1 + the largest counter among the old
+//    clock and the message whose time equals the new timeMs, or 0 if only pt equals it.
+//  - Then, if timeMs is pt: counter := max(counter, p). This rule is not in the paper. It orders
+//    two causally unrelated events in the same millisecond by their wall-clock microseconds.
 //
 // Invariants:
-//  I1. The clock only grows, however the wall clock jumps.
-//  I2. It is never more than `maxDriftMs` ahead of the highest wall time that it was given, unless
-//      by what `restore` took from this node's own storage.
+//  I1. The clock is monotonic, however the wall clock jumps.
+//  I2. The clock is never more than `maxDriftMs` ahead of the highest wall time that it was given,
+//      unless `restore` advanced it to a timestamp from this node's own storage.
 
 import assert from "node:assert";
 import { VersioningError } from "./errors.ts";
 
-/** Returns a number below, equal to or above 0, as `compare` functions do. */
+/** Returns a negative number, 0 or a positive number, like a comparator for `sort`. */
 export function compareTimes(aMs: number, aCounter: number, bMs: number, bCounter: number): number {
   return aMs === bMs ? aCounter - bCounter : aMs - bMs;
 }
 
 export class HybridClock {
   readonly maxDriftMs: number;
-  /** Whole milliseconds since 1970. */
+  /** Milliseconds since 1970, as an integer. */
   timeMs = 0;
   counter = 0;
 
   /** @param maxDriftMs how far a message may be ahead of this node's wall clock, inclusive */
   constructor(maxDriftMs: number) {
-    assert(maxDriftMs >= 0, "a drift is a length of time");
+    assert(maxDriftMs >= 0, "maxDriftMs is not negative");
     this.maxDriftMs = maxDriftMs;
   }
 
@@ -48,8 +48,8 @@ export class HybridClock {
     const aheadMs = timeMs - wholeMs(wallMs);
     if (aheadMs > this.maxDriftMs) {
       const message =
-        `a timestamp is ${aheadMs} ms ahead of this node's clock, and ${this.maxDriftMs} ms are ` +
-        "allowed; set the clocks of the nodes, and try again";
+        `a timestamp is ${aheadMs} ms ahead of this node's clock, but at most ` +
+        `${this.maxDriftMs} ms are allowed; synchronize the nodes' clocks, and try again`;
       throw new VersioningError("VERSION_CLOCK_DRIFT", message);
     }
     this.#advance(wallMs, timeMs, counter);
@@ -72,11 +72,11 @@ export class HybridClock {
     this.timeMs = timeMs;
     const microseconds = timeMs === physicalMs ? Math.floor((wallMs - physicalMs) * 1000) : 0;
     this.counter = Math.max(own + 1, message + 1, microseconds);
-    assert(compareTimes(timeMs, this.counter, beforeMs, before) > 0, "I1: the clock only grows");
+    assert(compareTimes(timeMs, this.counter, beforeMs, before) > 0, "I1: the clock is monotonic");
   }
 }
 
 function wholeMs(wallMs: number): number {
-  assert(Number.isFinite(wallMs), "the wall clock says something");
+  assert(Number.isFinite(wallMs), "the wall-clock time is finite");
   return Math.max(0, Math.floor(wallMs));
 }

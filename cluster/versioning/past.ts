@@ -1,26 +1,27 @@
-// Tells from the bytes of two sets that the stored one is the past of the incoming one, which is
-// then stored as it came. That is so for nearly all writes that arrive by replication. The result
-// is that of decoding and merging both (dvv-set.ts), without an object for each entry and slot.
+// A fast path for merging: determines from the encoded bytes that an incoming set dominates the
+// stored one, so that the incoming set can be stored unchanged. This holds for nearly all writes
+// that arrive by replication. The result is the same as decoding and merging both sets
+// (dvv-set.ts), without allocating an object for each entry and slot.
 //
-// It is said only of plain sets; otherwise the general way decides, and finds the error if there is
-// one. A set is no past
-//   - if it knows an event that the incoming one does not,
-//   - if an event lives in the incoming one and is overwritten in the stored one,
-//   - if the request of a living event has another event as well, in either,
-//   - if a merge would remember other requests than the incoming set does.
+// The check succeeds only for small, well-formed sets without timestamps. Otherwise the general
+// path merges the sets, and reports the error if there is one. The stored set is not dominated
+//   - if it has seen an event that the incoming set has not,
+//   - if an event is live in the incoming set and overwritten in the stored one,
+//   - if the request of a live event has a second event in either set,
+//   - if a merge would retain different request ids than the incoming set does.
 
 import { ByteReader } from "../wire/bytes.ts";
 import type { PolicyTag } from "./codec.ts";
 import { VersionState } from "./dvv-set.ts";
 import { stateError } from "./errors.ts";
 
-/** Larger sets are rare, and left to the general way. */
+/** Larger sets are rare, and are left to the general path. */
 const ENTRIES_MAX = 8;
 const SLOTS_MAX = 32;
 
 const reader = new ByteReader(new Uint8Array(0), 0, stateError);
 
-/** The entries and slots of a set side by side, in arrays that are used again. */
+/** The entries and slots of a set in parallel arrays, which are reused between calls. */
 class PlainSet {
   entryCount = 0;
   readonly nodes: string[] = new Array(ENTRIES_MAX).fill("");
@@ -32,7 +33,10 @@ class PlainSet {
   readonly numbers = new Float64Array(SLOTS_MAX);
   readonly lives = new Uint8Array(SLOTS_MAX);
 
-  /** Reads the entries from `at` on; false if they are not plain. Throws VERSION_STATE. */
+  /**
+   * Reads the entries starting at `at`. Returns false if the set is too large, malformed or has
+   * timestamps. Throws VERSION_STATE.
+   */
   read(bytes: Uint8Array, at: number): boolean {
     reader.bytes = bytes;
     reader.at = at;
@@ -63,7 +67,7 @@ class PlainSet {
     return state <= VersionState.tombstone && this.clients[slot] !== 0;
   }
 
-  /** Below 0 if actor `i` comes before actor `k` of the other set. */
+  /** Returns a negative number if actor `i` sorts before actor `k` of the other set. */
   order(i: number, other: PlainSet, k: number): number {
     if (this.nodes[i] !== other.nodes[k]) return this.nodes[i]! < other.nodes[k]! ? -1 : 1;
     return this.epochs[i]! - other.epochs[k]!;
@@ -73,7 +77,10 @@ class PlainSet {
     return i === 0 ? 0 : this.slotEnds[i - 1]!;
   }
 
-  /** Whether a slot other than `but`, living or not, has the request of one of the other set. */
+  /**
+   * Whether any slot of this set except `but`, live or not, has the same request id as `slot` of
+   * the other set.
+   */
   hasRequest(other: PlainSet, slot: number, but: number): boolean {
     const end = this.entryCount === 0 ? 0 : this.slotEnds[this.entryCount - 1]!;
     for (let i = 0; i < end; i++) {
@@ -88,13 +95,14 @@ const stored = new PlainSet();
 const incoming = new PlainSet();
 
 /**
- * Whether merging the sets gives the incoming one, which then has something new.
+ * Whether merging the sets yields exactly the incoming set, and that set has at least one new
+ * event.
  *
- * @param tag that of the policy, whose sets begin with it
- * @param storedAt where the stored set begins in its bytes
- * @param memory how many requests a merge remembers for each actor
- * @param own the epoch under which this replica numbers its writes, 0 for none. Nobody else should
- *   know more events of it: the general way finds out what was lost
+ * @param tag the policy's tag, which is the first byte of its sets
+ * @param storedAt the offset of the stored set in `storedBytes`
+ * @param retainedRequests how many request ids a merge retains for each actor @param ownEpoch the
+ * epoch under which this replica numbers its writes, 0 for none. If the incoming set has more
+ * events of that epoch, this replica has lost data, which the general path handles
  */
 export function isPast(
   tag: PolicyTag,
@@ -119,7 +127,10 @@ export function isPast(
   return isNewer && at === stored.entryCount;
 }
 
-/** Whether a merge changes no slot of entry `i`; `at` is that of its actor in the stored set. */
+/**
+ * Whether a merge leaves the slots of incoming entry `i` unchanged. `at` is the index of the same
+ * actor in the stored set, or -1, and `gap` is the difference of their counters.
+ */
 function keepsSlots(i: number, gap: number, at: number, memory: number): boolean {
   const first = incoming.firstSlot(i);
   const count = incoming.slotEnds[i]! - first;
@@ -135,7 +146,7 @@ function keepsSlots(i: number, gap: number, at: number, memory: number): boolean
     if (stored.hasRequest(incoming, slot, before)) return false;
     if (incoming.hasRequest(incoming, slot, slot)) return false;
   }
-  // Older slots are remembered if they follow without a gap.
+  // A merge retains the stored set's older slots if they follow without a gap.
   const merged = gap <= count ? Math.max(count, gap + storedCount) : count;
   return count === (merged > memory ? Math.max(memory, kept) : merged);
 }

@@ -1,15 +1,17 @@
 // Conflict policies: how a keyspace resolves concurrent writes. Each node has its own policy
-// object; sets of versions are immutable, and shared freely.
+// object; version sets are immutable, and may be shared freely. The terms actor, event and slot are
+// defined in dvv-set.ts.
 //
-// Rules of every policy:
+// Rules for every policy:
 //  R1. `merge` is commutative, associative and idempotent, so that replicas that have seen the same
-//      versions agree, whatever the order. Nothing but a later or, under `lww`, newer write ever
-//      removes a version: nothing is pruned by size.
-//  R2. Only the replica that coordinates a write calls `update`, which makes the new event. All
-//      others `merge`.
-//  R3. A write without a context over `siblingsMax` is refused before it is an event.
-//  R4. A repeated request makes no new event where it is known. If two coordinators made two events
-//      of it, readers see one sibling.
+//      versions agree, whatever the order. A version is removed only by a causally later write or,
+//      under `lww`, by one with a newer timestamp: nothing is pruned by size.
+//  R2. Only the replica that coordinates a write calls `update`, which creates the new event. All
+//      other replicas call `merge`.
+//  R3. A write without a context that would exceed `siblingsMax` is refused before it becomes an
+//      event.
+//  R4. A retried request creates no new event on a replica that already has its id. If two
+//      coordinators each created an event for it, readers see one sibling.
 
 import assert from "node:assert";
 import { hashKey } from "../../engines/storage/record.ts";
@@ -50,16 +52,16 @@ export interface PolicyOptions {
   /** The number of siblings at which a write without a context is refused; default 100. */
   readonly siblingsMax?: number;
   /**
-   * The number of overwritten events per actor whose request is remembered, about ten bytes each;
-   * default 3. With more, a retry is recognized after more writes in between. All nodes need the
-   * same.
+   * How many of each actor's latest events keep their request id after being overwritten, at about
+   * ten bytes each; default 3. With a higher number, a retry is still recognized after more
+   * intervening writes. Must be the same on all nodes.
    */
   readonly requestMemory?: number;
   /** `lww`: how far a timestamp may be ahead of the wall clock, in ms; default 10,000. */
   readonly maxDriftMs?: number;
   /**
    * `lww`: takes timestamps from the wall clock alone, even if it is behind the overwritten
-   * version. This is wrong on purpose, so that tests can show the consequences.
+   * version. This is deliberately incorrect, so that tests can show the consequences.
    */
   readonly isWallClock?: boolean;
 }
@@ -67,7 +69,7 @@ export interface PolicyOptions {
 export interface PolicyWrite {
   /** Undefined for a delete. The bytes must not be changed afterwards. */
   readonly value?: Uint8Array;
-  /** The context that the writer has read; undefined or empty for none. */
+  /** The context that the writer has read; undefined or empty for a blind write. */
   readonly context?: Context;
   readonly request: RequestId;
   readonly actor: Actor;
@@ -75,7 +77,7 @@ export interface PolicyWrite {
   readonly nowWallMs: number;
 }
 
-/** `siblings` is their current number. */
+/** The result of `update`. `siblings` is the key's current number of siblings. */
 type UpdateResult =
   | {
       readonly outcome: "written" | "duplicate";
@@ -98,24 +100,24 @@ export interface ConflictPolicy {
   decode(bytes: Uint8Array): DvvSet;
   encode(set: DvvSet): Uint8Array;
   /**
-   * Makes a write an event. `stored` is undefined when this replica has no versions of the key.
+   * Turns a write into an event. `stored` is undefined if this replica has no versions of the key.
    * Throws VERSION_CLOCK_DRIFT (`lww`).
    */
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult;
   merge(a: DvvSet, b: DvvSet): DvvSet;
-  /** Whether a merge would give the incoming set, as told from the bytes (past.ts). */
+  /** Whether a merge would yield the incoming set, determined from the encoded bytes (past.ts). */
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, own: number): boolean;
   read(set: DvvSet): Reading;
-  /** Returns `before` if `b` knows everything that `a` knows, and more. */
+  /** Returns `before` if `b` has seen everything that `a` has, and more. */
   compare(a: DvvSet, b: DvvSet): Order;
-  /** Returns whether both know the same events and have the same ones alive. */
+  /** Returns whether both sets have seen the same events, and the same events are live in both. */
   isEqual(a: DvvSet, b: DvvSet): boolean;
   siblingCount(set: DvvSet): number;
   /** Checks a set from another node before it is merged. Throws VERSION_CLOCK_DRIFT (`lww`). */
   admit(set: DvvSet, nowWallMs: number): void;
   /**
-   * The number of values dropped by this node although the winner's writer had not seen them;
-   * always 0 except for `lww`.
+   * The number of values that this node dropped although the writer of the winning value had not
+   * seen them; always 0 except for `lww`.
    */
   readonly lostUpdates: number;
 }
@@ -133,15 +135,16 @@ const NONE: readonly never[] = [];
  *
  * `vector-clock`: one plain clock covers all siblings, as in Riak before dotted versions. A write
  * replaces all of them if it has seen everything, and otherwise none, so alternating writers pile
- * up siblings that they have overwritten ("sibling explosion"). Merging goes by events here too:
- * the plain rule (the larger clock, or else all siblings of both) is not associative, and replicas
- * would end with one clock and different siblings.
+ * up siblings that they have overwritten ("sibling explosion"). This policy also merges event by
+ * event: the classic rule (keep the side with the larger clock, or else all siblings of both) is
+ * not associative, so replicas could end up with the same clock but different siblings.
  */
 abstract class SiblingPolicy implements ConflictPolicy {
   abstract readonly name: PolicyName;
   protected abstract readonly tag: PolicyTag;
   readonly lostUpdates = 0;
   readonly #siblingsMax: number;
+  /** The option `requestMemory`: how many request ids are retained per actor. */
   protected readonly memory: number;
 
   constructor(options: PolicyOptions) {
@@ -151,7 +154,10 @@ abstract class SiblingPolicy implements ConflictPolicy {
     assert(this.memory >= 0, "requestMemory is at least 0");
   }
 
-  /** Returns the stored entries without what the write replaces, and with all that it has seen. */
+  /**
+   * Returns the stored entries merged with the write's context, without the versions that the write
+   * replaces.
+   */
   protected abstract discard(
     stored: readonly DvvEntry[],
     context: readonly DvvEntry[],
@@ -231,9 +237,9 @@ class VectorClockPolicy extends SiblingPolicy {
   ): readonly DvvEntry[] {
     const order = compareClocks(context, stored);
     if (order === "after" || order === "equal") return syncRequests(stored, context, this.memory);
-    // The writer has not seen everything, so every sibling stays. Events that only the writer knows
-    // are added for actors without siblings: for others, the events in between would have to be
-    // told apart from the sibling.
+    // The writer has not seen everything, so every sibling stays. Events that only the writer has
+    // seen are added only for actors without a live sibling: for the other actors, advancing the
+    // counter past a sibling would require distinguishing the sibling from the events in between.
     const known = context.filter((entry) => {
       const held = stored.find((other) => counterOf([other], entry) > 0);
       return held === undefined || (held.counter < entry.counter && !held.slots.some(isLive));
@@ -242,7 +248,7 @@ class VectorClockPolicy extends SiblingPolicy {
   }
 }
 
-/** Makes the version of a write. */
+/** Creates the version that a write stores. */
 function versionOf(write: PolicyWrite, timeMs = 0, timeCounter = 0): Version {
   const { value, request } = write;
   const state = value === undefined ? VersionState.tombstone : VersionState.value;
@@ -250,7 +256,7 @@ function versionOf(write: PolicyWrite, timeMs = 0, timeCounter = 0): Version {
   return new Version(client, number, state, value, 0, value?.length ?? 0, timeMs, timeCounter);
 }
 
-/** Makes the policy of one node. Options out of range fail an assertion. */
+/** Creates the policy of one node. Out-of-range options fail an assertion. */
 export function createPolicy(name: PolicyName, options: PolicyOptions = {}): ConflictPolicy {
   switch (name) {
     case "dvv":
@@ -265,22 +271,22 @@ export function createPolicy(name: PolicyName, options: PolicyOptions = {}): Con
 const MAX_DRIFT_MS = 10_000;
 
 /**
- * Last write wins, by hybrid timestamps: one version is left, and the writers of the others are not
- * told. The clock of events is kept only to count lost updates.
+ * Last write wins, by hybrid timestamps: one version survives, and the writers of the other
+ * versions are not notified. The version vector is kept only to count lost updates.
  *
  * Order of versions: timestamp, then actor, then a hash of the value, then its bytes. This order is
  * total, so every replica keeps the same version.
  *
  * Invariants:
- *  I1. At most one version is alive.
- *  I2. A new version is newer than what its replica holds and than what its writer has seen; so the
- *      version of a set is the newest of all events that the set knows.
+ *  I1. At most one version is live.
+ *  I2. A new version is newer than the version that its replica holds, and than any that its writer
+ *      has seen; so the live version of a set is the newest of all events that the set has seen.
  *
- * A dropped version is a lost update when the winner's writer had not seen it. Two events of one
- * request lose nothing. A retry through a coordinator that does not know the first event has a
- * later timestamp, and may replace a write that came in between, which then counts as lost.
- * Dropping the retry instead, as the policies with siblings do, could leave no value at all where a
- * third write had lost against it.
+ * A dropped version is a lost update if the writer of the winning version had not seen it. Dropping
+ * one of two events of the same request loses nothing. A retry through a coordinator that has not
+ * seen the first event gets a later timestamp, and may replace an intervening write, which then
+ * counts as lost. Dropping the retry instead, as the sibling policies do, could leave no value at
+ * all on a replica where a third write had already lost to the retry.
  */
 class LastWriteWinsPolicy implements ConflictPolicy {
   readonly name = "lww";
@@ -320,7 +326,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
       this.#isWallClock ||
         held === undefined ||
         compareTimes(held.timeMs, held.timeCounter, version.timeMs, version.timeCounter) < 0,
-      "I2: newer",
+      "I2: a new version is newer than the stored one",
     );
     const written = newWithContext(context?.entries ?? NONE, version);
     const updated = this.#reduce(update(written, set, actor, this.#memory));
@@ -329,7 +335,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return { outcome: "written", set: updated, dot, siblings: 1 };
   }
 
-  /** Determines the timestamp of the write (I2). */
+  /** Returns a clock that is advanced to the timestamp of the write (I2). */
   #clockOf(held: Version | undefined, { context, nowWallMs }: PolicyWrite): HybridClock {
     if (this.#isWallClock) {
       const wall = new HybridClock(this.#clock.maxDriftMs);
@@ -347,12 +353,15 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return this.#reduce(sync(a, b, this.#memory));
   }
 
-  /** Each version has a timestamp, which is compared, and moves the clock. */
+  /**
+   * Always false: the fast path does not apply, because each timestamp must be compared and must
+   * advance the clock.
+   */
   isPast(): boolean {
     return false;
   }
 
-  /** Reduces the set to its newest version, and counts the others. */
+  /** Reduces the set to its newest version, and counts the dropped versions as lost updates. */
   #reduce(set: DvvSet): DvvSet {
     if (liveCount(set) <= 1) return set;
     const reduced = lww(isNotNewer, set, this.#memory);

@@ -1,15 +1,16 @@
-// Which replica needs which version after a read of several (read repair).
+// Plans read repair: determines which replica needs which version after a read from several
+// replicas.
 //
 // Steps:
-//  1. Of all returned versions, keep those without a newer one, and only one of equals.
-//  2. Send each node those of them that it did not return.
+//  1. Of all returned versions, keep those that no other version supersedes, without duplicates.
+//  2. Send each node the kept versions that it did not return.
 
 import type { NodeId } from "../runtime.ts";
 import type { Order } from "./dvv-set.ts";
 
 export interface Reply<V> {
   readonly node: NodeId;
-  /** The versions that the node holds; empty for none. */
+  /** The versions that the node holds; empty if it has none. */
   readonly versions: readonly V[];
 }
 
@@ -19,8 +20,9 @@ export interface Repair<V> {
 }
 
 /**
- * Returns the fewest versions that make all nodes hold the same, in order of the nodes' first
- * replies. A node may reply more than once. `compare` orders its first argument against its second.
+ * Returns the fewest repairs after which all nodes hold the same versions, in the order of the
+ * nodes' first replies. A node may reply more than once. `compare` returns the order of its first
+ * argument relative to its second.
  */
 export function repairs<V>(
   replies: readonly Reply<V>[],
@@ -42,7 +44,7 @@ export function repairs<V>(
   return plan;
 }
 
-/** Does step 1 for one version. */
+/** Performs step 1 for one version. */
 function addNewest<V>(newest: V[], version: V, compare: (a: V, b: V) => Order): void {
   for (let i = newest.length - 1; i >= 0; i--) {
     const order = compare(newest[i]!, version);

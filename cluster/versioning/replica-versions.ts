@@ -1,21 +1,23 @@
-// One replica turns a client's write into an event of its own, and merges versions that others
-// send. It takes the stored record of the key, and returns the new one. The caller holds the key's
-// lock from the read of the engine to the write, or does both in one turn.
+// The versioning logic of one replica: it turns a client's write into an event of its own, and
+// merges versions that other nodes send. Each operation takes the stored record of the key, and
+// returns the new record. The caller holds the key's lock from the engine read to the engine write,
+// or does both in the same event-loop tick.
 //
 //   record := own set       own: the epoch under which this replica numbers its writes of the key,
 //                           0 for none yet; set as in codec.ts. Only the set is ever sent.
 //
 // Invariants:
-//  I1. A replica numbers a write of a key only under an epoch that it took after it last found the
-//      key absent, and of which it holds all events.
+//  I1. A replica numbers a write of a key only under an epoch that it allocated after it last found
+//      the key absent, and of which it holds all events.
 //
-// I1 holds because a new epoch is taken
+// I1 holds because a new epoch is allocated
 //   - when nothing is stored, whether the key is new or was lost. A write that arrives by
-//     replication stores no epoch, so earlier epochs of this node in its clock are never continued
+//     replication stores no epoch, so earlier epochs of this node in its clock are never resumed
 //     (basho/riak_kv pull request 1643),
 //   - when the stored epoch is from before a crash (`ActorEpochs`),
-//   - when another node knows more events under it than this one, which has lost some,
-//   - after a write under it that the engine failed to store: it may have been read before.
+//   - when another node has seen more events of the epoch than this one, which therefore lost some,
+//   - after the engine failed to store a write under the epoch, because that write may already have
+//     been read.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -36,8 +38,8 @@ const writer = new ByteWriter();
 const head = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /**
- * `off` numbers all writes of a node as one actor, which starts from 1 again after a loss. This is
- * wrong on purpose, so that tests can show the consequences.
+ * With `off`, a node numbers all its writes as a single actor, whose counter restarts at 1 after
+ * data loss. This is deliberately incorrect, so that tests can show the consequences.
  */
 type EpochMode = "on" | "off";
 
@@ -73,6 +75,7 @@ interface ApplyResult {
 }
 
 interface Held {
+  /** The epoch under which this replica numbers its writes of the key; NO_EPOCH if it has none. */
   readonly own: number;
   readonly set: DvvSet;
 }
@@ -83,7 +86,7 @@ export class ReplicaVersions {
   readonly #node: NodeId;
   readonly #isOn: boolean;
   readonly #probes: NodeProbes | undefined;
-  /** Epochs of this run that must not be continued. */
+  /** Epochs of this run that must not be used again. */
   readonly #abandoned = new Set<number>();
 
   constructor(options: ReplicaVersionsOptions) {
@@ -92,13 +95,13 @@ export class ReplicaVersions {
     this.#node = options.epochs.node;
     this.#isOn = (options.mode ?? "on") === "on";
     this.#probes = options.probes;
-    assert(NODE_NAME.test(this.#node), "epochs have a node with a name");
+    assert(NODE_NAME.test(this.#node), "the epochs belong to a node with a valid name");
   }
 
   /**
-   * Makes a client's write an event of this replica. `stored` is undefined for an absent key.
-   * Throws VERSION_STATE, VERSION_CLOCK_DRIFT, and EngineError when no epoch is available; nothing
-   * is changed then.
+   * Turns a client's write into an event of this replica. `stored` is undefined for an absent key.
+   * Throws VERSION_STATE, VERSION_CLOCK_DRIFT, or EngineError if no epoch can be allocated; in each
+   * case nothing is changed.
    */
   coordinate(stored: Uint8Array | undefined, write: ClientWrite): CoordinateResult {
     const held = stored === undefined ? undefined : this.#decode(stored);
@@ -124,8 +127,8 @@ export class ReplicaVersions {
   }
 
   /**
-   * Merges a set from another replica, a hint or a repair. Throws VERSION_STATE and
-   * VERSION_CLOCK_DRIFT; nothing is changed then.
+   * Merges a set from another replica, a hint or a repair. Throws VERSION_STATE or
+   * VERSION_CLOCK_DRIFT; in either case nothing is changed.
    */
   apply(stored: Uint8Array | undefined, incoming: Uint8Array, nowWallMs: number): ApplyResult {
     if (stored !== undefined) {
@@ -154,7 +157,7 @@ export class ReplicaVersions {
 
   /**
    * Retires the epoch of a record from `coordinate` that the engine failed to store: neither this
-   * run nor a later one continues it.
+   * run nor a later one uses that epoch again.
    */
   abandon(record: Uint8Array): void {
     const { own } = this.#decode(record);
@@ -173,7 +176,7 @@ export class ReplicaVersions {
     return stored.subarray(setStart(stored));
   }
 
-  /** Returns the stored epoch if it may number this write (I1). */
+  /** Returns the stored epoch if this write may be numbered under it (I1); otherwise undefined. */
   #continuable(held: Held | undefined, write: ClientWrite): number | undefined {
     if (!this.#isOn) return NO_EPOCH;
     if (held === undefined) return undefined;
@@ -184,7 +187,10 @@ export class ReplicaVersions {
     return held.own;
   }
 
-  /** Undefined except for a planted bug: this replica may have lost writes of its older epochs. */
+  /**
+   * Returns undefined, unless a simulation has injected the bug "merge-keeps-epoch". The bug reuses
+   * an older epoch of this node, whose writes this replica may have lost.
+   */
   #mistakenEpoch({ context }: ClientWrite): number | undefined {
     if (this.#probes?.isPlanted("merge-keeps-epoch") !== true) return undefined;
     return context?.entries.findLast(({ node }) => node === this.#node)?.epoch;
@@ -203,12 +209,15 @@ export class ReplicaVersions {
   }
 }
 
-/** The versions follow the own epoch, which ends with the first byte below 128. */
+/**
+ * Returns the offset of the set in a record. The set follows the epoch, a varint that ends with the
+ * first byte below 128.
+ */
 function setStart(record: Uint8Array): number {
   for (let at = 0; at < OWN_BYTES_MAX && at < record.length; at++) {
     if (record[at]! < 128) return at + 1;
   }
-  throw stateError(0, "it does not begin with an epoch");
+  throw stateError(0, "the record does not begin with an epoch");
 }
 
 function recordOf(own: number, set: Uint8Array): Uint8Array {
@@ -229,14 +238,17 @@ const FILE_BYTES = 48;
 const CHECKSUM_AT = FILE_BYTES - 4;
 
 /**
- * The state of the file at the start: `new` for none, `damaged` for an invalid one, `crashed` when
- * the last run was not closed, `clean` when it was. Only after `clean` are old epochs continued.
+ * The state of the file at startup: `new` if it is missing, `damaged` if it is invalid, `crashed`
+ * if the last run did not close it, `clean` if it did. Old epochs are resumed only after `clean`.
  */
 type EpochStart = "new" | "damaged" | "crashed" | "clean";
 
 interface ActorEpochsOptions {
   readonly files: FileSystem;
-  /** A folder that is lost together with the replica's data; created if it is missing. */
+  /**
+   * A directory that shares the fate of the replica's data, so that both are lost together; created
+   * if it is missing.
+   */
   readonly dir: string;
   readonly node: NodeId;
   readonly random: RandomStream;
@@ -244,41 +256,42 @@ interface ActorEpochsOptions {
 }
 
 interface Sequence {
-  /** The oldest epoch that may still be continued. */
+  /** The oldest epoch that may still be used. */
   readonly first: number;
-  /** The next epoch to hand out. */
+  /** The next epoch to allocate. */
   readonly next: number;
 }
 
 /**
- * The epochs under which a replica numbers its writes. An actor is a node in one of its epochs, and
- * must be serial: if it gave one number to two events, one of two acknowledged writes would vanish
- * (basho/riak_kv issue 679). A replica that lost its versions of a key does not know how far it had
- * counted, so it continues as another actor.
+ * Allocates the epochs under which a replica numbers its writes. An actor is a node in one of its
+ * epochs, and must be serial: if it assigned the same number to two events, one of two acknowledged
+ * writes would vanish (basho/riak_kv issue 679). A replica that lost its versions of a key has also
+ * lost its counter, so it continues as a new actor.
  *
- * Every key takes its own epoch when this replica first coordinates a write of it
- * (`ReplicaVersions`), because a new key cannot be told from a lost one. That is cheap: an epoch is
- * the next number of one sequence, which is persisted a lease of numbers ahead, with one small
- * write per 65,536 keys. A key's clock grows by an entry only when a replica lost the key, crashed,
- * or coordinates it for the first time.
+ * Every key gets its own epoch when this replica first coordinates a write of it
+ * (`ReplicaVersions`), because a new key is indistinguishable from a lost one. That is cheap: an
+ * epoch is the next number of a single sequence, which is reserved on disk in blocks (leases), with
+ * one small write per 65,536 keys. A key's clock grows by an entry only when a replica lost the
+ * key, crashed, or coordinates it for the first time.
  *
- * The sequence starts at a random number below 2^48, since a lost disk cannot be told from a new
- * one: two sequences of a million numbers overlap with a probability of about 10^-8. The wall clock
- * is added, so that even equal random streams start elsewhere a millisecond later.
+ * The sequence starts at a random number below 2^48, because a lost disk is indistinguishable from
+ * a new one: two sequences of a million numbers overlap with a probability of about 10^-8. The wall
+ * clock is added, so that even identical random streams give different starts a millisecond apart.
  *
  *   file := "rbAE" format flags node-hash first next lease (0) checksum    48 bytes, little-endian;
  *           flag 1: the replica was closed with all its data durable
  *
  * Invariants:
- *  I1. No epoch is handed out twice, nor before a lease beyond it is durable.
- *  I2. An epoch from before `first` may be in clocks, and is never continued: the replica crashed
- *      since, and a write that it numbered then may be gone from its engine.
- *  I3. After a failed write of the file no epoch is handed out any more, since its content is
- *      unknown. Only when the disk is full is the content unchanged, and the next call tries again.
+ *  I1. No epoch is allocated twice, nor before the lease that covers it is durable.
+ *  I2. An epoch below `first` may appear in clocks, but is never used again: the replica has
+ *      crashed since, and a write that it numbered under that epoch may be missing from its engine.
+ *  I3. After a failed write of the file, no more epochs are allocated, because the file's content
+ *      is unknown. The exception is a full disk: the content is then unchanged, and the next call
+ *      retries.
  *
- * Downsides: every crash costs each key that is coordinated again an entry in its clock. After
- * restoring a whole disk from a copy the file must be removed, or the epochs of the copy are used
- * again.
+ * Downsides: after each crash, every key that is coordinated again gains an entry in its clock.
+ * After an entire disk is restored from a backup, the file must be removed, or the backup's epochs
+ * are used again.
  */
 export class ActorEpochs {
   readonly node: NodeId;
@@ -294,7 +307,10 @@ export class ActorEpochs {
   /** Throws EngineError when the file can be neither read nor replaced. */
   constructor(options: ActorEpochsOptions) {
     const { files, dir, node } = options;
-    assert(NODE_NAME.test(node), `a node's name is letters, digits and "._-", not ${node}`);
+    assert(
+      NODE_NAME.test(node),
+      `a node name must consist of letters, digits and "._-", got ${node}`,
+    );
     this.node = node;
     this.#files = files;
     this.#dir = dir;
@@ -311,25 +327,28 @@ export class ActorEpochs {
   next(): number {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#next === this.#leaseEnd) this.#extendLease();
-    assert(this.#next < this.#leaseEnd, "I1: within the lease");
+    assert(this.#next < this.#leaseEnd, "I1: the epoch is within the lease");
     return this.#next++;
   }
 
-  /** Returns whether events under this epoch of ours can exist only where our data does (I2). */
+  /**
+   * Returns whether the epoch was allocated here with no crash since, so that this replica cannot
+   * have lost its events in a crash (I2).
+   */
   isCurrent(epoch: number): boolean {
-    assert(this.#first <= this.#next, "I2: old epochs are below the first");
+    assert(this.#first <= this.#next, "I2: the first usable epoch is not above the next one");
     return epoch >= this.#first && epoch < this.#next;
   }
 
-  /** Makes the next start continue none of the epochs so far, however this run ends. */
+  /** Prevents the next run from resuming any existing epoch, however this run ends. */
   forget(): void {
     this.#isForgotten = true;
   }
 
   /**
-   * Closes the sequence for good. With `dataIsDurable` the next start may continue the epochs; pass
-   * it only after the engine was closed, and if its durability survives a power loss or it was
-   * flushed to the device.
+   * Closes the sequence permanently. With `dataIsDurable` the next run may resume the epochs; pass
+   * it only after the engine was closed, and only if its durability level survives a power loss or
+   * it was flushed to the device.
    */
   close(options: { readonly dataIsDurable: boolean }): void {
     if (options.dataIsDurable && !this.#isForgotten && this.#failure === undefined) {
@@ -392,7 +411,7 @@ function encodeFile(node: NodeId, sequence: Sequence, leaseEnd: number, flags: n
   return bytes;
 }
 
-/** A file of another node counts as damaged: its epochs are not ours to continue. */
+/** A file of another node counts as damaged, because this node must not resume its epochs. */
 function decodeFile(
   file: string,
   node: NodeId,
@@ -407,7 +426,7 @@ function decodeFile(
   if (format !== FORMAT) throw unknownFormat(file, 4, format);
   if (view.getUint32(12, true) !== nodeHash(node)) return "damaged";
   const leaseEnd = view.getFloat64(32, true);
-  // The whole lease may have been handed out before the crash.
+  // Every epoch of the lease may have been allocated before the crash.
   if (view.getUint32(8, true) !== CLEAN) return { first: leaseEnd, next: leaseEnd, isClean: false };
   return { first: view.getFloat64(16, true), next: view.getFloat64(24, true), isClean: true };
 }

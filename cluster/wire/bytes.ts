@@ -1,27 +1,30 @@
-// Reading and writing the bytes of messages, versions and contexts: numbers in groups of seven
-// bits, the lowest first, each in its shortest form; names of nodes as their length and ASCII.
-// Further down are the fields that messages consist of. Each writer appends; a reader accepts
-// exactly what its writer makes, and fails on anything else. Numbers of a fixed width are at the
-// end.
+// Low-level encoding for messages, versions and contexts. Numbers are varints: groups of seven
+// bits, least significant first, always in their shortest form. Node names are a length followed by
+// ASCII. The field codecs that messages consist of follow further down, and fixed-width integers
+// are at the end. Each writer appends; a reader accepts exactly what its writer produces, and fails
+// on anything else.
 //
-// Hot: each entry of a set has a name and two numbers. The same few names come again and again, so
-// each is decoded to text once, and then found by its bytes.
+// Hot path: each entry of a version set has a name and two numbers. The same few names recur
+// constantly, so each is decoded to a string once, and then looked up by its bytes.
 
 import assert from "node:assert";
 import { messageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 
-/** The longest name of a node, in bytes. */
+/** The maximum length of a node name, in bytes. */
 export const NODE_BYTES_MAX = 64;
-/** The valid names of nodes. */
+/** Matches valid node names. */
 export const NODE_NAME = /^[A-Za-z0-9._-]{1,64}$/;
 
-/** Four groups of seven bits hold numbers below LOW_BOUND; the second bounds the rest at 2^53. */
+/**
+ * The first four bytes of a varint hold values below LOW_BOUND. The remaining bits must be below
+ * HIGH_BOUND, which keeps the total below 2^53.
+ */
 const LOW_BOUND = 2 ** 28;
 const HIGH_BOUND = 2 ** 25;
 
-/** Makes the error for malformed bytes at a position. */
+/** Creates the error for malformed bytes at a position. */
 export type ErrorMaker = (position: number, what: string) => Error;
 
 /** Reads what `ByteWriter` writes, and fails with the given error on anything else. */
@@ -50,7 +53,7 @@ export class ByteReader {
     return (first & 127) | (second << 7);
   }
 
-  /** The first four groups and the last four fit into an integer each. Hot, hence no loop. */
+  /** The first four bytes and the last four each fit in a 32-bit integer. Unrolled for speed. */
   #longNumber(first: number, second: number): number {
     const { bytes, at } = this;
     let low = (first & 127) | ((second & 127) << 7);
@@ -78,27 +81,30 @@ export class ByteReader {
         }
       }
     }
-    if (high >= HIGH_BOUND) this.fail("a number beyond 2^53 - 1");
+    if (high >= HIGH_BOUND) this.fail("a number greater than 2^53 - 1");
     this.#endNumber(length, last);
     return high * LOW_BOUND + low;
   }
 
-  /** A byte beyond the end is undefined, for which every comparison is false. */
+  /**
+   * Checks a varint's last byte. Past the end of the input, `last` is undefined, so every
+   * comparison is false.
+   */
   #endNumber(length: number, last: number): void {
     if (last > 0 && last < 128) this.at += length;
-    else if (last === 0) this.fail("a number that is not in its shortest form");
-    else if (last >= 128) this.fail("a number that is too long");
-    else this.fail("it ends in the middle of a number");
+    else if (last === 0) this.fail("a varint that is not in its shortest form");
+    else if (last >= 128) this.fail("a varint that is too long");
+    else this.fail("a truncated varint");
   }
 
   /** Reads the name of a node. */
   node(): string {
     const length = this.number();
     if (length < 1 || length > NODE_BYTES_MAX || length > this.bytes.length - this.at) {
-      this.fail("a name of a node that is too long, or empty");
+      this.fail("a node name that is empty, too long or truncated");
     }
     const name = names.find(this.bytes, this.at, length);
-    if (name === undefined) this.fail("a name of a node with characters that it may not have");
+    if (name === undefined) this.fail("a node name with invalid characters");
     this.at += length;
     return name;
   }
@@ -106,7 +112,7 @@ export class ByteReader {
   /** Skips `length` bytes, and returns the position of the first. */
   skip(length: number): number {
     const start = this.at;
-    if (length > this.bytes.length - start) this.fail("it ends in the middle of a value");
+    if (length > this.bytes.length - start) this.fail("a truncated value");
     this.at = start + length;
     return start;
   }
@@ -116,23 +122,23 @@ export class ByteReader {
   }
 }
 
-/** Results are cut from large pieces of this size, since each new array costs time. */
+/** Results are sliced from slabs of this size, because allocating an array for each is slow. */
 const SLAB_BYTES = 16_384;
 /** Up to this length a copying loop is faster than creating the view that `set` needs. */
 const COPY_LOOP_MAX = 64;
-/** The same for a whole array, which needs no view. */
+/** The same limit for copying an entire array, where `set` needs no view. */
 const WHOLE_LOOP_MAX = 16;
 
-/** Writes runs of bytes: `begin` starts one, and `take` returns it. */
+/** Writes byte strings: `begin` starts one, and `take` returns it. */
 export class ByteWriter {
   bytes = new Uint8Array(SLAB_BYTES);
-  /** Of `bytes`. A view is made faster from it than by `subarray`. */
+  /** The buffer of `bytes`. Creating a view from it is faster than `subarray`. */
   #buffer = this.bytes.buffer;
-  /** The position where the run begins. */
+  /** The offset at which the current byte string begins. */
   start = 0;
   at = 0;
 
-  /** Begins a run of at most `bytesMax` bytes. */
+  /** Begins a byte string of at most `bytesMax` bytes. */
   begin(bytesMax: number): void {
     if (bytesMax > this.bytes.length - this.start) {
       this.bytes = new Uint8Array(Math.max(SLAB_BYTES, bytesMax));
@@ -147,7 +153,7 @@ export class ByteWriter {
     let { at } = this;
     let rest = value;
     if (value >= LOW_BOUND) {
-      // `&` is exact for all safe integers, and `%` of one beyond 32 bits is a call into C.
+      // `&` is exact for all safe integers, whereas `%` on a value above 32 bits calls into C.
       const low = value & (LOW_BOUND - 1);
       rest = (value - low) / LOW_BOUND;
       bytes[at] = low | 128;
@@ -167,7 +173,7 @@ export class ByteWriter {
   node(name: string): void {
     const { bytes } = this;
     let { at } = this;
-    assert(name.length >= 1 && name.length <= NODE_BYTES_MAX, "a name of a node is short");
+    assert(name.length >= 1 && name.length <= NODE_BYTES_MAX, "a node name has 1 to 64 characters");
     bytes[at++] = name.length;
     for (let i = 0; i < name.length; i++) bytes[at++] = name.charCodeAt(i);
     this.at = at;
@@ -182,7 +188,7 @@ export class ByteWriter {
     this.at += end - start;
   }
 
-  /** Returns the run, whose bytes never change again. Small runs share memory with others. */
+  /** Returns the byte string, which is never modified again. Small ones share a slab. */
   take(): Uint8Array {
     const taken = new Uint8Array(this.#buffer, this.start, this.at - this.start);
     this.start = this.at;
@@ -190,7 +196,10 @@ export class ByteWriter {
   }
 }
 
-/** Caches names by their bytes; emptied when there are implausibly many. */
+/**
+ * A direct-mapped cache of node names, looked up by their bytes. A colliding name replaces the
+ * entry.
+ */
 class NameTable {
   static readonly #slots = 1024;
   readonly #names: (string | undefined)[] = new Array(NameTable.#slots).fill(undefined);
@@ -223,7 +232,7 @@ const FIXED_BYTES_MAX = 320;
 /** All messages are written with this writer, one at a time. */
 export const writer = new ByteWriter();
 
-/** @param bytesMax at least the size of its runs of bytes, lists and texts */
+/** @param bytesMax an upper bound for the size of the message's byte strings, lists and texts */
 export function beginMessage(kind: number, bytesMax: number): void {
   writer.begin(FIXED_BYTES_MAX + bytesMax);
   writer.number(kind);
@@ -278,14 +287,17 @@ export function readList(reader: ByteReader): Uint8Array[] {
   return list;
 }
 
-/** Returns an upper bound for the encoded members of a list. */
+/** Returns an upper bound for the encoded size of a list's items. */
 export function listBytesMax(list: readonly Uint8Array[]): number {
   let total = 0;
   for (let i = 0; i < list.length; i++) total += 8 + list[i]!.length;
   return total;
 }
 
-/** Reads the length of a list. It is limited by the bytes left, since each member takes one. */
+/**
+ * Reads the length of a list. It cannot exceed the remaining bytes, since each item takes at least
+ * one.
+ */
 export function readCount(reader: ByteReader): number {
   const count = reader.number();
   if (count > reader.bytes.length - reader.at)
@@ -299,7 +311,7 @@ export function writeFlag(flag: boolean): void {
 
 export function readFlag(reader: ByteReader): boolean {
   const flag = reader.number();
-  if (flag > 1) reader.fail(`${flag} where 0 or 1 must be`);
+  if (flag > 1) reader.fail(`a flag must be 0 or 1, got ${flag}`);
   return flag === 1;
 }
 
@@ -333,7 +345,7 @@ export function writeId(id: RequestId): void {
 
 export function readId(reader: ByteReader): RequestId {
   const client = reader.number();
-  if (client === 0) reader.fail("a request of client 0, who is nobody");
+  if (client === 0) reader.fail("a request with the invalid client id 0");
   return { client, number: reader.number() };
 }
 
@@ -349,7 +361,7 @@ export function readUtf8(reader: ByteReader): string {
   try {
     return textDecoder.decode(bytes);
   } catch {
-    return reader.fail("a text that is not UTF-8");
+    return reader.fail("text that is not valid UTF-8");
   }
 }
 
@@ -358,7 +370,9 @@ export function textBytesMax(text: string | undefined): number {
   return text === undefined ? 0 : 8 + 3 * text.length;
 }
 
-/** The last list with one data centre. Most answers have the same one, and share it. */
+/**
+ * The most recent list with a single data centre. Most responses have the same list, and share it.
+ */
 let lastDcs: readonly string[] = [""];
 
 export const NO_DCS: readonly string[] = [];
@@ -401,7 +415,10 @@ export function getUint32(bytes: Uint8Array, at: number): number {
   return (high | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 }
 
-/** The key as a string with one character per byte, since maps compare arrays by identity. */
+/**
+ * Returns the key as a string with one character per byte, for use as a Map key: a Map compares
+ * arrays by identity.
+ */
 export function keyText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }

@@ -1,4 +1,5 @@
-// The bytes of messages between a client and its coordinator, field by field as in message.ts.
+// Encodes and decodes the messages between a client and its coordinator, field by field as in
+// message.ts.
 
 import type { TryOrder } from "../consensus/request.ts";
 import { CLUSTER_ERROR_CODES } from "../errors.ts";
@@ -155,14 +156,14 @@ export function readScan(reader: ByteReader): ScanMessage {
   const from = readBytes(reader);
   const to = readOptional(reader);
   const limit = reader.number();
-  if (limit === 0) reader.fail("a scan for no keys");
+  if (limit === 0) reader.fail("a scan with a limit of 0");
   const consistency = readConsistency(reader);
   return { kind, attempt, epoch, keyspace, timeoutMs, from, to, limit, consistency };
 }
 
 type Asked = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;
 
-/** The timeout is rounded up to whole milliseconds. */
+/** The timeout is rounded up to the next millisecond. */
 function writeAsked(asked: Asked): void {
   writer.number(asked.attempt);
   writer.number(asked.epoch);
@@ -172,7 +173,7 @@ function writeAsked(asked: Asked): void {
 
 function readOpenFrom(reader: ByteReader, { number }: RequestId): number {
   const before = reader.number();
-  if (before > number) reader.fail("a request before the first one");
+  if (before > number) reader.fail("a write whose oldest open request number is negative");
   return number - before;
 }
 
@@ -183,20 +184,23 @@ function readAsked(reader: ByteReader): Asked {
   return { attempt, epoch, keyspace, timeoutMs: reader.number() };
 }
 
-/** `aloneMs` is rounded down, so that the time without a competing try is not overestimated. */
+/**
+ * Writes the fields that order the attempts of a write (`TryOrder`). `aloneMs`, the time without a
+ * competing attempt, is rounded down so that it is not overestimated.
+ */
 function writeOrder({ id, openFrom, aloneMs }: TryOrder & { readonly id: RequestId }): void {
   writer.number(id.number - openFrom);
   writer.number(Math.floor(aloneMs));
 }
 
-/** Each number is written plus one, since 0 stands for an absent one. */
+/** Each number is written plus one, because 0 means absent. */
 function writeConsistency({ level, count, primaries }: Consistency): void {
   writer.number(level === undefined ? 0 : LEVELS.indexOf(level) + 1);
   writer.number(count === undefined ? 0 : count + 1);
   writer.number(primaries === undefined ? 0 : primaries + 1);
 }
 
-/** Common values share one object, so that a request allocates none. */
+/** Common values are preallocated, so that decoding a request allocates no object for them. */
 const NOTHING_ASKED: Consistency = {};
 const plainLevels = LEVELS.map((level): Consistency => ({ level }));
 const plainCounts = Array.from({ length: 32 }, (_, count): Consistency => ({ count }));
@@ -205,7 +209,7 @@ function readConsistency(reader: ByteReader): Consistency {
   const level = reader.number();
   const count = reader.number();
   const primaries = reader.number();
-  if (level > LEVELS.length) reader.fail(`a level that does not exist: ${level}`);
+  if (level > LEVELS.length) reader.fail(`unknown consistency level ${level}`);
   if (primaries === 0 && count === 0) return level === 0 ? NOTHING_ASKED : plainLevels[level - 1]!;
   if (primaries === 0 && level === 0 && count <= plainCounts.length) return plainCounts[count - 1]!;
   return {
@@ -234,8 +238,7 @@ const modes: readonly ReadMode[] = Array.from({ length: 32 }, (_, bits) => ({
 
 function readMode(reader: ByteReader): ReadMode {
   const bits = reader.number();
-  if (bits >= modes.length || (bits & 12) === 12)
-    reader.fail(`a mode that does not exist: ${bits}`);
+  if (bits >= modes.length || (bits & 12) === 12) reader.fail(`invalid read mode ${bits}`);
   return modes[bits]!;
 }
 
@@ -308,7 +311,7 @@ function writeError(error: AnswerMessage["error"]): void {
 function readError(reader: ByteReader): AnswerMessage["error"] {
   const code = reader.number();
   if (code === 0) return undefined;
-  if (code > CLUSTER_ERROR_CODES.length) reader.fail(`an error that does not exist: ${code}`);
+  if (code > CLUSTER_ERROR_CODES.length) reader.fail(`unknown error code ${code}`);
   const text = readUtf8(reader);
   const fate = readFlag(reader) ? "unknown" : "not-done";
   return { code: CLUSTER_ERROR_CODES[code - 1]!, text, fate };
@@ -330,7 +333,7 @@ function readDcs(reader: ByteReader): readonly string[] {
   let dcs = NO_DCS;
   for (let left = readCount(reader); left > 0; left--) {
     const more = withDc(dcs, reader.node());
-    if (more === dcs) reader.fail("a data centre that is named twice");
+    if (more === dcs) reader.fail("a duplicate data centre");
     dcs = more;
   }
   return dcs;
@@ -354,6 +357,7 @@ function readEntry(reader: ByteReader): ManyEntry {
   const context = readOptional(reader);
   const error = readError(reader);
   if (error === undefined) return { key, values, context };
-  if (error.fate !== "not-done") reader.fail("a read with the fate of a write");
+  if (error.fate !== "not-done")
+    reader.fail("a read error that is marked as a write of unknown outcome");
   return { key, values, context, error: { code: error.code, text: error.text } };
 }

@@ -1,6 +1,6 @@
-// The bytes of messages: the kind, then the fields in the order of message.ts. Numbers, names and
-// runs of bytes are those of wire/bytes.ts; an optional field stores its length plus one, and 0 if
-// it is absent.
+// The encoding of messages: the kind, then the fields in the order of message.ts. Numbers, names
+// and byte strings are encoded as in wire/bytes.ts; an optional field stores its length plus one,
+// or 0 if it is absent.
 //
 //   message     := kind field*
 //   bytes       := length byte*                 bytes?  := 0 | (length + 1) byte*
@@ -8,19 +8,20 @@
 //   list        := count bytes*                 flag    := 0 | 1
 //   text        := length UTF-8
 //   id          := client number
-//   consistency := level count primaries        each one more than it is, 0 absent; level: its
-//                                               place in LEVELS
+//   consistency := level count primaries        each is its value plus one, or 0 if absent;
+//                                               level: its index in LEVELS
 //   mode        := bits: 1 fan-out r, 2 no digests, 4 blocking repair, 8 no repair, 16 hedge
-//   error       := 0 | code text flag           code: its place in CLUSTER_ERROR_CODES and one
-//                                               more; flag: fate unknown
+//   error       := 0 | code text flag           code: its index in CLUSTER_ERROR_CODES plus one;
+//                                               flag: the write may have taken effect
 //   answered by := count name* count name*      primaries, fallbacks
-//   entry       := bytes list bytes? error      of manyAnswer
+//                  count name*                  data centres
+//   entry       := bytes list bytes? error      in a manyAnswer message
 //
-// For example `24 ac 02 03 01 75 02 68 69 03 01 00 ff 00` in hexadecimal: merge, number 300, epoch
-// 3, keyspace "u", key "hi", the set 01 00 ff, without a primary to stand in for.
+// For example, `24 ac 02 03 01 75 02 68 69 03 01 00 ff 00` in hexadecimal is: merge, number 300,
+// epoch 3, keyspace "u", key "hi", the set 01 00 ff, and no `standsInFor`.
 //
-// Downsides: lengths come before what they measure, so a message is built at its upper bound of
-// bytes; and nothing can be added to a kind without making a new one.
+// Downsides: lengths precede their data, so space for a message is reserved at an upper bound of
+// its size; and a field cannot be added to a kind without defining a new kind.
 
 import { type ByteReader, readerOf, writer } from "./bytes.ts";
 import {
@@ -61,7 +62,7 @@ import {
   writeScanPartAnswer,
 } from "./node-messages.ts";
 
-/** Encodes a message. Small ones share a buffer with others, which is never overwritten. */
+/** Encodes a message. Small messages share a buffer, which is never overwritten. */
 export function encodeMessage(message: Message): Uint8Array {
   switch (message.kind) {
     case Kind.get:
@@ -121,14 +122,14 @@ export function encodeMessage(message: Message): Uint8Array {
 }
 
 /**
- * Decodes a message. Runs of bytes are views into `bytes`, which must not change while they are
+ * Decodes a message. Its byte strings are views into `bytes`, which must not change while they are
  * used.
- * @throws ClusterError CLUSTER_MESSAGE for anything that `encodeMessage` does not make
+ * @throws ClusterError CLUSTER_MESSAGE for any input that `encodeMessage` cannot have produced
  */
 export function decodeMessage(bytes: Uint8Array): Message {
   const reader = readerOf(bytes);
   const message = read(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return message;
 }
 
@@ -173,6 +174,6 @@ function read(reader: ByteReader): Message {
       return readPayload(kind, reader);
     default:
       reader.at = 0;
-      return reader.fail(`a kind of message that does not exist: ${kind}`);
+      return reader.fail(`unknown message kind ${kind}`);
   }
 }

@@ -1,9 +1,9 @@
 // A message is described once, as a list of its fields in the order of their bytes. Its type, its
-// encoder and its decoder follow from that. All messages between nodes are described this way
-// except requests, whose codec is written by hand for speed (codec.ts).
+// encoder and its decoder are derived from that description. All messages between nodes are
+// described this way except requests, whose codec is written by hand for speed (codec.ts).
 //
 //   const greeting = oneOfKinds("a greeting", {
-//     /** I am here. */
+//     /** Announces a node. */
 //     hello: [1, { node: nodeName, port: integer }],
 //     bye: [2, { node: nodeName }],
 //   });
@@ -19,8 +19,8 @@
 // consensus/ballot.ts.
 //
 // Invariants:
-//  I1. Reading is strict: an accepted value encodes to the same bytes again, and all else is
-//      refused with CLUSTER_MESSAGE. `checked` narrows the values that a field accepts.
+//  I1. Reading is strict: an accepted value encodes to the same bytes again, and any other input is
+//      rejected with CLUSTER_MESSAGE. `checked` narrows the values that a field accepts.
 //
 // Downside: a kind that is in use cannot get another field, since old nodes would refuse it.
 
@@ -29,9 +29,12 @@ import type { NodeId } from "../runtime.ts";
 import { ByteReader, ByteWriter, type ErrorMaker, NODE_BYTES_MAX } from "./bytes.ts";
 
 export interface Field<Value> {
-  /** Appends the value. The fields below reserve the room that they need. */
+  /** Appends the value. The fields in this file reserve the buffer space that they need. */
   write(writer: ByteWriter, value: Value): void;
-  /** Runs of bytes may be views. Calls `reader.fail` for anything that `write` never makes. */
+  /**
+   * Byte strings may be views of the input. Calls `reader.fail` for input that `write` cannot have
+   * produced.
+   */
   read(reader: ByteReader): Value;
 }
 
@@ -70,8 +73,8 @@ export function encodeAs<Value>(
 }
 
 /**
- * Decodes a value that takes up all of `bytes`; runs of bytes in it are views. For anything that
- * `encodeAs` does not make it throws `error`, by default ClusterError CLUSTER_MESSAGE.
+ * Decodes a value that takes up all of `bytes`; its byte strings are views. For any input that
+ * `encodeAs` cannot have produced, throws `error`, by default ClusterError CLUSTER_MESSAGE.
  */
 export function decodeAs<Value>(
   field: Field<Value>,
@@ -80,11 +83,11 @@ export function decodeAs<Value>(
 ): Value {
   const reader = new ByteReader(bytes, 0, error);
   const value = field.read(reader);
-  if (reader.at !== bytes.length) reader.fail("it goes on behind its end");
+  if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return value;
 }
 
-/** Makes room for `bytes` more bytes. */
+/** Ensures that the writer has capacity for `bytes` more bytes. */
 export function reserve(writer: ByteWriter, bytes: number): void {
   if (writer.at + bytes <= writer.bytes.length) return;
   const written = writer.bytes.subarray(writer.start, writer.at);
@@ -129,7 +132,7 @@ export const nodeName: Field<NodeId> = {
   read: (reader) => reader.node(),
 };
 
-/** A run of bytes after its length, which is read as a view. */
+/** A length-prefixed byte string, which is read as a view. */
 export const bytes: Field<Uint8Array> = {
   write(writer, value) {
     integer.write(writer, value.length);
@@ -138,7 +141,7 @@ export const bytes: Field<Uint8Array> = {
   read: (reader) => readRun(reader, reader.number()),
 };
 
-/** An optional run of bytes: its length plus one comes first, or 0 if it is absent. */
+/** An optional byte string, prefixed by its length plus one, or by 0 if it is absent. */
 export const optionalBytes: Field<Uint8Array | undefined> = {
   write(writer, value) {
     integer.write(writer, value === undefined ? 0 : value.length + 1);
@@ -153,7 +156,7 @@ export const optionalBytes: Field<Uint8Array | undefined> = {
 const textEncoder = new TextEncoder();
 const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** UTF-8 text after its length in bytes. */
+/** UTF-8 text, prefixed by its length in bytes. */
 export const utf8: Field<string> = {
   write: (writer, value) => bytes.write(writer, textEncoder.encode(value)),
   read(reader) {
@@ -161,12 +164,15 @@ export const utf8: Field<string> = {
     try {
       return textDecoder.decode(run);
     } catch {
-      return reader.fail("a text that is not UTF-8");
+      return reader.fail("text that is not valid UTF-8");
     }
   },
 };
 
-/** One of some names, each with a number. `otherwise` describes any other number in the error. */
+/**
+ * An enumeration: each name is encoded as its number. `otherwise` is the error text for an unknown
+ * number.
+ */
 export function oneOfNames<Name extends string>(
   numbers: Readonly<Record<Name, number>>,
   otherwise: string,
@@ -178,7 +184,7 @@ export function oneOfNames<Name extends string>(
   };
 }
 
-/** A count and its items; more than `countMax` are refused. */
+/** A count followed by the items; more than `countMax` items are rejected. */
 export function list<Item>(
   item: Field<Item>,
   countMax = Number.POSITIVE_INFINITY,
@@ -186,11 +192,11 @@ export function list<Item>(
   return {
     write(writer, items) {
       integer.write(writer, items.length);
-      for (const it of items) item.write(writer, it);
+      for (const value of items) item.write(writer, value);
     },
     read(reader) {
       const count = reader.number();
-      if (count > countMax) reader.fail(`${count} items where ${countMax} are the most`);
+      if (count > countMax) reader.fail(`a list must have at most ${countMax} items, got ${count}`);
       const items: Item[] = [];
       // Each item takes at least one byte, so a wrong count fails at the end of the message.
       for (let i = 0; i < count; i++) items.push(item.read(reader));
@@ -199,7 +205,7 @@ export function list<Item>(
   };
 }
 
-/** Accepts only `valid` values; `otherwise` describes any other in the error. */
+/** Accepts only values that satisfy `valid`. `otherwise` is the error text for any other value. */
 export function checked<Value>(
   field: Field<Value>,
   valid: (value: Value) => boolean,
@@ -224,7 +230,10 @@ export function record<const Of extends Fields>(fields: Of): Field<RecordOf<Of>>
   };
 }
 
-/** The number of a kind, then its fields. `what` names it in errors: "a message of ...". */
+/**
+ * A tagged union: the number of a kind, then its fields. `what` names the union in errors, such as
+ * "a greeting".
+ */
 export function oneOfKinds<const Of extends Kinds>(what: string, kinds: Of): Field<OneOf<Of>> {
   const table = Object.entries(kinds).map(([kind, [first, fields]]) => {
     return { kind, first, entries: Object.entries(fields) };
@@ -243,7 +252,7 @@ export function oneOfKinds<const Of extends Kinds>(what: string, kinds: Of): Fie
       const known = byFirst.get(first);
       if (known === undefined) {
         reader.at = start;
-        return reader.fail(`${what} of a kind that there is not: ${first}`);
+        return reader.fail(`${what} of unknown kind ${first}`);
       }
       return readFields(reader, known.entries, { kind: known.kind }) as OneOf<Of>;
     },

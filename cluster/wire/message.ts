@@ -1,7 +1,7 @@
-// The messages between clients and nodes. Their bytes are in codec.ts.
+// The messages between clients and nodes. codec.ts defines their encoding.
 //
-// A message arrives whole or not at all; it may arrive twice, late, or never (runtime.ts). So
-// handling one twice is harmless, and every wait for one has a deadline.
+// A message arrives intact or not at all; it may arrive twice, late, or never (runtime.ts). So
+// every handler is idempotent, and every wait for a message has a deadline.
 
 import type { TryOrder } from "../consensus/request.ts";
 import type { ClusterErrorCode, WriteFate } from "../errors.ts";
@@ -33,29 +33,29 @@ export const Kind = {
   scaling: 52,
 } as const;
 
-/** How a read asks the replicas. */
+/** How a read queries the replicas. */
 export interface ReadMode {
-  /** `all` asks every replica, `r` only as many as must answer. */
+  /** `all` queries every replica, `r` only as many as must respond. */
   readonly fanOut: "all" | "r";
-  /** Asks all replicas but one for a digest only. */
+  /** Requests only a digest from all replicas but one. */
   readonly digests: boolean;
   /**
-   * When stale replicas get the missing versions: `blocking` before the answer, as far as the level
-   * requires; `background` after it.
+   * When stale replicas are sent the missing versions: `blocking` before the response, as far as
+   * the consistency level requires; `background` after the response.
    */
   readonly repair: "background" | "blocking" | "off";
-  /** With fan-out `r`: asks another replica when one is late, within a budget. */
+  /** With fan-out `r`: queries another replica when one is slow, within a budget. */
   readonly hedge: boolean;
 }
 
 /** The fields of every client request. */
 interface Asked {
-  /** Identifies the attempt to the client; the answer repeats it. */
+  /** The client's id for this attempt; the response echoes it. */
   readonly attempt: number;
-  /** The epoch of the ring that the client knows; 0 for none. */
+  /** The epoch of the client's copy of the ring; 0 if it has none. */
   readonly epoch: number;
   readonly keyspace: string;
-  /** How long the client still waits after sending, in ms. */
+  /** How long the client will wait after sending, in ms. */
   readonly timeoutMs: number;
 }
 
@@ -75,7 +75,10 @@ export interface PutMessage extends Asked, TryOrder {
   readonly context: Uint8Array | undefined;
   readonly id: RequestId;
   readonly consistency: Consistency;
-  /** Returns values like a get: those that the coordinating replica had after the write. */
+  /**
+   * If set, the response includes values as for a get: those that the coordinating replica held
+   * after the write.
+   */
   readonly wantsValues: boolean;
 }
 
@@ -152,7 +155,10 @@ export interface ManyAnswerMessage {
 
 /** The fields of every request from one node to another. */
 interface ReplicaAsked {
-  /** Chosen by the asking node and repeated by the answer; 0 if no answer is wanted. */
+  /**
+   * The request number, which the sender chooses and the response echoes; 0 if no response is
+   * needed.
+   */
   readonly number: number;
   readonly epoch: number;
   readonly keyspace: string;
@@ -162,7 +168,7 @@ export interface ReadMessage extends ReplicaAsked {
   readonly kind: typeof Kind.read;
   readonly key: Uint8Array;
   readonly isDigest: boolean;
-  /** If set, the replica answers only when the versions it found are durable. */
+  /** If set, the replica responds only once the versions that it found are durable. */
   readonly isDurable: boolean;
 }
 
@@ -172,14 +178,15 @@ export const Status = {
   /** The engine failed: its disk is full or broken. */
   failed: 1,
   overloaded: 2,
-  /** The key has too many siblings; only for a write to coordinate. */
+  /** The key has too many siblings; only in response to a `coordinate` request. */
   siblings: 3,
-  /** The replica has another epoch of the ring. */
+  /** The replica's ring has a different epoch. */
   epoch: 4,
+  /** A timestamp in the request is too far ahead of the replica's clock. */
   clock: 5,
-  /** The replica does not know the keyspace, or the request is malformed. */
+  /** The keyspace does not exist on the replica, or the request is malformed. */
   refused: 6,
-  /** The replica lost data and is not complete again, so it refuses reads. */
+  /** The replica lost data and is still rebuilding, so it refuses reads. */
   rebuilding: 7,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
@@ -195,14 +202,14 @@ export interface ReadAnswerMessage {
   readonly versions: Uint8Array | undefined;
 }
 
-/** Asks a replica to coordinate a write: to make it an event of its own, and store it. */
+/** Requests that a replica coordinate a write: number it as an event of its own, and store it. */
 export interface CoordinateMessage extends ReplicaAsked {
   readonly kind: typeof Kind.coordinate;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
   readonly context: Uint8Array | undefined;
   readonly id: RequestId;
-  /** The primary for which the receiver keeps the write with a hint. */
+  /** For a fallback: the primary on whose behalf the receiver stores the write, with a hint. */
   readonly standsInFor: NodeId | undefined;
 }
 
@@ -214,7 +221,7 @@ export interface CoordinateAnswerMessage {
   readonly versions: Uint8Array | undefined;
 }
 
-/** Asks a replica to merge versions. */
+/** Requests that a replica merge versions. */
 export interface MergeMessage extends ReplicaAsked {
   readonly kind: typeof Kind.merge;
   readonly key: Uint8Array;
@@ -228,7 +235,7 @@ export interface MergeAnswerMessage {
   readonly status: Status;
 }
 
-/** Asks a node for all its keys in these vnodes, in order, with their versions. */
+/** Requests a node's keys in these vnodes, in order, with their versions. */
 export interface ScanPartMessage extends ReplicaAsked {
   readonly kind: typeof Kind.scanPart;
   readonly from: Uint8Array;
@@ -248,19 +255,19 @@ export interface ScanPartAnswerMessage {
   readonly hasMore: boolean;
 }
 
-/** A message whose payload is decoded by the component that it is for. */
+/** A message whose payload is decoded by the component that it is addressed to. */
 export interface PayloadMessage {
   readonly kind: PayloadKind;
-  /** Messages that concern no user keyspace have a name here that no user keyspace can have. */
+  /** Messages that do not belong to a user keyspace use a reserved name here. */
   readonly keyspace: string;
   readonly payload: Uint8Array;
 }
 
 /**
- * - `consensus`: the registers of linearizable keyspaces, and the one of the ring's plan
- * - `entropy`: comparison of replicas
- * - `plan`: ownership of keys
- * - `membership`: members, and which are up
+ * - `consensus`: the registers of linearizable keyspaces, and the register for the ring's plan
+ * - `entropy`: anti-entropy, which compares replicas
+ * - `plan`: the ownership of keys
+ * - `membership`: the members of the cluster, and which of them are up
  * - `scaling`: load reports for the autoscaler
  */
 export type PayloadKind = (typeof Kind)[
@@ -273,7 +280,7 @@ export type PayloadKind = (typeof Kind)[
 /** An answer to a client's request. */
 export type ClientAnswer = AnswerMessage | ManyAnswerMessage;
 
-/** The receiver of an answer: a client's name on the network, or a callback in this process. */
+/** The recipient of a response: a client's name on the network, or a callback in this process. */
 export type Asker = NodeId | ((answer: ClientAnswer) => void);
 
 export type ClientMessage =

@@ -1,4 +1,4 @@
-// The bytes of messages between nodes, field by field as in message.ts.
+// Encodes and decodes the messages between nodes, field by field as in message.ts.
 
 import {
   type ByteReader,
@@ -109,7 +109,7 @@ export function readCoordinateAnswer(reader: ByteReader): CoordinateAnswerMessag
   const status = readStatus(reader);
   const versions = readOptional(reader);
   if ((status === Status.ok) !== (versions !== undefined))
-    reader.fail("an event without its versions");
+    reader.fail("a coordinate response must have versions if and only if its status is ok");
   return { kind: Kind.coordinateAnswer, number, status, versions };
 }
 
@@ -163,7 +163,7 @@ export function readScanPart(reader: ByteReader): ScanPartMessage {
   const from = readBytes(reader);
   const to = readOptional(reader);
   const limit = reader.number();
-  if (limit === 0) reader.fail("a part of a scan for no keys");
+  if (limit === 0) reader.fail("a partial scan with a limit of 0");
   const count = readCount(reader);
   const vnodes: number[] = [];
   for (let i = 0; i < count; i++) vnodes.push(reader.number());
@@ -184,9 +184,11 @@ export function readScanPartAnswer(reader: ByteReader): ScanPartAnswerMessage {
   const status = readStatus(reader);
   const keys = readList(reader);
   const versions = readList(reader);
-  if (keys.length !== versions.length) reader.fail("keys without versions, or the reverse");
+  if (keys.length !== versions.length)
+    reader.fail("a scan response with different numbers of keys and versions");
   const hasMore = readFlag(reader);
-  if (hasMore && keys.length === 0) reader.fail("more keys behind the last one of none");
+  if (hasMore && keys.length === 0)
+    reader.fail("an empty scan response that claims to have more keys");
   return { kind: Kind.scanPartAnswer, number, status, keys, versions, hasMore };
 }
 
@@ -217,6 +219,6 @@ function readAsked(reader: ByteReader): Asked {
 
 function readStatus(reader: ByteReader): Status {
   const status = reader.number();
-  if (status > STATUS_MAX) reader.fail(`a status that does not exist: ${status}`);
+  if (status > STATUS_MAX) reader.fail(`unknown status ${status}`);
   return status as Status;
 }

@@ -1,4 +1,5 @@
-// Cases of single keys: present and absent ones, and the ownership of buffers.
+// Conformance cases for single keys, present and absent, and for the ownership of buffers. The
+// rules that cases cite (R1, R2, ...) are defined at the top of engines/engine.ts.
 
 import { awkwardKeys, bytesOf, encodeText, pattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
@@ -44,7 +45,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       expectBytes(
         await engine.get(encodeText("full")),
         bytesOf(),
-        "get after an overwrite with nothing",
+        "get after overwriting with an empty value",
       );
       await engine.close();
       engine = await context.open(dir);
@@ -61,7 +62,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       expectBytes(await engine.get(bytesOf()), undefined, "get before put");
       await engine.put(bytesOf(), encodeText("nothing"));
       expectBytes(await engine.get(bytesOf()), encodeText("nothing"), "get");
-      expectBytes(await engine.get(bytesOf(0)), undefined, "get of the key of one zero");
+      expectBytes(await engine.get(bytesOf(0)), undefined, "get of the key 0x00");
       await engine.close();
       engine = await context.open(dir);
       expectBytes(await engine.get(bytesOf()), encodeText("nothing"), "get after reopening");
@@ -96,11 +97,14 @@ export const basicsCases: readonly ConformanceCase[] = [
       for (let i = 0; i < 10; i++) await engine.put(encodeText(`k${i}`), pattern(i, 5));
       const asked = [3, 11, 0, 3, 12, 9];
       const found = await engine.getMany(asked.map((i) => encodeText(`k${i}`)));
-      expect(found.length === asked.length, () => `getMany of 6 keys gave ${found.length} values`);
+      expect(
+        found.length === asked.length,
+        () => `getMany of 6 keys returned ${found.length} values`,
+      );
       for (const [at, i] of asked.entries()) {
         expectBytes(found[at], i < 10 ? pattern(i, 5) : undefined, `getMany, position ${at}`);
       }
-      expect((await engine.getMany([])).length === 0, () => "getMany of no keys gave values");
+      expect((await engine.getMany([])).length === 0, () => "getMany of no keys returned values");
     },
   },
   {
@@ -116,11 +120,15 @@ export const basicsCases: readonly ConformanceCase[] = [
         done.push(engine.put(encodeText(`own ${i}`), pattern(i, 3)));
       }
       await Promise.all(done);
-      expectBytes(await engine.get(key), pattern(49, 20), "get after 50 writes without waiting");
+      expectBytes(await engine.get(key), pattern(49, 20), "get after 50 concurrent writes");
       await Promise.all([engine.put(key, encodeText("x")), engine.delete(key)]);
-      expectBytes(await engine.get(key), undefined, "get after put and delete without waiting");
+      expectBytes(await engine.get(key), undefined, "get after a concurrent put and delete");
       for (let i = 0; i < 50; i++) {
-        expectBytes(await engine.get(encodeText(`own ${i}`)), pattern(i, 3), `own key ${i}`);
+        expectBytes(
+          await engine.get(encodeText(`own ${i}`)),
+          pattern(i, 3),
+          `uncontended key ${i}`,
+        );
       }
     },
   },
@@ -170,13 +178,25 @@ export const basicsCases: readonly ConformanceCase[] = [
       key.fill(9);
       await pending;
       expectBytes(await engine.get(new Uint8Array(8).fill(7)), undefined, "the deleted key");
-      expectBytes(await engine.get(new Uint8Array(8).fill(9)), pattern(9, length), "the other");
+      expectBytes(
+        await engine.get(new Uint8Array(8).fill(9)),
+        pattern(9, length),
+        "the key that was not deleted",
+      );
       key.fill(11);
       const reading = engine.get(key);
       const readingMany = engine.getMany([key]);
       key.fill(12);
-      expectBytes(await reading, pattern(11, length), "get, the key reused meanwhile");
-      expectBytes((await readingMany)[0], pattern(11, length), "getMany, the key reused meanwhile");
+      expectBytes(
+        await reading,
+        pattern(11, length),
+        "get, after the caller reused the key buffer",
+      );
+      expectBytes(
+        (await readingMany)[0],
+        pattern(11, length),
+        "getMany, after the caller reused the key buffer",
+      );
     },
   },
   {
@@ -217,7 +237,7 @@ export const basicsCases: readonly ConformanceCase[] = [
           const mine = await engine.get(key);
           expect(
             sameBytes(mine, pattern(length + 1, length)),
-            () => "a value that the caller scribbled on was handed out again",
+            () => "get returned a buffer that the caller had modified after an earlier get",
           );
           first!.fill(0xee);
           mine!.fill(0xee);

@@ -1,4 +1,5 @@
-// Cases of batches: they are atomic, and the last write to a key wins.
+// Conformance cases for batches: they are atomic, and the last write to a key wins. The rules that
+// cases cite (R1, R2, ...) are defined at the top of engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
 import { encodeText, pattern } from "./bytes.ts";
@@ -101,7 +102,7 @@ export const batchesCases: readonly ConformanceCase[] = [
       batch.clear();
       batch.put(encodeText("never sent"), encodeText("x"));
       await Promise.all(done);
-      await expectState(engine, model, "after 20 batches in one object");
+      await expectState(engine, model, "after 20 batches that reused one WriteBatch");
     },
   },
   {
@@ -160,9 +161,17 @@ export const batchesCases: readonly ConformanceCase[] = [
         .put(pattern(1, context.supports.maxKeyBytes + 1), encodeText("x"))
         .put(encodeText("after"), encodeText("x"));
       await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
-      expectBytes(await engine.get(encodeText("before")), undefined, "get before");
-      expectBytes(await engine.get(encodeText("after")), undefined, "get after");
-      await expectState(engine, model, "after the refused batch");
+      expectBytes(
+        await engine.get(encodeText("before")),
+        undefined,
+        "get of the key before the oversized one",
+      );
+      expectBytes(
+        await engine.get(encodeText("after")),
+        undefined,
+        "get of the key after the oversized one",
+      );
+      await expectState(engine, model, "after the rejected batch");
     },
   },
 ];

@@ -1,4 +1,4 @@
-// Keys and values for the cases, and the seeded generator that selects them.
+// Keys and values for the conformance cases, and the seeded generator that selects them.
 
 const ENCODER = new TextEncoder();
 
@@ -10,7 +10,7 @@ export function bytesOf(...values: number[]): Uint8Array {
   return Uint8Array.from(values);
 }
 
-/** A value of `length` bytes, all of which depend on `seed`. */
+/** Returns `length` pseudo-random bytes that are determined by `seed`. */
 export function pattern(seed: number, length: number): Uint8Array {
   const out = new Uint8Array(length);
   let state = (seed * 2_654_435_761 + 1) >>> 0;
@@ -22,8 +22,9 @@ export function pattern(seed: number, length: number): Uint8Array {
 }
 
 /**
- * Keys that stores often handle wrongly: empty, zeros and 0xFF, prefixes of each other, on both
- * sides of the sign bit, and pairs that become equal when decoded as UTF-8. In bytewise order.
+ * Returns keys that stores often mishandle, in bytewise order: the empty key, zeros and 0xFF,
+ * prefixes of each other, bytes on both sides of the sign bit, and pairs that become equal when
+ * decoded as UTF-8.
  */
 export function awkwardKeys(minBytes: number, maxBytes: number): Uint8Array[] {
   const keys = [
@@ -59,7 +60,7 @@ export function awkwardKeys(minBytes: number, maxBytes: number): Uint8Array[] {
     .sort(Buffer.compare);
 }
 
-// A small generator (mulberry32), so that a failed case can be repeated.
+// A small seeded random generator (mulberry32), so that a failed case can be reproduced.
 
 export class CaseRandom {
   #state: number;

@@ -1,15 +1,17 @@
-// Runs cases in a separate process, since an engine may hang, crash or end it; the parent handles
-// this (supervisor.ts). Both sides exchange lines of JSON, one request at a time.
+// Runs cases in a separate process, because an engine may hang, crash or exit the process; the
+// parent handles that (supervisor.ts). The two sides exchange lines of text, one request at a time;
+// the server's lines are JSON.
 //
 //   server                                     supervisor
-//   {"kind":"loaded", ...}          ->         with the facts and all cases
-//                                   <-         "name of a case"
+//   {"kind":"loaded", ...}          ->         gets the engine's metadata and the list of cases
+//                                   <-         the name of a case
 //   {"kind":"finished"}             ->
-//                                   <-         "go on"
+//                                   <-         any line, to request the result
 //   {"kind":"result","outcome":...} ->
 //
-// There is a turn of the event loop between the end of a case and its result. An unhandled
-// rejection ends the process in this turn, and so counts as a failure of the case that caused it.
+// The extra round trip lets an event-loop tick pass between the end of a case and its result. An
+// unhandled rejection ends the process in that tick, and so counts as a failure of the case that
+// caused it.
 
 import { flushCompileCache } from "node:module";
 import { createInterface } from "node:readline";
@@ -51,8 +53,8 @@ export async function serveCases(
     tell({ kind: "crashed", message, position: errorPosition(error) });
     process.exit(1);
   };
-  process.on("unhandledRejection", crash("a rejection that nobody handles"));
-  process.on("uncaughtException", crash("an exception that nobody catches"));
+  process.on("unhandledRejection", crash("unhandled rejection"));
+  process.on("uncaughtException", crash("uncaught exception"));
   const options: ConformanceOptions = {
     fileSystem: nodeFileSystem,
     tempDir: task.tempDir,
@@ -61,7 +63,7 @@ export async function serveCases(
   };
   const subject = await usableSubject(task, options, tell);
   if (subject === undefined) process.exit(1);
-  flushCompileCache(); // Now, as the process will be killed.
+  flushCompileCache(); // The process will be killed, so flush now.
   let outcome: Outcome | undefined;
   for await (const line of createInterface({ input: questions })) {
     if (outcome !== undefined) {

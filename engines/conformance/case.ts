@@ -1,6 +1,6 @@
-// A case of the suite, with the rule that it tests and the abilities that it requires. Its context
-// provides the engine's module, folders, a seeded generator, and engines that are always closed at
-// the end.
+// A conformance case, with the rule that it tests and the capabilities that it requires. Its
+// context provides the engine's module, directories, a seeded random generator, and engines that
+// are always closed when the case ends.
 
 import path from "node:path";
 import type {
@@ -19,38 +19,50 @@ import { CaseRandom } from "./bytes.ts";
 import { expect, sameBytes, show } from "./expect.ts";
 import type { Model, ModelRecord } from "./model.ts";
 
-// The rules of the contract, as named in reports. R1 to R8 are at the top of engine.ts; the others
-// have the name of the method, option or ability that documents them there.
+// The rules of the engine contract, as named in reports. The numbered rules are defined at the top
+// of engines/engine.ts; the others are named after the method, option or capability that documents
+// them there.
 
 export const RULES = {
-  R1: "keys and values up to the limits, in bytewise order; what is longer throws ENGINE_LIMIT",
-  R2: "an engine copies what it needs of its arguments before the call returns",
-  R3: "what get returned belongs to the caller",
-  R5: "a write is visible once it was appended, in the order of the calls",
-  R6: "an acknowledged write is as safe as the level says, and so is every write before it",
-  R7: "nothing that comes from a file is handed out unless it was verified",
-  R8: "errors that a user can meet are EngineError with a stable code",
-  R9: "other threads see every acknowledged write, batches whole, and harm nobody when they end",
-  supports: "the manifest says what the engine can do, and the rest throws ENGINE_UNSUPPORTED",
-  open: "open locks the folder, and refuses one that is in use or holds something else",
-  close: "close makes earlier writes safe, lets go of the folder, and may be called twice",
-  getMany: "values in the order of the keys, undefined where absent",
-  batch: "writes that become visible and durable together; the last write to a key wins",
-  scan: "the records between the bounds, in order, as many as the limit says",
-  snapshot: "a state of the engine that later writes do not change",
-  compact: "dead space is given back, and no live record is lost",
-  verify: "every byte is read and checked, and damage is listed",
-  checkpoint: "a copy of the state as of the call that opens as a store",
-  flush: "every earlier write is as durable as sync makes it, and stays so",
-  model: "any calls, in any order, give what a sorted map in a file would give",
-  stats: "the same words for all engines; what an engine cannot know is absent, never 0",
-  onEvent: "each event begins and ends once, under a number of its own",
-  profiles: "at most eight, with a name of their own and a reason, of declared settings that work",
+  R1:
+    "keys and values up to the size limits are accepted, in bytewise " +
+    "order; longer ones throw ENGINE_LIMIT",
+  R2: "an engine copies any argument data that it needs before the call returns",
+  R3: "the caller owns the buffer that get returns",
+  R5: "a write is visible once it has been appended, and writes apply in call order",
+  R6:
+    "an acknowledged write is as durable as the durability level " +
+    "guarantees, and so is every earlier write",
+  R7: "data read from a file is never returned unless it was verified",
+  R8: "every error that a user can encounter is an EngineError with a stable code",
+  R9:
+    "other threads see every acknowledged write, see batches atomically, and can exit without " +
+    "affecting other users of the store",
+  supports:
+    "the manifest declares the engine's capabilities, and all others throw ENGINE_UNSUPPORTED",
+  open: "open locks the folder, and rejects a folder that is in use or contains other data",
+  close: "close makes earlier writes durable, releases the folder, and may be called twice",
+  getMany: "getMany returns values in the order of the keys, with undefined for absent keys",
+  batch: "the writes of a batch become visible and durable together; the last write to a key wins",
+  scan: "a scan returns the records between the bounds, in order, up to the limit",
+  snapshot: "a snapshot is a view of the engine that later writes do not change",
+  compact: "compact reclaims dead space, and loses no live record",
+  verify: "verify reads and checks every byte, and lists any corruption",
+  checkpoint: "a checkpoint is a copy of the state at the time of the call, and opens as a store",
+  flush: "flush makes every earlier write as durable as at level sync, and it stays durable",
+  model: "any sequence of calls gives the same results as a persistent sorted map",
+  stats:
+    "stats use the same names for all engines; a value that an " +
+    "engine cannot measure is absent, never 0",
+  onEvent: "each event begins and ends exactly once, under a unique id",
+  profiles:
+    "an engine has at most eight profiles, each with a unique name, a " +
+    "reason, and declared settings that work",
 } as const;
 
 export type Rule = keyof typeof RULES;
 
-/** An ability in the manifest, or something that the caller of the suite must provide. */
+/** A capability in the manifest, or something that the caller of the suite must provide. */
 type Need =
   | "scan"
   | "snapshot"
@@ -74,7 +86,7 @@ export interface ConformanceCase {
   readonly needs: readonly Need[];
   /** The durability level that the case requires. */
   readonly durability?: Durability;
-  /** Throws when the engine does not conform, and CannotTell when this cannot be observed. */
+  /** Throws if the engine does not conform, or CannotTell if conformance cannot be observed. */
   run(context: CaseContext): Promise<void>;
 }
 
@@ -93,8 +105,8 @@ const CLAIMS: ReadonlySet<Need> = new Set([
 ]);
 
 /**
- * The abilities that the case tests, as named in the manifest: "scanIsolation", "durability sync".
- * Empty for requirements of all engines.
+ * Returns the capabilities that the case tests, as named in the manifest: "scanIsolation",
+ * "durability sync". Empty for requirements that apply to all engines.
  */
 export function claimsOf({ needs, durability }: ConformanceCase): string[] {
   const claims: string[] = needs.filter((need) => CLAIMS.has(need));
@@ -102,22 +114,24 @@ export function claimsOf({ needs, durability }: ConformanceCase): string[] {
   return claims;
 }
 
-/** The reason why the case does not apply to the engine; undefined when it does. */
+/** Returns why the case does not apply to the engine, or undefined if it does apply. */
 export function inapplicable(
   { needs, durability }: ConformanceCase,
   supports: Capabilities,
   options: ConformanceOptions,
 ): string | undefined {
   if (durability !== undefined && !supports.durability.includes(durability)) {
-    return `supports.durability lacks ${durability}`;
+    return `supports.durability does not include ${durability}`;
   }
   for (const need of needs) {
     if (need === "processes") {
-      if (options.specifier === undefined) return "no specifier by which a process could load it";
+      if (options.specifier === undefined)
+        return "requires a specifier with which another process can load the engine";
     } else if (need === "threads") {
       if ((supports.threads ?? "none") === "none") return "supports.threads is none";
-      if (options.specifier === undefined) return "no specifier by which a thread could load it";
-      if (options.fileSystem !== nodeFileSystem) return "threads need the real file system";
+      if (options.specifier === undefined)
+        return "requires a specifier with which another thread can load the engine";
+      if (options.fileSystem !== nodeFileSystem) return "threads require the real file system";
     } else if (need === "emptyKey") {
       if (supports.minKeyBytes > 0) return `keys are at least ${supports.minKeyBytes} bytes`;
     } else if (need === "longestKey") {
@@ -175,13 +189,13 @@ export class CaseContext {
     return this.options.fileSystem;
   }
 
-  /** `os` if the engine supports it, else its first level. */
+  /** `os` if the engine supports it, otherwise its first durability level. */
   get durability(): Durability {
     const levels = this.supports.durability;
     return levels.includes("os") ? "os" : levels[0]!;
   }
 
-  /** The path of a folder that does not exist yet. */
+  /** Returns the path of a folder that does not exist yet. */
   newDir(): string {
     return path.join(this.options.tempDir, this.#name, `d${this.#dirs++}`);
   }
@@ -225,12 +239,12 @@ export class CaseContext {
   }
 }
 
-/** A copy of the record. `slice` of a Node buffer would only create a view. */
+/** Returns a copy of record `i`. `slice` of a Node.js Buffer would only create a view. */
 export function copyRecord(chunk: ScanChunk, i: number): ModelRecord {
   return { key: Uint8Array.from(chunk.key(i)), value: Uint8Array.from(chunk.value(i)) };
 }
 
-/** All records of a scan, copied from its chunks. */
+/** Returns all records of a scan, copied from its chunks. */
 export async function collect(engine: Engine, options: ScanOptions = {}): Promise<ModelRecord[]> {
   const cursor = engine.scan(options);
   const records: ModelRecord[] = [];
@@ -238,7 +252,10 @@ export async function collect(engine: Engine, options: ScanOptions = {}): Promis
     for (;;) {
       const chunk = await cursor.next();
       if (chunk === undefined) return records;
-      expect(chunk.count > 0, () => "a chunk of a scan is empty; it must hold at least 1 record");
+      expect(
+        chunk.count > 0,
+        () => "a scan returned an empty chunk; every chunk must hold at least 1 record",
+      );
       for (let i = 0; i < chunk.count; i++) {
         records.push(copyRecord(chunk, i));
       }
@@ -278,8 +295,8 @@ export function expectRecords(
 }
 
 /**
- * Compares the results of `get`, and of `scan` if supported, with the model. The order of a scan is
- * tested by the cases of scans.
+ * Compares the results of `get`, and of `scan` if supported, with the model. The scan cases test
+ * the order of a scan; this function does not.
  */
 export async function expectState(engine: Engine, model: Model, what: string): Promise<void> {
   for (const { key, value } of model.records) {

@@ -1,8 +1,8 @@
-// The child process of the suite. It keeps an engine open, or writes until it is killed, or runs
-// cases. It reports to its parent with lines on a separate pipe.
+// The child process of the conformance suite. It holds an engine open, writes until it is killed,
+// or runs cases. It reports to its parent with lines on a separate pipe.
 //
-// `hold` and `write` report `open` or the code of the error; `write` then reports the number of
-// each acknowledged operation. The protocol of `cases` is described in case-server.ts.
+// The tasks `hold` and `write` report `open` or an error code; `write` then reports the number of
+// each acknowledged operation. The protocol of the task `cases` is described in case-server.ts.
 
 import { flushCompileCache } from "node:module";
 import type { Engine } from "../engine.ts";
@@ -14,7 +14,10 @@ import { answerToOwnName } from "./own-name.ts";
 import type { ChildTask, EngineTask } from "./process.ts";
 import { say } from "./say.ts";
 
-/** High enough that the parent always kills first; a limit in case the parent is gone. */
+/**
+ * A safety limit in case the parent has exited. It is high enough that a running parent always
+ * kills the child first.
+ */
 const OPERATIONS_MAX = 200_000;
 
 /** Runs `clients` writers; operations start in the order of their numbers. */
@@ -35,7 +38,7 @@ async function write(engine: Engine, first: number, clients: number): Promise<vo
 
 async function holdOrWrite(task: EngineTask): Promise<void> {
   const module = await loadEngine(task.specifier);
-  flushCompileCache(); // Now, as most children are killed.
+  flushCompileCache(); // Most children are killed, so flush now.
   let engine: Engine;
   try {
     engine = await module.open(completeOptions(task.options));
@@ -45,7 +48,7 @@ async function holdOrWrite(task: EngineTask): Promise<void> {
   }
   say("open");
   if (task.task === "write") await write(engine, task.first, task.clients);
-  // Keeps the process, the engine and its lock until the process is killed or the parent is gone.
+  // Keeps the engine open and locked until the process is killed or the parent exits.
   process.stdin.on("end", () => void engine.close().finally(() => process.exit(0))).resume();
 }
 

@@ -1,9 +1,10 @@
-// The writes of the crash cases. Operation n is the same in the killed process and in the checking
-// one.
+// The deterministic writes of the crash cases. Operation n is the same in the process that is
+// killed and in the process that checks the result.
 //
-// Each operation puts a key of its own. A later operation may delete it, but puts its own key too,
-// so the largest such key that is found shows which prefix survived. Every fifth operation is a
-// batch, which also overwrites keys, and deletes one of an earlier operation.
+// Each operation puts a marker key with its number. A later operation may delete that key, but puts
+// its own marker too, so the largest marker found shows which prefix of the operations survived.
+// Every fifth operation is a batch, which also overwrites shared keys, and deletes the marker of an
+// earlier operation.
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise } from "../engine.ts";
@@ -20,7 +21,7 @@ function ownKey(n: number): Uint8Array {
   return encodeText(`${OWN_PREFIX}${String(n).padStart(9, "0")}`);
 }
 
-/** The number of the operation that puts this key; -1 for other keys. */
+/** Returns the number of the operation that puts this marker key; -1 for other keys. */
 function operationOf(key: Uint8Array): number {
   const name = new TextDecoder().decode(key);
   return name.startsWith(OWN_PREFIX) ? Number(name.slice(OWN_PREFIX.length)) : -1;
@@ -34,7 +35,7 @@ function isBatch(n: number): boolean {
   return n % 5 === 4;
 }
 
-/** Starts operation n; keys and values are created anew each time. */
+/** Starts operation n. Its keys and values are freshly allocated on each call. */
 export function applyToEngine(engine: Engine, n: number): MaybePromise<void> {
   if (!isBatch(n) || !engine.supports.atomicBatch) return engine.put(ownKey(n), ownValue(n));
   return engine.batch(
@@ -46,7 +47,7 @@ export function applyToEngine(engine: Engine, n: number): MaybePromise<void> {
   );
 }
 
-/** The state after operations 0 to `last`, inclusive; empty for -1. */
+/** Returns the state after operations 0 to `last`, inclusive; empty for -1. */
 function stateAfter(last: number, atomicBatch: boolean): Model {
   const records = new Map<string, { key: Uint8Array; value: Uint8Array }>();
   const put = (key: Uint8Array, value: Uint8Array) => {
@@ -63,7 +64,7 @@ function stateAfter(last: number, atomicBatch: boolean): Model {
   return new Model(names.map((name) => records.get(name)!));
 }
 
-/** The largest operation, up to `last`, whose own key `get` finds. */
+/** Returns the largest operation, up to `last`, whose marker key `get` finds. */
 async function lastByProbing(engine: Engine, last: number): Promise<number> {
   for (let n = last; n >= 0; n--) {
     if ((await engine.get(ownKey(n))) !== undefined) return n;
@@ -80,7 +81,10 @@ async function lastOperation(engine: Engine, acknowledged: number): Promise<numb
   return last;
 }
 
-/** Expects each record in its state after an acknowledged operation or a later one up to `last`. */
+/**
+ * Expects each record to be in its state after the acknowledged operations, or after a later
+ * operation up to `last`.
+ */
 async function expectAcknowledged(
   engine: Engine,
   acknowledged: number,
@@ -91,8 +95,7 @@ async function expectAcknowledged(
   const promised = stateAfter(acknowledged, atomicBatch);
   const allowed = new Set<string>();
   const nameOf = (key: Uint8Array, value: Uint8Array | undefined) => `${show(key)} ${show(value)}`;
-  // The last operation may be the first of a pair, of which the second deletes the key of the
-  // first.
+  // Look two operations past `last`: a batch deletes the marker of the operation two before it.
   for (let n = acknowledged + 1; n <= last + 2 && atomicBatch; n++) {
     if (!isBatch(n)) continue;
     allowed.add(nameOf(encodeText("head"), encodeText(String(n))));
@@ -103,16 +106,20 @@ async function expectAcknowledged(
     const got = await engine.get(key);
     expect(
       sameBytes(got, value) || allowed.has(nameOf(key, got)),
-      () => `${at}: ${acknowledged} was acknowledged, but ${show(key)} is ${show(got)}`,
+      () =>
+        `${at}: operation ${acknowledged} was acknowledged, but key ${show(key)} is ${show(got)}`,
     );
   }
   for (let n = 4; n <= acknowledged && atomicBatch; n += 5) {
     const found = await engine.get(ownKey(n - 2));
-    expect(found === undefined, () => `${at}: operation ${n - 2} is back, which ${n} had deleted`);
+    expect(
+      found === undefined,
+      () => `${at}: the key of operation ${n - 2} reappeared, although operation ${n} deleted it`,
+    );
   }
 }
 
-/** The operations sent to an engine before it ended, and the options to reopen it. */
+/** Describes a crashed store: which operations must have survived, and how to reopen it. */
 export interface Survivors {
   readonly dir: string;
   readonly overrides: OpenOverrides;
@@ -120,7 +127,7 @@ export interface Survivors {
   readonly acknowledged: number;
   /** Whether the durability level guarantees nothing, so that any prefix is valid. */
   readonly promisesNothing: boolean;
-  /** The round and its events, for messages. */
+  /** The round and what happened in it, as a prefix for failure messages. */
   readonly at: string;
   /** Whether any subset of unacknowledged operations may have survived, not only a prefix. */
   readonly mayHaveHoles?: boolean;
@@ -141,13 +148,19 @@ export async function expectPrefix(context: CaseContext, survivors: Survivors): 
   }
   expect(
     survivors.promisesNothing || last >= acknowledged,
-    () => `${at}: operation ${acknowledged} was acknowledged, but only ${last} came back`,
+    () =>
+      `${at}: operation ${acknowledged} was acknowledged, but the ` +
+      `last recovered operation is ${last}`,
   );
   const state = stateAfter(last, context.supports.atomicBatch);
-  await expectState(engine, state, `${at}: not the first ${last + 1} operations`);
+  await expectState(
+    engine,
+    state,
+    `${at}: the state differs from that after the first ${last + 1} operations`,
+  );
   await engine.close();
   engine = await context.open(dir, overrides);
-  await expectState(engine, state, `${at}: reopened once more`);
+  await expectState(engine, state, `${at}: after a second reopen`);
   await engine.close();
   return last;
 }

@@ -1,5 +1,5 @@
 // Kills a writing process with kill -9 at each durability level, and reopens the store. A prefix of
-// the writes must survive, including all acknowledged ones (R6).
+// the writes must survive, including all acknowledged ones (rule R6 in engines/engine.ts).
 
 import { DURABILITIES, type Durability } from "../engine.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
@@ -27,7 +27,7 @@ async function writeAndKill(
     clients: writeGrouping === "tick" ? CLIENTS : 1,
   });
   const opened = await child.nextLine();
-  expect(opened === "open", () => `the writer could not open: ${opened}`);
+  expect(opened === "open", () => `the writer process could not open the store: ${opened}`);
   for (let i = 0; i < acknowledgements; i++) await child.nextLine();
   await child.kill();
   let last = -1;
@@ -49,7 +49,7 @@ async function killAndReopen(
       overrides: { durability, writeGrouping },
       acknowledged,
       promisesNothing: durability === "memory",
-      at: `seed ${context.seed}, round ${round}, killed after ${acknowledged}`,
+      at: `seed ${context.seed}, round ${round}, killed after operation ${acknowledged}`,
     });
     first = last + 1;
   }

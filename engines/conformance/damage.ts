@@ -1,9 +1,10 @@
-// Tests R7: damages the files of a store, closed and killed. The engine may then throw an
-// EngineError, or treat a key as absent where damage looks like the torn tail of a crash, but it
-// must never return a wrong value, or a key that nobody wrote.
+// Tests rule R7 of engines/engine.ts by corrupting the files of a store, both after a clean close
+// and after a kill. The engine may then throw an EngineError, or treat a key as absent where the
+// corruption looks like the torn tail of a crash, but it must never return a wrong value, or a key
+// that was never written.
 //
-// A store that was closed may open from an index or a table, and not read its log. So one that was
-// killed is damaged too, there in the log alone.
+// A store that was closed cleanly may open from an index or a table without reading its log. So a
+// store that was killed is corrupted too, in its log only.
 
 import path from "node:path";
 import type { Engine, MaybePromise } from "../engine.ts";
@@ -20,7 +21,7 @@ const ZEROS = 64;
 
 /** Expects that a damaged store returns no wrong data; errors are allowed. */
 async function expectNoLie(engine: Engine, model: Model, at: string): Promise<void> {
-  /** Undefined where the engine tells of the damage. */
+  /** Returns undefined if the engine reports the corruption with an error. */
   const answer = async <T>(what: string, ask: () => MaybePromise<T>): Promise<T | undefined> => {
     try {
       return await ask();
@@ -43,16 +44,16 @@ async function expectNoLie(engine: Engine, model: Model, at: string): Promise<vo
       () => `${at}: scan: record ${show(key)}, ${show(value)} was never put`,
     );
   }
-  // Some engines have the keys elsewhere than the values.
-  const keysOnly = await answer("scan of keys", () => collect(engine, { keysOnly: true }));
+  // Some engines store keys separately from values.
+  const keysOnly = await answer("keys-only scan", () => collect(engine, { keysOnly: true }));
   for (const { key } of keysOnly ?? []) {
     expect(model.get(key) !== undefined, () => `${at}: scan: key ${show(key)} was never put`);
   }
 }
 
 /**
- * Expects that what is absent without an error are the last writes, as after a crash. The order of
- * the keys is that of the writes.
+ * Expects that only the last writes are silently missing, as after a crash. The keys were written
+ * in sorted order.
  */
 async function expectNoHole(engine: Engine, model: Model, at: string): Promise<void> {
   let absent: Uint8Array | undefined;
@@ -68,12 +69,17 @@ async function expectNoHole(engine: Engine, model: Model, at: string): Promise<v
     const hole = absent;
     expect(
       got === undefined || hole === undefined,
-      () => `${at}: ${show(hole)} is gone without an error, and the later ${show(key)} is there`,
+      () =>
+        `${at}: key ${show(hole)} is missing without an error, but the later key ` +
+        `${show(key)} is present`,
     );
   }
 }
 
-/** The damage may be detected when opening, reading or closing, each time with an error code. */
+/**
+ * Opens a corrupted store and checks it. The engine may detect the corruption when opening, reading
+ * or closing, but must then throw an EngineError.
+ */
 async function judgeDamaged(
   context: CaseContext,
   dir: string,
@@ -105,7 +111,7 @@ function expectTyped(error: unknown, what: string): void {
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
-/** By path in the folder. */
+/** Returns the contents of the store's files, keyed by their path relative to `dir`. */
 function readFiles({ fileSystem }: CaseContext, dir: string): Files {
   const files = dataFiles(fileSystem, dir);
   return new Map(
@@ -135,7 +141,7 @@ function flippedBit(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   const bit = context.random.below(8);
   return {
-    what: `bit ${bit} of ${offset}`,
+    what: `bit ${bit} flipped at offset ${offset}`,
     change(bytes: Uint8Array): void {
       bytes[offset]! ^= 1 << bit;
     },
@@ -159,21 +165,25 @@ async function flipBits(context: CaseContext): Promise<void> {
   }
 }
 
-/** Sets a few bytes in a row to zero, as a sector that never reached the disk. */
+/** Zeroes a few consecutive bytes, like a sector that never reached the disk. */
 function zeros(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   return {
-    what: `${ZEROS} zeros at ${offset}`,
+    what: `${ZEROS} bytes zeroed at offset ${offset}`,
     change: (bytes: Uint8Array): void => void bytes.fill(0, offset, offset + ZEROS),
   };
 }
 
-/** Damages the files that a write changes, as they are while the store is open. */
+/**
+ * Copies the files of a store while it is open, as a kill would leave them, and corrupts those that
+ * the last write changed (the log).
+ */
 async function damageLog(context: CaseContext): Promise<void> {
   const dir = context.newDir();
   const engine = await context.open(dir);
   const model = new Model();
-  // Most bytes are of keys, which some engines take from the log without reading the value.
+  // Long keys make most corruption hit a key, which some engines load from the log without reading
+  // the value.
   const keyBytes = Math.min(60, context.supports.maxKeyBytes);
   let before: Files = new Map();
   for (let i = 0; i < RECORDS; i++) {
@@ -186,7 +196,7 @@ async function damageLog(context: CaseContext): Promise<void> {
   await engine.close();
   for (const [name, bytes] of killed) {
     if (sameBytes(before.get(name), bytes)) continue;
-    // Behind the records there may be room for more.
+    // Skip the zeroed space that may be preallocated after the records.
     const sizeBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
     for (let i = 0; i < DAMAGES_A_LOG && sizeBytes > 0; i++) {
       const damage = i % 4 === 3 ? zeros(context, sizeBytes) : flippedBit(context, sizeBytes);

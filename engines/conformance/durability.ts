@@ -1,7 +1,8 @@
-// Tests guarantees that killing a process cannot test, on a simulated disk: the state after a loss
-// of power at `group` and `sync`, and a batch that is interrupted at each of its writes.
+// Uses a simulated disk to test guarantees that killing a process cannot test: the state after a
+// power loss at the levels `group` and `sync` (rule R6 in engines/engine.ts), and a batch that is
+// interrupted at each of its writes.
 //
-// An engine that does not use `options.fileSystem` cannot be tested in this way; then the cases
+// An engine that does not use `options.fileSystem` cannot be tested in this way; the cases then
 // throw CannotTell.
 
 import path from "node:path";
@@ -18,7 +19,7 @@ import { Model } from "./model.ts";
 const ROUNDS = 3;
 const CLIENTS = 8;
 const FLUSHED_WRITES = 200;
-/** The number of writes in one turn, each of which must have its own sync at `sync`. */
+/** The number of writes issued in one tick, each of which must get its own sync at level `sync`. */
 const TURN_WRITES = 8;
 /** More file operations than any engine needs for the batch. */
 const BATCH_OPERATIONS_MAX = 64;
@@ -27,11 +28,12 @@ function judgeable(disk: CrashDisk, dir: string): void {
   const unseen = disk.unseenFile(dir);
   if (unseen === undefined) return;
   throw new CannotTell(
-    `cannot tell: the engine writes ${unseen.slice(dir.length + 1)} without options.fileSystem`,
+    `inconclusive: the engine writes ${unseen.slice(dir.length + 1)} without using ` +
+      "options.fileSystem",
   );
 }
 
-/** Writes until `enough` operations are acknowledged; returns their numbers. */
+/** Writes until `enough` operations are acknowledged; returns the largest number among those. */
 async function writeUntil(engine: Engine, clients: number, enough: number): Promise<number> {
   let next = 0;
   let acknowledged = -1;
@@ -70,7 +72,7 @@ async function losePower(
       acknowledged,
       promisesNothing: false,
       at:
-        `seed ${context.seed}, round ${round}, power lost after ${acknowledged}` +
+        `seed ${context.seed}, round ${round}, power lost after operation ${acknowledged}` +
         (lost === "" ? "" : ` (${lost})`),
     });
   }
@@ -87,7 +89,9 @@ function powerCase(durability: Durability, writeGrouping: "one" | "tick"): Confo
   };
 }
 
-/** Loses the power after unsynced writes, and expects all data that was flushed before them. */
+/**
+ * Simulates a power loss after unsynced writes, and expects all data that was flushed before them.
+ */
 async function losePowerAfterFlush(context: CaseContext): Promise<void> {
   const dir = context.newDir();
   const disk = new CrashDisk(context.fileSystem);
@@ -122,7 +126,7 @@ async function syncsOfOneTurn(context: CaseContext): Promise<void> {
   const syncs = disk.syncs - before;
   expect(
     syncs >= TURN_WRITES,
-    () => `${TURN_WRITES} writes at sync, asked for in one turn, had ${syncs} syncs`,
+    () => `${TURN_WRITES} writes issued in one tick at level sync caused only ${syncs} syncs`,
   );
 }
 
@@ -141,7 +145,10 @@ function cutBatch(model: Model): WriteBatch {
   return batch;
 }
 
-/** Ends the process at file operation `operation` of the batch; false if it needs fewer. */
+/**
+ * Simulates a kill at file operation `operation` of a batch, and checks that the batch is atomic.
+ * Returns false if the batch finished before that operation.
+ */
 async function dieInBatch(
   context: CaseContext,
   operation: number,
@@ -170,13 +177,13 @@ async function dieInBatch(
   try {
     await engine.close();
   } catch {
-    // An error of the ended process is not observable.
+    // The simulated process is dead, so its errors are not observable.
   }
   const again = await context.open(dir);
-  const at = `killed at operation ${operation} on files, ${partial * 100} % of it done`;
+  const at = `killed at file operation ${operation}, with ${partial * 100}% of it done`;
   // One key of the batch shows which of the two states to expect.
   const applied = acknowledged || (await again.get(encodeText("k1"))) === undefined;
-  await expectExactly(again, applied ? after : before, `${at}: not all or nothing`);
+  await expectExactly(again, applied ? after : before, `${at}: the batch was only partly applied`);
   return reached;
 }
 
@@ -233,16 +240,16 @@ interface Inode {
   pending: Change[];
 }
 
-// Simulates the end of a process and a loss of power on top of any file system.
+// Simulates a process kill and a power loss on top of any file system.
 //
-//  - `dieAt` ends the process: the changing operation with that number, and all later ones, throw.
-//    Earlier writes are in the kernel's cache, which is represented by the folder itself.
-//  - `copySurvivors` copies what survives a loss of power in the worst case: files with their
-//    content at the last sync, and folders with their names at the last sync.
+//  - `dieAt` kills the process: the mutating operation with that number, and all later ones, throw.
+//    Earlier writes are in the kernel's page cache, which the underlying folder represents.
+//  - `copySurvivors` copies what survives a power loss in the worst case: each file with its
+//    content at its last sync, and each folder with its entries at its last sync.
 //
 // Invariants:
-//  I1. `synced` is the content of a file when its last finished sync began.
-//  I2. `#durable` has the names in each folder at its last sync, even if they were changed since.
+//  I1. `synced` is the content that a file had when its last completed sync began.
+//  I2. `#durable` has the entries of each folder at its last sync, even if they have changed since.
 
 class CrashDisk implements FileSystem {
   readonly #base: FileSystem;
@@ -252,11 +259,11 @@ class CrashDisk implements FileSystem {
   readonly #locks: FolderLock[] = [];
   #diesAt = Number.POSITIVE_INFINITY;
   #partial = 0;
-  /** The number of changing operations: open, write, truncate, sync, rename, remove, syncDir. */
+  /** The number of mutating operations: open, write, truncate, sync, rename, remove, syncDir. */
   operations = 0;
   /** The number of file syncs. */
   syncs = 0;
-  /** Whether the process has ended. */
+  /** Whether the simulated process has been killed. */
   isDead = false;
 
   constructor(base: FileSystem) {
@@ -264,27 +271,27 @@ class CrashDisk implements FileSystem {
   }
 
   /**
-   * Prevents the changing operation number `operation`, counted as in `operations`, and all later
-   * ones. If it is a write, the share `partial` (0 to 1) of its bytes is still written.
+   * Fails the mutating operation number `operation`, counted as in `operations`, and all later
+   * ones. If it is a write, the fraction `partial` (0 to 1) of its bytes is still written.
    */
   dieAt(operation: number, partial: number): void {
     this.#diesAt = operation;
     this.#partial = partial;
   }
 
-  /** Closes the files and releases the locks of the ended process, as the kernel does. */
+  /** Kills the simulated process: closes its files and releases its locks, as the kernel does. */
   bury(): void {
     this.isDead = true;
     for (const file of this.#files) file.closeSync();
     for (const lock of this.#locks) lock.release();
   }
 
-  /** A file in or below `dir` not written through this file system; undefined if there is none. */
+  /** Returns a file under `dir` that was not written through this file system, if there is one. */
   unseenFile(dir: string): string | undefined {
     return dataFiles(this.#base, dir).find((file) => !this.#live.has(file));
   }
 
-  /** Copies the files of `from` that survive a loss of power to the new folder `to`. */
+  /** Copies the files of `from` that survive a power loss to the new folder `to`. */
   copySurvivors(from: string, to: string): void {
     this.#base.makeDirSync(to);
     for (const [name, { synced }] of this.#durable) {
@@ -295,13 +302,13 @@ class CrashDisk implements FileSystem {
     }
   }
 
-  /** Describes the data in `dir` that a loss of power would destroy; empty when there is none. */
+  /** Describes the data in `dir` that a power loss would destroy; empty if there is none. */
   describeUnsynced(dir: string): string {
     const losses: string[] = [];
     for (const [name, inode] of this.#live) {
       if (path.relative(dir, name).startsWith("..")) continue;
       const short = path.relative(dir, name);
-      if (inode.pending.length > 0) losses.push(`${short} was written to and not synced`);
+      if (inode.pending.length > 0) losses.push(`${short} was written but not synced`);
       else if (this.#durable.get(name) !== inode) {
         losses.push(`${short} is in a folder that was not synced (syncDirSync)`);
       }
@@ -419,12 +426,15 @@ class CrashDisk implements FileSystem {
     }
   }
 
-  /** Counts a changing operation; `before` runs if the process ends at this one. */
+  /**
+   * Counts a mutating operation, and throws if the process is dead. `before` runs first if the
+   * process dies at this operation.
+   */
   #step(before: () => void = () => {}): void {
     if (!this.isDead && ++this.operations < this.#diesAt) return;
     if (!this.isDead) before();
     this.isDead = true;
-    throw Object.assign(new Error("EIO: the process is gone"), { code: "EIO" });
+    throw Object.assign(new Error("EIO: the simulated process was killed"), { code: "EIO" });
   }
 
   #keep(file: File): File {

@@ -1,4 +1,5 @@
-// Cases of refused calls and their error codes.
+// Conformance cases for rejected calls and their error codes. Rule R8 is defined at the top of
+// engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
 import { type Capabilities, DURABILITIES, type Engine } from "../engine.ts";
@@ -34,14 +35,20 @@ export const errorsCases: readonly ConformanceCase[] = [
     async run(context) {
       const { module } = context;
       const engine = await context.open();
-      expect(engine.name === module.name, () => `engine.name is ${engine.name}`);
+      expect(
+        engine.name === module.name,
+        () => `engine.name is ${engine.name}, which differs from module.name`,
+      );
       for (const name of Object.keys(module.supports) as (keyof Capabilities)[]) {
         const promised = String(module.supports[name]);
         const given = String(engine.supports[name]);
-        expect(promised === given, () => `supports.${name}: ${promised} in the module, ${given}`);
+        expect(
+          promised === given,
+          () => `supports.${name} is ${promised} in the module, but ${given} in the opened engine`,
+        );
       }
       expect(module.description.length > 0, () => "module.description is empty");
-      expect(!module.description.includes("\n"), () => "module.description has several lines");
+      expect(!module.description.includes("\n"), () => "module.description must be a single line");
       expect(module.version().length > 0, () => "module.version() is empty");
       expect(module.supports.durability.length > 0, () => "no durability level is supported");
     },
@@ -71,7 +78,7 @@ export const errorsCases: readonly ConformanceCase[] = [
       await cursor.next();
       const snapshot = context.supports.snapshot ? engine.snapshot() : undefined;
       await engine.close();
-      await expectCode("ENGINE_CLOSED", () => cursor.next(), "next of a cursor after close");
+      await expectCode("ENGINE_CLOSED", () => cursor.next(), "cursor.next() after close");
       await cursor.close();
       snapshot?.close();
       const again = await context.open(dir);
@@ -121,7 +128,7 @@ export const errorsCases: readonly ConformanceCase[] = [
           () => context.open(dir, { durability }),
           `open at ${durability}`,
         );
-        expect(!context.fileSystem.existsSync(dir), () => `the refused open created ${dir}`);
+        expect(!context.fileSystem.existsSync(dir), () => `the rejected open created ${dir}`);
       }
     },
   },

@@ -1,5 +1,5 @@
-// Assertions of the cases. They use no test framework, since the suite also runs from the command
-// line.
+// Assertions for the conformance cases. They use no test framework, because the suite also runs
+// from the command line.
 
 import type { MaybePromise } from "../engine.ts";
 import type { EngineError, EngineErrorCode } from "../errors.ts";
@@ -12,11 +12,14 @@ export class ConformanceFailure extends Error {
   }
 }
 
-/** The behaviour cannot be observed from outside of this engine; the message says why. */
+/**
+ * The case is inconclusive, because this engine's behaviour cannot be observed from outside. The
+ * message gives the reason.
+ */
 export class CannotTell extends Error {
   constructor(message: string) {
     super(message);
-    this.name = "CannotTell";
+    this.name = "InconclusiveError";
   }
 }
 
@@ -78,7 +81,7 @@ export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined):
   return a.length === b.length && Buffer.compare(a, b) === 0;
 }
 
-/** Shows the length and the first 24 bytes, in hexadecimal. */
+/** Formats the length and the first 24 bytes, in hexadecimal. */
 export function show(bytes: Uint8Array | undefined): string {
   if (bytes === undefined) return "absent";
   let text = "";

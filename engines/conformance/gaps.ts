@@ -1,6 +1,6 @@
-// Scans among keys that are gone. A store passes over deleted keys and old versions a page at a
-// time, and may take a page without a live key for the end. So the gaps have many lengths, and in
-// each of them scans begin and end, in both directions.
+// Conformance cases for scans across runs of deleted keys (gaps). A store skips deleted keys and
+// old versions one page at a time, and may mistake a page without a live key for the end of the
+// data. So the gaps have many lengths, and scans begin and end inside each gap, in both directions.
 
 import type { Engine, ScanOptions, Snapshot } from "../engine.ts";
 import { encodeText, pattern } from "./bytes.ts";
@@ -8,9 +8,12 @@ import type { CaseContext, ConformanceCase } from "./case.ts";
 import { Model } from "./model.ts";
 import { compareScan } from "./scans.ts";
 
-/** Deleted keys in a row. The store begins and ends with such a row. */
+/** The lengths of the gaps, in consecutive deleted keys. The store begins and ends with a gap. */
 const GAPS = [50, 1, 2, 10, 100, 1000, 300];
-/** Live keys between two gaps: one that was put once, one rewritten, one deleted and put again. */
+/**
+ * The number of live keys between two gaps: one put once, one overwritten many times, and one
+ * deleted and put again.
+ */
 const LIVE = 3;
 const REWRITES = 60;
 const LIMITS = [undefined, 1, LIVE + 1] as const;
@@ -22,7 +25,7 @@ interface Gap {
   readonly last: number;
 }
 
-/** By the numbers of their first and last keys. */
+/** Returns the gaps, each as the numbers of its first and last keys. */
 function gaps(): readonly Gap[] {
   let next = 0;
   return GAPS.map((length) => {
@@ -32,7 +35,7 @@ function gaps(): readonly Gap[] {
   });
 }
 
-/** Puts all keys, those of the gaps too. */
+/** Puts all keys, including those of the gaps. */
 async function fill(engine: Engine, model: Model): Promise<void> {
   for (let i = 0; i <= gaps().at(-1)!.last; i++) {
     await engine.put(keyAt(i), pattern(i, 20));
@@ -58,7 +61,7 @@ async function makeGaps(engine: Engine, model: Model): Promise<void> {
   }
 }
 
-/** Every scan with a bound at the first key of a gap, in its middle, and at its last. */
+/** Compares every kind of scan that has a bound at the first, middle or last key of a gap. */
 async function compareScans(engine: Engine, model: Model, snapshot?: Snapshot): Promise<void> {
   const asOf = snapshot === undefined ? {} : { snapshot };
   for (const { first, last } of gaps()) {
@@ -72,7 +75,7 @@ async function compareScans(engine: Engine, model: Model, snapshot?: Snapshot): 
         }
       }
     }
-    // From one end of the gap to the other there is nothing.
+    // A scan of exactly the gap must be empty.
     await compareScan(engine, model, { gte: keyAt(first), lte: keyAt(last), ...asOf });
   }
 }

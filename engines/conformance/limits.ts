@@ -1,4 +1,5 @@
-// Cases of the longest keys and values, and of longer ones.
+// Conformance cases for keys and values at and beyond the size limits (rule R1 in
+// engines/engine.ts).
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine } from "../engine.ts";
@@ -7,7 +8,7 @@ import { type ConformanceCase, collect, expectState } from "./case.ts";
 import { describeError, engineErrorCode, expect, expectBytes, expectCode } from "./expect.ts";
 import { Model } from "./model.ts";
 
-/** Longer values are not tested, as they would need too much memory. */
+/** Limits at or above this size are not tested, because that would need too much memory. */
 const REFUSED_VALUE_BYTES_MAX = 65 * 1024 * 1024;
 const LARGE_VALUE_BYTES = 16 * 1024 * 1024;
 
@@ -26,20 +27,20 @@ async function expectRefused(engine: Engine, key: Uint8Array, value: Uint8Array)
   await expectCode("ENGINE_LIMIT", () => engine.put(key, value), "put");
   const batch = new WriteBatch().put(encodeText("k0"), encodeText("changed")).put(key, value);
   await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
-  await expectState(engine, model, "after the refused writes");
+  await expectState(engine, model, "after the rejected writes");
   await engine.put(encodeText("k5"), encodeText("writes go on"));
   model.put(encodeText("k5"), encodeText("writes go on"));
   await expectState(engine, model, "after one more put");
   await engine.delete(encodeText("k5"));
 }
 
-/** Expects that a key which cannot exist is refused or absent. */
+/** Expects that reading a key that cannot exist either throws ENGINE_LIMIT or finds nothing. */
 async function expectNeverFound(engine: Engine, key: Uint8Array): Promise<void> {
   try {
-    expectBytes(await engine.get(key), undefined, `get of ${key.length} bytes`);
+    expectBytes(await engine.get(key), undefined, `get of a key of ${key.length} bytes`);
   } catch (error) {
     const refused = engineErrorCode(error) === "ENGINE_LIMIT";
-    expect(refused, () => `get of ${key.length} bytes: ${describeError(error)}`);
+    expect(refused, () => `get of a key of ${key.length} bytes: ${describeError(error)}`);
   }
 }
 
@@ -61,10 +62,17 @@ export const limitsCases: readonly ConformanceCase[] = [
       await engine.close();
       engine = await context.open(dir);
       expectBytes(await engine.get(key), encodeText("longest"), "get after reopening");
-      expectBytes(await engine.get(neighbour), encodeText("other"), "the other after reopening");
+      expectBytes(
+        await engine.get(neighbour),
+        encodeText("other"),
+        "get of the neighbouring key after reopening",
+      );
       if (!context.supports.scan) return;
       const found = await collect(engine, { gte: key, lte: key });
-      expect(found.length === 1, () => `a scan of exactly that key gave ${found.length} records`);
+      expect(
+        found.length === 1,
+        () => `a scan of exactly that key returned ${found.length} records`,
+      );
     },
   },
   {
@@ -111,10 +119,14 @@ export const limitsCases: readonly ConformanceCase[] = [
       await engine.close();
       engine = await context.open(dir);
       expectBytes(await engine.get(encodeText("large")), value, "get after reopening");
-      expectBytes(await engine.get(encodeText("small")), encodeText("s"), "its neighbour");
+      expectBytes(
+        await engine.get(encodeText("small")),
+        encodeText("s"),
+        "get of the small value after reopening",
+      );
       if (context.supports.scan) {
         const records = await collect(engine);
-        expect(records.length === 2, () => `a scan gave ${records.length} records of 2`);
+        expect(records.length === 2, () => `a scan returned ${records.length} records, expected 2`);
         expectBytes(records[0]!.value, value, "the value in a scan");
       }
     },
@@ -127,7 +139,7 @@ export const limitsCases: readonly ConformanceCase[] = [
       const { maxValueBytes } = context.supports;
       expect(
         maxValueBytes >= LARGE_VALUE_BYTES,
-        () => `supports.maxValueBytes is ${maxValueBytes}; the contract asks for 16 MiB`,
+        () => `supports.maxValueBytes is ${maxValueBytes}; the contract requires at least 16 MiB`,
       );
       if (maxValueBytes >= REFUSED_VALUE_BYTES_MAX) return;
       await expectRefused(await context.open(), encodeText("k"), new Uint8Array(maxValueBytes + 1));

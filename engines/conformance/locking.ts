@@ -1,4 +1,5 @@
-// Cases of locking: a folder is refused when it is open already, or belongs to another engine.
+// Conformance cases for locking: open rejects a folder that is already open, or that belongs to
+// another engine.
 
 import path from "node:path";
 import { claimFolder } from "../storage/folder.ts";
@@ -7,7 +8,7 @@ import type { CaseContext, ConformanceCase } from "./case.ts";
 import { expect, expectBytes, expectCode, sameBytes } from "./expect.ts";
 import { startChild } from "./process.ts";
 
-/** Names and contents of the files directly in the folder. */
+/** Returns the names and contents of the files directly in the folder. */
 function listing(context: CaseContext, dir: string): Map<string, Uint8Array> {
   const { fileSystem } = context;
   const files = new Map<string, Uint8Array>();
@@ -23,10 +24,10 @@ async function expectRefusedUntouched(context: CaseContext, dir: string): Promis
   const after = listing(context, dir);
   expect(
     [...after.keys()].join() === [...before.keys()].join(),
-    () => `the refused open changed the folder: ${[...after.keys()].join(", ")}`,
+    () => `the rejected open changed the folder: ${[...after.keys()].join(", ")}`,
   );
   for (const [name, content] of before) {
-    expect(sameBytes(after.get(name), content), () => `the refused open changed ${name}`);
+    expect(sameBytes(after.get(name), content), () => `the rejected open changed ${name}`);
   }
 }
 
@@ -43,7 +44,11 @@ export const lockingCases: readonly ConformanceCase[] = [
         await expectCode("ENGINE_LOCKED", () => context.open(dir), "a second open");
       }
       await engine.put(encodeText("k2"), encodeText("v2"));
-      expectBytes(await engine.get(encodeText("k")), encodeText("v"), "get of the first");
+      expectBytes(
+        await engine.get(encodeText("k")),
+        encodeText("v"),
+        "get from the engine that holds the lock",
+      );
       await engine.close();
       const again = await context.open(dir);
       expectBytes(await again.get(encodeText("k2")), encodeText("v2"), "get after close and open");
@@ -60,13 +65,13 @@ export const lockingCases: readonly ConformanceCase[] = [
         await one.put(encodeText(`k${i}`), pattern(i, 20));
         await two.put(encodeText(`k${i}`), pattern(i + 1, 20));
       }
-      expectBytes(await one.get(encodeText("k7")), pattern(7, 20), "the first");
-      expectBytes(await two.get(encodeText("k7")), pattern(8, 20), "the second");
+      expectBytes(await one.get(encodeText("k7")), pattern(7, 20), "get from the first store");
+      expectBytes(await two.get(encodeText("k7")), pattern(8, 20), "get from the second store");
       await one.close();
       expectBytes(
         await two.get(encodeText("k8")),
         pattern(9, 20),
-        "the second after the first closed",
+        "get from the second store after the first was closed",
       );
     },
   },
@@ -110,12 +115,22 @@ export const lockingCases: readonly ConformanceCase[] = [
       const child = startChild(context, { task: "hold", dir });
       const line = await child.nextLine();
       await child.kill();
-      expect(line === "ENGINE_LOCKED", () => `the other process said: ${line}`);
-      expectBytes(await engine.get(encodeText("k")), encodeText("v"), "get of the first");
+      expect(
+        line === "ENGINE_LOCKED",
+        () => `unexpected result of open in the other process: ${line}`,
+      );
+      expectBytes(
+        await engine.get(encodeText("k")),
+        encodeText("v"),
+        "get from the engine that holds the lock",
+      );
       await engine.close();
       const second = startChild(context, { task: "hold", dir });
       const opened = await second.nextLine();
-      expect(opened === "open", () => `after close the other process said: ${opened}`);
+      expect(
+        opened === "open",
+        () => `unexpected result of open in the other process, after close: ${opened}`,
+      );
       await second.kill();
     },
   },
@@ -127,8 +142,12 @@ export const lockingCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       const child = startChild(context, { task: "hold", dir });
       const line = await child.nextLine();
-      expect(line === "open", () => `the other process said: ${line}`);
-      await expectCode("ENGINE_LOCKED", () => context.open(dir), "open while it is held");
+      expect(line === "open", () => `unexpected result of open in the other process: ${line}`);
+      await expectCode(
+        "ENGINE_LOCKED",
+        () => context.open(dir),
+        "open while another process holds the lock",
+      );
       await child.kill();
       const engine = await context.open(dir);
       await engine.put(encodeText("k"), encodeText("v"));

@@ -1,4 +1,4 @@
-// Cases of verify, compact, checkpoint and flush.
+// Conformance cases for verify, compact, checkpoint and flush.
 
 import type { Engine } from "../engine.ts";
 import { encodeText, pattern } from "./bytes.ts";
@@ -44,7 +44,8 @@ export const maintenanceCases: readonly ConformanceCase[] = [
         expect(report.bytesChecked > 0, () => `${when} reopening: verify checked 0 bytes`);
         expect(
           report.recordsChecked >= model.size,
-          () => `${when} reopening: verify checked ${report.recordsChecked} of ${model.size}`,
+          () =>
+            `${when} reopening: verify checked ${report.recordsChecked} of ${model.size} records`,
         );
         await engine.close();
         engine = await context.open(dir);
@@ -113,12 +114,20 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       await copying;
       const copy = await context.open(copyDir, { errorIfMissing: true });
       await expectState(copy, asOfCall, "the checkpoint");
-      expectBytes(await copy.get(encodeText("later 0")), undefined, "a key put after the call");
+      expectBytes(
+        await copy.get(encodeText("later 0")),
+        undefined,
+        "a key put after the checkpoint call",
+      );
       await copy.put(encodeText("only in the copy"), encodeText("y"));
       await copy.delete(encodeText("k1"));
-      await expectState(engine, model, "the original beside its copy");
+      await expectState(engine, model, "the original after writes to the checkpoint");
       await engine.put(encodeText("only in the original"), encodeText("z"));
-      expectBytes(await copy.get(encodeText("only in the original")), undefined, "the copy");
+      expectBytes(
+        await copy.get(encodeText("only in the original")),
+        undefined,
+        "the checkpoint after a write to the original",
+      );
     },
   },
   {

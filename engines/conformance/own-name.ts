@@ -1,5 +1,5 @@
-// Lets a user's engine import `ringbench` by name. Within a program of ringbench, this name refers
-// to the running copy, wherever it is installed, even in a checkout without a build.
+// Lets a user's engine import `ringbench` by package name. Within a ringbench program, the name
+// resolves to the running copy, wherever it is installed, even in a checkout without a build.
 
 import { registerHooks } from "node:module";
 
@@ -9,8 +9,9 @@ const OWN_MODULES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * Resolves `import "ringbench"` to the running modules. Only programs call it.
- * @param others URLs of further modules, by names such as `ringbench/store`
+ * Registers a module hook that resolves `import "ringbench"` to the running modules. Only entry
+ * points call it; library code does not.
+ * @param extraModules URLs of further modules, keyed by names such as `ringbench/store`
  */
 export function answerToOwnName(others: Readonly<Record<string, string>> = {}): void {
   registerHooks({

@@ -1,5 +1,6 @@
-// The child processes of the suite. They send lines on a separate pipe, so that the output of an
-// engine does not interfere. Each wait has a deadline, to detect a process that hangs.
+// Starts and controls the child processes of the conformance suite. They send lines on a separate
+// pipe, so that an engine's own output does not interfere. Each wait has a deadline, to detect a
+// process that hangs.
 
 import { spawn } from "node:child_process";
 import path from "node:path";
@@ -12,7 +13,10 @@ import { LINES_FD } from "./say.ts";
 /** The options sent to the child, which has its own file system, clock and listener. */
 type SentOptions = Omit<EngineOptions, "fileSystem" | "clock" | "onEvent">;
 
-/** `hold` opens the engine, reports that, and waits. `write` writes from operation `first` on. */
+/**
+ * `hold` opens the engine, reports the result, and waits. `write` then also writes, starting at
+ * operation `first`.
+ */
 export interface EngineTask {
   readonly task: "hold" | "write";
   readonly specifier: string;
@@ -43,8 +47,8 @@ export interface ChildRequest {
 
 export interface Child {
   /**
-   * The next line of the child. Throws ConformanceFailure when the child has ended, or is silent
-   * for `silenceMsMax`, by default 60 s.
+   * Returns the child's next line. Throws ConformanceFailure if the child has exited, or sends
+   * nothing for `silenceMsMax`, by default 60 s.
    */
   nextLine(silenceMsMax?: number): Promise<string>;
   /** Sends a line to the child. */
@@ -55,20 +59,23 @@ export interface Child {
   readonly lines: readonly string[];
 }
 
-/** The process is running but does not answer. */
+/** The process is running but does not respond. */
 export class HangFailure extends ConformanceFailure {
   constructor(silenceMs: number) {
-    super(`no answer within ${silenceMs / 1000} s: it hangs`);
+    super(`no response within ${silenceMs / 1000} s: the process hangs`);
     this.name = "HangFailure";
   }
 }
 
-/** The process ended before it sent the awaited line. */
+/** The process exited before it sent the expected line. */
 export class EndFailure extends ConformanceFailure {
-  /** Whether somebody else told it to end, as Ctrl-C tells all processes of a terminal. */
+  /**
+   * Whether the process was stopped from outside, as when Ctrl-C signals all processes of a
+   * terminal.
+   */
   readonly isAsked: boolean;
 
-  /** @param how an exit code in words, or the signal */
+  /** @param how "exit code N", or the name of the signal */
   constructor(how: string, complaints: string) {
     super(`the process ended (${how})${complaints === "" ? "" : `: ${complaints}`}`);
     this.name = "EndFailure";
@@ -76,7 +83,7 @@ export class EndFailure extends ConformanceFailure {
   }
 }
 
-/** A child that is silent for this long counts as hanging. */
+/** A child that sends nothing for this long is considered hung. */
 const SILENCE_MS_MAX = 60_000;
 /** The number of characters of standard error kept for messages. */
 const COMPLAINTS_CHARACTERS = 8192;
@@ -98,11 +105,11 @@ export function startChild(context: CaseContext, request: ChildRequest): Child {
 }
 
 /**
- * Starts a child: one of the suite, or another `program` that reports in the same way. Node's
- * compile cache is in `tempDir`, as the suite starts many children, and most of their time would be
- * spent on compilation.
+ * Starts a child: the suite's own, or another `program` that reports in the same way. Node's
+ * compile cache is kept in `tempDir`, because the suite starts many children, which would otherwise
+ * spend most of their time compiling.
  *
- * @param through the words of a command that runs the child, and ends it when it gets SIGTERM
+ * @param wrapper the args of a command that runs the child, and that ends it on SIGTERM
  */
 export function launch(task: ChildTask, tempDir: string): Child;
 export function launch(
@@ -138,7 +145,7 @@ export function launch(
   child.stderr!.setEncoding("utf8").on("data", (data: string) => {
     complaints = (complaints + data).slice(-COMPLAINTS_CHARACTERS);
   });
-  // If the child has ended, this is reported when its answer is awaited.
+  // If the child has exited, `nextLine` reports that.
   child.stdin!.on("error", () => {});
   const gone = new Promise<void>((resolve) => {
     child.on("close", (code, signal) => {
@@ -171,7 +178,7 @@ export function launch(
   };
 }
 
-/** The line of standard error with the error, or else the last line. */
+/** Returns the line of standard error that names the error, or else the last line. */
 function lastWords(complaints: string): string {
   const all = complaints
     .split("\n")

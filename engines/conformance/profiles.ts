@@ -1,4 +1,4 @@
-// The case of the profiles that a module declares.
+// The conformance case for the settings profiles that an engine module declares.
 
 import { declaredProfiles, declaredSettings, malformedDeclaration } from "../declarations.ts";
 import type { EngineProfile, SettingSpecs } from "../engine.ts";
@@ -10,9 +10,15 @@ import { ConformanceFailure, describeError, expect, expectBytes } from "./expect
 const PROFILES_MAX = 8;
 
 function expectDeclared({ name, why, settings }: EngineProfile, specs: SettingSpecs): void {
-  expect(/^[A-Za-z0-9-]+$/.test(name), () => "its name must be letters, digits and hyphens");
-  expect(why.trim() !== "", () => "`why` is empty; say which traffic it helps and what it costs");
-  expect(Object.keys(settings).length > 0, () => "it changes no setting");
+  expect(
+    /^[A-Za-z0-9-]+$/.test(name),
+    () => "the name must consist of letters, digits and hyphens",
+  );
+  expect(
+    why.trim() !== "",
+    () => "`why` is empty; describe which workloads the profile helps and what it costs",
+  );
+  expect(Object.keys(settings).length > 0, () => "the profile changes no setting");
   for (const setting of Object.keys(settings)) {
     expect(Object.hasOwn(specs, setting), () => `\`settings()\` does not declare ${setting}`);
   }
@@ -46,7 +52,8 @@ export const profilesCases: readonly ConformanceCase[] = [
       const names = profiles.map(({ name }) => name);
       expect(
         names.length <= PROFILES_MAX,
-        () => `there are ${names.length} profiles; keep the ${PROFILES_MAX} that help most`,
+        () =>
+          `the module declares ${names.length} profiles; keep the ${PROFILES_MAX} most useful ones`,
       );
       const twice = names.find((name, i) => names.indexOf(name) < i);
       expect(twice === undefined, () => `two profiles are named ${twice}`);

@@ -18,7 +18,10 @@ const STEPS = 10_000;
 const COMPARE_EVERY = 250;
 const REOPEN_EVERY = 500;
 
-/** Short keys of a small alphabet, so that deletes and overwrites often hit existing keys. */
+/**
+ * Returns a short key from a small alphabet, so that deletes and overwrites often hit existing
+ * keys.
+ */
 function randomKey(context: CaseContext): Uint8Array {
   const { random, supports } = context;
   const longest = random.below(20) === 0 ? 60 : 3;
@@ -78,7 +81,7 @@ async function compare(
     const whole = { reverse, ...asOf };
     expectRecords(await collect(engine, whole), model.scan(whole), () => `${at}: full scan`);
     const part = { reverse, gte: randomKey(context), limit: 10, ...asOf };
-    expectRecords(await collect(engine, part), model.scan(part), () => `${at}: part scan`);
+    expectRecords(await collect(engine, part), model.scan(part), () => `${at}: partial scan`);
   }
 }
 

@@ -1,4 +1,5 @@
-// Cases of reopening: all data is still there after a clean close.
+// Conformance cases for reopening: all data is still present after a clean close (rule R6 in
+// engines/engine.ts).
 
 import { encodeText, pattern } from "./bytes.ts";
 import { type ConformanceCase, expectState } from "./case.ts";
@@ -29,7 +30,11 @@ export const reopenCases: readonly ConformanceCase[] = [
           await Promise.all(done);
           await engine.close();
           const again = await context.open(dir, overrides);
-          await expectState(again, model, `reopened at ${durability}, ${writeGrouping}`);
+          await expectState(
+            again,
+            model,
+            `reopened at ${durability}, with writeGrouping ${writeGrouping}`,
+          );
           await again.close();
         }
       }

@@ -1,4 +1,5 @@
-// How a process of the suite reports to its parent: by lines on a descriptor of their own.
+// A child process of the conformance suite reports to its parent with lines on a dedicated file
+// descriptor.
 
 import fs from "node:fs";
 

@@ -92,6 +92,7 @@ export class Link implements LinkEnds {
     return sent;
   }
 
+  /** Sends addresses or a welcome message in a frame of their own, which needs no credit. */
   tell(fields: Partial<FrameFields>): void {
     this.#write(encodeFields(fields));
   }

@@ -39,6 +39,7 @@ type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 export interface GrpcNetworkParts
   extends Pick<HandshakeParts, "self" | "timers" | "dial" | "onRefused"> {
   readonly clock: { nowMs(): number };
+  /** Schedules work for the next tick of the event loop. */
   readonly turns: Pick<Turns, "nextTurn">;
   readonly random: RandomStream;
   /** On a node: creates the first message to a client. */

@@ -1,4 +1,5 @@
-// The gRPC server of a node: one port for other nodes, our own clients and foreign ones.
+// The gRPC server of a node: one port for other nodes, ringbench's own clients and third-party
+// clients.
 
 import {
   logVerbosity,
@@ -36,21 +37,25 @@ const CALLS_MAX = 4096;
 /** Idle connections are closed after this time; clients connect again when they need to. */
 const IDLE_MS = 300_000;
 
-// Failures come as errors or statuses; grpc-js need not log them as well.
+// Failures are reported as errors or statuses, so grpc-js need not log them as well.
 setLogVerbosity(logVerbosity.NONE);
 
-const STREAMS_ONLY = "nodes talk by streams here: give all of them the same `replicaCalls`";
+const STREAMS_ONLY =
+  "this node accepts replica requests only on streams: set " +
+  "`replicaCalls` to the same value on all nodes";
 
 const STARTING = {
   code: status.UNAVAILABLE,
-  details: "the node is starting or ending: ask another one until then",
+  details: "the node is starting or stopping: use another node for now",
 };
 
 export interface GrpcServerParts extends Omit<PortParts, "onConnection"> {
   readonly access: Access;
-  /** The name of the cluster; calls for another one are refused. If undefined, all are answered. */
+  /**
+   * The name of the cluster; calls for other clusters are refused. If undefined, none are refused.
+   */
   readonly cluster?: string;
-  /** Limit for all messages together that have not arrived completely. */
+  /** The limit on the total size of all partly received messages. */
   readonly messageBytesMax: number;
 }
 
@@ -84,7 +89,7 @@ export class GrpcServer {
     return this.#port.listen(address);
   }
 
-  /** @param unary answers questions that come as separate calls; undefined to refuse them */
+  /** @param unary handles replica requests that arrive as unary calls; undefined to refuse them */
   servePeers(network: Pick<GrpcNetwork, "accept">, unary?: Pick<UnaryNetwork, "answer">): void {
     const access = this.#access;
     const Link = (stream: ServerDuplexStream<Buffer, Buffer>): void => {

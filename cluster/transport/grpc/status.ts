@@ -1,4 +1,5 @@
-// Converts request errors to gRPC statuses. Their code and fate are in the trailer.
+// Converts request errors to gRPC statuses. The trailers carry the error's code and its `fate`,
+// which is whether a failed write may have taken effect.
 
 import { Metadata, type StatusObject, status } from "@grpc/grpc-js";
 import { EngineError } from "../../../engines/errors.ts";
@@ -23,23 +24,23 @@ const STATUS: Readonly<Record<ClusterErrorCode, status>> = {
   CLUSTER_EPOCH: status.ABORTED,
 };
 
-/** Explains the gRPC error of a call that reached no node, and what to do about it. */
+/** Rewrites the gRPC error of a call that reached no node, and adds advice. */
 export function whyUnreached(details: string): string {
   if (!/^(No connection|Name resolution)/.test(details)) return details;
   const [text] = details.split(/\.? Resolution note:/);
   const what = text!.replace(/^No connection established\. Last error: (Error: )?/, "");
-  return `${what}: see that a node serves there, and whether it wants TLS`;
+  return `${what}: check that a node is listening at this address, and whether it requires TLS`;
 }
 
-/** Statuses are sent as headers, for which many clients accept 8 KiB in all. */
+/** Statuses are sent as headers, which many clients limit to 8 KiB in total. */
 const TEXT_LENGTH_MAX = 2000;
 
-/** Limits the length of an error message, which may repeat all of the request. */
+/** Limits the length of an error message, which may quote the entire request. */
 export function shorten(text: string): string {
   return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}...` : text;
 }
 
-/** Other errors are converted as well, since no request may end a node. */
+/** Converts any error, including unexpected ones, because no request may crash a node. */
 export function statusOf(
   error: unknown,
 ): Pick<StatusObject, "code" | "details"> & Partial<StatusObject> {

@@ -1,8 +1,9 @@
-// A baseline to measure the streams against: each question of one node to another is a separate
-// gRPC call. All other messages use the streams. It is enabled by a setting, and always slower.
+// A baseline to compare streams against: each replica request from one node to another is a
+// separate unary gRPC call. All other messages use the streams. The setting `replicaCalls` enables
+// it; it is always slower.
 //
-// A question and its answer have the same number after their kind (codec.ts); the kind of an answer
-// is that of its question plus one.
+// A request and its response carry the same request number after their kind (wire/codec.ts). The
+// kind of a response is the kind of its request plus one.
 
 import {
   type ChannelCredentials,
@@ -35,7 +36,7 @@ export interface UnaryNetworkParts {
 export class UnaryNetwork implements NodeNetwork {
   readonly #parts: UnaryNetworkParts;
   readonly #clients = new Map<NodeId, Client>();
-  /** Open calls, by the asking node and the number of the question. */
+  /** Open calls, keyed by the calling node, the kind of the request and its number. */
   readonly #calls = new Map<string, Done>();
   #handler: Handler = () => {};
 
@@ -102,7 +103,7 @@ export class UnaryNetwork implements NodeNetwork {
   }
 }
 
-/** Reads the varint after the kind. */
+/** Reads the request number: the varint after the kind. */
 function numberOf(datagram: Uint8Array): number {
   let number = 0;
   let scale = 1;
