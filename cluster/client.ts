@@ -1,12 +1,14 @@
-// The client of a cluster. It sends each request to a suitable coordinator, tries another one if
-// there is no answer, and reports the fate of every request (client/requests.ts).
+// The client of a cluster. It sends each request to a suitable coordinator, tries another
+// coordinator if there is no response, and reports the outcome of every request
+// (client/requests.ts).
 //
 // Rules:
-//  C1. Values, contexts and keys of an answer are views into the received message and must not be
-//      changed. Keys, values and contexts of a request must not change until it has ended.
-//  C2. Every request rejects only with ClusterError. Requests that are known to be impossible are
-//      refused before anything is sent.
-//  C3. A retry has the id of its request, so that a write is applied only once.
+//  C1. The values, contexts and keys in a response are views into the received message and must not
+//      be modified. The keys, values and contexts of a request must not be modified until it has
+//      completed.
+//  C2. Requests reject only with ClusterError. Requests that cannot possibly succeed are rejected
+//      before anything is sent.
+//  C3. A retry reuses the id of its request, so that a write is applied only once.
 
 import {
   type ClientOptions,
@@ -60,7 +62,7 @@ export class ClusterClient {
   readonly #timeoutMs: number;
   readonly #client: number;
   #lastId = 0;
-  /** The last given mode, and the same mode with defaults: most requests repeat it. */
+  /** The last `mode` option, and the same with defaults filled in; most requests repeat it. */
   #partOfMode: Partial<ReadMode> = READ_MODE;
   #mode: ReadMode = READ_MODE;
 
@@ -74,12 +76,12 @@ export class ClusterClient {
     this.#requests = new ClientRequests(runtime, this.#routes, { ...options, ...limits });
   }
 
-  /** The number of requests without an answer. */
+  /** The number of requests that are waiting for a response. */
   get pending(): number {
     return this.#requests.size;
   }
 
-  /** Switches to another ring, also for further attempts of open requests. */
+  /** Switches to another ring. Further attempts of pending requests also use the new ring. */
   useOwnership(ownership: Ownership): void {
     this.#routes.use(ownership);
   }
@@ -110,14 +112,16 @@ export class ClusterClient {
     value: Uint8Array,
     options: WriteOptions = NO_OPTIONS,
   ): Promise<WriteResult> {
-    // Inside the client, no value means a delete. `null` is refused like any other wrong type.
+    // Internally, an undefined value means a delete, so map it to `null`, which fails the type
+    // check.
     return this.#write(keyspace, key, value ?? (null as never), options);
   }
 
   /**
-   * Also succeeds when the key has no value. Where siblings are kept, a delete removes only the
-   * values of its context, so without that option the key is read first, within the same
-   * `timeoutMs`. `context: undefined` is the context of a read that found nothing: it removes none.
+   * Deletes a key; also succeeds if the key has no value. In a keyspace with siblings, a delete
+   * removes only the values covered by its context, so without the `context` option the key is read
+   * first, within the same `timeoutMs`. `context: undefined` is the context of a read that found
+   * nothing, so it removes no values.
    */
   delete(
     keyspace: string,
@@ -151,8 +155,9 @@ export class ClusterClient {
   }
 
   /**
-   * Only for linearizable keyspaces. `expected` undefined means no value; `value` undefined
-   * deletes. Finding another value than expected is a result, not an error.
+   * Sets the key to `value` if it currently has the value `expected`. Requires a linearizable
+   * keyspace. An undefined `expected` means that the key must be absent; an undefined `value`
+   * deletes the key. A mismatch is reported in the result, not as an error.
    */
   compareAndSet(
     keyspace: string,
@@ -166,8 +171,9 @@ export class ClusterClient {
       const routes = this.#checked("write", keyspace, key, value, NO_LEVEL, timeoutMs);
       if (expected !== undefined) requireBytes("expected value", expected);
       if (routes.keyspace.conflicts !== "linearizable") {
-        const cure = "use a keyspace that is linearizable";
-        const message = `keyspace ${JSON.stringify(keyspace)} has no compare-and-set: ${cure}`;
+        const cure = "use a linearizable keyspace";
+        const message =
+          `keyspace ${JSON.stringify(keyspace)} does not ` + `support compare-and-set; ${cure}`;
         throw new ClusterError("CLUSTER_KEYSPACE", message);
       }
       const asked = this.#asked(keyspace, timeoutMs);
@@ -213,7 +219,7 @@ export class ClusterClient {
       const routes = this.#checked("read", keyspace, from, NO_BYTES, consistency, timeoutMs);
       if (to !== undefined) routes.checkKey(to);
       if (!Number.isSafeInteger(limit) || limit < 1) {
-        const message = `pageKeys is ${limit}: give an integer from 1`;
+        const message = `pageKeys must be a positive integer, got ${limit}`;
         throw new ClusterError("CLUSTER_SETTINGS", message);
       }
       const asked = this.#asked(keyspace, timeoutMs);
@@ -226,8 +232,8 @@ export class ClusterClient {
   }
 
   /**
-   * Reads the keys of a range page by page. There is no snapshot: each key is as of the time when
-   * it was read. After an error, continue from `next` of the last page.
+   * Reads the keys of a range page by page. There is no snapshot: each key has the value that it
+   * had when it was read. After an error, resume from the `next` of the last page.
    */
   async *scan(
     keyspace: string,
@@ -295,7 +301,7 @@ export class ClusterClient {
     return this.#requests.begin(routes, message, routes.isLocal(consistency), resultOf);
   }
 
-  /** The fields common to all messages. */
+  /** Returns the fields common to all request messages. */
   #asked(keyspace: string, timeoutMs: number) {
     const { epoch } = this.#routes;
     return { attempt: this.#requests.nextAttempt(), epoch, keyspace, timeoutMs };
@@ -305,7 +311,9 @@ export class ClusterClient {
     return { client: this.#client, number: this.#lastId++ };
   }
 
-  /** Caches the last mode, since most requests of a client repeat it. */
+  /**
+   * Fills in the defaults of a read mode. Caches the last result, because most requests repeat it.
+   */
   #modeOf(mode: Partial<ReadMode> | undefined): ReadMode {
     if (mode === undefined) return READ_MODE;
     if (mode !== this.#partOfMode) {
@@ -319,16 +327,16 @@ export class ClusterClient {
 /** The fields that all results have. */
 interface Answered {
   readonly answeredBy: AnsweredBy;
-  /** The node that answered. */
+  /** The node that coordinated the request and sent the response. */
   readonly coordinator: NodeId;
-  /** The number of coordinators that were asked, at least 1. */
+  /** The number of attempts that were sent, at least 1. */
   readonly attempts: number;
 }
 
 export interface GetResult extends Answered {
   /** All siblings; empty when the key has no value. */
   readonly values: readonly Uint8Array[];
-  /** Pass it to a write that overwrites these values; undefined when the key was never written. */
+  /** Pass this to a write to overwrite these values; undefined if the key was never written. */
   readonly context: Uint8Array | undefined;
 }
 
@@ -340,7 +348,7 @@ export interface WriteResult extends Answered {
 
 export interface SwapResult extends Answered {
   readonly isSwapped: boolean;
-  /** The value found instead of the expected one; undefined for none, and when it swapped. */
+  /** The value found instead of the expected one; undefined if absent, or if the swap succeeded. */
   readonly found: Uint8Array | undefined;
 }
 

@@ -1,38 +1,43 @@
-// The causal past of each write, computed only from what clients observed, since the servers' own
-// clocks are under test. The past of a write w is
+// Computes the causal past of each write, using only what clients observed, because the servers'
+// own clocks are under test. The causal past H(w) of a write w is
 //
-//   H(w) = {w} and H(x) for every x returned by the answer whose context w carries.
+//   H(w) = the union of {w} and H(x) for each x returned by the response whose context w carries.
 //
-// Events are processed in order of time. A completed get binds its context to the returned values;
-// a completed put or delete binds its own to that write and to any returned values. A write with a
-// context inherits the pasts of everything bound to it; one without has only itself. A cas has seen
-// the value that it expected.
+// We say that w "has seen" the writes in H(w).
 //
-//  I1. If several answers have the same context, a client refers to the last one that its session
-//      received; a session that received none of them refers to all.
+// Events are processed in time order. A completed get binds its context to the returned values; a
+// completed put or delete binds its context to that write and to any returned values. A write with
+// a context inherits the pasts of everything bound to that context; the past of a write without a
+// context is just the write itself. A cas has seen the value that it expected.
+//
+//  I1. If several responses have the same context, a client refers to the last of them that its
+//      session received; a session that received none of them refers to all of them.
 //  I2. A delete leaves no visible value. Writes in its past may be missing from any read after the
-//      delete began; its effect on other writes is not judged.
+//      delete began; its effect on other writes is not checked.
 //  I3. Writes that never happened (`fail`) are in no past; writes of unknown outcome may be.
 //
-// The pasts of n writes of one key take n * n / 8 bytes. A history without pasts takes memory and
-// time in proportion to the number of events.
+// The pasts of n writes of one key take n * n / 8 bytes. If pasts are not computed, memory and time
+// are proportional to the number of events.
 
 import assert from "node:assert";
 import { HistoryError, type HistoryEvent } from "./history.ts";
 import { type Pair, pairEvents, shown } from "./operation.ts";
 
 export interface RecordedWrite {
-  /** The number of the write within its key, in the order of invocations. */
+  /** The index of the write within its key, in invocation order. */
   readonly id: number;
   /** The written value; null for a delete. */
   readonly value: string | null;
   readonly session: string;
   readonly hasContext: boolean;
   readonly isAcknowledged: boolean;
-  /** Positions in the history, from 0; the end is Infinity when the outcome is unknown. */
+  /**
+   * The 0-based positions of the invocation and the completion in the history. `end` is Infinity
+   * when the outcome is unknown.
+   */
   readonly call: number;
   readonly end: number;
-  /** H(w), which includes the write itself; empty in a history without pasts. */
+  /** The causal past H(w), which includes the write itself; empty if pasts are not computed. */
   readonly past: WriteSet;
 }
 
@@ -42,15 +47,15 @@ export interface RecordedRead {
   readonly call: number;
   readonly end: number;
   readonly values: readonly string[];
-  /** The writes of `values`, in the same order; undefined for a value that was never written. */
+  /** The write of each entry of `values`; undefined for a value that was never written. */
   readonly writes: readonly (RecordedWrite | undefined)[];
-  /** The union of the pasts of all returned values; empty in a history without pasts. */
+  /** The union of the causal pasts of all returned values; empty if pasts are not computed. */
   readonly past: WriteSet;
 }
 
 export interface KeyHistory {
   readonly key: string;
-  /** Writes by number, without failed ones. */
+  /** The writes, indexed by id, excluding failed writes. */
   readonly writes: RecordedWrite[];
   readonly reads: RecordedRead[];
   readonly byValue: Map<string, RecordedWrite>;
@@ -63,14 +68,14 @@ interface Context {
 }
 
 interface KeyBuilder extends KeyHistory {
-  /** The capacity of the pasts: the number of writes of the key, or 0 without pasts. */
+  /** The capacity of each past: the number of writes of the key, or 0 if pasts are not computed. */
   readonly size: number;
   readonly contexts: Map<string, Context>;
 }
 
 /**
- * The writes and reads of each key. Throws HistoryError: HISTORY_VALUE for a value that is missing
- * or written twice, and for an unknown context; otherwise as `pairEvents` does.
+ * Groups the writes and reads by key. Throws HISTORY_VALUE for a value that is missing or written
+ * twice, and for an unknown context. Also throws the errors of `pairEvents`.
  */
 export function causalHistory(
   events: readonly HistoryEvent[],
@@ -120,7 +125,7 @@ function addWrite(
   const id = key.writes.length;
   const past = emptyPast(key);
   if (key.size > 0) {
-    assert(id < key.size, "writes of a key are counted before");
+    assert(id < key.size, "a write id must be below the number of writes counted for its key");
     past.add(id);
   }
   if (invoke.ctxIn !== undefined) past.addAll(contextOf(key, invoke.ctxIn, session, call));
@@ -138,8 +143,8 @@ function addWrite(
     throw new HistoryError(
       "HISTORY_VALUE",
       call + 1,
-      `${shown(value)} is written to key ${shown(key.key)} again, after line ${first}: ` +
-        "write each value once, so that it says who wrote it",
+      `${shown(value)} was already written to key ${shown(key.key)} on line ${first}; ` +
+        "written values must be unique, so that each identifies its write",
     );
   } else key.byValue.set(value, write);
   return write;
@@ -156,20 +161,20 @@ function writtenValue({ f, value }: HistoryEvent, position: number): string | nu
   throw new HistoryError(
     "HISTORY_VALUE",
     position + 1,
-    `the value of this ${f} is missing, or of the wrong kind: ` +
-      `give ${f === "cas" ? "[expected, written]" : "a text"}`,
+    `the value of this ${f} is missing or has the wrong type: expected ` +
+      `${f === "cas" ? "[expected, written]" : "a string"}`,
   );
 }
 
-/** The writes that a client with this context has seen (I1). */
+/** Returns the writes that a client with this context has seen (I1 at the top of this file). */
 function contextOf(key: KeyBuilder, name: string, session: string, position: number): WriteSet {
   const context = key.contexts.get(name);
   if (context !== undefined) return context.bySession.get(session) ?? context.all;
   throw new HistoryError(
     "HISTORY_VALUE",
     position + 1,
-    `no answer for key ${shown(key.key)} before gave the context ${shown(name)}: ` +
-      "record the answer that it comes from",
+    `no earlier response for key ${shown(key.key)} returned the context ${shown(name)}; ` +
+      "record the response that the context came from",
   );
 }
 
@@ -197,7 +202,7 @@ function addAnswer(
   }
 }
 
-/** The values returned by an operation; for a put or delete only the siblings. */
+/** Returns the values in an operation's response; for a put or delete, only its siblings. */
 function returnedValues({ f, value, siblings }: HistoryEvent): readonly string[] {
   if (siblings !== undefined) return siblings;
   return f === "get" && typeof value === "string" ? [value] : [];
@@ -207,7 +212,10 @@ function sessionOf({ session, process }: HistoryEvent): string {
   return session ?? `process ${process}`;
 }
 
-/** The first write in `wanted`, begun before `before`, that `have` lacks without a delete (I2). */
+/**
+ * Finds the first write in `expected` that is missing from `actual`. Ignores writes in the past of
+ * a delete that began before position `before` (I2 at the top of this file).
+ */
 export function missingWrite(
   { writes, deletes }: KeyHistory,
   wanted: WriteSet,
@@ -220,24 +228,24 @@ export function missingWrite(
   return undefined;
 }
 
-/** Names a write in a message: `put "a:1" (line 3)`. */
+/** Describes a write for a message: `put "a:1" (line 3)`. */
 export function describeWrite({ value, call }: RecordedWrite): string {
   const line = call + 1;
   return value === null ? `delete (line ${line})` : `put ${shown(value)} (line ${line})`;
 }
 
-/** The 1-based event numbers of operations, for a violation. */
+/** Returns the 1-based event numbers of the operations, for a `Violation`. */
 export function eventNumbers(operations: readonly { call: number; end: number }[]): number[] {
   const positions = operations.flatMap(({ call, end }) => [call, end]).filter(Number.isFinite);
   return [...new Set(positions)].sort((a, b) => a - b).map((position) => position + 1);
 }
 
-// A set of writes of one key, as a bit set of their numbers.
+// A set of writes of one key, as a bit set of their ids.
 
 export class WriteSet {
   readonly #words: Int32Array;
 
-  /** Members are 0 <= id < size. Sets that are combined have the same size. */
+  /** Members are 0 <= id < size. Sets that are combined must have the same size. */
   constructor(size: number | Int32Array) {
     this.#words = typeof size === "number" ? new Int32Array((size + 31) >>> 5) : size;
   }
@@ -263,7 +271,7 @@ export class WriteSet {
     return this.#words.every((word) => word === 0);
   }
 
-  /** The lowest member from `from` on that `other` lacks, or -1. */
+  /** Returns the lowest member at or above `from` that is missing from `other`, or -1. */
   nextMissing(other: WriteSet, from: number): number {
     const words = this.#words;
     let mask = -1 << (from & 31);
@@ -275,7 +283,7 @@ export class WriteSet {
     return -1;
   }
 
-  /** The members, ascending. */
+  /** Yields the members in ascending order. */
   *ids(): Generator<number> {
     for (let i = 0; i < this.#words.length; i++) {
       for (let word = this.#words[i]!; word !== 0; word &= word - 1) {
@@ -285,5 +293,5 @@ export class WriteSet {
   }
 }
 
-/** The shared past of all writes in a history without pasts; never changed. */
+/** The empty past shared by all writes when pasts are not computed; never modified. */
 const NO_PAST = new WriteSet(0);

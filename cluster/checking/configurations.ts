@@ -1,11 +1,11 @@
-// The configurations that a search for a linearization has visited: the set of linearized
-// operations, and the state.
+// The configurations that a linearizability search has visited. A configuration is the set of
+// linearized operations together with the object's state.
 //
-//   slots: open addressing, pairs (hash, offset of the record; 0 for none)
-//   arena: records of words: state, ranges of the two sets, their words
+//   slots: an open-addressing hash table of (hash, offset of the record) pairs; offset 0 is empty
+//   arena: records of 32-bit words: the state, the word ranges of the two sets, and those words
 //
-// Equal hashes are confirmed by comparing the records. The two growing arrays avoid the limit of
-// 2^24 entries of a Set.
+// The two sets are the required and the optional operations (models.ts). Equal hashes are confirmed
+// by comparing the records. Using two growable arrays avoids a Set's limit of 2^24 entries.
 
 const LOAD_MAX = 0.7;
 const HEADER_WORDS = 5;
@@ -25,7 +25,7 @@ export class Memo {
     return this.#used;
   }
 
-  /** Adds a configuration; false when it was there already. */
+  /** Adds a configuration. Returns false if it was already present. */
   add(required: OperationSet, optional: OperationSet, state: number): boolean {
     const hash = spread(spread(required.hash ^ Math.imul(state, 0x9e3779b1)) ^ optional.hash);
     const mask = this.#slots.length / 2 - 1;
@@ -100,19 +100,19 @@ export class Memo {
   }
 }
 
-/** The number of words from `low` to `high`; 0 for an empty and for a full set. */
+/** Counts the words from `low` to `high`; 0 for an empty and for a full set. */
 function span({ low, high }: OperationSet): number {
   return Math.max(0, high - low + 1);
 }
 
-// A bit set of operations, with a hash and the range of words that are neither all ones nor all
-// zeros.
+// A bit set of operations, with a hash and the range of 32-bit words that are neither all ones nor
+// all zeros.
 //
 // Invariants:
-//  I1. Words below `low` are all ones, and word `low` is not, if there is one.
-//  I2. Words above `high` are all zeros, and word `high` is not, if there is one.
-// So equal sets have equal `low`, `high` and words between. These words are few: earlier operations
-// are all done, later ones have not begun.
+//  I1. Words below `low` are all ones, and word `low` is not, if it exists.
+//  I2. Words above `high` are all zeros, and word `high` is not, if it exists.
+// So equal sets have equal `low`, `high` and words in between. That range is short, because earlier
+// operations are all linearized and later operations have not begun.
 
 export class OperationSet {
   readonly words: Int32Array;

@@ -1,7 +1,7 @@
-// Histories in edn, as Jepsen and Knossos print them: a vector, a list or a bare sequence of maps
-// `{:process 0, :type :invoke, :f :read, :key "x", :value nil}`; other keys are ignored. `:fail`
-// means that the operation did not happen; operations without a completion stay open. Events of the
-// nemesis are ignored.
+// Parses histories in edn, as Jepsen and Knossos print them: a vector, a list or a bare sequence of
+// maps `{:process 0, :type :invoke, :f :read, :key "x", :value nil}`; other keys are ignored.
+// `:fail` means that the operation did not happen; operations without a completion stay open.
+// Nemesis events are ignored.
 
 import { EdnKeyword, EdnMap, EdnOther, type EdnValue, readEdn } from "./edn.ts";
 import { HistoryError } from "./history.ts";
@@ -27,7 +27,11 @@ export function parseEdnHistory(text: string, isIndependent: boolean): RecordedH
     else for (const inner of form) addEvent(events, inner, keys);
   }
   if (forms.length === 0) {
-    throw new HistoryError("HISTORY_EMPTY", 1, "the history is empty: give the whole file");
+    throw new HistoryError(
+      "HISTORY_EMPTY",
+      1,
+      "the history is empty; check that the file is complete",
+    );
   }
   return { events, failedCasRan: false, processesReturn: true, answersRepeat: false };
 }
@@ -38,13 +42,13 @@ function addEvent(events: RecordedEvent[], form: EdnValue, keys?: IndependentKey
     throw new HistoryError(
       "HISTORY_SYNTAX",
       line,
-      "at or after this line is a value that is no map, and an event is one: take it out",
+      "expected an event (a map) at or after this line, found another value; remove that value",
     );
   }
   const process = form.entries.get("process");
   if (process instanceof EdnKeyword && process.name === "nemesis") return;
   if (typeof process !== "number" || !Number.isSafeInteger(process)) {
-    throw missing(form, "process", "a whole number below 2^53, or :nemesis");
+    throw missing(form, "process", "an integer below 2^53, or :nemesis");
   }
   const { line } = form;
   const f = operationName(nameOf(form, "f"), line);
@@ -68,13 +72,15 @@ function missing(map: EdnMap, key: string, what: string): HistoryError {
   return new HistoryError(
     "HISTORY_VALUE",
     map.line,
-    `the event needs :${key}, ${what}: add it, or take the event out`,
+    `the event requires :${key} (${what}); add it, or remove the event`,
   );
 }
 
 // Converts edn values to the values of a history.
 
-/** The value of an event: a scalar, a pair of scalars, for a read any list, or undefined. */
+/**
+ * Converts the value of an event: a scalar, a pair of scalars, any list for a read, or undefined.
+ */
 export function ednValue(
   value: EdnValue | undefined,
   f: OperationName,
@@ -85,8 +91,8 @@ export function ednValue(
   throw new HistoryError(
     "HISTORY_VALUE",
     line,
-    `a value of ${value.length} parts; a cas has [expected written]: correct it, or take ` +
-      "--independent if it is [key expected written]",
+    `the value has ${value.length} elements, but a cas requires [expected written]; correct ` +
+      "it, or use --independent if it is [key expected written]",
   );
 }
 
@@ -95,7 +101,7 @@ function pairPart(value: EdnValue | undefined, line: number): Scalar {
   return scalar === undefined ? null : scalar;
 }
 
-/** Throws HISTORY_VALUE for values that cannot be compared. */
+/** Converts an edn value to a scalar. Throws HISTORY_VALUE for values that cannot be compared. */
 export function scalarOf(value: EdnValue | undefined, line: number): Scalar | undefined {
   if (value instanceof EdnKeyword) return `:${value.name}`;
   if (value instanceof EdnMap || value instanceof EdnOther || Array.isArray(value)) {
@@ -104,8 +110,8 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `${shown(text)} cannot be the value of a register: ` +
-        "correct it, take --independent if values are [key value], or judge it elsewhere",
+      `${shown(text)} is not supported as the value of a register; correct it, use ` +
+        "--independent if values are [key value], or use another checker",
     );
   }
   return value as Scalar | undefined;
@@ -115,13 +121,13 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
 // jepsen.independent prints its tuples. A cas has `[key [expected written]]` or `[key expected
 // written]`.
 //
-// The completion of a failed operation may lack the pair; then its key is that of the invocation.
+// The completion of a failed operation may omit the pair; its key then is that of the invocation.
 
 export class IndependentKeys {
   /** The key in the last invocation of each process. */
   readonly #asked = new Map<number, string>();
 
-  /** The key and the value of an event. Throws HISTORY_VALUE when the event is not a pair. */
+  /** Splits an event's value into key and value. Throws HISTORY_VALUE if it is not a pair. */
   split(
     { line, process, type, f }: Pick<RecordedEvent, "line" | "process" | "type" | "f">,
     pair: EdnValue | undefined,
@@ -134,8 +140,8 @@ export class IndependentKeys {
       throw new HistoryError(
         "HISTORY_VALUE",
         line,
-        `with --independent the value of this ${f} must be [key value]: correct it, ` +
-          "or take --independent away",
+        `with --independent, the value of this ${f} must be [key value]; correct it, or ` +
+          "remove --independent",
       );
     }
     const key = keyText(pair[0], line);
@@ -144,7 +150,7 @@ export class IndependentKeys {
   }
 }
 
-/** Texts are quoted, so that "3" and 3 are different keys. */
+/** Formats a key. Strings are quoted, so that "3" and 3 are different keys. */
 function keyText(key: EdnValue | undefined, line: number): string {
   return typeof key === "string" ? JSON.stringify(key) : String(scalarOf(key, line));
 }

@@ -1,10 +1,11 @@
-// Reads edn, the format that Clojure programs print, as far as histories need it.
+// Reads edn, Clojure's data format, to the extent that histories need it.
 //
-// Lists and vectors become arrays, maps EdnMap, keywords EdnKeyword, and nil null. Numbers that a
-// double cannot represent exactly stay text. Tags are dropped, but their values kept; comments
-// (`;`) and discarded forms (`#_`) are skipped. Everything else, such as symbols, characters,
-// ratios, `##NaN`, vars, patterns and `#<objects>`, becomes EdnOther, which can be skipped but is
-// not a value. Nesting deeper than DEPTH_MAX is refused.
+// Lists and vectors become arrays, maps become EdnMap, keywords become EdnKeyword, and nil becomes
+// null. Numbers that a double cannot represent exactly stay strings. Tags are dropped, but their
+// values are kept; comments (`;`) and discarded forms (`#_`) are skipped. Everything else, such as
+// symbols, characters, ratios, `##NaN`, vars, regular expressions and `#<objects>`, becomes
+// EdnOther, which can be skipped but cannot be used as a value. Nesting deeper than DEPTH_MAX is
+// rejected.
 
 import { HistoryError } from "./history.ts";
 import { shown } from "./operation.ts";
@@ -69,7 +70,7 @@ export type EdnValue =
 /** Marks the end of a collection or of the text. */
 const END = Symbol("end");
 
-/** All values of the text. Throws HISTORY_SYNTAX. */
+/** Parses all values in the text. Throws HISTORY_SYNTAX. */
 export function readEdn(text: string, firstLine = 1): EdnValue[] {
   const reader = new EdnReader(text, firstLine);
   return reader.readUntil("", firstLine, 0);
@@ -97,15 +98,17 @@ class EdnReader {
 
   #read(closer: string, openedLine: number, depth: number): EdnValue | typeof END {
     if (depth > DEPTH_MAX) {
-      throw this.#error(`nested deeper than ${DEPTH_MAX}: this is no history`);
+      throw this.#error(
+        `values are nested more than ${DEPTH_MAX} levels deep; check that the file is a history`,
+      );
     }
     for (;;) {
       this.#skipSpace();
       const char = this.#text[this.#at];
       if (char === undefined) {
         if (closer === "") return END;
-        const opened = `the ${shown(closer)} for line ${openedLine} is missing`;
-        throw this.#error(`the text ends too early, ${opened}: give the whole file`);
+        const opened = `missing the ${shown(closer)} that closes line ${openedLine}`;
+        throw this.#error(`unexpected end of input, ${opened}; check that the file is complete`);
       }
       if (char === closer) {
         this.#at++;
@@ -118,7 +121,7 @@ class EdnReader {
     }
   }
 
-  /** Reads the form after `#`. Undefined for a discarded form, and for a tag. */
+  /** Reads the form after `#`. Returns undefined for a discarded form, and for a tag. */
   #readDispatched(depth: number): EdnValue | undefined {
     const char = this.#text[this.#at];
     if (char === "{") return this.#readForm("{", depth, true);
@@ -141,8 +144,8 @@ class EdnReader {
       if (this.#text[this.#at] === "\\") this.#at++;
       if (this.#text[this.#at] === "\n") this.#line++;
       if (this.#at < this.#text.length) continue;
-      const opened = `the ${shown(last)} for line ${line} is missing`;
-      throw this.#error(`the text ends too early, ${opened}: give the whole file`);
+      const opened = `missing the ${shown(last)} that closes line ${line}`;
+      throw this.#error(`unexpected end of input, ${opened}; check that the file is complete`);
     }
     return this.#text.slice(from, ++this.#at);
   }
@@ -150,7 +153,10 @@ class EdnReader {
   /** Reads a required value. */
   #readNext(depth: number): EdnValue {
     const value = this.#read("", this.#line, depth + 1);
-    if (value === END) throw this.#error("a value is missing at the end: give the whole file");
+    if (value === END)
+      throw this.#error(
+        "unexpected end of input, expected a value; check that the file is complete",
+      );
     return value;
   }
 
@@ -166,7 +172,11 @@ class EdnReader {
 
   #toMap(values: readonly EdnValue[], line: number): EdnMap {
     if (values.length % 2 !== 0) {
-      throw new HistoryError("HISTORY_SYNTAX", line, "a key of this map has no value: correct it");
+      throw new HistoryError(
+        "HISTORY_SYNTAX",
+        line,
+        "a key in this map has no value; add the value, or remove the key",
+      );
     }
     const map = new EdnMap(line);
     for (let i = 0; i < values.length; i += 2) {
@@ -183,7 +193,8 @@ class EdnReader {
       const char = this.#text[this.#at];
       if (char === undefined) {
         throw this.#error(
-          `the text ends too early, in a string of line ${line}: give the whole file`,
+          "unexpected end of input in a string that starts on line " +
+            `${line}; check that the file is complete`,
         );
       }
       if (char === '"') break;
@@ -204,7 +215,7 @@ class EdnReader {
         return String.fromCharCode(Number.parseInt(digits, 16));
       }
     } else if (Object.hasOwn(ESCAPES, char)) return ESCAPES[char]!;
-    throw this.#error(`unknown escape ${shown(`\\${char}`)} in a string: correct it`);
+    throw this.#error(`unknown escape sequence ${shown(`\\${char}`)} in a string; correct it`);
   }
 
   #readAtom(): EdnValue {
@@ -219,13 +230,10 @@ class EdnReader {
       return token.replace(/^\+|N$/g, "");
     }
     if (OTHER.test(token)) return new EdnOther(token);
-    throw this.#error(`${shown(token)} is no value of edn: correct it`);
+    throw this.#error(`${shown(token)} is not a valid edn value; correct it`);
   }
 
-  /**
-   * Reads a character literal, such as `\a` or `
-   * ewline`.
-   */
+  /** Reads a character literal, such as `\a` or `\space`. */
   #readCharacter(): EdnOther {
     const from = this.#at;
     this.#at += 2;
@@ -238,7 +246,9 @@ class EdnReader {
     TOKEN.lastIndex = this.#at;
     const token = TOKEN.exec(this.#text)?.[0];
     if (token === undefined) {
-      throw this.#error(`${shown(this.#text[this.#at] ?? "")} has no place here: correct it`);
+      throw this.#error(
+        `unexpected character ${shown(this.#text[this.#at] ?? "")}; correct or remove it`,
+      );
     }
     this.#at += token.length;
     return token;

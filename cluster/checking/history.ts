@@ -1,12 +1,12 @@
 // The history of client operations that checkers read: Jepsen's events, with additional fields for
-// Dynamo-style stores. It has one line of JSON per event, in order of time.
+// Dynamo-style stores. A history file has one line of JSON per event, in time order.
 //
 // Rules:
 //  R1. Each event that is not an invocation completes the last invocation of its process.
 //  R2. `fail` means that the operation was never sent to any replica. After a timeout, a lost
-//      connection or too few answers it is `info`: it may have happened, may happen later, or
-//      never.
-//  R3. After `info` a process issues no more operations; its client continues as another process.
+//      connection or too few responses, the type is `info`: the operation may have taken effect,
+//      may take effect later, or may never take effect.
+//  R3. After `info` a process issues no more operations; its client continues as a new process.
 //  R4. Every written value is unique.
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
@@ -30,9 +30,10 @@ export interface HistoryEvent {
   readonly value?: string | null | readonly [string | null, string];
   /** All values that a completed get returned. */
   readonly siblings?: readonly string[];
-  /** The opaque context sent with a put or delete, and the one returned by an answer. */
+  /** The opaque causal context sent with a put or delete, and the context in a response. */
   readonly ctxIn?: string;
   readonly ctxOut?: string;
+  /** The request's options, such as its consistency level. */
   readonly mode?: Readonly<Record<string, unknown>>;
   /** The coordinator of the request, if known. */
   readonly node?: string;
@@ -41,19 +42,19 @@ export interface HistoryEvent {
   readonly error?: string;
 }
 
-// User errors about histories. Dispatch on `code`, never on the message.
+// Errors in a history that the user supplied. Dispatch on `code`, never on the message.
 
 /**
- * - `HISTORY_SYNTAX`: text that does not match the format, or ends too early.
+ * - `HISTORY_SYNTAX`: the text does not match the format, or is truncated.
  * - `HISTORY_EMPTY`: the history has no events.
- * - `HISTORY_OPERATION`: an unknown operation or type of event.
- * - `HISTORY_COMPLETION`: a completion without an invocation, a second one, or one of another
- *   operation.
- * - `HISTORY_BUSY`: a process starts an operation before its last one has ended.
+ * - `HISTORY_OPERATION`: an unknown operation or event type.
+ * - `HISTORY_COMPLETION`: a completion that has no invocation, is a duplicate, or does not match
+ *   its invocation.
+ * - `HISTORY_BUSY`: a process starts an operation before its previous operation has completed.
  * - `HISTORY_VALUE`: a value is missing, has the wrong type, or is written twice where it must be
  *   unique.
- * - `HISTORY_ORDER`: an event is older than the previous one.
- * - `HISTORY_MODEL`: the model does not support an operation of the history.
+ * - `HISTORY_ORDER`: an event is older than the previous event.
+ * - `HISTORY_MODEL`: the model does not support an operation in the history.
  */
 export type HistoryErrorCode =
   | "HISTORY_SYNTAX"
@@ -67,10 +68,10 @@ export type HistoryErrorCode =
 
 export class HistoryError extends Error {
   readonly code: HistoryErrorCode;
-  /** The 1-based line, or the number of the event in a history without text. */
+  /** The 1-based line, or the event's number if the history was not parsed from text. */
   readonly line: number;
 
-  /** @param what the mistake, followed by its cure */
+  /** @param message what is wrong, followed by advice on how to fix it */
   constructor(code: HistoryErrorCode, line: number, what: string) {
     super(`line ${line}: ${what}`);
     this.name = "HistoryError";
@@ -85,7 +86,7 @@ export interface Violation {
   /** Describes the violation; may have several lines. */
   readonly message: string;
   readonly key: string;
-  /** The 1-based numbers of the events that show it, which are the lines of a history file. */
+  /** The 1-based numbers of the events involved, which are their lines in a history file. */
   readonly events: readonly number[];
 }
 

@@ -1,9 +1,10 @@
 // Reads the human-readable histories of Jepsen and Maelstrom: the log, the console, `history.txt`.
 //
-// A failed cas without an error ran and found another value than expected; otherwise the error
-// tells the reason (`failureOf`). Any other operation with `:fail` did not happen. Operations that
-// timed out or have no completion end with the history. For the search this equals an operation
-// that stays open: at the end it may take effect unobserved, or not at all.
+// A failed cas without an error ran and found a different value than expected; otherwise the error
+// gives the reason (`classifyFailure`). Any other operation with `:fail` did not happen. Operations
+// that timed out or have no completion last until the end of the history. For the search this is
+// the same as an operation that stays open: at the end it may take effect unobserved, or not at
+// all.
 
 import { type EdnValue, readEdn } from "./edn.ts";
 import { ednValue, IndependentKeys } from "./edn-history.ts";
@@ -19,7 +20,7 @@ import {
 } from "./operation.ts";
 
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
-/** A quoted text, a vector that may contain another one, or any text without spaces. */
+/** Matches a quoted string, a vector with one level of nesting, or any text without spaces. */
 const VALUE = new RegExp(
   String.raw`^(?:${QUOTED}|\[(?:${QUOTED}|\[(?:${QUOTED}|[^\]"])*\]|[^[\]"])*\]|\S+)`,
 );
@@ -36,7 +37,8 @@ export function parseJepsenLog(text: string, isIndependent: boolean): RecordedHi
     throw new HistoryError(
       "HISTORY_EMPTY",
       1,
-      "no operation by jepsen.util: give the whole log, or another --format",
+      "found no operations logged by jepsen.util; check that the log " +
+        "is complete, or use another --format",
     );
   }
   return { events, failedCasRan: true, processesReturn: true, answersRepeat: false };
@@ -50,7 +52,7 @@ function eventOf(told: OperationLine, keys: IndependentKeys | undefined): Record
   const isRead = isJudged || (keys !== undefined && given.type === "invoke");
   const pair = isRead ? readValue(rest, line) : undefined;
   const { key, value } = keys?.split(given, pair) ?? { key: "", value: pair };
-  // An operation without an answer may have run, whatever the log calls it.
+  // An operation without a response may have run, even if the log reports it as failed.
   const failure = given.type === "fail" && f !== "read" ? failureIn(rest) : undefined;
   return {
     ...given,
@@ -67,11 +69,11 @@ function readValue(text: string, line: number): EdnValue | undefined {
   throw new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `${values.length} values in ${shown(text)}, and an event has one: correct it`,
+    `expected one value in the event, got ${values.length} in ${shown(text)}; correct the line`,
   );
 }
 
-/** The kind of the error after the value, or in its place; undefined without an error. */
+/** Classifies the error that follows or replaces the value; undefined if there is no error. */
 function failureIn(text: string): FailureKind | undefined {
   const value = VALUE.exec(text)?.[0] ?? "";
   const error = text.slice(value.length).trim() || (value.startsWith(":") ? value : "");
@@ -89,12 +91,12 @@ function failureIn(text: string): FailureKind | undefined {
 //   INFO [jepsen worker 0] jepsen.util: 0 :invoke :read nil
 //   2024-01-31 10:11:12,123{GMT} INFO [jepsen worker 0] jepsen.util: 0 :invoke :read nil
 //
-// Ignored are the nemesis, other loggers, other messages of jepsen.util, continuation lines of all
-// these (stacks, results), and console output before the log. Any other line is an error, since a
-// missing event could change the verdict.
+// The parser ignores the nemesis, other loggers, other messages from jepsen.util, the continuation
+// lines of all these (stack traces, results), and console output before the log. Any other line is
+// an error, since a missing event could change the verdict.
 
 interface OperationLine {
-  /** 1-based. */
+  /** The 1-based line number. */
   readonly line: number;
   readonly process: number;
   readonly type: string;
@@ -114,17 +116,17 @@ const LAYOUTS = [
 ];
 const BARE = /^(?:\d+|:nemesis)(?:\s|$)/;
 const OPERATION = /^(\d+)\s+:(\S+)\s+:(\S+)(?:\s+(.*))?$/;
-/** A line with this beginning is a new entry, not a continuation. */
+/** A line that starts like this is a new log entry, not a continuation. */
 const BEGINS = new RegExp(`^(?:${LEVEL}|\\d{4}-)`);
 const HAS_EVENT = /:(?:invoke|ok|fail|info)\s/;
 
 /** Logged by jepsen.core when the clients of a test start. */
 const RUN_BEGINS = /\sRelative time begins now$/;
 
-/** The continuation lines that may follow an entry. */
+/** Which continuation lines may follow an entry: none, lines without an event, or any lines. */
 type More = "nothing" | "no event" | "anything";
 
-/** Throws HISTORY_SYNTAX. */
+/** Extracts the lines that describe operations. Throws HISTORY_SYNTAX. */
 function operationLines(text: string): OperationLine[] {
   const lines = text.split("\n").map((line) => line.trimEnd());
   const isBare = BARE.test(lines.find((line) => line !== "") ?? "");
@@ -138,7 +140,7 @@ function operationLines(text: string): OperationLine[] {
       throw syntax(i + 1, whole);
     }
     if (message === null && RUN_BEGINS.test(whole) && found.length > 0) throw secondRun(i + 1);
-    // A sentence, such as "Waiting for port 2379".
+    // Another logger, or a prose message such as "Waiting for port 2379".
     if (message === null || /^[A-Za-z]/.test(message)) {
       more = "anything";
     } else if (message.startsWith(":nemesis")) {
@@ -154,12 +156,12 @@ function operationLines(text: string): OperationLine[] {
   return found;
 }
 
-/** Undefined for a continuation line. */
+/** Returns a line of `history.txt` as the message, or undefined for a continuation line. */
 function bareMessage(line: string): string | undefined {
   return BARE.test(line) ? line : undefined;
 }
 
-/** Null for a line of another logger, undefined for a continuation line. */
+/** Returns a log line's message: null for another logger, undefined for a continuation line. */
 function loggedMessage(line: string): string | null | undefined {
   for (const layout of LAYOUTS) {
     const [, logger, message = ""] = layout.exec(line) ?? [];
@@ -175,18 +177,21 @@ function mayBelong(line: string, more: More): boolean {
 
 function operationOf(line: number, message: string): OperationLine | undefined {
   const [, process, type, f, rest = ""] = OPERATION.exec(message) ?? [];
-  // Larger numbers lose digits, and two processes would become one.
+  // Larger numbers lose precision, which could merge two processes.
   if (!Number.isSafeInteger(Number(process))) return undefined;
   return { line, process: Number(process), type: type!, f: f!, rest };
 }
 
-/** A second run has a new store, so judging both runs together would give contradictions. */
+/**
+ * A second run starts with a new store, so checking both runs together would report false
+ * violations.
+ */
 function secondRun(line: number): HistoryError {
   return new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    "another test begins here, and each is a history of its own: cut the log before this line, " +
-      "or give the jepsen.log of each test",
+    "a second test starts here, and each test must be checked separately; split the log " +
+      "before this line, or pass the jepsen.log of each test",
   );
 }
 
@@ -194,20 +199,21 @@ function syntax(line: number, text: string): HistoryError {
   return new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `${shown(text)} is no line of ${LOGGER}, as INFO  ${LOGGER} - 0 :invoke :read nil: ` +
-      "correct it, give the whole log, or another --format",
+    `cannot parse ${shown(text)}, expected a line such as "INFO  ${LOGGER} - 0 :invoke :read ` +
+      'nil"; correct the line, check that the log is complete, or use another --format',
   );
 }
 
 // Classifies the error of a failed operation.
 //
 // Jepsen's `:fail` means that the operation did not happen. A failed compare-and-set may also prove
-// that the register had another value, which other operations can contradict. Only an error that
-// says so, or no error at all, counts as such a proof.
+// that the register had a different value, which other operations can contradict. It counts as such
+// a proof only if its error reports a mismatch, or if it has no error.
 
 /**
- * The numbers and the names beside them are errors of Maelstrom's protocol. The other names are
- * from clients of Jepsen's tests: aerospike, etcd, faunadb, hazelcast, mongodb and others.
+ * Error names by kind of failure. Each number, and the name that follows it, is an error code of
+ * Maelstrom's protocol. The other names come from the clients in Jepsen's tests: aerospike, etcd,
+ * faunadb, hazelcast, mongodb and others.
  */
 const NAMES: Readonly<Record<Exclude<FailureKind, "unknown">, readonly string[]>> = {
   mismatch: [
@@ -240,7 +246,7 @@ const NO_ANSWER = /time-?out|timed[ -]out|deadline[ -]exceeded/i;
 const NO_START = /refused|unavailable/i;
 const MISMATCH = /precondition[ -]failed|(?:value|cas)[ -]mismatch|(?:compare|cas)[ -]failed/i;
 
-/** @param error printed by Jepsen: a keyword, a vector, a map or a text; not empty */
+/** @param error as printed by Jepsen: a keyword, a vector, a map or a string; not empty */
 function failureOf(error: string): FailureKind {
   const [, keyword, code] = NAME.exec(error) ?? [];
   const name = keyword ?? code ?? error.toLowerCase().replaceAll(" ", "-");

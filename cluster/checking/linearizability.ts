@@ -1,15 +1,16 @@
 // Checks whether a history is linearizable (Herlihy and Wing, TOPLAS 1990): whether the operations
 // of each key have an order that agrees with real time and is legal in the model. Keys are checked
-// separately, since a history is linearizable exactly when each of its objects is (their theorem
-// 1).
+// separately, because a history is linearizable if and only if each of its objects is (their
+// theorem 1).
 //
-// The steps in their files: parse-history.ts reads the history, operation.ts pairs its events,
-// models.ts defines the effect of each operation, and search.ts searches for an order.
+// The steps: parse-history.ts reads the history, operation.ts pairs its events, models.ts defines
+// the effect of each operation, and search.ts searches for an order.
 //
-// Most registers need no search, since their values tell the order (zones.ts). All other keys, and
-// those to be explained, are searched with a small budget of configurations first; undecided keys
-// get more, up to the limit. So an easy violation ends the check, however hard the other keys are.
-// If the limit is reached for a key, the verdict is "unknown".
+// Most registers need no search, because their unique values determine the order (zones.ts). All
+// other keys, and keys whose violation needs an explanation, are first searched with a small budget
+// of configurations; the budget then grows for undecided keys, up to the limit. A violation that is
+// easy to find therefore ends the check, however hard the other keys are. If the limit is reached
+// for a key, the verdict is "unknown".
 
 import type { HistoryEvent, Verdict, Violation } from "./history.ts";
 import {
@@ -32,18 +33,18 @@ import { type DeadEnd, Search } from "./search.ts";
 import { describeContradiction, setContradiction } from "./sets.ts";
 import { contradictionOf } from "./zones.ts";
 
-/** The default limit of configurations per key: some seconds, and less than 2 GiB. */
+/** The default limit on configurations per key; reaching it takes seconds, and under 2 GiB. */
 export const STATES_MAX = 10_000_000;
 const FIRST_BUDGET = 2000;
 const BUDGET_GROWTH = 8;
-/** The number of operations listed as concurrent with a violation. */
+/** The maximum number of operations listed as concurrent with a violation. */
 const OPEN_MAX = 12;
 
 export interface LinearizabilityOptions {
   readonly model: ModelName;
   /** The maximum number of configurations per key, above 0. Default: STATES_MAX. */
   readonly statesMax?: number;
-  /** The initial value of every key. Default: none, or "" for `kv-append`. */
+  /** The initial value of every key. Default: absent, or "" for `kv-append`. */
   readonly initial?: Scalar | undefined;
 }
 
@@ -69,8 +70,8 @@ export function checkLinearizability(
 }
 
 /**
- * Throws HistoryError when the history is malformed or does not fit the model, and RangeError for
- * an initial value that the model does not allow.
+ * Checks a parsed history. Throws HistoryError if the history is malformed or incompatible with the
+ * model, and RangeError for an initial value that the model does not allow.
  */
 export function judgeLinearizability(
   history: RecordedHistory,
@@ -137,7 +138,7 @@ function sumOfStates(keys: readonly { readonly states: number }[]): number {
   return keys.reduce((sum, { states }) => sum + states, 0);
 }
 
-/** Describes the operation that fits nowhere, the operations before it, and the concurrent ones. */
+/** Describes the operation that cannot be linearized, those before it, and the concurrent ones. */
 function explain(
   key: string,
   operations: readonly RecordedOperation[],
@@ -149,21 +150,23 @@ function explain(
   });
   const left = describeValue(machine.valueOf(state));
   const lines = [
-    `no order of the operations${ofKey(key)} explains ${describeOperation(blocked)}`,
-    `the longest order that works has ${linearized} of them and leaves the value ${left}`,
-    ...(tail.length === 0 ? [] : ["it ends in:"]),
+    `no valid order of the operations${ofKey(key)} includes ${describeOperation(blocked)}`,
+    `the longest valid order has ${linearized} of the operations and ends with the value ${left}`,
+    ...(tail.length === 0 ? [] : ["its last operations are:"]),
     ...tail.map((operation) => `  ${describeOperation(operation)}`),
-    ...(open.length === 0 ? [] : ["at the same time ran:"]),
+    ...(open.length === 0 ? [] : ["concurrent operations:"]),
     ...open.slice(0, OPEN_MAX).map((operation) => `  ${describeOperation(operation)}`),
     ...(open.length > OPEN_MAX ? [`  and ${open.length - OPEN_MAX} more`] : []),
   ];
   return { key, message: lines.join("\n"), events: linesOf([blocked, ...tail]) };
 }
 
-/** For a history with too many orders to name the longest that works. */
+/**
+ * Lists the conflicting operations, when there are too many orders to find the longest valid one.
+ */
 function explainTogether(key: string, operations: readonly RecordedOperation[]): Violation {
   const lines = [
-    `no order of the operations${ofKey(key)} explains these together:`,
+    `no valid order of the operations${ofKey(key)} includes all of these:`,
     ...operations.map((operation) => `  ${describeOperation(operation)}`),
   ];
   return { key, message: lines.join("\n"), events: linesOf(operations) };

@@ -1,11 +1,12 @@
-// Checks that no acknowledged write is lost: at the end, after all faults and repairs, each one is
-// in the past of a value that every replica of its key holds.
+// Checks that no acknowledged write is lost: at the end, after all faults and repairs, every
+// replica of the write's key holds a value that has the write in its causal past. H(s) is the
+// causal past of s, and s "has seen" the writes in it (causality.ts).
 //
 // With siblings, for every acknowledged write w, each replica holds some s with w in H(s). With
 // last-write-wins, a newer write may have replaced w without having seen it: the replica must hold
-// some value, but none that w had overwritten, and none older than w if the caller provides the
-// order. In both cases, a vanished write that no other write had seen counts as a lost update. A
-// delete is lost when a value that it had seen is back.
+// some value, but not a value that w overwrote, and not a value older than w if the caller provides
+// the order. In both cases, a write that has disappeared although no other write had seen it counts
+// as a lost update. A delete is lost if a value that it had seen reappears.
 
 import {
   causalHistory,
@@ -25,7 +26,9 @@ export interface ReplicaState {
   readonly siblings: readonly string[];
 }
 
-/** A write that was lost with all replicas that had it, before they could pass it on. */
+/**
+ * A write whose loss is tolerated: every replica that had it lost its data before replicating it.
+ */
 export interface ExcusedLoss {
   readonly key: string;
   readonly value: string;
@@ -36,16 +39,16 @@ export interface LostWritesOptions {
   /** The final state of all replicas of each key. A missing key is on no replica. */
   readonly final: ReadonlyMap<string, readonly ReplicaState[]>;
   readonly excused?: readonly ExcusedLoss[];
-  /** Allows values to remain that a delete had seen. */
+  /** Allows a value to remain although a delete had seen it. */
   readonly mayStay?: boolean;
-  /** The order in which writes win: positive when `a` wins over `b`. */
+  /** The last-write-wins order: positive if `a` wins over `b`. */
   readonly compare?: (key: string, a: string, b: string) => number;
 }
 
 export interface LostWritesVerdict extends Verdict {
-  /** Acknowledged writes that vanished although no acknowledged write had seen them. */
+  /** The number of acknowledged writes that disappeared without being seen by another one. */
   readonly lostUpdates: number;
-  /** The number of losses that `excused` explains. */
+  /** The number of lost writes that are listed in `excused`. */
   readonly excusedLosses: number;
 }
 
@@ -58,7 +61,7 @@ interface Tally {
   excusedLosses: number;
 }
 
-/** Throws HistoryError as `causalHistory` does. */
+/** Throws the same HistoryErrors as `causalHistory`. */
 export function checkLostWrites(
   events: readonly HistoryEvent[],
   options: LostWritesOptions,
@@ -97,7 +100,7 @@ function checkKey(history: KeyHistory, tally: Tally): void {
   }
 }
 
-/** All writes that an acknowledged write had seen. */
+/** Returns all writes in the causal past of another, acknowledged write. */
 function overwrittenBy({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
   const seen = new WriteSet(writes.length);
   for (const { id, past } of acknowledged) {
@@ -124,7 +127,7 @@ function isLost(
   });
 }
 
-/** Whether the write is neither in this past nor in that of any delete. */
+/** Whether the write is in neither `past` nor the causal past of any delete. */
 function isMissing(history: KeyHistory, { id }: RecordedWrite, past: WriteSet): boolean {
   if (past.has(id)) return false;
   const wanted = new WriteSet(history.writes.length);
@@ -148,8 +151,8 @@ function checkDelete(
     violations.push({
       key,
       message:
-        `replica ${replica} holds the ${describeWrite(back)}, which the acknowledged ` +
-        `${describeWrite(deletion)} had seen`,
+        `replica ${replica} holds the ${describeWrite(back)}, although the acknowledged ` +
+        `${describeWrite(deletion)} deleted it`,
       events: eventNumbers([back, deletion]),
     });
   }

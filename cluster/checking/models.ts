@@ -15,7 +15,7 @@ export type ModelName = (typeof HISTORY_MODELS)[number];
 interface Model {
   readonly operations: readonly OperationName[];
   readonly initial: Scalar;
-  /** Whether values are texts that can be appended to; an absent value equals "". */
+  /** Whether values are strings that can be appended to; an absent value equals "". */
   readonly isText: boolean;
 }
 
@@ -24,25 +24,31 @@ const MODELS: Readonly<Record<ModelName, Model>> = {
   "cas-register": { operations: ["read", "write", "cas"], initial: null, isText: false },
   "kv-append": { operations: ["read", "write", "append"], initial: "", isText: true },
   mutex: { operations: ["acquire", "release"], initial: "free", isText: false },
-  // Its state is no scalar: sets.ts judges it without a search.
+  // A set's state is not a scalar, so sets.ts checks sets without a search.
   set: { operations: ["read", "add"], initial: null, isText: false },
 };
 
-/** `given`, or the default of the model. Throws RangeError if the model does not allow it. */
+/**
+ * Returns `given`, or the model's default. Throws RangeError if the model does not allow `given`.
+ */
 export function initialOf(name: ModelName, given?: Scalar): Scalar {
   const { initial, isText } = MODELS[name];
   if (given === undefined || given === initial) return initial;
-  if (name === "mutex") throw new RangeError("a mutex is free before the first operation");
-  if (name === "set") throw new RangeError("a set is empty before the first operation");
+  if (name === "mutex")
+    throw new RangeError("a mutex cannot have an initial value; it always starts free");
+  if (name === "set")
+    throw new RangeError("a set cannot have an initial value; it always starts empty");
   if (!isText || typeof given === "string") return given;
   if (given === null) return "";
-  throw new RangeError(`the value of a ${name} is a text, not ${describeValue(given)}`);
+  throw new RangeError(
+    `the initial value of a ${name} must be a string, got ${describeValue(given)}`,
+  );
 }
 
 /**
  * Creates the sequential object for the operations of one key. Throws HISTORY_MODEL for an
  * operation that the model does not support, HISTORY_VALUE for a missing value or one of the wrong
- * type, and RangeError as `initialOf` does.
+ * type, and RangeError for an invalid initial value.
  */
 export function machineOf(
   name: ModelName,
@@ -55,10 +61,10 @@ export function machineOf(
   for (const operation of operations) {
     refuseForeign(name, operation);
     const step = stepOf(model, operation);
-    // Operations that never happened, and reads without an answer, restrict nothing.
+    // Operations that never happened, and reads without a response, impose no constraints.
     if (operation.outcome === "fail") continue;
     if (operation.outcome === "unknown" && operation.f === "read") continue;
-    // The cas expected an absent value, so this answer restricts nothing.
+    // The cas itself expected an absent value, so this response imposes no constraint.
     if (operation.outcome === "absent" && (step.from === null || step.from === initial)) continue;
     steps.push(step);
   }
@@ -73,8 +79,8 @@ export function refuseForeign(name: ModelName, { f, line }: RecordedOperation): 
   throw new HistoryError(
     "HISTORY_MODEL",
     line,
-    `${f} is no operation of a ${name}, which has ${operations.join(", ")}: ` +
-      `choose another --model (${fitting.join(", ")})`,
+    `the ${name} model does not support ${f}, only ${operations.join(", ")}; use another ` +
+      `--model (${fitting.join(", ")})`,
   );
 }
 
@@ -102,7 +108,7 @@ function stepOf(model: Model, operation: RecordedOperation): MachineStep {
     case "release":
       return one(Step.cas, "held", "free");
     case "add":
-      throw new RangeError("sets are judged by sets.ts");
+      throw new RangeError("sets must be checked by sets.ts");
   }
 }
 
@@ -113,14 +119,14 @@ function scalarOf(
   line: number,
 ): Scalar {
   if (value === undefined) {
-    throw new HistoryError("HISTORY_VALUE", line, `the value of this ${f} is missing: add it`);
+    throw new HistoryError("HISTORY_VALUE", line, `the value of this ${f} is missing; add it`);
   }
   if (Array.isArray(value)) {
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `a ${f} has one value, not ${describeValue(value)}: correct it, take --independent if it ` +
-        "is [key value], or --model set if it is a set",
+      `a ${f} must have a single value, got ${describeValue(value)}; correct it, use ` +
+        "--independent if it is [key value], or use --model set if it is a set",
     );
   }
   const scalar = value as Scalar;
@@ -129,7 +135,7 @@ function scalarOf(
   throw new HistoryError(
     "HISTORY_VALUE",
     line,
-    `the value of this ${f} must be a text, not ${describeValue(scalar)}: correct it`,
+    `the value of this ${f} must be a string, got ${describeValue(scalar)}; correct it`,
   );
 }
 
@@ -138,9 +144,8 @@ function pairOf({ value, line }: RecordedOperation): readonly [Scalar, Scalar] {
   throw new HistoryError(
     "HISTORY_VALUE",
     line,
-    `a cas needs a pair, what is expected and what is written: ${
-      value === undefined ? "add it" : `correct ${describeValue(value)}`
-    }`,
+    "a cas requires a pair [expected written]; " +
+      `${value === undefined ? "add it" : `correct ${describeValue(value)}`}`,
   );
 }
 
@@ -148,7 +153,7 @@ function pairOf({ value, line }: RecordedOperation): readonly [Scalar, Scalar] {
 //
 // A register holds one value. A mutex is a register in which acquire is a cas from free to held,
 // and release is the reverse. Values are interned, so a step compares integers; only an append that
-// creates a new text costs more.
+// creates a new string costs more.
 //
 // Operations that must be linearized come first (0 to required - 1), followed by the optional ones,
 // whose outcome is unknown. Both groups are in the order of invocations.
@@ -163,7 +168,7 @@ const Step = {
   cas: 2,
   /** Legal when the value is not `from`; changes nothing. */
   mismatch: 3,
-  /** Appends the text `to`. */
+  /** Appends the string `to`. */
   append: 4,
 } as const;
 type Step = (typeof Step)[keyof typeof Step];
@@ -177,7 +182,7 @@ interface MachineStep {
   readonly optional: boolean;
 }
 
-/** Limits for appended texts: the entries of a Map, and the memory for the texts. */
+/** Limits for appended strings: the number of Map entries, and their total length. */
 const STATES_MAX = 2 ** 23;
 const TEXT_MAX = 2 ** 29;
 
@@ -208,7 +213,7 @@ export class SequentialObject {
     this.#findTwins();
   }
 
-  /** The next state, or -1 when the operation is illegal in this state. */
+  /** Returns the next state, or -1 if the operation is illegal in this state. */
   step(operation: number, state: number): number {
     switch (this.#steps[operation]) {
       case Step.read:
@@ -235,7 +240,7 @@ export class SequentialObject {
     return this.#steps[operation] === Step.write;
   }
 
-  /** Whether the limit of states is reached, so that the search must give up. */
+  /** Whether the limit on states has been reached, so that the search must stop. */
   get isFull(): boolean {
     return this.#appended.size >= STATES_MAX || this.#textLength >= TEXT_MAX;
   }
@@ -274,9 +279,10 @@ export class SequentialObject {
 }
 
 /**
- * The optional steps that can matter. A write of unknown outcome whose value was never observed can
- * be omitted from any linearization, because no operation depends on the value until the next
- * write. This requires that every operation either ignores the value or expects a specific one.
+ * Returns the optional steps that can affect the verdict. A write of unknown outcome whose value
+ * was never observed can be omitted from any linearization, because no operation depends on the
+ * value until the next write. This holds only if every operation either ignores the value or
+ * expects a specific value.
  */
 function usefulSteps(given: readonly MachineStep[]): MachineStep[] {
   const optional = given.filter((step) => step.optional);

@@ -4,11 +4,11 @@
 import { type EventType, HistoryError, type HistoryEvent } from "./history.ts";
 
 /**
- * - `ok`: it took effect, and its answer is known.
- * - `mismatch`: a cas that ran and found another value than expected.
+ * - `ok`: the operation took effect, and its result is known.
+ * - `mismatch`: a cas that ran and found a different value than expected.
  * - `absent`: a cas that ran and found no value.
- * - `fail`: it never happened.
- * - `unknown`: it may have taken effect at any time after its invocation, or not at all.
+ * - `fail`: the operation never happened.
+ * - `unknown`: the operation may have taken effect at any time after its invocation, or not at all.
  */
 type Outcome = "ok" | "mismatch" | "absent" | "fail" | "unknown";
 
@@ -21,7 +21,7 @@ export interface RecordedOperation {
   /** The value that a read returned. */
   readonly result: RecordedValue;
   readonly outcome: Outcome;
-  /** The position of the invocation in the history, from 0. */
+  /** The 0-based position of the invocation in the history. */
   readonly call: number;
   /** The position of the completion; Infinity when the outcome is unknown. */
   readonly end: number;
@@ -31,7 +31,7 @@ export interface RecordedOperation {
   readonly endLine: number | undefined;
 }
 
-/** Operations in the order of their invocations. Throws HistoryError as `pairEvents` does. */
+/** Returns the operations in invocation order. Throws the same HistoryErrors as `pairEvents`. */
 export function recordedOperations(history: RecordedHistory): RecordedOperation[] {
   const { events, failedCasRan, processesReturn, answersRepeat } = history;
   const lineOf = (position: number) => events[position]!.line;
@@ -53,7 +53,9 @@ export function recordedOperations(history: RecordedHistory): RecordedOperation[
   });
 }
 
-/** The invocation has the written value; the completion may repeat it or leave it out. */
+/**
+ * Throws if a write's completion has a different value than its invocation; it may omit the value.
+ */
 function refuseContradiction(invoke: RecordedEvent, completion: RecordedEvent | undefined): void {
   if (completion?.type !== "ok" || !["write", "cas", "append", "add"].includes(invoke.f)) return;
   const { value } = completion;
@@ -64,8 +66,8 @@ function refuseContradiction(invoke: RecordedEvent, completion: RecordedEvent | 
   throw new HistoryError(
     "HISTORY_COMPLETION",
     completion.line,
-    `it ends with ${answered} the ${invoke.f} of ${asked} that began in line ${invoke.line}: ` +
-      "repeat the value, or leave it out",
+    `the completion has the value ${answered}, but the ${invoke.f} invoked on line ` +
+      `${invoke.line} has ${asked}; repeat the invocation's value, or omit it`,
   );
 }
 
@@ -86,7 +88,7 @@ export function describeOperation(operation: RecordedOperation): string {
   const { process, f, line, endLine, outcome } = operation;
   const value = f === "read" ? operation.result : operation.value;
   const shown = value === undefined ? "" : ` ${describeValue(value)}`;
-  const to = endLine === undefined ? " on" : `-${endLine}`;
+  const to = endLine === undefined ? " onwards" : `-${endLine}`;
   const how = outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
   return `line ${line}${to}: process ${process} ${f}${shown}${how}`;
 }
@@ -108,7 +110,7 @@ export function describeValue(value: RecordedValue): string {
   return describeScalar(value as Exclude<RecordedValue, readonly unknown[] | undefined>);
 }
 
-/** Shortens long texts in the middle, as appended texts differ at their ends. */
+/** Shortens long strings in the middle, because appended strings differ at their ends. */
 function describeScalar(value: string | number | boolean | null): string {
   if (value === null) return "nil";
   if (typeof value !== "string" || value.startsWith(":")) return String(value);
@@ -124,7 +126,7 @@ interface PairableEvent {
   readonly key: string;
 }
 
-/** An operation of one client. Positions are those of its events in the history, from 0. */
+/** An operation of one client. `call` and `end` are the 0-based positions of its events. */
 export interface Pair<E> {
   readonly invoke: E;
   /** Undefined when there was no completion. */
@@ -135,7 +137,7 @@ export interface Pair<E> {
 }
 
 interface PairingRules {
-  /** The 1-based number of an event in messages, such as its line. */
+  /** Returns the 1-based number by which messages refer to an event, such as its line. */
   readonly lineOf: (position: number) => number;
   readonly processesReturn: boolean;
 }
@@ -146,8 +148,8 @@ interface Slot {
 }
 
 /**
- * The operations in the order of their invocations. Throws HISTORY_COMPLETION for a completion
- * without an invocation, a second one, or one of another operation; and HISTORY_BUSY for a process
+ * Returns the operations in invocation order. Throws HISTORY_COMPLETION for a completion that has
+ * no invocation, is a duplicate, or does not match its invocation; and HISTORY_BUSY for a process
  * with two open operations.
  */
 export function pairEvents<E extends PairableEvent>(
@@ -184,22 +186,22 @@ function refuseBusy<E extends PairableEvent>(
 ): void {
   if (slot === undefined) return;
   const { process, f } = events[position]!;
-  const before = `${events[slot.call]!.f} of line ${rules.lineOf(slot.call)}`;
+  const before = `${events[slot.call]!.f} on line ${rules.lineOf(slot.call)}`;
   const line = rules.lineOf(position);
   if (slot.end < 0) {
     throw new HistoryError(
       "HISTORY_BUSY",
       line,
-      `process ${process} asks for a ${f} while its ${before} has no completion: ` +
-        "add the completion, or give the second operation to another process",
+      `process ${process} invokes a ${f} while its ${before} has no completion; add the ` +
+        "completion, or assign the second operation to another process",
     );
   }
   if (events[slot.end]!.type !== "info" || rules.processesReturn) return;
   throw new HistoryError(
     "HISTORY_BUSY",
     line,
-    `process ${process} asks for a ${f} although its ${before} ended in info, and may still be ` +
-      "running: let its client go on as another process",
+    `process ${process} invokes a ${f} although its ${before} ended with info and may still ` +
+      "be running; use a new process number for the client's later operations",
   );
 }
 
@@ -215,15 +217,16 @@ function refuseStray<E extends PairableEvent>(
     throw new HistoryError(
       "HISTORY_COMPLETION",
       line,
-      `process ${process} ends a ${f} (${type}) that it never began: add the invocation`,
+      `process ${process} completes a ${f} (${type}) that it never invoked; add the invocation`,
     );
   }
   if (slot.end >= 0) {
     throw new HistoryError(
       "HISTORY_COMPLETION",
       line,
-      `process ${process} ends a ${f} (${type}), but its last operation ended already in line ` +
-        `${rules.lineOf(slot.end)}: take one of the two out, or add an invocation between them`,
+      `process ${process} completes a ${f} (${type}), but its last operation already ` +
+        `completed on line ${rules.lineOf(slot.end)}; remove one of the completions, or add an ` +
+        "invocation between them",
     );
   }
   const begun = events[slot.call]!;
@@ -232,8 +235,8 @@ function refuseStray<E extends PairableEvent>(
   throw new HistoryError(
     "HISTORY_COMPLETION",
     line,
-    `process ${process} ends a ${name(events[position]!)}, but began a ${name(begun)} in line ` +
-      `${rules.lineOf(slot.call)}: correct one of the two`,
+    `process ${process} completes a ${name(events[position]!)}, but invoked a ${name(begun)} ` +
+      `on line ${rules.lineOf(slot.call)}; correct one of the two events`,
   );
 }
 
@@ -251,7 +254,7 @@ export type RecordedValue = Scalar | readonly Scalar[] | undefined;
 /**
  * The meaning of the error of a failed operation.
  *
- * - `mismatch`: the register had another value than expected.
+ * - `mismatch`: the register had a different value than expected.
  * - `absent`: the key had no value.
  * - `refused`: the operation never ran.
  * - `unanswered`: it is unknown whether the operation ran, although it is reported as failed.
@@ -260,7 +263,7 @@ export type RecordedValue = Scalar | readonly Scalar[] | undefined;
 export type FailureKind = "mismatch" | "absent" | "refused" | "unanswered" | "unknown";
 
 export interface RecordedEvent {
-  /** The 1-based line, or the number of the event in a history without text. */
+  /** The 1-based line, or the event's number if the history was not parsed from text. */
   readonly line: number;
   readonly process: number;
   readonly type: EventType;
@@ -275,11 +278,13 @@ export interface RecordedEvent {
 /** All events of a history, with the rules of its format. */
 export interface RecordedHistory {
   readonly events: readonly RecordedEvent[];
-  /** A failed cas ran and found another value than expected, unless `failure` says otherwise. */
+  /**
+   * Whether a failed cas ran and found an unexpected value, unless `failure` indicates otherwise.
+   */
   readonly failedCasRan: boolean;
-  /** A process may start another operation after one has ended in `info`. */
+  /** Whether a process may start another operation after one has ended with `info`. */
   readonly processesReturn: boolean;
-  /** The completion of a write repeats the written value; otherwise it may have any value. */
+  /** Whether a write's completion repeats the written value; if not, it may have any value. */
   readonly answersRepeat: boolean;
 }
 
@@ -304,13 +309,13 @@ export function operationName(name: string, line: number): OperationName {
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown operation ${shown(name)}; there are ${known}: correct it, or take the event out`,
+    `unknown operation ${shown(name)}, expected one of ${known}; correct it, or remove the event`,
   );
 }
 
 /**
- * Whether the checkers use the value of such an event: that of the invocation of a write, or of the
- * completion of a read. Other events may have any value, for example an error.
+ * Whether the checkers use the value of such an event. They use the value in a write's invocation
+ * and in a read's completion. Other events may have any value, for example an error.
  */
 export function hasJudgedValue(type: EventType, f: OperationName): boolean {
   if (f === "acquire" || f === "release") return false;
@@ -323,16 +328,16 @@ export function eventType(name: string, line: number): EventType {
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown type of event ${shown(name)}; there are ${known}: correct it`,
+    `unknown event type ${shown(name)}, expected one of ${known}; correct it`,
   );
 }
 
-/** Quotes a text of the user on one line, with limited length. */
+/** Quotes user input for a message, on one line and truncated to 60 characters. */
 export function shown(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 57)}...` : text);
 }
 
-/** Converts an event of our own format. Throws HISTORY_MODEL for a get with several values. */
+/** Converts an event in ringbench's format. Throws HISTORY_MODEL for a get with several values. */
 export function recordedEvent(event: HistoryEvent, line: number): RecordedEvent {
   const { process, type, f, key } = event;
   const name = operationName(f, line);
@@ -347,8 +352,8 @@ function valueOfEvent(event: HistoryEvent, line: number): RecordedValue {
     throw new HistoryError(
       "HISTORY_MODEL",
       line,
-      `a read returned ${siblings.length} values, and a register holds one: ` +
-        "give a history of a keyspace without siblings",
+      `a read returned ${siblings.length} values, but a register holds only one; use a ` +
+        "history from a keyspace without siblings",
     );
   }
   return siblings[0] ?? null;

@@ -18,13 +18,13 @@ export type HistoryFormat = (typeof HISTORY_FORMATS)[number];
 
 interface ParseOptions {
   /**
-   * Whether values are `[key value]`, as in jepsen.independent, and each key is an object. Default:
-   * false. Not for jsonl, whose events have a key of their own.
+   * Whether values are `[key value]`, as in jepsen.independent, so that each key is a separate
+   * object. Default: false. Not supported for jsonl, whose events have their own key field.
    */
   readonly independent?: boolean;
 }
 
-/** Throws HistoryError with the line of the first mistake. */
+/** Throws HistoryError with the line of the first error. */
 export function parseHistory(
   text: string,
   format: HistoryFormat,
@@ -37,12 +37,15 @@ export function parseHistory(
     case "edn":
       return parseEdnHistory(body, independent);
     case "jsonl":
-      assert(!independent, "jsonl has its keys in events");
+      assert(
+        !independent,
+        "the independent option is not supported for jsonl, whose events have their own key",
+      );
       return parseJsonlHistory(body);
   }
 }
 
-// Parses our own format (history.ts), with one JSON document per line or all in one array.
+// Parses ringbench's own format (history.ts), with one JSON document per line or all in one array.
 // Operations without a completion stay open. Events of Jepsen's nemesis are ignored.
 
 /** Throws HistoryError. */
@@ -59,20 +62,25 @@ function parseJsonlHistory(text: string): RecordedHistory {
       throw new HistoryError(
         "HISTORY_ORDER",
         line,
-        `time ${event.time} is before that of the event above, ${time}: sort the lines by time`,
+        `time ${event.time} is earlier than the previous event's ` +
+          `time, ${time}; sort the lines by time`,
       );
     }
     time = event.time ?? time;
     events.push(recordedEvent(event, line));
   }
   if (events.length === 0) {
-    throw new HistoryError("HISTORY_EMPTY", 1, "the history is empty: give the whole file");
+    throw new HistoryError(
+      "HISTORY_EMPTY",
+      1,
+      "the history is empty; check that the file is complete",
+    );
   }
   return { events, failedCasRan: false, processesReturn: false, answersRepeat: true };
 }
 
 interface EventText {
-  /** 1-based. */
+  /** The 1-based line number. */
   readonly line: number;
   readonly text: string;
 }
@@ -81,7 +89,7 @@ function linesOf(text: string): EventText[] {
   return text.split("\n").map((line, i) => ({ line: i + 1, text: line }));
 }
 
-/** The texts of the elements of a JSON array, and of what follows it. */
+/** Splits a JSON array into the text of each element, followed by any text after the array. */
 function elementsOf(text: string): EventText[] {
   const elements: EventText[] = [];
   let [line, depth, start, startLine] = [1, 0, 0, 1];
@@ -98,11 +106,13 @@ function elementsOf(text: string): EventText[] {
     if (token === "]" || token === "}") depth--;
     if (depth === 0 && token === "]") return [...elements, { line, text: text.slice(index + 1) }];
   }
-  const message = "the array of events is not closed: give the whole file";
+  const message = "the array of events is not closed; check that the file is complete";
   throw new HistoryError("HISTORY_SYNTAX", line, message);
 }
 
-/** Keys as texts. A number and a text that look the same could be two objects. */
+/**
+ * Converts keys to strings. Rejects a mix such as 3 and "3", which could be two different objects.
+ */
 class KeyNames {
   readonly #types = new Map<string, string>();
 
@@ -113,7 +123,8 @@ class KeyNames {
     const type = this.#types.get(text) ?? typeof key;
     this.#types.set(text, type);
     if (type === typeof key) return text;
-    const message = `the key ${text} is a number in some events, and a text in others: write one`;
+    const message =
+      `the key ${text} is a number in some events and a ` + "string in others; use one type";
     throw new HistoryError("HISTORY_VALUE", line, message);
   }
 }
@@ -126,7 +137,8 @@ function readJson(text: string, line: number): Record<string, unknown> {
     throw new HistoryError(
       "HISTORY_SYNTAX",
       line,
-      `${shown(text.trim())} is no JSON, or not all of it: give the whole file, an event a line`,
+      `${shown(text.trim())} is invalid or incomplete JSON; check that the file is complete ` +
+        "and has one event per line",
     );
   }
   if (typeof value === "object" && value !== null && !Array.isArray(value)) {
@@ -135,7 +147,7 @@ function readJson(text: string, line: number): Record<string, unknown> {
   throw new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `${shown(text.trim())} is no event, which is a JSON object: give one a line`,
+    `an event must be a JSON object, got ${shown(text.trim())}; write one object per line`,
   );
 }
 
@@ -145,34 +157,34 @@ function checkedEvent(json: Record<string, unknown>, line: number): HistoryEvent
     if (holds) return;
     const mistake = name in json ? `"${name}" must be ${what}` : `the event has no "${name}"`;
     const cure = name in json ? "correct the event" : `add ${what}`;
-    throw new HistoryError("HISTORY_VALUE", line, `${mistake}: ${cure}`);
+    throw new HistoryError("HISTORY_VALUE", line, `${mistake}; ${cure}`);
   };
-  check(Number.isSafeInteger(process), "process", "a whole number below 2^53");
+  check(Number.isSafeInteger(process), "process", "an integer below 2^53");
   check(typeof type === "string", "type", "invoke, ok, fail or info");
   check(typeof f === "string", "f", "the name of an operation");
-  check(typeof key === "string", "key", "a text, or a whole number below 2^53");
+  check(typeof key === "string", "key", "a string, or an integer below 2^53");
   check(time === undefined || Number.isFinite(time), "time", "a number of nanoseconds");
   const isSet = (f === "read" || f === "get") && isListOfScalars(json.value);
-  const values = "a text, a number, null, [expected, written], or for a read a list";
+  const values = "a string, a number, null, [expected, written], or a list for a read";
   check(isSet || isValue(json.value), "value", values);
   const siblings = json.siblings;
   refuseInexact(json.value, line);
   refuseInexact(siblings, line);
-  check(siblings === undefined || isListOfScalars(siblings), "siblings", "a list of texts");
+  check(siblings === undefined || isListOfScalars(siblings), "siblings", "a list of strings");
   eventType(type as string, line);
   operationName(f as string, line);
   return { ...json, key } as unknown as HistoryEvent;
 }
 
-/** Large integers may lose digits and become equal, so that no verdict could be trusted. */
+/** Rejects large integers, which may lose precision and become equal, invalidating the verdict. */
 function refuseInexact(value: unknown, line: number): void {
   for (const one of Array.isArray(value) ? value : [value]) {
     if (typeof one !== "number" || Math.abs(one) <= Number.MAX_SAFE_INTEGER) continue;
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `the number ${one} is beyond 2^53 - 1, and cannot be told from its neighbours: ` +
-        "write such values as texts",
+      `the number ${one} exceeds 2^53 - 1 and cannot be represented ` +
+        "exactly; write such values as strings",
     );
   }
 }

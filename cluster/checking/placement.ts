@@ -1,13 +1,14 @@
-// Checks rings and preference lists. It takes them as plain data and shares no code with the
-// planner.
+// Checks rings and preference lists. The checker takes them as plain data and shares no code with
+// the ring planner.
 //
 //  P1. The vnodes partition the positions 0 to 2^32 - 1: tokens are ascending, each vnode has an
 //      existing owner, and a lookup returns the vnode whose range contains the position.
-//  P2. The nodes of a preference list are different. Each data centre has the required number, or
-//      all of its nodes with vnodes if there are fewer, in min(replicas, racks) racks. The list
-//      states the number of missing replicas.
-//  P3. From one ring to the next, at most 1.25 times the necessary share moves, plus a slack.
-//  P4. Two rings of one epoch are equal, and so are their lists.
+//  P2. The nodes of a preference list are distinct. The list has the required number of nodes from
+//      each data centre (or all of its nodes that own vnodes, if there are fewer), in min(replicas,
+//      racks) racks. The list reports the number of missing replicas.
+//  P3. From one ring to the next, at most 1.25 times the minimum necessary fraction of the ring
+//      moves, plus a tolerance.
+//  P4. Two rings with the same epoch are equal, and so are their preference lists.
 
 const POSITIONS = 2 ** 32;
 const MOVED_FACTOR = 1.25;
@@ -19,6 +20,7 @@ interface JudgedNode {
   readonly dc: string;
 }
 
+/** A ring to be checked, as plain data. `owners[i]` is the index in `nodes` of vnode i's owner. */
 export interface JudgedRing {
   readonly epoch: number;
   readonly nodes: readonly JudgedNode[];
@@ -27,6 +29,7 @@ export interface JudgedRing {
   lookup(position: number): number;
 }
 
+/** A preference list to be checked, with the number of missing replicas per data centre. */
 export interface JudgedList {
   readonly nodes: readonly string[];
   readonly missing: readonly { readonly dc: string; readonly replicas: number }[];
@@ -37,7 +40,7 @@ export interface PlacementProblem {
   readonly message: string;
 }
 
-/** Checks P1. */
+/** Checks property P1 (see the top of this file). */
 export function checkOwnership(ring: JudgedRing): PlacementProblem[] {
   const { tokens, owners, nodes } = ring;
   const problems: string[] = [];
@@ -45,13 +48,16 @@ export function checkOwnership(ring: JudgedRing): PlacementProblem[] {
   if (owners.length !== tokens.length) {
     problems.push(`${tokens.length} vnodes have ${owners.length} owners`);
   }
-  if (new Set(nodes.map(({ id }) => id)).size < nodes.length) problems.push("two nodes, one id");
+  if (new Set(nodes.map(({ id }) => id)).size < nodes.length)
+    problems.push("two nodes have the same id");
   let covered = 0;
   for (let vnode = 0; vnode < tokens.length; vnode++) {
     const token = tokens[vnode]!;
     const previous = vnode > 0 ? tokens[vnode - 1]! : tokens[tokens.length - 1]! - POSITIONS;
     if (!Number.isInteger(token) || token < 0 || token >= POSITIONS || token <= previous) {
-      problems.push(`vnode ${vnode}: token ${token} does not rise within the ring`);
+      problems.push(
+        `vnode ${vnode}: token ${token} is out of range or not above the previous token`,
+      );
       continue;
     }
     covered += token - previous;
@@ -61,14 +67,17 @@ export function checkOwnership(ring: JudgedRing): PlacementProblem[] {
     for (const position of [first, middle, token]) {
       const found = ring.lookup(position);
       if (found === vnode) continue;
-      problems.push(`position ${position} is of vnode ${vnode}, the look-up gives ${found}`);
+      problems.push(
+        `position ${position} belongs to vnode ${vnode}, but the lookup returns vnode ${found}`,
+      );
     }
   }
-  if (covered !== POSITIONS) problems.push(`${covered} positions are owned, not ${POSITIONS}`);
+  if (covered !== POSITIONS)
+    problems.push(`the vnodes cover ${covered} positions, expected ${POSITIONS}`);
   return problems.map((message) => ({ property: "P1", message }));
 }
 
-/** Checks P2 for all lists; `listAt` returns the list of a vnode. */
+/** Checks property P2 for all preference lists; `listAt` returns the list of a vnode. */
 export function checkLists(
   ring: JudgedRing,
   rule: Readonly<Record<string, number>>,
@@ -81,30 +90,36 @@ export function checkLists(
   for (let vnode = 0; vnode < ring.tokens.length; vnode++) {
     const { nodes, missing } = listAt(vnode);
     const fail = (what: string) => problems.push(`vnode ${vnode}: ${nodes.join(" ")}: ${what}`);
-    if (new Set(nodes).size < nodes.length) fail("a node is there twice");
+    if (new Set(nodes).size < nodes.length) fail("a node is listed twice");
     const known = nodes.flatMap((id) => nodeOf.get(id) ?? []);
-    if (known.length < nodes.length) fail("a node is not of this ring");
+    if (known.length < nodes.length) fail("a listed node is not in the ring");
     const dcs = new Set([...Object.keys(rule), ...ring.nodes.map(({ dc }) => dc)]);
     for (const dc of dcs) {
       const asked = Object.hasOwn(rule, dc) ? rule[dc]! : 0;
       const there = owners.filter((node) => node.dc === dc);
       const listed = known.filter((node) => node.dc === dc);
       const wanted = Math.min(asked, there.length);
-      if (listed.length !== wanted) fail(`${listed.length} of ${dc}, not ${wanted}`);
+      if (listed.length !== wanted)
+        fail(`the list has ${listed.length} nodes of ${dc}, expected ${wanted}`);
       const racks = Math.min(asked, new Set(there.map(({ rack }) => rack)).size);
       const listedRacks = new Set(listed.map(({ rack }) => rack)).size;
-      if (listedRacks < racks) fail(`${listedRacks} racks of ${dc}, not ${racks}`);
+      if (listedRacks < racks)
+        fail(`the list covers ${listedRacks} racks of ${dc}, expected ${racks}`);
       const told = missing.find((each) => each.dc === dc)?.replicas ?? 0;
-      if (told !== asked - wanted) fail(`${asked - wanted} missing of ${dc}, ${told} told`);
+      if (told !== asked - wanted)
+        fail(`${asked - wanted} replicas are missing in ${dc}, but the list reports ${told}`);
     }
     const owner = ring.nodes[ring.owners[vnode]!]!;
     const isFirst = nodes[0] === owner.id || (rule[owner.dc] ?? 0) === 0;
-    if (!isFirst) fail(`it does not begin with the owner, ${owner.id}`);
+    if (!isFirst) fail(`the list does not begin with the owner, ${owner.id}`);
   }
   return problems.map((message) => ({ property: "P2", message }));
 }
 
-/** Checks P3. @param slack a share of the ring, 0 to 1, for counts that do not divide evenly */
+/**
+ * Checks property P3. `slack` is the tolerance for counts that do not divide evenly, as a fraction
+ * of the ring.
+ */
 export function checkMovement(
   before: JudgedRing,
   after: JudgedRing,
@@ -123,11 +138,13 @@ export function checkMovement(
   const share = moved / POSITIONS;
   const allowed = leastShare(before.nodes, after.nodes) * MOVED_FACTOR + slack;
   if (share <= allowed) return [];
-  const message = `${share.toFixed(4)} of the ring moves, ${allowed.toFixed(4)} is allowed`;
+  const message =
+    `a fraction of ${share.toFixed(4)} of the ring moves, but at ` +
+    `most ${allowed.toFixed(4)} is allowed`;
   return [{ property: "P3", message }];
 }
 
-/** The sum of the shares that nodes lose according to their capacity. */
+/** Returns the minimum fraction that must move: the sum of the capacity shares that nodes lose. */
 function leastShare(before: readonly JudgedNode[], after: readonly JudgedNode[]): number {
   const total = (nodes: readonly JudgedNode[]) => nodes.reduce((sum, n) => sum + n.capacity, 0);
   const sumAfter = total(after);
@@ -137,7 +154,7 @@ function leastShare(before: readonly JudgedNode[], after: readonly JudgedNode[])
   }, 0);
 }
 
-/** Checks P4 for two rings and their lists, as computed by two nodes. */
+/** Checks property P4 for two rings and their preference lists, as computed by two nodes. */
 export function checkAgreement(
   a: JudgedRing,
   listOfA: (vnode: number) => JudgedList,
@@ -155,9 +172,12 @@ export function checkAgreement(
     const listA = listOfA(vnode).nodes.join(" ");
     const listB = listOfB(vnode).nodes.join(" ");
     if (a.nodes[a.owners[vnode]!]?.id !== b.nodes[b.owners[vnode]!]?.id) {
-      return problem(`vnode ${vnode} has two owners`);
+      return problem(`vnode ${vnode} has a different owner in each`);
     }
-    if (listA !== listB) return problem(`vnode ${vnode}: ${listA}, but ${listB}`);
+    if (listA !== listB)
+      return problem(
+        `vnode ${vnode} has the preference list ${listA} in one and ${listB} in the other`,
+      );
   }
   return [];
 }

@@ -1,10 +1,11 @@
 // Checks that reads are regular (Lamport, On Interprocess Communication, 1986, extended to several
-// writers): a read sees all writes that ended before it began, and may see concurrent ones.
+// writers): a read sees all writes that ended before it began, and may see concurrent writes.
 //
-// For a register: the value was written by a w1 that began before the read ended, and no w2 ran
-// entirely between w1 and the read. To find such a w2, acknowledged writes are sorted by their end,
-// with the latest beginning so far, and searched by bisection. For siblings: every write that ended
-// before the read began is in the past of the returned values.
+// For a register: the value was written by a write w1 that began before the read ended, and no
+// write w2 ran entirely between w1 and the read. To find such a w2, acknowledged writes are sorted
+// by their end, annotated with the latest start so far, and binary-searched. For siblings: every
+// write that ended before the read began is in the causal past (causality.ts) of the returned
+// values.
 
 import {
   causalHistory,
@@ -23,11 +24,11 @@ export interface RegularOptions {
   readonly values: "one" | "siblings";
 }
 
-/** Throws HistoryError; HISTORY_MODEL for several values in a register. */
+/** Throws HistoryError, with code HISTORY_MODEL if a read of a register returned several values. */
 export function checkRegular(events: readonly HistoryEvent[], options: RegularOptions): Verdict {
   const violations: Violation[] = [];
   let operations = 0;
-  // For a register, only the writer and the time of a value matter, not the writer's past.
+  // For a register, only a value's write and its timing matter, not its causal past.
   const pasts = options.values === "one" ? "without pasts" : "with pasts";
   for (const history of causalHistory(events, pasts).values()) {
     operations += history.reads.length;
@@ -52,7 +53,8 @@ function checkOneValue(history: KeyHistory, violations: Violation[]): void {
       throw new HistoryError(
         "HISTORY_MODEL",
         line,
-        `a read returned ${read.values.length} values, and a register holds one: check siblings`,
+        `a read returned ${read.values.length} values, but a register holds only one; check ` +
+          'the history with values: "siblings"',
       );
     }
     const [value] = read.values;
@@ -67,7 +69,7 @@ function checkOneValue(history: KeyHistory, violations: Violation[]): void {
   }
 }
 
-/** Returns a function that finds, of the writes that began before a position, the last to end. */
+/** Returns a function that finds the last write to end among those that began before a position. */
 function lastEnding(
   writes: readonly RecordedWrite[],
 ): (before: number) => RecordedWrite | undefined {
@@ -87,7 +89,7 @@ function lastEnding(
   };
 }
 
-/** The index of the last write that ended before a position, or -1. */
+/** Returns the index of the last write that ended before a position, or -1. */
 function lastBefore(ended: readonly RecordedWrite[], position: number): number {
   let low = 0;
   for (let high = ended.length; low < high; ) {
@@ -125,13 +127,13 @@ function stale(key: string, read: RecordedRead, missed: RecordedWrite): Violatio
   return {
     key,
     message:
-      `the get of line ${read.call + 1} returned ${found} and missed the ` +
-      `${describeWrite(missed)}, which was acknowledged before it began`,
+      `the get on line ${read.call + 1} returned ${found} and missed the ` +
+      `${describeWrite(missed)}, which was acknowledged before the get began`,
     events: eventNumbers([missed, read]),
   };
 }
 
 function strange(key: string, read: RecordedRead, value: string): Violation {
-  const message = `the get of line ${read.call + 1} returned ${value}, which nobody wrote before`;
+  const message = `the get on line ${read.call + 1} returned ${value}, which had not been written`;
   return { key, message, events: eventNumbers([read]) };
 }

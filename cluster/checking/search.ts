@@ -1,30 +1,33 @@
-// The search for a linearization of the operations of one object (Wing and Gong, Testing and
-// Verifying Concurrent Objects, JPDC 1993; with the memo of Lowe, Testing for Linearizability,
-// CCPE 2017, section 4).
+// Searches for a linearization of the operations of one object (Wing and Gong, Testing and
+// Verifying Concurrent Objects, JPDC 1993; with the memoisation of Lowe, Testing for
+// Linearizability, CCPE 2017, section 4).
 //
 // Steps:
-//  1. Invocations and completions that are not linearized yet form a linked list in order of time.
+//  1. Invocations and completions that are not yet linearized form a linked list in time order.
 //     Operations invoked before the first completion in the list are the candidates for the next
-//     place.
+//     position.
 //  2. A candidate that is legal, and leads to a new configuration (linearized operations, state),
 //     is removed from the list; the search continues from the start of the list.
-//  3. Without a candidate, the last operation is put back, and the next candidate tried.
+//  3. If no candidate is left, the search backtracks: it puts the last operation back and tries the
+//     next candidate.
+//
 // Four optimizations do not affect the verdict:
-//  a. A legal operation that does not change the state is taken without alternatives: any
-//     linearization that has it later remains valid when it is moved here.
-//  b. Operations of unknown outcome are in a list of their own, and are tried last; those without
-//     an effect in this state are skipped.
-//  c. Of two such operations with the same effect, the earlier one is taken first.
-//  d. No write directly follows one of them, which could then be omitted, as its value was never
-//     observed. Without this rule, every subset of them would be tried at every dead end. The memo
-//     need not distinguish a configuration reached this way: whatever a write leads to from here is
-//     also reached from the previous configuration, which is still on the stack.
+//  a. A legal operation that does not change the state is taken without trying alternatives: any
+//  linearization that has it later remains valid when it is moved here.
+//  b. Optional operations (those of unknown outcome) are in a separate list, and are tried last;
+//  those without an effect in the current state are skipped.
+//  c. Of two optional operations with the same effect, the earlier is taken first.
+//  d. No write directly follows an optional operation, because that operation's value would never
+//  be observed and it could be omitted. Without this rule, every subset of the optional operations
+//  would be tried at every dead end. The memo need not distinguish a configuration reached by an
+//  optional operation: any configuration that a write leads to from there is also reached from the
+//  previous configuration, which is still on the stack.
 
 import { Memo, OperationSet } from "./configurations.ts";
 import type { SequentialObject } from "./models.ts";
 import type { RecordedOperation } from "./operation.ts";
 
-/** The memory limit for the records of one search: 1 GiB. */
+/** The memory limit for the memo of one search, in 32-bit words: 1 GiB. */
 const MEMO_WORDS_MAX = 2 ** 28;
 /** The number of operations before a dead end that are reported. */
 const TAIL_LENGTH = 6;
@@ -43,7 +46,10 @@ export interface DeadEnd {
 export class Search {
   readonly #machine: SequentialObject;
   readonly #memo = new Memo();
-  /** The positions of nodes: calls (0 to r-1), ends (r to 2r-1), optional calls (2r to 2r+o-1). */
+  /**
+   * The history position of each list node. With r required and o optional operations, the nodes
+   * are invocations (0 to r-1), completions (r to 2r-1) and optional invocations (2r to 2r+o-1).
+   */
   readonly #position: Float64Array;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -95,7 +101,9 @@ export class Search {
     return this.#deadEnd;
   }
 
-  /** Whether there is a linearization; undefined after `statesMax` undecided configurations. */
+  /**
+   * Returns whether a linearization exists, or undefined if a limit such as `statesMax` is reached.
+   */
   run(statesMax: number): boolean | undefined {
     const required = this.#machine.required;
     let node = this.#next[this.#head]!;
@@ -125,7 +133,10 @@ export class Search {
     );
   }
 
-  /** Linearizes the operation of a call, if it is legal and leads to a new configuration. */
+  /**
+   * Linearizes the operation of an invocation node, if it is legal and leads to a new
+   * configuration.
+   */
   #take(node: number, bound: number): boolean {
     const machine = this.#machine;
     const { required } = machine;
@@ -158,7 +169,7 @@ export class Search {
     return true;
   }
 
-  /** Puts operations back up to one with an alternative; returns its node, or -1. */
+  /** Undoes operations until it reaches one with an alternative; returns that node, or -1. */
   #backtrack(): number {
     const { required } = this.#machine;
     while (this.#depth > 0) {
@@ -193,7 +204,7 @@ export class Search {
     };
   }
 
-  /** The node of an operation's invocation. */
+  /** Returns the list node of an operation's invocation. */
   #nodeOf(operation: number): number {
     const { required } = this.#machine;
     return operation < required ? operation : operation + required;
@@ -217,7 +228,7 @@ export class Search {
     this.#previous[next] = previous;
   }
 
-  /** Reverts the last unlink that was not reverted yet. */
+  /** Reverts the most recent unlink that has not been reverted yet. */
   #relink(node: number): void {
     this.#next[this.#previous[node]!] = node;
     this.#previous[this.#next[node]!] = node;

@@ -1,15 +1,16 @@
-// Session guarantees (Terry et al., Session Guarantees for Weakly Consistent Replicated Data, PDIS
-// 1994), per session and key, derived from the pasts that clients observed:
+// Checks session guarantees (Terry et al., Session Guarantees for Weakly Consistent Replicated
+// Data, PDIS 1994), per session and key, using the causal pasts that clients observed
+// (causality.ts):
 //
-//  - read your writes: a get has the session's earlier acknowledged writes in its past;
-//  - monotonic reads: a get has the past of every earlier get of the session in its own;
-//  - monotonic writes: a get that returns a write with a context has the earlier acknowledged
-//    writes of the writer's session in its past;
-//  - writes follow reads: a write with a context has everything that its session had read in its
-//    past.
+//  - read your writes: the past of a get contains the session's earlier acknowledged writes;
+//  - monotonic reads: the past of a get contains the past of every earlier get of the session;
+//  - monotonic writes: if a get returns a write made with a context, the past of the get contains
+//    the earlier acknowledged writes of the writer's session;
+//  - writes follow reads: the past of a write made with a context contains everything that its
+//    session had read.
 //
-// Each guarantee gets a rate of violations with Wilson's 95 % interval (JASA 1927). Only claimed
-// guarantees are reported as violations, since not all settings promise them.
+// For each guarantee, the result has a violation rate with a 95% Wilson interval (JASA 1927). Only
+// claimed guarantees are reported as violations, because not all settings provide them.
 
 import {
   causalHistory,
@@ -57,7 +58,7 @@ interface Tally {
   readonly violations: Violation[];
 }
 
-/** Throws HistoryError as `causalHistory` does. */
+/** Throws the same HistoryErrors as `causalHistory`. */
 export function checkSessions(
   events: readonly HistoryEvent[],
   options: SessionsOptions = {},
@@ -94,7 +95,7 @@ function noCounts(): Record<Guarantee, number> {
   };
 }
 
-/** @param needed for each write, by number: the earlier writes of its session */
+/** @param predecessors filled in here: for each write id, the earlier writes of its session */
 function walkSession(
   history: KeyHistory,
   operations: readonly (RecordedWrite | RecordedRead)[],
@@ -170,11 +171,13 @@ function count(
   if (!claimed.includes(guarantee)) return;
   const name =
     "values" in operation
-      ? `the get of line ${operation.call + 1} by ${operation.session}`
+      ? `the get on line ${operation.call + 1} by ${operation.session}`
       : `the ${describeWrite(operation)} by ${operation.session}`;
   violations.push({
     key,
-    message: `${guarantee}: ${name} misses the ${describeWrite(missing)} of ${missing.session}`,
+    message:
+      `${guarantee}: ${name} does not reflect the ` +
+      `${describeWrite(missing)} by ${missing.session}`,
     events: eventNumbers([missing, operation]),
   });
 }

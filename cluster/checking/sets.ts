@@ -1,12 +1,12 @@
-// Judges sets that only grow, as Jepsen's set tests record them: `add` puts in an element, and
-// `read` returns all of them.
+// Checks grow-only sets, as recorded by Jepsen's set tests: `add` inserts an element, and `read`
+// returns all elements.
 //
-//  1. In any legal order the answers of the reads grow, so each contains the one before it. Their
-//     sizes give each read its level.
-//  2. An element was added just before the first answer that has it. If none has it, it was added
-//     after all reads, or never when the outcome of its add is unknown.
-//  3. Operations of one level may have any order. So a history is linearizable exactly when no
-//     operation has ended before another one of a lower level begins.
+//  1. In any legal order, the result of each read contains the result of the previous read. Sorting
+//     the reads by size therefore assigns each read a level (its rank in that order).
+//  2. An element was added just before the first read that contains it. If no read contains it, it
+//     was added after all reads, or possibly never if the outcome of its add is unknown.
+//  3. Operations of the same level may be in any order. So a history is linearizable if and only if
+//     no operation ends before an operation of a lower level begins.
 
 import { HistoryError } from "./history.ts";
 import {
@@ -16,10 +16,7 @@ import {
   type Scalar,
 } from "./operation.ts";
 
-/**
- * Two or three operations that no order explains, with the reason; undefined if the history is
- * linearizable. Throws HISTORY_VALUE for an element that is missing or added twice.
- */
+/** A few operations that cannot be linearized together, with the reason. */
 export interface SetContradiction {
   readonly why: string;
   readonly operations: readonly RecordedOperation[];
@@ -30,7 +27,12 @@ interface Placed {
   readonly level: number;
 }
 
-/** @param operations of one set, in the order of their invocations */
+/**
+ * Returns a contradiction, or undefined if the history is linearizable. Throws HISTORY_VALUE for an
+ * element that is missing or added twice.
+ *
+ * @param operations the operations on one set, in invocation order
+ */
 export function setContradiction(
   operations: readonly RecordedOperation[],
 ): SetContradiction | undefined {
@@ -47,7 +49,9 @@ export function setContradiction(
     const { operation, elements } = answer;
     const lost = before && [...before.elements].find((element) => !elements.has(element));
     if (before !== undefined && lost !== undefined) {
-      const why = `one read has ${describeValue(lost)} and not all that the other has`;
+      const why =
+        `the first read contains ${describeValue(lost)}, but the ` +
+        "second, which is at least as large, does not";
       return { why, operations: [before.operation, operation] };
     }
     if (before === undefined || elements.size > before.elements.size) level += 2;
@@ -55,7 +59,7 @@ export function setContradiction(
       if (levels.has(element)) continue;
       levels.set(element, level - 1);
       if (adds.has(element)) continue;
-      return { why: `nobody added ${describeValue(element)}`, operations: [operation] };
+      return { why: `${describeValue(element)} was read but never added`, operations: [operation] };
     }
     placed.push({ operation, level });
     before = answer;
@@ -68,7 +72,7 @@ export function setContradiction(
   return inversionIn(placed);
 }
 
-/** Adds that may have happened, by their elements. */
+/** Returns the adds that may have happened, keyed by element. */
 function addsOf(operations: readonly RecordedOperation[]): Map<Scalar, RecordedOperation> {
   const adds = new Map<Scalar, RecordedOperation>();
   for (const operation of operations) {
@@ -76,13 +80,14 @@ function addsOf(operations: readonly RecordedOperation[]): Map<Scalar, RecordedO
     if (f !== "add" || outcome === "fail") continue;
     if (value === undefined || Array.isArray(value)) {
       const message =
-        "an add needs one element: correct it, or take --independent if it is [key element]";
+        "an add requires exactly one element; correct it, or use " +
+        "--independent if it is [key element]";
       throw new HistoryError("HISTORY_VALUE", line, message);
     }
     const other = adds.get(value as Scalar);
     if (other !== undefined) {
-      const what = `${describeValue(value)} is added here and in line ${other.line}`;
-      throw new HistoryError("HISTORY_VALUE", line, `${what}: add each element once`);
+      const what = `${describeValue(value)} was already added on line ${other.line}`;
+      throw new HistoryError("HISTORY_VALUE", line, `${what}; add each element only once`);
     }
     adds.set(value as Scalar, operation);
   }
@@ -91,13 +96,13 @@ function addsOf(operations: readonly RecordedOperation[]): Map<Scalar, RecordedO
 
 function elementsOf({ result, endLine, line }: RecordedOperation): ReadonlySet<Scalar> {
   if (Array.isArray(result)) return new Set(result as readonly Scalar[]);
-  // Some clients return nothing for an empty set.
+  // Some clients return null for an empty set.
   if (result === null) return new Set();
-  const message = "the read of a set returns a list of its elements: correct it";
+  const message = "a read of a set must return a list of elements; correct the value";
   throw new HistoryError("HISTORY_VALUE", endLine ?? line, message);
 }
 
-/** Finds an operation that has ended before another one begins, and must come after it. */
+/** Finds an operation that ended before another began, although its level orders it afterwards. */
 function inversionIn(placed: readonly Placed[]): SetContradiction | undefined {
   const byCall = placed.toSorted((a, b) => a.operation.call - b.operation.call);
   const byEnd = placed.toSorted((a, b) => a.operation.end - b.operation.end);
@@ -108,16 +113,18 @@ function inversionIn(placed: readonly Placed[]): SetContradiction | undefined {
       if (highest === undefined || byEnd[ended]!.level > highest.level) highest = byEnd[ended];
     }
     if (highest === undefined || highest.level <= later.level) continue;
-    const why = "the first had ended before the second began, which does not know of it";
+    const why =
+      "the first operation ended before the second began, but the " +
+      "values read require the opposite order";
     return { why, operations: [highest.operation, later.operation] };
   }
   return undefined;
 }
 
-/** The message of a violation. */
+/** Formats a contradiction as the message of a violation. */
 export function describeContradiction({ why, operations }: SetContradiction): string {
   return [
-    `no order explains these: ${why}`,
+    `no valid order includes all of these operations: ${why}`,
     ...operations.map((each) => `  ${describeOperation(each)}`),
   ].join("\n");
 }

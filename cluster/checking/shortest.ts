@@ -1,21 +1,21 @@
-// Finds the few operations that show why the history of a register is not linearizable.
+// Finds a minimal set of operations that shows why the history of a register is not linearizable.
 //
-// A history stays linearizable when a read is removed, or a write whose value nobody has read. So
-// what is still broken without them shows that the whole history is. Large parts are tried first,
-// as in delta debugging (Zeller and Hildebrandt, TSE 2002).
+// A linearizable history stays linearizable when a read is removed, or a write whose value was
+// never read. So if the history is not linearizable after such removals, neither is the original.
+// Large chunks are removed first, as in delta debugging (Zeller and Hildebrandt, TSE 2002).
 
 import type { HistoryEvent } from "./history.ts";
 import { checkLinearizability } from "./linearizability.ts";
 import { type Pair, pairEvents } from "./operation.ts";
 
-/** More cannot be needed for the few operations that are left in the end. */
+/** The search limit per attempt, which is enough for the few operations that remain at the end. */
 const STATES_MAX = 100_000;
 
 type Operation = Pair<HistoryEvent>;
 
 /**
- * @param events all of one key, whose written values are unique; their history is broken
- * @returns operations in the order of their invocations, of which none can be left out
+ * @param events a non-linearizable history of one key, with unique written values
+ * @returns operations in invocation order, none of which can be removed
  */
 export function shortestViolation(events: readonly HistoryEvent[]): readonly Operation[] {
   const rules = { lineOf: (position: number) => position + 1, processesReturn: false };
@@ -25,13 +25,13 @@ export function shortestViolation(events: readonly HistoryEvent[]): readonly Ope
     do {
       before = kept.length;
       kept = withoutParts(kept, size);
-      // Without its reads a write can go too.
+      // Repeat, because removing a write's reads allows the write to be removed too.
     } while (size === 1 && kept.length < before);
   }
   return kept;
 }
 
-/** Leaves out each part of so many operations that the violation does not need. */
+/** Removes each chunk of `size` operations that the violation does not depend on. */
 function withoutParts(operations: readonly Operation[], size: number): readonly Operation[] {
   let kept = operations;
   for (let at = 0; at < kept.length; ) {
@@ -42,7 +42,7 @@ function withoutParts(operations: readonly Operation[], size: number): readonly 
   return kept;
 }
 
-/** Writes stay if a read that stays has found what they left. */
+/** Removes the operations in [from, to), except writes whose value a remaining read returned. */
 function without(all: readonly Operation[], from: number, to: number): readonly Operation[] {
   const isOutside = (at: number) => at < from || at >= to;
   const isRead = ({ invoke }: Operation) => invoke.f === "get";
@@ -52,7 +52,7 @@ function without(all: readonly Operation[], from: number, to: number): readonly 
   return all.filter((each, at) => isOutside(at) || (!isRead(each) && found.has(left(each.invoke))));
 }
 
-/** The value of the register after a write, or as a read found it. */
+/** Returns the value that a write stored or a read returned. */
 function left(event: HistoryEvent | undefined): HistoryEvent["value"] {
   return event?.value ?? null;
 }

@@ -1,13 +1,15 @@
-// Checks sibling sets: every set that a get returned, and every set that a replica holds at the
-// end,
+// Checks sibling sets. A write "has seen" the writes in its causal past (causality.ts). Every set
+// that a get returned, and every set that a replica holds at the end,
 //
-//  - is an antichain: no value in it is in the past of another;
-//  - has no value twice;
-//  - has no value that was not written before, or whose write is known not to have happened;
-//  - at the end, has no value that an acknowledged write had seen.
+//  - is an antichain: no value in it is in the causal past of another;
+//  - contains no value twice;
+//  - contains no value that had not been written, or whose write is known not to have happened;
+//  - at the end, contains no value that an acknowledged write had seen.
+//
 // A set that satisfies the first three rules is no larger than the largest antichain of the writes
-// so far, so a sibling explosion violates the first. If the caller provides the order of two values
-// by the servers' clocks, it is compared with the pasts that clients observed.
+// so far, so a sibling explosion violates the first rule. If the caller provides the order of two
+// values according to the servers' clocks, that order is compared with the causal order that
+// clients observed.
 
 import {
   causalHistory,
@@ -26,9 +28,11 @@ export type CausalOrder = "before" | "after" | "concurrent";
 export interface SiblingsOptions {
   /** The final state of all replicas of each key. */
   readonly final?: ReadonlyMap<string, readonly ReplicaState[]>;
-  /** Allows overwritten values to remain: the last rule is skipped. */
+  /** Allows overwritten values to remain, which skips the first and the last rule above. */
   readonly mayStay?: boolean;
-  /** The order of two values by the servers' clocks; undefined when they no longer know it. */
+  /**
+   * The order of two values by the servers' clocks; undefined if the servers no longer record it.
+   */
   readonly serverOrder?: (key: string, a: string, b: string) => CausalOrder | undefined;
 }
 
@@ -43,7 +47,7 @@ export function checkSiblings(
   for (const history of histories.values()) {
     for (const read of history.reads) {
       operations++;
-      const where = `the get of line ${read.call + 1} returned`;
+      const where = `the get on line ${read.call + 1} returned`;
       checkSet(history, where, read, options, violations);
     }
     const overwritten = overwrittenBy(history);
@@ -79,17 +83,17 @@ function checkSet(
   for (const [i, value] of values.entries()) {
     const write = writes[i];
     if (values.indexOf(value) < i) add(`${shown(value)} twice`, []);
-    else if (write === undefined) add(`${shown(value)}, which nobody wrote before`, []);
+    else if (write === undefined) add(`${shown(value)}, which had not been written`, []);
     else if (!mayStay) {
       const above = writes.find((other) => other !== write && other?.past.has(write.id));
       if (above === undefined) continue;
-      const names = `the ${describeWrite(write)} beside the ${describeWrite(above)}`;
-      add(`${names}, which had seen it`, [write, above]);
+      const names = `the ${describeWrite(write)} together with the ${describeWrite(above)}`;
+      add(`${names}, which overwrote it`, [write, above]);
     }
   }
 }
 
-/** For each write that an acknowledged write had seen, that acknowledged write. */
+/** Maps the id of each overwritten write to an acknowledged write that had seen it. */
 function overwrittenBy({ writes }: KeyHistory): Map<number, RecordedWrite> {
   const by = new Map<number, RecordedWrite>();
   for (const write of writes) {
@@ -111,7 +115,7 @@ function checkBack(
     // A pair within the same set was already reported.
     if (write === undefined || by === undefined || writes.includes(by)) continue;
     const names = `the ${describeWrite(write)}, which the acknowledged ${describeWrite(by)}`;
-    const message = `${where} ${names} had seen`;
+    const message = `${where} ${names} overwrote`;
     violations.push({ key, message, events: eventNumbers([write, by]) });
   }
 }
@@ -128,8 +132,8 @@ function checkClocks(
       const wanted = orderOf(a, b);
       if (found === undefined || found === wanted) continue;
       const message =
-        `the clocks say that the ${describeWrite(a)} is ${found} to the ${describeWrite(b)}, ` +
-        `and by what clients saw it is ${wanted}`;
+        `the order of the ${describeWrite(a)} relative to the ${describeWrite(b)} is ` +
+        `"${found}" by the servers' clocks, but "${wanted}" by what clients observed`;
       violations.push({ key, message, events: eventNumbers([a, b]) });
     }
   }

@@ -1,22 +1,23 @@
-// Judges a register whose written values all differ, in the time that sorting takes: then each read
-// tells which write it saw (Gibbons and Korach, SIAM Journal on Computing 26(4), 1997).
+// Checks a register whose written values are all distinct, in O(n log n) time. Each read then
+// identifies the write that it saw (Gibbons and Korach, SIAM Journal on Computing 26(4), 1997).
 //
-// A write and the reads that found its value are a cluster. In a legal order nothing of another
-// cluster stands between them. So if one of them ends before another begins, the register had this
-// value all the time between the two: the zone of the cluster is fixed. Otherwise all of them run
-// together at some time, the cluster fits into any moment of that time, and its zone is loose.
+// A write and the reads that returned its value form a cluster. In a legal order, no operation of
+// another cluster comes between them. So if one operation of a cluster ends before another begins,
+// the register held this value for the entire interval between the two: the cluster has a "fixed"
+// (forward) zone. Otherwise all its operations overlap in some interval, the cluster can be
+// linearized at any point in that interval, and it has a "loose" (backward) zone.
 //
-// A history is linearizable exactly if
+// A history is linearizable if and only if
 //  1. no read ends before the write of its value begins,
 //  2. no two fixed zones overlap, and
-//  3. no loose zone lies within a fixed one.
+//  3. no loose zone lies within a fixed zone.
 
 import type { RecordedOperation, RecordedValue, Scalar } from "./operation.ts";
 
 interface Cluster {
-  /** Position at which its write begins; the initial value was written before all. */
+  /** The position at which the cluster's write begins; -1 for the initial value. */
   readonly call: number;
-  /** The operations that end first and begin last. */
+  /** The operation that ends first, and the operation that begins last. */
   first: RecordedOperation | undefined;
   last: RecordedOperation | undefined;
   firstEnd: number;
@@ -27,8 +28,9 @@ interface Cluster {
 }
 
 /**
- * Operations that no order explains together; none if the history of this key is linearizable.
- * Undefined if a value was written twice, or if there is more than reads and writes.
+ * Returns operations that cannot be linearized together, or an empty list if the key's history is
+ * linearizable. Returns undefined if this method does not apply: a value was written twice, or
+ * there are operations other than reads and writes.
  */
 export function contradictionOf(
   operations: readonly RecordedOperation[],
@@ -59,7 +61,7 @@ export function contradictionOf(
   return [];
 }
 
-/** Clusters with their writes alone, by the written values. */
+/** Creates one cluster per written value, containing only its write so far. */
 function clustersOf(
   operations: readonly RecordedOperation[],
   initial: Scalar,
@@ -90,7 +92,7 @@ function add(cluster: Cluster, read: RecordedOperation): void {
   }
 }
 
-/** The last of the zones that begins before this position, by halving. */
+/** Finds the last zone that begins before this position, by binary search. */
 function lastBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
   let [low, high] = [0, zones.length];
   while (low < high) {

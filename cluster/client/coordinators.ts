@@ -1,5 +1,5 @@
-// Chooses the coordinator of an attempt: a node that answers, if there is one, and that has room
-// for more requests.
+// Chooses the coordinator of an attempt: a node that is below its concurrency limit and, if
+// possible, responsive.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
 import { type ClientMessage, Kind } from "../wire/message.ts";
@@ -23,7 +23,7 @@ export class Coordinators {
     this.#turn = random.nextBelow(TURN_BOUND);
   }
 
-  /** Rotates the order of the candidates for each new request. */
+  /** Returns the offset by which the order of the candidates is rotated for a new request. */
   nextTurn({ hasOneCoordinator }: KeyspaceRoutes): number {
     if (hasOneCoordinator) return 0;
     this.#turn = this.#isDrawn ? this.#random.nextBelow(TURN_BOUND) : (this.#turn + 1) % TURN_BOUND;
@@ -39,22 +39,26 @@ export class Coordinators {
     return limit;
   }
 
-  /** Whether none of this many nodes has room: a quick check when many requests wait. */
+  /**
+   * Whether all `nodeCount` nodes are at their concurrency limit; a fast check for a long queue.
+   */
   areFull(nodes: number): boolean {
     if (this.#limits.size < nodes) return false;
     for (const limit of this.#limits.values()) if (!limit.isFull) return false;
     return true;
   }
 
-  /** The next candidate, preferring those that are not silent. Undefined when none has room. */
+  /**
+   * Returns the next candidate, preferring responsive nodes; undefined if they are at their limit.
+   */
   next(request: Pending, routes: KeyspaceRoutes, nowMs: number): NodeId | undefined {
     const candidates = routes.candidatesOf(keyOf(request.message));
     const { turn, tried, isLocal } = request;
     const end = tried + candidates.count(isLocal);
     let areSilent = true;
     for (let place = tried; place < end; place++) {
-      // All further candidates are far. Only a first attempt may try a refusing node before them,
-      // since it has other attempts left.
+      // All further candidates are in other data centres. Before using them, probe a nearby node
+      // that was starting or stopping, but only on a first attempt, which still has retries left.
       if (place === candidates.near.length && request.attempts === 0) {
         const back = this.silent.takeTrial(candidates.near, nowMs);
         if (back !== undefined && !this.limitOf(back).isFull) return back;
@@ -66,7 +70,7 @@ export class Coordinators {
         return node;
       }
       areSilent = false;
-      // A second coordinator would compete with the first.
+      // A second coordinator would compete with the first for ballots.
       if (routes.hasOneCoordinator) break;
     }
     const node = candidates.at(turn, tried, isLocal);
@@ -76,34 +80,37 @@ export class Coordinators {
   }
 }
 
-/** The key that decides on the coordinator: the first of several, and none for a scan. */
+/** Returns the key that determines the coordinator: the first key of a getMany, none for a scan. */
 function keyOf(message: ClientMessage): Uint8Array | undefined {
   if (message.kind === Kind.scan) return undefined;
   return message.kind === Kind.getMany ? message.keys[0] : message.key;
 }
 
-/** A silent node is avoided for this many attempt timeouts. */
+/** An unresponsive node is avoided for this many attempt timeouts. */
 const AWAY_ATTEMPTS = 10;
-/** A refusing node is tried again after this share of an attempt timeout. */
+/**
+ * A node that was starting or stopping is probed again after this fraction of an attempt timeout.
+ */
 const TRIAL_ATTEMPTS = 0.1;
 
 /**
- * Nodes that a client avoids for a while, because they did not answer in time or said that they are
- * stopping. So only one request waits for a node that is gone, not each of them.
+ * Nodes that a client avoids for a while, because they did not respond in time, or rejected a
+ * request while starting or stopping. This way only one request waits for a dead node, rather than
+ * every request.
  *
- * A refusing node may only have been starting, and may serve by now. While other near nodes are
- * available this does not matter; when the next one is far, refusing nodes are tried again from
- * time to time.
+ * A node that rejected a request may only have been starting, and may be serving by now. This does
+ * not matter while other nearby nodes are available; when the next candidate is in another data
+ * centre, such nodes are probed again periodically.
  *
  * Invariants:
- *  I1. A node that answers is no longer avoided.
- *  I2. When all candidates are silent, they are asked anyway.
+ *  I1. A node that responds is no longer avoided.
+ *  I2. If all candidates are unresponsive, they are tried anyway.
  */
 class SilentNodes {
   readonly #awayMs: number;
   readonly #trialMs: number;
   readonly #untilMs = new Map<NodeId, number>();
-  /** The time when each refusing node may be tried again. */
+  /** The time at which each node that was starting or stopping may be probed again. */
   readonly #trialAtMs = new Map<NodeId, number>();
 
   constructor(attemptTimeoutMs: number) {
@@ -111,25 +118,25 @@ class SilentNodes {
     this.#trialMs = TRIAL_ATTEMPTS * attemptTimeoutMs;
   }
 
-  /** Called when a node did not answer in time. */
+  /** Called when a node did not respond in time. */
   add(node: NodeId, nowMs: number): void {
     this.#untilMs.set(node, nowMs + this.#awayMs);
     this.#trialAtMs.delete(node);
   }
 
-  /** Called when a node said that it is stopping, or has not started yet. */
+  /** Called when a node reported that it is stopping, or has not started yet. */
   addRefusing(node: NodeId, nowMs: number): void {
     this.add(node, nowMs);
     this.#trialAtMs.set(node, nowMs + this.#trialMs);
   }
 
-  /** Called when a node has answered (I1). */
+  /** Called when a node has responded (invariant I1 above). */
   delete(node: NodeId): void {
     this.#untilMs.delete(node);
     this.#trialAtMs.delete(node);
   }
 
-  /** A refusing node that may serve by now; it is not returned again for a while. */
+  /** Returns a node that is due to be probed, if any, and postpones its next probe. */
   takeTrial(nodes: readonly NodeId[], nowMs: number): NodeId | undefined {
     if (this.#trialAtMs.size === 0) return undefined;
     const node = nodes.find((each) => nowMs >= (this.#trialAtMs.get(each) ?? Infinity));

@@ -15,35 +15,37 @@ export interface ClientOptions {
   readonly cluster?: string;
   readonly ring: Ring;
   readonly keyspaces: readonly Keyspace[];
-  /** The data centre whose nodes are asked first. Default: all nodes are equally near. */
+  /** The data centre whose nodes are tried first. Default: all nodes are equally near. */
   readonly dc?: string;
-  /** Coordinators: `replica` for replicas of the key (default), `any` for all nodes. */
+  /**
+   * Which nodes may coordinate: `replica` for the key's replicas (default), `any` for all nodes.
+   */
   readonly route?: "replica" | "any";
   /**
-   * The order of near coordinators: round robin (`even`), or random for each request (`drawn`), as
-   * models of quorums assume. Default: `even`.
+   * How requests are spread over the nearby coordinators: round-robin (`even`), or at random
+   * (`drawn`), as quorum models assume. Default: `even`.
    */
   readonly turns?: "even" | "drawn";
-  /** The client refuses writes itself, because the nodes would refuse them. Default: false. */
+  /** Rejects writes locally, for a client whose writes the nodes would reject. Default: false. */
   readonly isReadOnly?: boolean;
   /** The deadline of a request, in ms. Default: 5000. */
   readonly timeoutMs?: number;
-  /** The time after which another coordinator is asked too, in ms. Default: 1000. */
+  /** The time after which the request is also sent to another coordinator, in ms. Default: 1000. */
   readonly attemptTimeoutMs?: number;
   /**
-   * The maximum number of attempts, 1 to 16; a coordinator may be asked again. After a change of
-   * the ring, counting starts anew, except with 1. Default: 4.
+   * The maximum number of attempts, 1 to 16; the same coordinator may be tried more than once. The
+   * count restarts after a ring change, unless the maximum is 1. Default: 4.
    */
   readonly attemptsMax?: number;
-  /** The pause before the second attempt after a refusal, in ms; doubles each time. Default: 20. */
+  /** The delay before retrying a rejected request, in ms; doubles with each retry. Default: 20. */
   readonly backoffMs?: number;
 }
 
 /** Options of one request. */
 export interface RequestOptions {
-  /** Default: QUORUM. Linearizable keyspaces accept none. */
+  /** Default: QUORUM. Must be omitted for linearizable keyspaces. */
   readonly consistency?: Consistency;
-  /** In ms, above 0. Default: that of the client. */
+  /** The deadline in ms, above 0. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number;
 }
 
@@ -53,9 +55,9 @@ export interface ReadOptions extends RequestOptions {
 }
 
 export interface WriteOptions extends RequestOptions {
-  /** The context of a read. Default: the writer has seen no value of the key. */
+  /** The causal context returned by a read. Default: none, so the write replaces no siblings. */
   readonly context?: Uint8Array | undefined;
-  /** Whether the result has the values and the context after the write. Default: false. */
+  /** Whether the result includes the key's values and context after the write. Default: false. */
   readonly wantsValues?: boolean;
 }
 
@@ -72,7 +74,9 @@ export interface DeleteOptions extends WriteOptions {
   readonly blind?: boolean;
 }
 
-/** The default mode of a read: all replicas are asked, one for versions and the rest for hashes. */
+/**
+ * The default read mode: all replicas are queried, one for its versions and the rest for digests.
+ */
 export const READ_MODE: ReadMode = {
   fanOut: "all",
   digests: true,
@@ -80,7 +84,7 @@ export const READ_MODE: ReadMode = {
   hedge: false,
 };
 
-/** Means QUORUM; a linearizable keyspace accepts only this. */
+/** No explicit level, which means QUORUM. A linearizable keyspace accepts only this. */
 export const NO_LEVEL: Consistency = {};
 
 export type ClientLimits = Required<
@@ -90,7 +94,7 @@ export type ClientLimits = Required<
 /** The client's options for sending requests. */
 export type RequestHabits = ClientLimits & Pick<ClientOptions, "turns">;
 
-/** Limited by the bits that requests.ts has for the attempts of a request. */
+/** Limited by the size of the bit mask in which requests.ts tracks a request's attempts. */
 const ATTEMPTS_MAX = 16;
 /** The maximum timeout of a request, in ms. */
 export const TIMEOUT_MS_MAX = 86_400_000;
@@ -102,7 +106,7 @@ export function limitsOf(options: ClientOptions): ClientLimits {
   checkTimeout("attemptTimeoutMs", attemptTimeoutMs);
   checkTimeout("backoffMs", backoffMs);
   if (!Number.isInteger(attemptsMax) || attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) {
-    throw wrong(`attemptsMax is ${attemptsMax}: give an integer from 1 to ${ATTEMPTS_MAX}`);
+    throw wrong(`attemptsMax must be an integer from 1 to ${ATTEMPTS_MAX}, got ${attemptsMax}`);
   }
   return { timeoutMs, attemptTimeoutMs, attemptsMax, backoffMs };
 }
@@ -110,7 +114,7 @@ export function limitsOf(options: ClientOptions): ClientLimits {
 /** @throws ClusterError CLUSTER_SETTINGS */
 export function checkTimeout(name: string, ms: number): void {
   if (ms > 0 && ms <= TIMEOUT_MS_MAX) return;
-  throw wrong(`${name} is ${ms}: give milliseconds above 0, up to ${TIMEOUT_MS_MAX}`);
+  throw wrong(`${name} must be above 0 and at most ${TIMEOUT_MS_MAX} ms, got ${ms}`);
 }
 
 function wrong(message: string): ClusterError {

@@ -1,6 +1,6 @@
-// The unanswered requests of a client and their attempts (`Pending`), the writes among them
-// (`OpenWrites`), the limit of requests per node (`ConcurrencyLimit`), and the queue of the others
-// (`WaitingRoom`).
+// A client's pending requests and their attempts (`Pending`), the writes among them (`OpenWrites`),
+// the limit on concurrent requests per node (`ConcurrencyLimit`), and the queue of requests that
+// wait for that limit (`WaitingRoom`).
 
 import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
@@ -16,7 +16,7 @@ const NO_NUMBERS: readonly number[] = [];
 
 export type DoneAnswer = AnswerMessage | ManyAnswerMessage;
 
-/** Converts the answer of a successful request to its result. */
+/** Converts the response to a successful request into its result. */
 export type ResultOf<T = unknown> = (
   answer: DoneAnswer,
   attempts: number,
@@ -24,35 +24,35 @@ export type ResultOf<T = unknown> = (
 ) => T;
 
 export class Pending {
-  /** The message of the first attempt. Its timeout includes the time spent waiting for room. */
+  /** The message of the first attempt. Its timeout includes the time spent in the send queue. */
   message: ClientMessage;
   readonly resultOf: ResultOf;
   readonly resolve: (result: never) => void;
   readonly reject: (error: ClusterError) => void;
   readonly startedMs: number;
   readonly isLocal: boolean;
-  /** Rotates the order of the candidates. */
+  /** The offset by which the order of the candidate coordinators is rotated. */
   readonly turn: number;
   attempts = 0;
-  /** The number of attempts under the newest ring used, and the epoch of that ring. */
+  /** The number of attempts made with the newest ring used so far, and the epoch of that ring. */
   counted = 0;
   epoch = 0;
-  /** The number of candidates that were asked or skipped. */
+  /** The number of candidates that were tried or skipped. */
   tried = 0;
   /** The node and the time of the last attempt. */
   node: NodeId = "";
   sentMs = 0;
-  /** The limit of that node, while the request counts towards it. */
+  /** That node's concurrency limit, while the request counts towards it. */
   limit: ConcurrencyLimit | undefined = undefined;
-  /** The numbers of the attempts after the first, in order. */
+  /** The attempt numbers (message ids) of all attempts after the first, in order. */
   later: readonly number[] = NO_NUMBERS;
   isOpen = true;
-  /** Attempts of a write that may have been applied, one bit each. */
+  /** A bit mask of the attempts of a write that may have been applied. */
   openAttempts = 0;
   /** The end of the current attempt or pause, or the deadline. */
   dueMs = 0;
   isPausing = false;
-  /** The message of a coordinator that timed out while a later attempt was under way. */
+  /** The error message from a coordinator that reported a timeout, for the final timeout error. */
   timeoutCause: string | undefined = undefined;
   /** The neighbours in the list of open writes (`OpenWrites`). */
   previous: Pending | undefined = undefined;
@@ -90,36 +90,41 @@ export class Pending {
   }
 }
 
-/** The message of a timeout, with its cure. */
+/** Formats the message of a timeout error, with advice. */
 export function timeoutText({ message, attempts, timeoutCause }: Pending): string {
-  const what = `no answer within ${message.timeoutMs} ms, asked ${attempts} times`;
+  const what =
+    `no response within ${message.timeoutMs} ms after ${attempts} ` +
+    `${attempts === 1 ? "attempt" : "attempts"}`;
   if (timeoutCause !== undefined) return `${what}; a coordinator reported: ${timeoutCause}`;
-  return `${what}: see which nodes are up, or give it more time`;
+  return `${what}; check which nodes are up, or increase the timeout`;
 }
 
 /**
- * The open writes of a client in the order of their numbers. The list links the requests
+ * The pending writes of a client, ordered by sequence number. The list links the requests
  * themselves, so it allocates nothing.
  *
  * Invariants:
- *  I1. Numbers increase from each write to the next.
+ *  I1. Sequence numbers increase from each write to the next.
  */
 export class OpenWrites {
   #first: Pending | undefined;
   #last: Pending | undefined;
 
-  /** The lowest open number once the write with this number is added. */
+  /** Returns the lowest pending sequence number, counting a new write with the given number. */
   from(number: number): number {
     return this.#first === undefined ? number : numberOf(this.#first);
   }
 
-  /** Here and below, requests that are not writes are ignored. */
+  /** Appends a write. Like `remove`, this ignores requests that are not writes. */
   add(request: Pending): void {
     if (numberOf(request) < 0) return;
     const last = this.#last;
     if (last === undefined) this.#first = request;
     else {
-      assert(numberOf(last) < numberOf(request), "I1: a later write has a higher number");
+      assert(
+        numberOf(last) < numberOf(request),
+        "writes must be added in increasing order of sequence number (invariant I1)",
+      );
       last.next = request;
       request.previous = last;
     }
@@ -138,7 +143,7 @@ export class OpenWrites {
   }
 }
 
-/** The number of a write; negative for other requests. */
+/** Returns the sequence number of a write; negative for other requests. */
 function numberOf({ message }: Pending): number {
   const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
   return isWrite ? message.id.number : -1;
@@ -151,16 +156,19 @@ const GROWTH = 1.25;
 const GROWTH_EVERY_MS = 100;
 
 /**
- * The limit of open requests of a client at one node, adapted to its capacity. Refused requests
- * cost both sides time when they have little of it.
+ * The limit on a client's concurrent requests to one node, adapted to the node's capacity. Without
+ * it, rejected requests would cost both sides time just when they are overloaded.
  *
- * The limit adapts like TCP's congestion window (RFC 5681), with refusals in place of losses:
- *  1. While the node answers, and at least half of the limit is in use, the limit grows.
- *  2. When the node refuses because it is overloaded, the limit drops to half of the open requests.
- * Latency is not used as a signal: when this process is busy itself, every answer is late.
+ * The limit adapts like TCP's congestion window (RFC 5681), with rejections in place of packet
+ * loss:
+ *  1. While the node responds, and at least half of the limit is in use, the limit grows.
+ *  2. When the node rejects a request because it is overloaded, the limit drops to half of the
+ *     requests in flight.
+ * Latency is not used as a signal, because every response appears late when the client process
+ * itself is busy.
  *
  * Invariants:
- *  I1. Answers to requests sent before the last change of the limit do not affect it.
+ *  I1. Responses to requests sent before the last change of the limit do not affect it.
  *  I2. OPEN_MIN requests are always allowed.
  */
 export class ConcurrencyLimit {
@@ -172,28 +180,28 @@ export class ConcurrencyLimit {
     return this.#open >= this.#max;
   }
 
-  /** Otherwise `answered` changes nothing, and its caller need not read the clock. */
+  /** If this is false, `onSuccess` has no effect, so its caller need not read the clock. */
   get isHalfUsed(): boolean {
     return 2 * this.#open >= this.#max;
   }
 
-  /** Counts an open request; `leave` must follow once. */
+  /** Counts a request as in flight; must be followed by exactly one `release`. */
   enter(): void {
     this.#open++;
   }
 
   leave(): void {
-    assert(this.#open > 0, "only who has entered leaves");
+    assert(this.#open > 0, "a concurrency slot was released without having been acquired");
     this.#open--;
   }
 
-  /** The node completed a request that was sent at `sentMs`. */
+  /** Called when the node completed a request that was sent at `sentMs`. */
   answered(sentMs: number, nowMs: number): void {
     if (!this.isHalfUsed || sentMs < this.#changedMs) return;
     if (nowMs >= this.#changedMs + GROWTH_EVERY_MS) this.#change(this.#max * GROWTH, nowMs);
   }
 
-  /** The node was overloaded and refused a request that was sent at `sentMs`. */
+  /** Called when the node was overloaded and rejected a request that was sent at `sentMs`. */
   refused(sentMs: number, nowMs: number): void {
     if (sentMs >= this.#changedMs) this.#change(this.#open / 2, nowMs);
   }
@@ -204,31 +212,33 @@ export class ConcurrencyLimit {
   }
 }
 
-/** Shared by all refused requests, as there may be many, and the stack is of no use. */
+/**
+ * One error shared by all locally rejected requests: there may be many, and a stack is of no use.
+ */
 export const BUSY = new ClusterError(
   "CLUSTER_OVERLOADED",
-  "the nodes are behind, and this would come too late: ask again later, or add nodes",
+  "the nodes are overloaded, and the request would miss its deadline; retry later, or add nodes",
 );
 const PATIENCE = 0.25;
 const REFUSED_MAX = 1000;
 
 interface WaitingRoomParts {
-  /** Whether no node has room. */
+  /** Whether all nodes are at their concurrency limit. */
   readonly areFull: () => boolean;
-  /** False when all suitable nodes are full. */
+  /** Sends the request. Returns false if all suitable nodes are at their concurrency limit. */
   readonly trySend: (request: Pending, nowMs: number) => boolean;
   readonly refuse: (request: Pending) => void;
 }
 
 /**
- * Requests for which no node has room, in the order of arrival.
+ * The queue of requests whose coordinators are all at their concurrency limit, in arrival order.
  *
  * Steps on every tick:
- *  1. Requests that have waited for a quarter of their time are refused, as they would come too
- *     late.
- *  2. The others are sent as soon as there is room, oldest first.
- *  3. The number of refusals per tick is limited. Refused callers often retry at once, and the
- *     answers that make room have to be read in between.
+ *  1. Requests that have waited for a quarter of their timeout are rejected, because they would
+ *     probably miss their deadline.
+ *  2. The other requests are sent as soon as a node has capacity, oldest first.
+ *  3. The number of rejections per tick is limited. Rejected callers often retry immediately, and
+ *     the responses that free up capacity must be read in between.
  */
 export class WaitingRoom {
   readonly #parts: WaitingRoomParts;

@@ -1,28 +1,30 @@
-// The open requests of a client. Each has one deadline, and is sent to one coordinator after the
-// other until one answers.
+// The pending requests of a client. Each has one deadline, and is sent to one coordinator after
+// another until one responds.
 //
 // Steps of a request:
 //  1. It is sent to the first candidate, with its full timeout.
-//  2. When all candidates are at their limit (`ConcurrencyLimit`), it waits for room, and is
-//     refused when that takes too long (`WaitingRoom`).
-//  3. When an attempt times out, the next candidate is asked too; a late answer to the earlier
-//     attempt still counts. Silent nodes are skipped for a while (`SilentNodes`).
-//  4. When the last attempt is refused for a reason that may not apply to another node, the next
-//     candidate is asked after a pause. The pause doubles each time, with random jitter over its
-//     upper half.
-//  5. When the client learns of a newer ring, for example after a long idle time, attempts are
-//     counted anew. The nodes of the old ring may be gone: so when one is silent, others are asked
-//     for the ring, even after the last attempt.
-//  6. It ends with the first successful answer, with any other error, with the refusal of the last
-//     attempt, or at the deadline.
+//  2. If all candidates are at their limit (`ConcurrencyLimit`), it is queued, and is rejected if
+//     it waits too long (`WaitingRoom`).
+//  3. When an attempt times out, the request is also sent to the next candidate; a late response to
+//     the earlier attempt still counts. Unresponsive nodes are skipped for a while (`SilentNodes`).
+//  4. If the latest attempt is rejected for a reason that may not apply to another node, the next
+//     candidate is tried after a backoff. The backoff doubles each time, with random jitter over
+//     its upper half.
+//  5. When the client learns of a newer ring, for example after being idle for a long time, the
+//     attempt count restarts. The nodes of the old ring may no longer exist, so when a node is
+//     unresponsive, the client requests the ring from other nodes, even after the last attempt.
+//  6. The request ends with the first successful response, with any other error, with the rejection
+//     of the last attempt, or at the deadline.
 //
 // Invariants:
-//  I1. Every attempt has a unique number with a growing turn (request-table.ts), by which nodes
-//      recognize duplicates. An answer to a closed request is ignored.
-//  I2. All attempts of a write have the same request id, and carry the lowest id of a write that
-//      was open when this one began.
-//  I3. An error says `not-done` only when every attempt is known not to have been applied.
-//  I4. While requests are open there are ticks, the only timer of requests (`Ticks`).
+//  I1. Every attempt has a unique number that contains an increasing sequence number
+//      (request-table.ts), by which nodes detect duplicates. A response to a finished request is
+//      ignored.
+//  I2. All attempts of a write have the same request id, and carry the lowest id of any write that
+//      was pending when this write began.
+//  I3. An error has the outcome `not-done` only if every attempt is known not to have been applied.
+//  I4. While requests are pending, a periodic tick runs; it is the only timer for requests
+//      (`Ticks`).
 
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import { SLOTS, SlotTable } from "../replication/request-table.ts";
@@ -42,11 +44,13 @@ import {
 } from "./pending.ts";
 import { type KeyspaceRoutes, RingNews, type Routes } from "./routes.ts";
 
-/** The first turn is random below this bound, so that numbers stay short for long. */
+/** The first sequence number is random but below this bound, to keep encoded numbers short. */
 const START_BOUND = 2 ** 26;
 /** The number of bits in `openAttempts`. */
 const ATTEMPTS_MAX = 32;
-/** Refusals before any effect, for reasons that may not apply to another coordinator. */
+/**
+ * Errors that occur before the request has any effect, and may not apply to another coordinator.
+ */
 const RETRIED: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_OVERLOADED",
   "CLUSTER_EPOCH",
@@ -63,7 +67,7 @@ export class ClientRequests {
   readonly #coordinators: Coordinators;
   readonly #waiting: WaitingRoom;
   readonly #ticks: Ticks;
-  /** Open requests, by the number of each attempt. */
+  /** Pending requests, by the number of each of their attempts. */
   readonly #open: SlotTable<Pending>;
   #size = 0;
   /** No request is due before this time. */
@@ -74,7 +78,8 @@ export class ClientRequests {
     this.#runtime = runtime;
     this.#routes = routes;
     this.#limits = limits;
-    // A random start, so that answers to an earlier client of this name do not count (I1).
+    // Start at a random number, so that responses to an earlier client with the same name are
+    // ignored (I1).
     this.#open = new SlotTable(1 + runtime.random.nextBelow(START_BOUND));
     this.#coordinators = new Coordinators(runtime.random, limits);
     this.#news = new RingNews(runtime, routes);
@@ -95,14 +100,14 @@ export class ClientRequests {
     return this.#size;
   }
 
-  /** The time in which the first attempt of a request stays the only one, unless it is refused. */
+  /** How long a request's first attempt remains its only attempt, unless it is rejected. */
   get aloneMs(): number {
     const { attemptsMax, attemptTimeoutMs, timeoutMs } = this.#limits;
     return attemptsMax === 1 ? timeoutMs : attemptTimeoutMs;
   }
 
   /**
-   * The number for a message that `begin` sends at once.
+   * Reserves the attempt number for a message, which must be passed to `begin` immediately.
    * @throws ClusterError CLUSTER_CLOSED, CLUSTER_OVERLOADED
    */
   nextAttempt(): number {
@@ -140,7 +145,7 @@ export class ClientRequests {
     }
   }
 
-  /** `message` is that of the request, with the number and the timeout of this attempt. */
+  /** Sends one attempt. `message` is the request's, with the number and timeout of this attempt. */
   #attempt(request: Pending, node: NodeId, message: ClientMessage, nowMs: number): void {
     request.leave();
     request.limit = this.#coordinators.limitOf(node);
@@ -159,24 +164,24 @@ export class ClientRequests {
   #attemptAgain(request: Pending, nowMs: number): void {
     if (this.#trySend(request, nowMs)) return;
     if (request.isPausing) this.#waiting.add(request);
-    // The last node may still answer.
+    // The node of the last attempt may still respond.
     else this.#wakeAt(request, nowMs + this.#limits.attemptTimeoutMs);
   }
 
-  /** Sends an attempt with a new number and the remaining time; false when no node has room. */
+  /** Sends an attempt with a new number and the remaining time; false if no node has capacity. */
   #trySend(request: Pending, nowMs: number): boolean {
     const { message, deadlineMs } = request;
     const isFirst = request.attempts === 0;
     if (this.#open.isFull && !isFirst) return false;
     const node = this.#coordinators.next(request, this.#routes.of(message.keyspace), nowMs);
     if (node === undefined) return false;
-    // The reserved number was never sent and is too old by now: nodes would treat it as lost (I1).
+    // The reserved number was never sent, and is now so old that nodes would treat it as lost (I1).
     if (isFirst) this.#open.delete(message.attempt);
     const attempt = this.#open.reserve();
     this.#open.set(attempt, request);
     if (isFirst) request.message = { ...message, attempt };
     else request.later = [...request.later, attempt];
-    // The ring may have changed since.
+    // The ring may have changed since the request began, so use the current epoch.
     const again = {
       ...message,
       attempt,
@@ -188,7 +193,7 @@ export class ClientRequests {
     return true;
   }
 
-  /** Whether another attempt is left (step 5). With `attemptsMax` 1 there is never another. */
+  /** Whether another attempt is allowed (step 5 above). With `attemptsMax` 1 there is no retry. */
   #hasAttempt({ attempts, counted, epoch }: Pending): boolean {
     const { attemptsMax } = this.#limits;
     if (attempts === 0) return true;
@@ -238,7 +243,7 @@ export class ClientRequests {
   ): void {
     if (fate === "not-done") request.openAttempts &= ~(1 << attempt);
     if (code === "CLUSTER_TIMEOUT") request.timeoutCause = text;
-    // A later attempt is under way, or will follow.
+    // A later attempt is in flight, or will follow.
     if (attempt < request.attempts - 1 || request.isPausing) return;
     const nowMs = this.#runtime.clock.nowMs();
     if (code === "CLUSTER_OVERLOADED") request.limit?.refused(request.sentMs, nowMs);
@@ -263,7 +268,7 @@ export class ClientRequests {
     this.#size--;
   }
 
-  /** Refuses a request locally, because no node has room for it. */
+  /** Rejects a request locally, because no node has capacity for it. */
   #refuse(request: Pending): void {
     if (request.openAttempts === 0) {
       this.#end(request);
@@ -297,22 +302,25 @@ export class ClientRequests {
   }
 }
 
-const CLOSED = "the client is closed: open another";
-const FULL = `the client has ${SLOTS} attempts of requests open: wait for some of them`;
+const CLOSED = "the client is closed; create a new client";
+const FULL =
+  `the client has reached its limit of ${SLOTS} pending request ` +
+  "attempts; wait for some to complete";
 
 /** The precision of deadlines, attempts and pauses. */
 const TICK_MS = 10;
+/** A tick that is delayed by more than this counts as late. */
 const LATE_MS = 100;
 
 type OnTick = (nowMs: number, mayJudge: boolean) => void;
 
 /**
- * The only timer of a client's requests. It repeats while some of them are open.
+ * The only timer for a client's requests. It repeats while any request is pending.
  *
  * Invariants:
  *  I1. While it runs, a tick is due within TICK_MS.
- *  I2. Nothing times out because this process was too busy to read the answer: when a tick is late,
- *      input is read first, and the next tick applies timeouts.
+ *  I2. No request times out merely because this process was too busy to read the response: when a
+ *      tick is late, input is read first, and the next tick applies the timeouts.
  */
 class Ticks {
   readonly #runtime: Pick<ClientRuntime, "clock" | "timers">;
@@ -322,7 +330,7 @@ class Ticks {
   #dueMs = 0;
   #wasLate = false;
 
-  /** @param isNeeded called after each tick: whether there should be another */
+  /** @param isNeeded called after each tick; returns whether to schedule another */
   constructor(
     runtime: Pick<ClientRuntime, "clock" | "timers">,
     onTick: OnTick,
@@ -333,7 +341,7 @@ class Ticks {
     this.#isNeeded = isNeeded;
   }
 
-  /** Starts the ticks, unless they are running. */
+  /** Starts the timer, unless it is already running. */
   start(): void {
     if (this.#stop !== undefined) return;
     this.#dueMs = this.#runtime.clock.nowMs() + TICK_MS;
@@ -347,7 +355,7 @@ class Ticks {
   readonly #tick = (): void => {
     this.#stop = undefined;
     const nowMs = this.#runtime.clock.nowMs();
-    // If every tick is late, every second one applies timeouts anyway.
+    // If every tick is late, every second tick applies timeouts anyway.
     this.#wasLate = !this.#wasLate && nowMs > this.#dueMs + LATE_MS;
     this.#onTick(nowMs, !this.#wasLate);
     if (this.#isNeeded()) this.start();

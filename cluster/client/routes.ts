@@ -1,10 +1,12 @@
-// The possible coordinators of a request in the order of attempts, the check whether the ring can
-// satisfy the consistency level, and the client's updates of the ring.
+// Routing for a client: lists the possible coordinators of a request in the order in which they are
+// tried, checks that the ring can satisfy a consistency level, and keeps the client's ring up to
+// date.
 //
-// A replica of the key saves a hop, and one in the client's data centre saves a long one. Requests
-// rotate among the near replicas; the far ones follow when all near ones were tried. In a
-// linearizable keyspace, all requests for a key start at the same replica, because two coordinators
-// would compete for ballots.
+// Coordinating at a replica of the key saves a network hop, and a replica in the client's data
+// centre saves a WAN hop. Requests rotate among the near replicas (those in the client's data
+// centre); far replicas are used once all near replicas have been tried. In a linearizable
+// keyspace, all requests for a key start at the same replica, because two coordinators would
+// compete for ballots.
 
 import { describeNotBytes, isBytes } from "../../engines/check-bytes.ts";
 import { ClusterError } from "../errors.ts";
@@ -27,13 +29,13 @@ import { encodeMessage } from "../wire/codec.ts";
 import { Kind } from "../wire/message.ts";
 import type { ClientOptions, ClientRuntime } from "./options.ts";
 
-/** The coordinator decides what "local" means, so it must be in the client's data centre. */
+/** "Local" refers to the coordinator's data centre, so the coordinator must be in the client's. */
 const LOCAL_LEVELS: ReadonlySet<Level | undefined> = new Set(["LOCAL_ONE", "LOCAL_QUORUM"]);
 const NO_CONTACTS: readonly Contact[] = [];
 
 /** The nodes to try. Immutable, and shared by all keys of a vnode. */
 class Candidates {
-  /** Not empty. */
+  /** The nodes in the client's data centre, or all nodes if it has none. Never empty. */
   readonly near: readonly NodeId[];
   readonly far: readonly NodeId[];
 
@@ -46,7 +48,7 @@ class Candidates {
     return isLocal ? this.near.length : this.near.length + this.far.length;
   }
 
-  /** The node for an attempt, 0 for the first; `turn`, an integer from 0, rotates the order. */
+  /** Returns the node to use after `tried` candidates. `rotation`, from 0, rotates the order. */
   at(turn: number, tried: number, isLocal: boolean): NodeId {
     const { near, far } = this;
     const place = tried % this.count(isLocal);
@@ -58,7 +60,7 @@ class Candidates {
 /** The routes of one keyspace on one ring. */
 export class KeyspaceRoutes {
   readonly keyspace: Keyspace;
-  /** Whether all requests for a key go to one coordinator, as long as it answers. */
+  /** Whether all requests for a key go to one coordinator, as long as it responds. */
   readonly hasOneCoordinator: boolean;
   readonly #topology: Topology;
   readonly #localDc: string;
@@ -68,7 +70,7 @@ export class KeyspaceRoutes {
   readonly #any: Candidates;
   /** Candidates by vnode, created on first use; undefined when any node may coordinate. */
   readonly #byVnode: (Candidates | undefined)[] | undefined;
-  /** The last levels that were checked and are possible: most requests repeat them. */
+  /** The last read and write levels that passed `check`; most requests repeat them. */
   #readable: Consistency | undefined;
   #writable: Consistency | undefined;
 
@@ -86,7 +88,7 @@ export class KeyspaceRoutes {
     this.#byVnode = route === "any" ? undefined : new Array(ring.tokens.length).fill(undefined);
   }
 
-  /** The possible coordinators for the key, or without a key for any request. */
+  /** Returns the possible coordinators for the key, or all nodes if there is no key. */
   candidatesOf(key: Uint8Array | undefined): Candidates {
     if (this.#byVnode === undefined || key === undefined) return this.#any;
     const vnode = this.#topology.vnodeOf(key);
@@ -127,12 +129,15 @@ export class KeyspaceRoutes {
     const isRead = operation === "read";
     if (consistency === (isRead ? this.#readable : this.#writable)) return;
     if (!isRead && this.#isReadOnly) {
-      const message = "this client has the role read: ask with one that may write";
+      const message =
+        'this client has the read-only role "read"; use a client that is allowed to write';
       throw new ClusterError("CLUSTER_REFUSED", message);
     }
     if (this.keyspace.conflicts === "linearizable" && Object.keys(consistency).length > 0) {
       const { name } = this.keyspace;
-      const message = `keyspace ${name} is linearizable and takes no level: leave it out`;
+      const message =
+        `keyspace ${name} is linearizable and does not accept a ` +
+        "consistency level; omit the level";
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const topology = this.#topology;
@@ -144,7 +149,7 @@ export class KeyspaceRoutes {
 
   #tooLong(what: string, bytes: number, max: number): ClusterError {
     const { name } = this.keyspace;
-    const message = `a ${what} of ${bytes} bytes: keyspace ${name} takes up to ${max}`;
+    const message = `the ${what} has ${bytes} bytes, but keyspace ${name} allows at most ${max}`;
     return new ClusterError("CLUSTER_LIMIT", message);
   }
 
@@ -173,13 +178,16 @@ export class Routes {
     this.use(foundingOwnership(this.cluster, options.ring, []));
   }
 
-  /** Switches to another ring. @throws as the constructor does; then nothing has changed */
+  /**
+   * Switches to another ring. Throws as the constructor does, in which case nothing has changed.
+   */
   use(ownership: Ownership): void {
     const { keyspaces, dc } = this.#options;
     const ring = ringsOf(ownership).reads;
     if (dc !== undefined && !ring.nodes.some((node) => node.dc === dc)) {
       const known = [...new Set(ring.nodes.map((node) => node.dc))].join(", ");
-      const message = `no node is in data centre ${JSON.stringify(dc)}: there are ${known}`;
+      const message =
+        `no node is in data centre ${JSON.stringify(dc)}; ` + `available data centres: ${known}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     this.#byName = new Map(
@@ -194,21 +202,22 @@ export class Routes {
     const routes = this.#byName.get(keyspace);
     if (routes !== undefined) return routes;
     const known = [...this.#byName.keys()].join(", ");
-    const message = `there is no keyspace ${JSON.stringify(keyspace)}: there are ${known}`;
+    const message = `unknown keyspace ${JSON.stringify(keyspace)}; available keyspaces: ${known}`;
     throw new ClusterError("CLUSTER_KEYSPACE", message);
   }
 }
 
-/** The shortest time between two requests for the ring, as refusals come in large numbers. */
+/** The minimum time between two requests for the ring, because epoch errors arrive in bursts. */
 const ASK_EVERY_MS = 10;
-/** The number of nodes asked when another one is silent; each answers with the whole ring. */
+/** The number of nodes queried when a node is unresponsive; each replies with the complete ring. */
 const OTHERS = 3;
-/** The shortest time between two such rounds, as many requests time out at once. */
+/** The minimum time between two such rounds of queries, because many requests time out at once. */
 const OTHERS_EVERY_MS = 100;
 
 /**
- * Keeps the client's ring up to date. When a node refuses the client's epoch, it is asked for the
- * ring. When nodes are silent, they may have left the ring, and others are asked.
+ * Keeps the client's ring up to date. When a node rejects the client's epoch, the ring is requested
+ * from that node. An unresponsive node may have left the ring, so then it is requested from other
+ * nodes.
  */
 export class RingNews {
   readonly #runtime: ClientRuntime;
@@ -222,7 +231,7 @@ export class RingNews {
     this.#routes = routes;
   }
 
-  /** Asks the node that refused the client's epoch. */
+  /** Requests the ring from the node that rejected the client's epoch. */
   ask(node: NodeId): void {
     const nowMs = this.#runtime.clock.nowMs();
     if (nowMs - this.#askedMs < ASK_EVERY_MS) return;
@@ -230,7 +239,7 @@ export class RingNews {
     this.#send(node);
   }
 
-  /** Asks some nodes of the ring, and different ones each time. */
+  /** Requests the ring from a few of its nodes, different ones each time. */
   askOthers(): void {
     const nowMs = this.#runtime.clock.nowMs();
     if (nowMs - this.#askedOthersMs < OTHERS_EVERY_MS) return;
@@ -242,7 +251,7 @@ export class RingNews {
   }
 
   #send(node: NodeId): void {
-    // Epoch 0 asks for any ring; a client never has a newer one than the nodes.
+    // Epoch 0 requests whichever ring the node has; a client's ring is never newer than the nodes'.
     const { cluster } = this.#routes;
     const payload = encodeOwnershipMessage({ kind: "ask", cluster, founding: 0, epoch: 0 });
     this.#runtime.network.send(
@@ -259,7 +268,8 @@ export class RingNews {
       const ownership = decodeOwnership(message.text);
       if (ownership.epoch > this.#routes.epoch) this.#routes.use(ownership);
     } catch (error) {
-      // The client cannot use this ring, so its requests will still be refused, with the reason.
+      // The client cannot use this ring, so its requests will continue to be rejected, with the
+      // reason.
       if (error instanceof RingError || error instanceof ClusterError) return;
       throw error;
     }

@@ -1,16 +1,18 @@
-// The votes of one disk: the acceptor of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines
-// without logs", 2018, section 2.2), for all keys of a keyspace.
+// The acceptor of CASPaxos (Rystsov, "CASPaxos: Replicated State Machines without logs", 2018,
+// section 2.2), for all keys of a keyspace. Its votes belong to one disk: a node that loses its
+// disk is a new acceptor.
 //
 // Steps of a vote:
-//  1. The asking node must know the same plan, and this disk must be allowed to vote (standing.ts).
-//  2. The record of the key is read. If it may have been lost, recovery.ts restores it first.
+//  1. The requesting node must have the same plan (voter configuration, see electorate.ts), and
+//     this disk must be eligible to vote (standing.ts).
+//  2. The key's record is read. If it may have been lost, recovery.ts restores it first.
 //  3. A promise or a state is written, unless a higher ballot was promised.
-//  4. The answer is sent when the record that it reports is durable.
+//  4. The response is sent once the record that it reports is durable.
 //
 // Invariants:
-//  I1. The promised ballot of a key never decreases, nor does the accepted one.
-//  I2. An answer reports nothing that a loss of power could undo.
-//  I3. Between the read of a record and its write nothing else writes it.
+//  I1. Neither the promised nor the accepted ballot of a key ever decreases.
+//  I2. A response reports nothing that a power loss could undo.
+//  I3. No other write to a record happens between reading it and writing it.
 
 import assert from "node:assert";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
@@ -30,6 +32,7 @@ import {
   type VoteRequest,
 } from "./vote-messages.ts";
 
+/** The delay of a rejection when the simulation's buggify site fires. */
 const REFUSE_LATE_MS = 20;
 
 interface AcceptorParts {
@@ -38,7 +41,7 @@ interface AcceptorParts {
   readonly standing: Standing;
   readonly electorateOf: (key: Uint8Array) => Electorate;
   readonly answer: (to: NodeId, answer: VoteAnswer) => void;
-  /** Fetches a record that may have been lost from the other voters. */
+  /** Fetches a possibly lost record from the other voters. */
   readonly recover: (text: string, key: Uint8Array) => void;
   readonly watch: (work: Promise<unknown>) => void;
 }
@@ -47,13 +50,15 @@ interface PendingVote<Request = VoteRequest> {
   readonly from: NodeId;
   readonly request: Request;
   readonly electorate: Electorate;
-  /** The key as text. */
+  /** The key as a string (`keyText`), for use in maps. */
   readonly text: string;
 }
 
 export class Acceptor {
   readonly #parts: AcceptorParts;
-  /** Keys whose records are being read, as text. A promise settles with the key's last reader. */
+  /**
+   * For each key whose record is being read, a promise that settles when its last reader is done.
+   */
   readonly #reading = new Map<string, Promise<unknown>>();
 
   constructor(parts: AcceptorParts) {
@@ -85,7 +90,10 @@ export class Acceptor {
     else this.#vote(pending, record);
   }
 
-  /** The newest record of a key; undefined without one, or if it cannot be read synchronously. */
+  /**
+   * Returns the newest record of a key; undefined if there is none or it needs an asynchronous
+   * read.
+   */
   recordNow(text: string, key: Uint8Array): VoteRecord | undefined {
     if (this.#reading.has(text)) return undefined;
     const record = this.#read(text, key);
@@ -98,14 +106,14 @@ export class Acceptor {
     return record !== undefined && (await this.#parts.records.settled(text)) !== false;
   }
 
-  /** Writes a record recovered from other voters, if the key still has none. */
+  /** Writes a record recovered from other voters, if the key still has no record. */
   install(text: string, key: Uint8Array, record: VoteRecord): void {
     this.#inTurn(text, key, (held) => {
       if (held === undefined) this.#parts.records.write(text, key, record);
     });
   }
 
-  /** Removes the record of a key on which this node has no vote. */
+  /** Removes the record of a key for which this node is not a voter. */
   forget(text: string, key: Uint8Array): void {
     const { records, electorateOf, runtime } = this.#parts;
     this.#inTurn(text, key, (held) => {
@@ -115,7 +123,7 @@ export class Acceptor {
     });
   }
 
-  /** The plan may have changed while the record was read: then this node abstains. */
+  /** Votes after an asynchronous read, or abstains if the plan changed during the read. */
   #voteLater(pending: PendingVote, held: VoteRecord | undefined): void {
     const { from, request } = pending;
     if (this.#parts.electorateOf(request.key).plan === request.plan) this.#vote(pending, held);
@@ -157,7 +165,7 @@ export class Acceptor {
       this.#refuse(pending, record);
       return;
     }
-    // The request is a repetition: the promise is there already.
+    // The request is a duplicate: this ballot has already been promised.
     if (order === 0) {
       this.#confirm(pending, record);
       return;
@@ -175,7 +183,7 @@ export class Acceptor {
       return;
     }
     const order = compareBallots(record.accepted, ballot);
-    assert(order <= 0, "I1: what is accepted does not go back");
+    assert(order <= 0, "the accepted ballot must not decrease (invariant I1)");
     if (order === 0) {
       this.#confirm(pending, record);
       return;
@@ -185,7 +193,7 @@ export class Acceptor {
     this.#confirm(pending, accepted);
   }
 
-  /** Answers with the record once it is durable (I2). */
+  /** Responds with the record once it is durable (I2). */
   #confirm(pending: PendingVote, record: VoteRecord): void {
     const { records, watch } = this.#parts;
     const settled = records.settled(pending.text);
@@ -220,7 +228,7 @@ export class Acceptor {
     this.#parts.answer(from, answerTo(request, "noVote"));
   }
 
-  /** Runs reads and writes of a key one after the other (I3), even if reads are asynchronous. */
+  /** Serialises the reads and writes of a key (I3), even if reads are asynchronous. */
   #inTurn(text: string, key: Uint8Array, use: (record: VoteRecord | undefined) => void): void {
     const before = this.#reading.get(text) ?? Promise.resolve();
     const done = before
@@ -242,7 +250,9 @@ export class Acceptor {
     }
   }
 
-  /** This node does not vote on a record that it cannot read: other voters hold the key too. */
+  /**
+   * Handles a read error. This node then abstains, which is safe: other voters also hold the key.
+   */
   #unreadable(error: unknown): VoteRecord {
     if (!(error instanceof EngineError)) throw error;
     this.#parts.runtime.probes.mark("consensus record cannot be read");
@@ -250,13 +260,13 @@ export class Acceptor {
   }
 }
 
-// The records of votes in the engine, and which of them the disk does not have yet.
+// Stores vote records in the engine, and tracks the records that are not yet durable.
 //
 // Invariants:
 //  I4. `read` returns the newest written record, durable or not; callers wait for `settled` before
 //      they report it to other nodes.
-//  I5. After a write failed for any reason but a full disk, the content of the disk is unknown:
-//      nothing settles any more, so this process sends no further vote.
+//  I5. After a write fails for any reason other than a full disk, the contents of the disk are
+//      unknown: no record is reported as durable any more, so this process sends no further votes.
 
 /** A record that is being written. */
 interface Unsettled {
@@ -270,11 +280,11 @@ export class RecordTable {
   readonly #engine: Engine;
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #probes: NodeProbes;
-  /** Keys are texts (`keyText`). */
+  /** Writes in progress, keyed by `keyText`. */
   readonly #unsettled = new Map<string, Unsettled>();
   #isBroken = false;
 
-  /** `watch` gets write errors after which the engine still works, except a full disk. */
+  /** Write errors are passed to `watch`, except for a full disk and errors fatal to the engine. */
   constructor(engine: Engine, watch: (work: Promise<unknown>) => void, probes: NodeProbes) {
     this.#engine = engine;
     this.#watch = watch;
@@ -286,7 +296,7 @@ export class RecordTable {
     return !this.#isBroken;
   }
 
-  /** `text` is `keyText(key)`. Undefined when there is no record. Throws EngineError. */
+  /** Returns the key's record, or undefined. `keyString` is `keyText(key)`. Throws EngineError. */
   read(text: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
     const unsettled = this.#unsettled.get(text);
     if (unsettled !== undefined) return unsettled.record;
@@ -330,7 +340,10 @@ export class RecordTable {
     this.#unsettled.set(text, { record, settled });
   }
 
-  /** Undefined when the key's newest record is durable; else resolves to whether it became so. */
+  /**
+   * Returns undefined if the key's newest record is durable, else a promise of whether its write
+   * succeeds.
+   */
   settled(text: string): Promise<boolean> | undefined {
     const unsettled = this.#unsettled.get(text);
     if (unsettled === undefined || this.#probes.isPlanted("consensus-early-answer"))
@@ -350,7 +363,8 @@ export class RecordTable {
       return;
     }
     this.#isBroken = true;
-    // The owner of the engine handles fatal errors: it reopens the engine, for new registers.
+    // The engine's owner handles fatal errors, by reopening the engine and recreating the
+    // registers.
     if (!isFatal(error)) this.#watch(Promise.reject(error));
   }
 }
@@ -365,11 +379,7 @@ export class RecordTable {
 
 const FORMAT = 1;
 const head = record({
-  format: checked(
-    integer,
-    (it) => it === FORMAT,
-    "a record of votes in a format that is not known",
-  ),
+  format: checked(integer, (it) => it === FORMAT, "unknown format of vote record"),
   promised: ballot,
   accepted: ballot,
 });
@@ -382,8 +392,14 @@ export class VoteRecord {
   readonly state: Uint8Array | undefined;
 
   constructor(promised: Ballot, accepted: Ballot, state: Uint8Array | undefined) {
-    assert(compareBallots(accepted, promised) <= 0, "I6: the promise covers what is accepted");
-    assert((accepted.counter === 0) === (state === undefined), "a state has a ballot");
+    assert(
+      compareBallots(accepted, promised) <= 0,
+      "the accepted ballot must not exceed the promised ballot (invariant I6)",
+    );
+    assert(
+      (accepted.counter === 0) === (state === undefined),
+      "a record must have a state if and only if it has an accepted ballot",
+    );
     this.promised = promised;
     this.accepted = accepted;
     this.state = state;
@@ -398,19 +414,21 @@ export class VoteRecord {
     );
   }
 
-  /** The state is a view into `bytes`. Throws ENGINE_CORRUPTION for any other encoding. */
+  /** The state is a view into `bytes`. Throws ENGINE_CORRUPTION if they are malformed. */
   static decode(bytes: Uint8Array): VoteRecord {
     const reader = new ByteReader(bytes, 0, recordError);
     const { promised, accepted } = head.read(reader);
-    if (compareBallots(accepted, promised) > 0) reader.fail("more is accepted than promised");
+    if (compareBallots(accepted, promised) > 0)
+      reader.fail("the accepted ballot exceeds the promised ballot");
     const state = accepted.counter === 0 ? undefined : bytes.subarray(reader.at);
-    if (state === undefined && reader.at !== bytes.length) reader.fail("a state without a ballot");
+    if (state === undefined && reader.at !== bytes.length)
+      reader.fail("the record has a state but no accepted ballot");
     if (state !== undefined) RegisterState.check(state, recordError);
     return new VoteRecord(promised, accepted, state);
   }
 }
 
-const recordError: ErrorMaker = (position, what) => corruption("a record of votes", position, what);
+const recordError: ErrorMaker = (position, what) => corruption("a vote record", position, what);
 
 /** The record of a key on which this disk never voted. */
 const NO_VOTES = new VoteRecord(NO_BALLOT, NO_BALLOT, undefined);

@@ -1,22 +1,24 @@
 // Ballots order the proposals of a key. Paxos requires that two proposals of different states never
 // share a ballot.
 //
-// A ballot is (counter, node, attempt, step), compared in this order. The first three name an
-// attempt; its steps need no new round of promises: the promise of step 0 holds for all of them, as
-// no other node has ballots in between.
+// A ballot is (counter, node, attempt, step), compared in this order. The first three fields
+// identify an attempt. The steps of an attempt need no new prepare phase: the promise for step 0
+// holds for all of them, because no other node's ballots sort between them.
 //
 // Invariants:
-//  I1. A node numbers the attempts of one run uniquely, and starts each run at a random number
-//      below 2^48. Two runs of a million attempts overlap with a probability of about 10^-8, which
-//      matters only if key and counter are equal too.
-//  I2. Step 0 asks for promises; states are proposed from step 1 on, each step once.
+//  I1. A node numbers its attempts uniquely within one process, and each process starts at a random
+//      number below 2^48. The numbers of two processes with a million attempts each overlap with a
+//      probability of about 10^-8, which matters only if key and counter are equal too.
+//  I2. Step 0 requests promises; states are proposed from step 1 onwards, at most one per step.
 
 import assert from "node:assert";
 import type { NodeId, RandomStream } from "../runtime.ts";
 import { type Field, integer, nodeName } from "../wire/description.ts";
 
 const START_BOUND = 2 ** 48;
-/** Highest counter accepted from other nodes: the next one is still an exact integer. */
+/**
+ * The highest counter accepted from other nodes, so that the next counter is still a safe integer.
+ */
 const COUNTER_MAX = 2 ** 52;
 
 /** Immutable. */
@@ -51,7 +53,7 @@ export function compareBallots(a: Ballot, b: Ballot): number {
   return a.step - b.step;
 }
 
-/** Creates the ballots of one run of a node. */
+/** Creates the ballots of a node, for the lifetime of one process. */
 export class BallotSource {
   readonly #node: NodeId;
   #last: number;
@@ -61,9 +63,9 @@ export class BallotSource {
     this.#last = random.nextBelow(START_BOUND);
   }
 
-  /** Step 0 of a new attempt, above all ballots with counters up to `counter`. */
+  /** Returns step 0 of a new attempt, higher than all ballots with counters up to `counter`. */
   above(counter: number): Ballot {
-    assert(counter >= 0 && counter <= COUNTER_MAX, "counters are exact");
+    assert(counter >= 0 && counter <= COUNTER_MAX, "a ballot counter must be from 0 to 2^52");
     return new Ballot(counter + 1, this.#node, ++this.#last, 0);
   }
 }
@@ -80,7 +82,7 @@ export const ballot: Field<Ballot> = {
   read(reader) {
     const counter = reader.number();
     if (counter === 0) return NO_BALLOT;
-    if (counter > COUNTER_MAX) reader.fail("a ballot beyond all that are ever reached");
+    if (counter > COUNTER_MAX) reader.fail("the ballot counter exceeds 2^52");
     return new Ballot(counter, reader.node(), reader.number(), reader.number());
   },
 };

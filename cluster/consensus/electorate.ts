@@ -1,25 +1,30 @@
-// The voters of a key, and its quorums. While the plan changes there are two groups, the current
-// voters and the next ones, and a quorum is a majority of each (joint consensus: Ongaro and
-// Ousterhout, "In Search of an Understandable Consensus Algorithm", 2014, section 6).
+// The voters of a key, and its quorums. A "plan" is one epoch of the cluster's assignment of keys
+// to nodes. While the plan changes there are two groups, the current voters and the next voters,
+// and a quorum is a majority of each (joint consensus: Ongaro and Ousterhout, "In Search of an
+// Understandable Consensus Algorithm", 2014, section 6).
 //
-// Sets of members are bit masks over `members`. Two hashes below 2^52 stand for what all members of
-// a quorum must agree on:
-//   plan   its epoch, and who votes in which group
-//   roll   the plan, and which disk each member has (standing.ts)
-// Different plans or rolls collide with a probability of 2^-52. The epoch is hashed too because a
-// later plan may have the same voters again: their old answers must not count with new ones.
+// Sets of members are bit masks over `members`. All members of a quorum must agree on two hashes
+// below 2^52:
+//  - `plan`: a hash of the epoch, and of which nodes vote in which group.
+//  - `roll`: a hash of the plan, and of the disk id of each member (standing.ts).
+//
+// Different plans or rolls collide with a probability of 2^-52. The epoch is hashed too, because a
+// later plan may have the same voters again, and their old responses must not be counted together
+// with new responses.
 //
 // Invariants:
-//  I1. Any two quorums of a plan have a member in common, and so have a quorum of a plan and one
-//      of the change to its next plan.
-//  I2. A set that outlasts a member shares another node with every quorum that had that member.
-//  I3. A node that is gone for good is no member, but counts in the size of the majority.
+//  I1. Any two quorums of a plan intersect, and so do a quorum of a plan and a joint quorum of the
+//      change to the next plan.
+//  I2. If `intersectsQuorumsWith` is true for a set and a member, the set shares a node other than
+//      that member with every quorum that contained the member.
+//  I3. A node that was declared permanently lost (`gone`) is not a member, but still counts towards
+//      the size of the majority.
 //
-// When too many of a group are gone for good to form a majority, all remaining members decide
-// together. While fewer than a majority are gone, these meet every earlier quorum, and I1 holds.
-// Otherwise decided writes may be lost: the operator who declares so many nodes gone is warned, and
-// has to confirm (ownership/change-plan.ts). The key continues with the newest remaining state, or
-// with none.
+// If so many nodes of a group are permanently lost that the rest cannot form a majority, all
+// remaining members must agree. As long as fewer than a majority are lost, the remaining members
+// intersect every earlier quorum, and I1 holds. Otherwise committed writes may be lost: an operator
+// who declares that many nodes lost is warned, and has to confirm (ownership/change-plan.ts). The
+// key then continues with the newest remaining state, or with no value.
 
 import assert from "node:assert";
 import type { NodeId, Runtime } from "../runtime.ts";
@@ -37,42 +42,44 @@ export interface VoterLists {
   readonly next?: readonly NodeId[];
   /** The epoch of the plan; default 0. */
   readonly epoch?: number;
-  /** Nodes of either list that were declared gone for good, with their data. */
+  /** The nodes of either list that were declared permanently lost, along with their data. */
   readonly gone?: readonly NodeId[];
 }
 
-/** Returns the disk number of a node, as far as known, else 0. */
+/** Looks up the disk id of a node; 0 if it is unknown. */
 export interface DiskRegister {
   diskOf(node: NodeId): number;
 }
 
 interface Group {
   readonly mask: number;
-  /** The members and the nodes that are gone for good. */
+  /** The mask of the group's members and its permanently lost nodes. */
   readonly all: number;
-  /** The number of members that decide. */
+  /** The number of members in a quorum. */
   readonly quorum: number;
-  /** Any set of so many other members meets every quorum that a given member was in. */
+  /** Any set of this many other members intersects every quorum that contained a given member. */
   readonly others: number;
 }
 
 export class Electorate {
-  /** The nodes of both groups that are not gone, without duplicates, sorted by name. */
+  /** The nodes of both groups that are not permanently lost, without duplicates, sorted by name. */
   readonly members: readonly NodeId[];
-  /** The members, followed by the nodes that are gone for good. */
+  /** The members, followed by the permanently lost nodes. */
   readonly everybody: readonly NodeId[];
+  /** The hash of the epoch and the voters (see the top of this file). */
   readonly plan: number;
   /** One group, or two while the plan changes. */
   readonly #groups: readonly Group[];
 
   /**
-   * @param isShort accepts one vote less than a majority: a planted bug, for tests of the judges
+   * @param hasMinorityBug accepts one vote fewer than a majority: a deliberate bug that tests the
+   *        checkers
    */
   constructor({ voters, next = NOBODY, epoch = 0, gone = NOBODY }: VoterLists, isShort = false) {
     const all = [...new Set([...voters, ...next])].sort();
-    assert(all.length <= MEMBERS_MAX, "so many do not vote on a key");
-    assert(new Set(voters).size === voters.length, "voters are different nodes");
-    assert(new Set(next).size === next.length, "next voters are different nodes");
+    assert(all.length <= MEMBERS_MAX, `a key must have at most ${MEMBERS_MAX} voters`);
+    assert(new Set(voters).size === voters.length, "the voters must be distinct nodes");
+    assert(new Set(next).size === next.length, "the next voters must be distinct nodes");
     this.members = all.filter((name) => !gone.includes(name));
     this.everybody = [...this.members, ...all.filter((name) => gone.includes(name))];
     const groups = next.length === 0 ? [voters] : [voters, next];
@@ -91,7 +98,7 @@ export class Electorate {
     return this.#groups.length > 1;
   }
 
-  /** -1 when the node has no vote. */
+  /** Returns the node's index in `members`, or -1 if it is not a voter. */
   indexOf(node: NodeId): number {
     return this.members.indexOf(node);
   }
@@ -109,19 +116,20 @@ export class Electorate {
     const left = countBits(mask);
     const majority = (group.length >>> 1) + 1;
     const quorum = Math.min(left, majority - (isShort ? 1 : 0));
-    // A majority contains majority - 1 others besides the member, so at most this many are left
-    // out.
+    // A majority that contains the member has majority - 1 other nodes, so any set of this many
+    // other nodes includes one of them.
     const others = group.length - majority + 1;
     const isForsaken = group.length - left >= majority;
     return { mask, all, quorum, others: isForsaken ? Math.min(others, left - 1) : others };
   }
 
   /**
-   * Whether the nodes of `mask` without member `index` meet every quorum that it was in. Bits are
-   * positions in `everybody`: a node that is gone may have answered before.
+   * Whether the nodes of `mask`, excluding member `index`, intersect every quorum that contained
+   * that member. Bits are indexes into `everybody`, because a permanently lost node may have
+   * responded earlier.
    */
   outlasts(mask: number, index: number): boolean {
-    assert(index >= 0 && index < this.members.length, "I2: only a member was in a quorum");
+    assert(index >= 0 && index < this.members.length, "the index must refer to a member");
     const own = 1 << index;
     for (const group of this.#groups) {
       if ((group.mask & own) === 0) continue;
@@ -130,7 +138,7 @@ export class Electorate {
     return true;
   }
 
-  /** The roll according to the disks in `register`. */
+  /** Computes the `roll` hash (see the top of this file) from the disk ids in `register`. */
   roll(register: DiskRegister): number {
     let roll = this.plan;
     for (const name of this.members) {
@@ -156,7 +164,7 @@ function countBits(mask: number): number {
   return count;
 }
 
-/** Hashes are added, so that the order of the members does not matter. */
+/** Combines hashes by addition, so that the order of the members does not matter. */
 function addMarks(a: number, b: number): number {
   return (a + b) % MARK_BOUND;
 }
@@ -192,12 +200,12 @@ interface ElectoratesParts {
   readonly lists: (() => readonly VoterLists[]) | undefined;
 }
 
-/** Derived from all lists of a plan. */
+/** Data derived from all voter lists of a plan. */
 interface Plan {
   readonly lists: readonly VoterLists[];
-  /** The electorates in which this node has a vote. */
+  /** The electorates in which this node is a voter. */
   readonly own: readonly Electorate[];
-  /** All other nodes that vote in `own`. */
+  /** All other nodes that vote in those electorates. */
   readonly peers: readonly NodeId[];
 }
 
@@ -214,12 +222,12 @@ export class Electorates {
     return this.#from(this.#parts.votersOf(key));
   }
 
-  /** The electorates in which this node has a vote; undefined when `lists` is, here and below. */
+  /** The electorates in which this node is a voter; undefined if the `lists` option is not set. */
   get own(): readonly Electorate[] | undefined {
     return this.#now()?.own;
   }
 
-  /** All nodes that vote on some key together with this one. */
+  /** All nodes that share a key's electorate with this node; undefined if `lists` is not set. */
   get peers(): readonly NodeId[] | undefined {
     return this.#now()?.peers;
   }

@@ -1,8 +1,9 @@
-// One question to all voters of a key, repeated until the poll ends. All answers of a quorum have
-// the same roll.
+// A poll sends one request to all voters of a key, resends it until the poll ends, and collects the
+// responses. All responses in a quorum must have the same `roll`, the hash of the voters and their
+// disk ids (electorate.ts).
 //
 // Invariants:
-//  I1. Only the newest answer of a member counts, once, and only for the question of this poll.
+//  I1. Only the newest response of each member counts, once, and only for the request of this poll.
 
 import type { NodeId, Runtime } from "../runtime.ts";
 import { type Ballot, compareBallots, NO_BALLOT } from "./ballot.ts";
@@ -10,12 +11,13 @@ import type { Electorate } from "./electorate.ts";
 import { encodeVoteMessage, type VoteAnswer, type VoteRequest } from "./vote-messages.ts";
 
 const RESEND_MS = 60;
+/** The resend delay when the simulation's buggify site fires. */
 const EARLY_MS = 1;
 const NUMBER_BOUND = 2 ** 40;
 
 export interface PollListener {
   onAnswer(poll: Poll): void;
-  /** Called before voters without an answer are asked again. The listener may end the poll here. */
+  /** Called before the request is resent to voters that have not voted. May end the poll. */
   onRound(poll: Poll): void;
   /** Called when the voters of the key have changed since the poll began. */
   onOtherPlan(poll: Poll): void;
@@ -28,7 +30,7 @@ type WithoutHead<Each> = Each extends unknown ? Omit<Each, "number" | "plan"> : 
 export interface PollOptions {
   readonly electorate: Electorate;
   readonly question: PollQuestion;
-  /** Asks all voters but this node. */
+  /** Sends the request to all voters except this node. */
   readonly skipsSelf?: boolean;
 }
 
@@ -36,14 +38,14 @@ export interface PollOptions {
 export interface PollContext {
   readonly runtime: Runtime;
   electorateOf(key: Uint8Array): Electorate;
-  /** Delivers to the acceptor of this node. */
+  /** Delivers a request to this node's own acceptor. */
   askHere(request: VoteRequest): void;
   send(to: NodeId, payload: Uint8Array): void;
 }
 
 export class Poll {
   readonly electorate: Electorate;
-  /** One answer per member, undefined until it has answered. */
+  /** One response per member; undefined until the member has responded. */
   readonly answers: (VoteAnswer | undefined)[];
   readonly #polls: Polls;
   readonly #listener: PollListener;
@@ -86,8 +88,9 @@ export class Poll {
   }
 
   /**
-   * The mask of a quorum whose members answered "done" with the same roll; 0 when there is none.
-   * With `at`, only members count that accepted exactly this ballot and promised nothing above it.
+   * Returns the mask of a quorum whose members responded "done" with the same roll, or 0 if there
+   * is none. If `ballot` is given, a member counts only if it accepted exactly this ballot and
+   * promised no higher ballot.
    */
   quorum(at?: Ballot): number {
     const { answers } = this;
@@ -100,7 +103,10 @@ export class Poll {
     return 0;
   }
 
-  /** The members that answered "done" with this roll; for `at`, see `quorum`. */
+  /**
+   * Returns the mask of members that responded "done" with this roll; for `ballot`, see
+   * `findQuorum`.
+   */
   agreeing(roll: number, at?: Ballot): number {
     const { answers } = this;
     let mask = 0;
@@ -112,7 +118,7 @@ export class Poll {
     return mask;
   }
 
-  /** Whether so many members refused that no quorum is possible. */
+  /** Whether so many members rejected the request that no quorum is possible. */
   get isLost(): boolean {
     let left = 0;
     for (const [i, answer] of this.answers.entries()) {
@@ -121,7 +127,7 @@ export class Poll {
     return !this.electorate.isQuorum(left);
   }
 
-  /** The highest ballot counter in any answer. */
+  /** The highest ballot counter in any response. */
   get counter(): number {
     let counter = 0;
     for (const answer of this.answers) {
@@ -130,7 +136,7 @@ export class Poll {
     return counter;
   }
 
-  /** The answer of a member of `mask` with the highest ballot that was accepted. */
+  /** Returns the response with the highest accepted ballot among the members of `mask`. */
   newest(mask: number): VoteAnswer {
     let newest: VoteAnswer | undefined;
     for (const [i, answer] of this.answers.entries()) {
@@ -141,7 +147,7 @@ export class Poll {
     return newest!;
   }
 
-  /** The highest ballot that a member of `mask` promised. */
+  /** Returns the highest ballot that a member of `mask` promised. */
   promised(mask: number): Ballot {
     let promised = NO_BALLOT;
     for (const [i, answer] of this.answers.entries()) {
@@ -164,7 +170,8 @@ export class Poll {
       this.#listener.onOtherPlan(this);
       return;
     }
-    // All have answered, but too few with the same roll. Their rolls may agree by now.
+    // All members have voted, but too few with the same roll. Poll again; their rolls may agree by
+    // now.
     if (!this.answers.some((_, index) => this.#isOpen(index))) this.answers.fill(undefined);
     this.#listener.onRound(this);
     if (this.#isOver) return;
@@ -172,7 +179,7 @@ export class Poll {
     this.#sendAll();
   }
 
-  /** Asks this node last: its answer may arrive synchronously and end the poll. */
+  /** Sends to this node last, because its response may arrive synchronously and end the poll. */
   #sendAll(): void {
     const { context } = this.#polls;
     const { members } = this.electorate;
@@ -186,7 +193,7 @@ export class Poll {
     if (own >= 0 && this.#isOpen(own)) context.askHere(this.#request);
   }
 
-  /** Whether the member still has to be asked. */
+  /** Whether the request still has to be sent to the member. */
   #isOpen(index: number): boolean {
     const { nodeId } = this.#polls.context.runtime;
     if (this.#skipsSelf && this.electorate.members[index] === nodeId) return false;
@@ -207,7 +214,7 @@ export class Polls {
 
   constructor(context: PollContext) {
     this.context = context;
-    // A random start, so that answers to polls of an earlier run do not count for this one.
+    // Start at a random number, so that responses to an earlier process's polls are ignored.
     this.#last = context.runtime.random.split("polls").nextBelow(NUMBER_BOUND);
   }
 

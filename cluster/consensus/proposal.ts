@@ -1,27 +1,30 @@
-// The proposer of CASPaxos (Rystsov 2018, section 2.2) for all waiting changes of a key, or for its
-// gets. Changes are applied one after the other and proposed as one state.
+// The proposer of CASPaxos (Rystsov 2018, section 2.2). One proposal serves either all waiting
+// changes of a key or all its waiting gets. Changes are applied one after the other and proposed as
+// one state.
 //
-// Steps of changes:
+// Steps for changes:
 //  1. Prepare: a quorum promises a new ballot, and returns the newest state that it accepted. This
 //     step is skipped while the promises for this node's last change still hold
 //     (`PreparedBallots`).
-//  2. Accept: the changed state goes to all voters, or the unchanged one if all changes were
-//     retries. When a quorum has accepted it, the changes are done.
-// Steps of a get:
-//  1. Peek: when a quorum has accepted the same ballot, and promised nothing above it, its state is
-//     the answer (standing.ts has the proof).
-//  2. When the accepted ballots differ, and nothing is promised above the newest, that ballot and
-//     state are sent to all voters once more. This completes the write without disturbing its
-//     proposer.
-//  3. When a higher ballot is promised: more peeks after pauses, and then a change that keeps the
-//     state.
+//  2. Accept: the changed state is sent to all voters (or the unchanged state, if all changes were
+//     retries). When a quorum has accepted it, the changes are committed.
 //
-// After a refusal the proposer retries with a higher ballot after a random, growing pause, so that
-// one of two competing proposers succeeds.
+// Steps for a get:
+//  1. Peek: the voters report their records without changing them. If a quorum has accepted the
+//     same ballot, and promised no higher ballot, the state of that ballot is the result
+//     (standing.ts has the proof).
+//  2. Write back: if the accepted ballots differ, and no promise is higher than the newest of them,
+//     that ballot and its state are sent to all voters again. This completes the write without
+//     disturbing its proposer.
+//  3. If a higher ballot is promised, the get peeks again after a pause, and eventually falls back
+//     to proposing the unchanged state.
+//
+// After a rejection, the proposer retries with a higher ballot after a randomised exponential
+// backoff, so that one of two competing proposers succeeds.
 //
 // Invariants:
 //  I1. A ballot is proposed with one state only.
-//  I2. Requests are answered only from a state that a quorum has accepted.
+//  I2. Responses are based only on a state that a quorum has accepted.
 
 import assert from "node:assert";
 import type { NodeId } from "../runtime.ts";
@@ -35,7 +38,7 @@ import { applyAll, type RegisterRequest } from "./request.ts";
 
 const PAUSE_MIN_MS = 2;
 const PAUSE_DOUBLINGS_MAX = 6;
-/** A get peeks this often before it competes with the current proposer. */
+/** A get repeats its peek this many times before it competes with the current proposer. */
 const LOOKS_MAX = 2;
 
 /** Shared by all proposals of a node. */
@@ -46,6 +49,7 @@ interface ProposalParts {
   readonly acceptor: Acceptor;
 }
 
+/** "offer" is the write-back of a get (its step 2 above). */
 type Phase = "peek" | "offer" | "prepare" | "accept";
 
 class Proposal implements PollListener {
@@ -58,11 +62,11 @@ class Proposal implements PollListener {
   #phase: Phase = "peek";
   #poll: Poll | undefined;
   #cancelPause: (() => void) | undefined;
-  /** The ballot of a prepare, accept or offer. */
+  /** The ballot of a prepare, accept or write-back. */
   #ballot: Ballot = NO_BALLOT;
-  /** The state that an accept or offer proposes. */
+  /** The state that an accept or write-back proposes. */
   #state: RegisterState = EMPTY_STATE;
-  /** The highest ballot counter seen in answers. */
+  /** The highest ballot counter seen in responses. */
   #counter = 0;
   #refusals = 0;
   #looks = 0;
@@ -74,7 +78,7 @@ class Proposal implements PollListener {
     requests: RegisterRequest[],
     onEnd: () => void,
   ) {
-    assert(requests.length > 0, "there is something to propose");
+    assert(requests.length > 0, "a proposal requires at least one request");
     this.#parts = parts;
     this.#text = text;
     this.#key = key;
@@ -87,7 +91,7 @@ class Proposal implements PollListener {
     else if (!this.#goOn()) this.#prepare();
   }
 
-  /** Ends the current poll and pause, so that nothing more is sent. */
+  /** Cancels the current poll and backoff timer, so that nothing more is sent. */
   stop(): void {
     this.#poll?.end();
     this.#cancelPause?.();
@@ -134,11 +138,11 @@ class Proposal implements PollListener {
     this.#poll.start();
   }
 
-  /** `wantsState` asks every voter for its state, even if this node has one. */
+  /** Starts a peek. `wantsState` requests the state from every voter, even if this node has it. */
   #peek(wantsState: boolean): void {
     const electorate = this.#electorate;
     const { probes, nodeId } = this.#parts.polls.context.runtime;
-    // A node that votes has most states itself.
+    // A voter usually has the state locally, so only a non-voter always requests it.
     const isFar = electorate.indexOf(nodeId) < 0 || probes.isPlanted("consensus-stale-get");
     const question = { kind: "peek", key: this.#key, wantsState: wantsState || isFar } as const;
     this.#ask("peek", question, electorate);
@@ -177,7 +181,7 @@ class Proposal implements PollListener {
     this.#offer(accepted, stateOf(bytes));
   }
 
-  /** The state of this node's record, if it was accepted under this ballot. */
+  /** Returns the state in this node's record, if it was accepted with the given ballot. */
   #ownState(accepted: Ballot): Uint8Array | undefined {
     const record = this.#parts.acceptor.recordNow(this.#text, this.#key);
     if (record === undefined || compareBallots(record.accepted, accepted) !== 0) return undefined;
@@ -200,7 +204,10 @@ class Proposal implements PollListener {
     this.#finish(poll, 1 << agreeing, stateOf(poll.answers[agreeing]!.state));
   }
 
-  /** Skips the prepare step where the promises for the last change still hold. */
+  /**
+   * Proposes without a prepare if the promises for the last change still hold; returns whether it
+   * did.
+   */
   #goOn(): boolean {
     const { prepared, acceptor, polls } = this.#parts;
     const record = acceptor.recordNow(this.#text, this.#key);
@@ -267,7 +274,7 @@ class Proposal implements PollListener {
     this.#counter = Math.max(this.#counter, poll.counter);
     this.#mark("consensus duel");
     this.#refusals++;
-    // The first refusal needs no pause: it only shows how high the ballots are.
+    // The first rejection needs no backoff: it only reveals the current ballot counter.
     this.#pause(this.#refusals - 1, () => this.#prepare());
   }
 
@@ -280,7 +287,9 @@ class Proposal implements PollListener {
     this.#cancelPause = timers.after(delayMs, then);
   }
 
-  /** Answers all requests of the proposal (I2). `quorum` is the mask of the members that agreed. */
+  /**
+   * Completes all requests of the proposal (I2). `quorum` is the mask of the members that agreed.
+   */
   #finish(poll: Poll, quorum: number, state: RegisterState): void {
     this.stop();
     const answeredBy: NodeId[] = [];
@@ -300,9 +309,10 @@ function stateOf(bytes: Uint8Array | undefined): RegisterState {
 // The queue of this node's requests per key.
 //
 // Invariants:
-//  I3. A node runs one proposal per key at a time. The next one takes all waiting changes, or all
-//      waiting gets, whichever came first. So contended keys are as fast as others.
-//  I4. A key is in memory only as long as a request for it runs.
+//  I3. A node runs one proposal per key at a time. The next proposal batches all waiting changes or
+//      all waiting gets, whichever kind has waited longest, so contended keys are as fast as other
+//      keys.
+//  I4. A key is kept in memory only while it has a pending request.
 
 interface Queue {
   running: Proposal | undefined;
@@ -311,7 +321,7 @@ interface Queue {
 
 export class RequestQueues {
   readonly #proposing: ProposalParts;
-  /** Keys are texts (`keyText`). */
+  /** The queues, keyed by `keyText`. */
   readonly #queues = new Map<string, Queue>();
 
   constructor(proposing: ProposalParts) {
@@ -380,13 +390,13 @@ export class RequestQueues {
   }
 }
 
-// Ballots whose promises still hold, as far as this node knows. They save the next change of a key
-// the prepare step.
+// Caches ballots whose promises have not been observed to be superseded, so that the next change of
+// a key can skip the prepare step.
 //
 // Invariants:
-//  I5. A stored ballot was accepted by a quorum of its plan, and this node proposed nothing above
-//      it.
-//  I6. The taker of a ballot proposes at most one state at its next step.
+//  I5. A stored ballot was accepted by a quorum of its plan, and this node has proposed no higher
+//      ballot.
+//  I6. The caller that takes a ballot proposes at most one state at the ballot's next step.
 
 const LEADS_MAX = 4096;
 
@@ -396,7 +406,7 @@ interface Lead {
 }
 
 export class PreparedBallots {
-  /** Keys are texts (`keyText`). The oldest entry is dropped first. */
+  /** The ballots, keyed by `keyText`. The oldest entry is evicted first. */
   readonly #prepared = new Map<string, Lead>();
 
   keep(text: string, ballot: Ballot, plan: number): void {
@@ -411,8 +421,9 @@ export class PreparedBallots {
   }
 
   /**
-   * Removes and returns the ballot to continue from (I6). Undefined if the plan has changed, or if
-   * this node's record, which then has the newest state, is no longer at that ballot.
+   * Removes and returns the ballot to continue from (I6). Returns undefined if the plan has
+   * changed, or if this node's record is no longer at that ballot. Otherwise that record has the
+   * newest state.
    */
   take(text: string, plan: number, record: VoteRecord | undefined): Ballot | undefined {
     const lead = this.#prepared.get(text);

@@ -1,15 +1,15 @@
 // Scenarios: nodes lose their disks (disk-loss), or bits on their disks flip (corruption),
 // concurrently with requests and all other faults.
 //
-// Data loss is repeated, and affects as many nodes at a time as acknowledged writes can survive: W
-// - 1 replicas of a key, until each has recovered (loss-guard.ts). The guarantees are therefore the
+// Data loss is repeated, and affects as many nodes at a time as acknowledged writes can survive:
+// W-1 replicas of a key, until each has recovered (loss-guard.ts). The guarantees are therefore the
 // same as without data loss. In some seeds the losses are random; in others they are scripted for
 // the worst moment:
 //
 //   unreachable    Writes reach a quorum while the other replicas are cut off. Then one node of the
 //                  quorum loses its data, just when the other replicas return and the rest of the
 //                  quorum is cut off. If it copies only from reachable nodes, it misses the writes.
-//   in flight A write reaches one replica immediately, some late, and the rest never. The first
+//   in-flight A write reaches one replica immediately, some late, and the rest never. The first
 //                  replica loses its disk, and restarts before the write arrives at the replicas
 //                  from which it copies the lost data.
 //   everywhere     The disks of most nodes are corrupted at once, each in the records of different

@@ -181,10 +181,7 @@ function farApart({ order, reach }: RingFault): [NodeId, NodeId][] {
   return pairs;
 }
 
-/**
- * Adds (`by` = 1) or removes (-1) message loss, duplication and reordering on all links, including
- * those of clients.
- */
+/** Clogs all links to and from the node, including those of clients. */
 function clogNode({ network }: FaultTarget, { node, atMs, forMs }: NodeClogFault): void {
   const untilUs = (atMs + forMs) * 1000;
   for (const other of network.nodes) {

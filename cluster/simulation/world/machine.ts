@@ -55,6 +55,7 @@ export class SimulatedMachine {
   readonly #parts: MachineParts;
   /** Incremented whenever a process starts or ends, so it is odd while a process is running. */
   #run = 0;
+  /** The number of processes started so far. */
   starts = 0;
   /** Whether the machine is switched off, so that the end of a fault does not start it. */
   #isOff = false;
