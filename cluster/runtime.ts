@@ -1,13 +1,13 @@
-// The interface between a node and its environment. Nothing else under cluster/ reads a clock,
-// draws random numbers, sets a timer, or opens a file or a connection. So the same code runs in a
+// The interface between a node and its environment. No other code under cluster/ reads a clock,
+// draws random numbers, sets a timer, or opens a file or a connection, so the same code runs in
 // simulation and in production.
 
 import type { FileSystem } from "../engines/storage/filesystem.ts";
 
-/** The name of a node, unique in its cluster and kept over restarts. */
+/** The name of a node, unique in its cluster and stable across restarts. */
 export type NodeId = string;
 
-/** A seeded random number generator, such as the one of the harness. */
+/** A seeded random number generator, such as the benchmark harness's. */
 export interface RandomStream {
   /** Uniform over all 32-bit integers, signed. */
   nextInt32(): number;
@@ -20,39 +20,45 @@ export interface RandomStream {
 }
 
 export interface NodeClock {
-  /** Monotonic time in milliseconds, with fractions, from any origin. */
+  /** Monotonic time in fractional milliseconds, from an arbitrary origin. */
   nowMs(): number;
   /** The node's wall clock, in milliseconds since 1970; it may be wrong, and may jump. */
   wallMs(): number;
 }
 
 export interface NodeTimers {
-  /** Calls back once, after at least `delayMs` (0 or more). Returns a function that cancels it. */
+  /** Calls `callback` once, after at least `delayMs` (0 or more). Returns a cancel function. */
   after(delayMs: number, callback: () => void): () => void;
 }
 
-/** A datagram arrives whole or not at all; it may arrive late, twice, or out of order. */
+/** A datagram arrives intact or not at all. It may arrive late, twice, or out of order. */
 export interface NodeNetwork {
   /** Never throws for an unreachable peer. The bytes must not be changed afterwards. */
   send(to: NodeId, datagram: Uint8Array): void;
   /**
    * Replaces the handler; without one, datagrams are dropped. `waitedMs` is the queuing delay of
-   * the datagram, if the network knows it.
+   * the datagram, if the network measures it.
    */
   onDatagram(handler: (from: NodeId, datagram: Uint8Array, waitedMs?: number) => void): void;
 }
 
-/** Hooks for tests: they record which paths a node takes, and make rare paths frequent. */
+/** Hooks for simulation tests: they record which code paths run, and make rare paths frequent. */
 export interface NodeProbes {
-  /** Returns true now and then in a simulation that enables this site; never in production. */
+  /**
+   * Occasionally returns true in a simulation that enables this call site, to force a rare path,
+   * like FoundationDB's BUGGIFY. Always false in production.
+   */
   buggify(site: string): boolean;
-  /** Records that a path was taken which tests must reach. */
+  /** Records that a code path was reached, so that tests can check their coverage. */
   mark(name: string): void;
-  /** Returns true in a simulation that has planted this bug to test its judges; never else. */
+  /**
+   * Returns true only in a simulation that has deliberately injected ("planted") the named bug, to
+   * verify that its checkers detect it.
+   */
   isPlanted(bug: string): boolean;
 }
 
-/** The environment of one run of a node, from its start to its stop or crash. */
+/** The environment of one incarnation of a node, from its start until it stops or crashes. */
 export interface Runtime {
   readonly nodeId: NodeId;
   readonly clock: NodeClock;

@@ -167,9 +167,9 @@ export class Questions {
     for (let tries = 0; tries < BUSY_MAX; tries++) {
       await budget.take(payload.length);
       if (this.#isStopped) throw new EndedError("stopped");
-      const result = await this.#send(to, question.number, payload, untilMs);
-      const { reply } = result;
-      bytes += result.bytes;
+      const asked = await this.#send(to, question.number, payload, untilMs);
+      const { reply } = asked;
+      bytes += asked.bytes;
       if (reply === undefined) throw new EndedError(this.#isStopped ? "stopped" : "timeout");
       if (reply.kind === "refused") throw new EndedError(reply.reason);
       if (reply.kind !== "busy") {

@@ -5,7 +5,7 @@
 //
 //   divergent replicas  schedule.ts decides which partitions are compared and when; comparison.ts
 //                       sends the requests, and responder.ts responds to them
-//   data structures a hash tree per partition (hash-trees.ts) over the key index (key-index.ts);
+//   data structures     a hash tree per partition (hash-trees.ts) over a key index (key-index.ts);
 //                       version-index.ts keeps both in sync with the data
 //   failed stores       store-keeper.ts reopens or replaces a store, rebuild.ts copies the missing
 //                       data, and completeness.ts tracks whether any is still missing;

@@ -27,6 +27,7 @@ import {
   replaceFile,
 } from "../../engines/storage/folder.ts";
 
+/** These file names and texts are part of the on-disk format. */
 const DATA = "data";
 const MARK = "WHOLE";
 const MARK_TEXT = "This replica has all that it should. Without this file it asks the others.\n";

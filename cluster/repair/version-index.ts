@@ -2,14 +2,14 @@
 // reports every change here, in the same event-loop tick in which the engine applied it.
 //
 // A single entry can become wrong in two ways: a group commit fails, and the engine rolls back
-// writes that were already visible; or a record cannot be read. Such a key is "in doubt" until it
+// writes that were already visible; or a record cannot be read. Such a key is dirty until it
 // has been looked up again (`DoubtfulKeys`). If the index's own engine fails, the entire index is
 // rebuilt.
 //
 // Invariants:
 //  I1. Whenever `isReady` is true, the index holds the hash of the visible record of each key, and
 //      each tree is the sum of its part of the index.
-//  I2. While a key is in doubt, the index is not ready.
+//  I2. While a key is dirty, the index is not ready.
 //  I3. Nothing changes after `stop`.
 
 import assert from "node:assert";
@@ -222,7 +222,7 @@ export class VersionIndex {
     else this.#apply(position, key, was, now);
   }
 
-  /** Schedules a new lookup of a key whose index entry may no longer match its stored record. */
+  /** Marks a key as dirty, because its index entry may no longer match its stored record. */
   doubt(key: Uint8Array): void {
     if (this.#parts.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
     if (this.#keeps(key)) this.#doubtful.add(key);
@@ -251,6 +251,7 @@ export class VersionIndex {
     return this.#state === "building" && this.#build!.covers(key);
   }
 
+  /** Computes the hash of a record, or NO_HASH if there is no record. */
   #hashOf(key: Uint8Array, record: Uint8Array | undefined): number {
     return record === undefined ? NO_HASH : this.#kept(recordHashOf(key, record));
   }
@@ -276,7 +277,7 @@ export class VersionIndex {
         this.#apply(position, key, before, after);
         return;
       }
-      // The key is put in doubt below, and that second lookup waits for the engine.
+      // The key is marked dirty below, and that second lookup waits for the engine.
       before.catch(() => {});
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;

@@ -1,18 +1,19 @@
-// The coordinator of a node takes the requests of clients, asks the replicas of the key, and
-// answers. Any node can coordinate any request, also for keys that it does not hold.
+// A node's coordinator accepts client requests, forwards them to the replicas of the key, and
+// responds. Any node can coordinate any request, even for keys that it does not hold.
 //
 // Steps:
-//  1. Refuse the request when the node has too much to do (`LoadLimit`).
-//  2. Refuse a request that the keyspace cannot serve, and say why, before anything is sent.
-//  3. Find the replicas of the key and choose whom to ask (topology.ts), and how many must answer
-//     (quorum-count.ts).
-//  4. Ask them: write-request.ts, read-request.ts, scan-request.ts. A linearizable keyspace is
-//     asked through its registers (consensus/).
-//  5. Answer (`Answers`): values and context, and which nodes took part; or what went wrong.
+//  1. Reject the request if the node is overloaded (`LoadLimit`).
+//  2. Reject a request that the keyspace cannot serve, with the reason, before anything is sent.
+//  3. Find the replicas of the key, choose which ones to contact (topology.ts), and determine how
+//     many must respond (quorum-count.ts).
+//  4. Contact them: write-request.ts, read-request.ts, scan-request.ts. Requests to a linearizable
+//     keyspace go through its consensus registers (consensus/).
+//  5. Respond (`ClientResponder`) with the values, the context and the participating nodes, or with
+//     an error.
 //
 // Invariants:
-//  I1. Every message of a client is answered once, or never when the node dies.
-//  I2. A request that was refused has changed nothing, and neither has a copy of it.
+//  I1. Every client message gets exactly one response, unless the node crashes.
+//  I2. A rejected request has changed nothing, and neither has any duplicate of it.
 
 import assert from "node:assert";
 import type { Registers } from "../consensus/registers.ts";
@@ -47,22 +48,24 @@ import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
 import { LONGEST_WRITE_MS, type WriteListener, WriteRequest } from "./write-request.ts";
 
-/** A try of a write is ignored if this many later ones of its client arrived before it. */
+/** A write attempt is ignored if this many later attempts from its client arrived before it. */
 const WINDOW_TURNS = 2 ** 14;
 /**
- * Turns that are further apart count as those of another run of the client. A client that restarts
- * has a new number, so this only happens after the last turn, when the first one follows.
+ * Sequence numbers that are further apart are attributed to different incarnations of a client. A
+ * restarted client gets a new id, so this happens only when its sequence number wraps around.
  */
 const FAR_TURNS = 2 ** 36;
 /**
- * A request that waited unread for longer is refused. Its client has asked another node by now, and
- * a node this far behind would only answer requests that nobody waits for.
+ * A request that was queued for longer than this is rejected. Its client has tried another node by
+ * now, and a node this far behind would only serve requests that their clients have abandoned.
  */
 const WAITED_MS_MAX = 1000;
 /** The maximum number of keys in a page of a scan. */
 const SCAN_LIMIT_MAX = 10_000;
 
-/** A keyspace that the node serves: a linearizable one has registers, any other versions. */
+/**
+ * A keyspace that the node serves. A linearizable keyspace has `registers`; any other has `local`.
+ */
 export interface ServedKeyspace {
   readonly keyspace: Keyspace;
   readonly local?: LocalKeyspace;
@@ -75,7 +78,7 @@ export class Coordinator implements ReadListener, WriteListener {
   readonly #limit: LoadLimit;
   readonly #answers: Answers;
   readonly #contacts: ContactLists;
-  /** Recognizes copies of writes, by the client's number, which is new for each of its runs. */
+  /** Detects duplicate writes by client id, which is new each time the client starts. */
   readonly #copies = new RecentCopies<number>(WINDOW_TURNS, FAR_TURNS);
   #isClosed = false;
 
@@ -87,12 +90,12 @@ export class Coordinator implements ReadListener, WriteListener {
     this.#contacts = new ContactLists(self);
   }
 
-  /** Refuses new requests from now on; open ones go on. */
+  /** Rejects new requests from now on. Requests in flight continue. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** @param waitedMs how long the message waited unread, if known */
+  /** @param waitedMs how long the message was queued before it was read, if known */
   receive(from: Asker, message: ClientMessage, waitedMs?: number): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
     const mayBeCopy = isWrite && typeof from === "string";
@@ -139,7 +142,10 @@ export class Coordinator implements ReadListener, WriteListener {
     this.#answers.failAttempt(from, attempt, error, request.answeredBy());
   }
 
-  /** Reserves room for the request, and returns undefined; or returns why there is none (I2). */
+  /**
+   * Admits the request and returns undefined, or returns the reason why the node is overloaded
+   * (I2).
+   */
   #whyFull(waitedMs: number | undefined, bytes: number): string | undefined {
     if (waitedMs !== undefined) {
       this.#limit.waited(waitedMs, this.#node.runtime.clock.nowMs());
@@ -162,7 +168,7 @@ export class Coordinator implements ReadListener, WriteListener {
       this.#decide(from, message, keyspace, registers);
       return;
     }
-    assert(local !== undefined, "a keyspace has registers or versions");
+    assert(local !== undefined, "a keyspace without registers must have a local replica");
     switch (message.kind) {
       case Kind.get:
         this.#get(from, message, local);
@@ -264,7 +270,7 @@ export class Coordinator implements ReadListener, WriteListener {
     );
   }
 
-  /** Does step 4 for a linearizable keyspace. */
+  /** Performs step 4 for a linearizable keyspace. */
   #decide(from: Asker, message: ClientMessage, keyspace: Keyspace, registers: Registers): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
     const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
@@ -321,8 +327,8 @@ export class Coordinator implements ReadListener, WriteListener {
 }
 
 /**
- * Asks the registers of a linearizable keyspace.
- * @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT, CLUSTER_SETTINGS: nothing was asked
+ * Runs a request on the registers of a linearizable keyspace.
+ * @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT or CLUSTER_SETTINGS, before anything is sent
  */
 function askRegisters(
   message: ClientMessage,
@@ -368,7 +374,7 @@ function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): 
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
-/** The message tells how much time is left for this try and all later ones together. */
+/** Validates a put. Its `timeoutMs` is the time left for this attempt and all retries together. */
 function checkPut(
   { keyspace, triesMaxMs }: Pick<LocalKeyspace, "keyspace" | "triesMaxMs">,
   { key, value, timeoutMs }: PutMessage,
@@ -382,7 +388,9 @@ function checkPut(
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
-/** A linearizable keyspace always gives more than any level promises, so it accepts none. */
+/**
+ * A linearizable keyspace guarantees more than any consistency level, so it does not accept one.
+ */
 function checkNoLevel(name: string, { level, count, primaries }: Consistency): void {
   if (level === undefined && count === undefined && primaries === undefined) return;
   const given = level ?? `R or W ${count ?? ""}, PR or PW ${primaries ?? ""}`;
@@ -400,7 +408,7 @@ function asClusterError(error: unknown): ClusterError {
 
 const NOBODY: AnsweredBy = { primaries: [], fallbacks: [], dcs: [] };
 
-/** Does step 5. */
+/** Builds responses and sends them to clients (step 5). */
 export class Answers {
   readonly #node: Pick<NodeContext, "send">;
 
@@ -463,13 +471,15 @@ function toldOf({ code, message, fate }: ClusterError): NonNullable<AnswerMessag
   return { code, text: message, fate };
 }
 
-/** The maximum bytes of values in one message between processes, which leaves room for the keys. */
+/**
+ * The maximum size of the values in one message between processes. The rest is reserved for keys.
+ */
 const VALUES_BYTES_MAX = 224 * 1024 * 1024;
 
 /**
- * Collects the answer to a request for several keys. Each key is read by itself, and one read that
- * fails does not fail the others. Only if the ring changed meanwhile, the whole request is refused,
- * so that the client asks for all keys again.
+ * Collects the response to a multi-key read. Each key is read separately, and a failed read does
+ * not fail the other reads. The exception is a ring change during the request: then the entire
+ * request fails, so that the client retries all keys.
  */
 export class GetMany implements ReadListener {
   readonly #entries: (ManyEntry | undefined)[];

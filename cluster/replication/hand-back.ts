@@ -1,23 +1,25 @@
-// Hands hinted writes back to their targets (hint-store.ts). A round goes through the hints of one
-// target. There is one when the target is up, when a hint is overdue, and when the ring has
+// Delivers hinted writes to their target nodes (hint-store.ts). A round processes the hints of one
+// target. A round starts when the target is up, when a hint is overdue, or when the ring has
 // changed.
 //
-// A round takes the oldest hint first, LANES at a time. Steps for each hint:
-//  1. Find the key's owners on the current ring. The versions are those that this node has now.
-//       the target, which is up       the target gets the versions, and so do future owners, as
-//                                     with every write
-//       the target, which was down    all other owners get them, so that the key has as many copies
-//       for longer than the window    as it can have without the target; anti-entropy helps later.
-//                                     If this node owns the key, its copy stays, and only owners
-//                                     that are up must get them: a data centre may be unreachable
-//       the target, which is down     the hint waits
-//       other nodes                   hints for all of them replace this one
-//  2. After the acknowledgement the hint ends, unless the key was kept again meanwhile.
-//  3. Remove the versions if this node neither owns the key nor has another hint of it.
-//  4. Erase the hint. This comes last, so after a crash the next run repeats the steps.
+// A round takes the oldest hints first, CONCURRENCY at a time. Steps for each hint:
+//  1. Find the key's owners on the current ring, and read the key's current versions on this node.
+//     - If the target is an owner and is up, send it the versions. As with every write, future
+//       owners receive them too.
+//     - If the target is an owner and has been down for longer than the hint window, send the
+//       versions to all other owners, so that the key has as many copies as it can without the
+//       target. Anti-entropy repairs the target later. If this node owns the key, its copy stays,
+//       and only the owners that are up must receive the versions, because a data centre may be
+//       unreachable.
+//     - If the target is an owner and has been down for less than that, keep the hint.
+//     - If the target is no longer an owner, replace the hint with hints for all current owners.
+//  2. After the acknowledgement, remove the hint from memory, unless a newer hint was stored for
+//     the key in the meantime.
+//  3. Remove the versions if this node neither owns the key nor has another hint for it.
+//  4. Delete the hint from disk. This comes last, so that the steps are repeated after a crash.
 //
 // Invariants:
-//  I1. One round for a target at a time.
+//  I1. Each target has at most one round running at a time.
 
 import { EngineError } from "../../engines/errors.ts";
 import type { NodeContext } from "../node-context.ts";
@@ -42,7 +44,7 @@ interface HandBackParts extends RoundParts {
 export class HandBack {
   readonly #parts: HandBackParts;
   readonly #running = new Map<NodeId, Round>();
-  /** For each target, the epoch in which all its hints were last checked. */
+  /** For each target, the ring epoch in which all its hints were last checked. */
   readonly #epochs = new Map<NodeId, number>();
   #stopLooking: (() => void) | undefined;
   #isStopped = false;
@@ -84,7 +86,7 @@ export class HandBack {
       try {
         if (await round.run()) this.#epochs.set(target, epoch);
       } catch (error) {
-        // A later round tries again what the store cannot do now.
+        // If the store is failing now, a later round retries.
         if (!(error instanceof EngineError)) throw error;
         runtime.probes.mark("a hand-back met a failing store");
       } finally {
@@ -97,9 +99,9 @@ export class HandBack {
 
 /** The maximum number of hints being delivered at a time. */
 const LANES = 16;
-/** A round ends after this many refusals, since the target can take nothing now. */
+/** A round ends after this many rejected writes, because the target evidently cannot accept any. */
 const REFUSALS_MAX = 200;
-/** Other work can run after this many hints. */
+/** A round yields to other work after skipping this many hints. */
 const SLICE = 1024;
 /** Approximate size of a message without its key and versions. */
 const FRAME_BYTES = 50;
@@ -119,14 +121,18 @@ class Round {
   #refusals = 0;
   #waiting = 0;
 
-  /** @param isWhole also checks hints that only wait, since the ring may have changed */
+  /**
+   * @param isFullScan also checks hints that cannot be delivered yet, in case the ring has changed
+   */
   constructor(parts: RoundParts, target: NodeId, isWhole: boolean) {
     this.#parts = parts;
     this.#target = target;
     this.#isWhole = isWhole;
   }
 
-  /** Returns whether the round was completed. Throws EngineError, which ends all its work. */
+  /**
+   * Returns whether the round ran to completion. An EngineError stops all workers and is thrown.
+   */
   async run(): Promise<boolean> {
     const hints = this.#parts.self.hints.waiting(this.#target);
     const lane = async (): Promise<void> => {
@@ -174,7 +180,9 @@ class Round {
     }
   }
 
-  /** Keeps the hint. All later hints are younger, and wait too. */
+  /**
+   * Skips a hint that cannot be delivered yet. All later hints are newer, so they must wait too.
+   */
   async #wait(): Promise<void> {
     if (!this.#isWhole) this.#isOver = true;
     else if (++this.#waiting % SLICE === 0) await pause(this.#parts.self.runtime);
@@ -205,14 +213,16 @@ class Round {
     const up = remote.filter((node) => liveness.isUp(node));
     const isOurs = remote.length < others.length;
     const isAlone = runtime.probes.isPlanted("hint-expired-alone");
-    // Without another owner of the key, the copy here may be the only one that counts.
+    // If the key has no other owner, the copy on this node may be the only one left.
     const canExpire = others.length > 0 && (isOurs || up.length === remote.length);
     if (!isAlone && !(canExpire && (await this.#bring(up, contacts, hint, versions)))) return;
     runtime.probes.mark("a hint expired");
     await this.#end(local, hint, versions, "expired");
   }
 
-  /** Does step 1. Returns whether these nodes, and future owners, have acknowledged the key. */
+  /**
+   * Sends the versions (step 1). Returns whether these nodes and all future owners acknowledged.
+   */
   async #bring(
     nodes: readonly NodeId[],
     contacts: readonly Contact[],
@@ -230,8 +240,8 @@ class Round {
       const status = await new Handing(self, node, hint, versions).answer;
       if (status === Status.ok) continue;
       this.#refusals++;
-      // A later round asks silent nodes again. A refused write keeps its hint, and does not block
-      // the next.
+      // An unresponsive node is retried in a later round. A rejected write keeps its hint, and does
+      // not block the next one.
       const isSilent = status === undefined && node === this.#target;
       if (isSilent || this.#refusals > REFUSALS_MAX) this.#isOver = true;
       return false;
@@ -239,7 +249,7 @@ class Round {
     return true;
   }
 
-  /** Does steps 2 to 4. Throws EngineError. */
+  /** Removes the hint and, if possible, the local copy (steps 2 to 4). Throws EngineError. */
   async #end(
     local: LocalKeyspace,
     hint: WaitingHint,
@@ -272,6 +282,7 @@ class Round {
   }
 }
 
+/** A sentinel for versions that could not be read. It is compared by identity. */
 const UNREADABLE = new Uint8Array(0);
 
 function contactsOf({ topology }: LocalKeyspace, key: Uint8Array): readonly Contact[] {
@@ -280,9 +291,9 @@ function contactsOf({ topology }: LocalKeyspace, key: Uint8Array): readonly Cont
 
 const TIMEOUT_MS = 1000;
 
-/** Sends the versions of one key to another node. */
+/** A request that sends the versions of one key to another node. */
 class Handing implements OpenRequest {
-  /** The status of the other node; undefined if it does not answer. */
+  /** The status that the other node returned, or undefined if it did not respond. */
   readonly answer: Promise<Status | undefined>;
   readonly #node: NodeContext;
   readonly #number: number;

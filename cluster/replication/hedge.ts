@@ -1,36 +1,40 @@
-// Decides when a read asks another replica because one is late, within a budget: "hedged requests",
-// J. Dean and L. A. Barroso, The Tail at Scale (CACM 2013); Cassandra's speculative retry.
+// Decides when a read is sent to an additional replica because the first is slow, within a budget.
+// These are the "hedged requests" of J. Dean and L. A. Barroso, The Tail at Scale (CACM 2013),
+// known in Cassandra as speculative retry.
 //
-//  1. The latencies of recent requests are counted in a histogram with eight cells per doubling.
-//     Its quantile is computed again after every REFRESH_SAMPLES requests.
-//  2. A request that takes longer than the quantile may be hedged; few do.
-//  3. When all replicas slow down, many requests do, and hedges would add to the load. So each
-//     request earns a share of a hedge, only a few hedges can be saved up, and beyond `delayMaxMs`
-//     there are none.
+//  1. The latencies of recent requests are counted in a histogram with eight buckets per power of
+//     two. The quantile is recomputed every REFRESH_SAMPLES requests.
+//  2. A request that takes longer than the quantile may be hedged. Normally few requests do.
+//  3. When all replicas slow down, many requests exceed the quantile, and hedges would add to the
+//     load. Each request therefore earns only a fraction of a hedge, only a few hedges can be saved
+//     up, and nothing is hedged if the delay would exceed `delayMaxMs`.
 //
-//  I1. Hedges are never more than the share of the requests recorded.
-//  I2. The cells count the latencies of the window, each once.
+// Invariants:
+//  I1. The number of hedges never exceeds `sharePercentMax` percent of the recorded requests.
+//  I2. The buckets count each latency in the sliding window exactly once.
 
 import assert from "node:assert";
 
-/** A power of two, so that an index wraps with a mask. */
+/**
+ * The number of recent latencies that are kept. A power of two, so that an index wraps with a mask.
+ */
 const WINDOW = 1024;
 const SAMPLES_MIN = 100;
-/** The quantile is computed again after this many latencies. */
+/** The quantile is recomputed after this many latencies. */
 const REFRESH_SAMPLES = 32;
-/** The maximum number of saved hedges. */
+/** The maximum number of hedges that can be saved up. */
 const BURST = 10;
 
-/** Cells have the first bits of a latency in units of a 64th of a ms: eight to a doubling. */
+/** A latency's bucket is given by its leading bits in units of 1/64 ms: eight per power of two. */
 const UNITS_PER_MS = 64;
 const CELL_BITS = 3;
 const UNITS_MAX = 2 ** 31 - 1;
 const CELLS = (31 - CELL_BITS + 1) << CELL_BITS;
 
 export interface HedgeOptions {
-  /** The maximum share of hedged requests in percent, above 0 to 100; default 5. */
+  /** The maximum percentage of requests that are hedged: above 0 and at most 100. Default: 5. */
   readonly sharePercentMax?: number;
-  /** The quantile of latencies beyond which a request is late, above 0, below 1; default 0.99. */
+  /** The latency quantile above which a request is slow: above 0 and below 1. Default: 0.99. */
   readonly quantile?: number;
   /** The minimum delay before a hedge, in ms; default 1. */
   readonly delayMinMs?: number;
@@ -43,21 +47,21 @@ export class HedgeBudget {
   readonly #quantile: number;
   readonly #delayMinMs: number;
   readonly #delayMaxMs: number;
-  /** The cells of recent latencies; the oldest is overwritten first. */
+  /** A ring buffer with the bucket of each recent latency. */
   readonly #window = new Uint8Array(WINDOW);
   readonly #counts = new Uint16Array(CELLS);
   #recorded = 0;
-  /** The number of recorded latencies when the quantile was computed. */
+  /** The number of latencies that had been recorded when the quantile was last computed. */
   #takenAt = 0;
   #quantileMs = 0;
-  /** Saved hedges in hundredths, so that percentages add up exactly. */
+  /** The hedges saved up, in hundredths, so that percentages add up exactly. */
   #savedPercent = 0;
 
   constructor(options: HedgeOptions) {
     const { sharePercentMax = 5, quantile = 0.99, delayMinMs = 1, delayMaxMs } = options;
-    assert(sharePercentMax > 0 && sharePercentMax <= 100, "a share is above 0, up to 100");
-    assert(quantile > 0 && quantile < 1, "a quantile is above 0 and below 1");
-    assert(delayMinMs >= 0 && delayMinMs <= delayMaxMs, "delays are 0 <= delayMinMs <= delayMaxMs");
+    assert(sharePercentMax > 0 && sharePercentMax <= 100, "sharePercentMax must be in (0, 100]");
+    assert(quantile > 0 && quantile < 1, "quantile must be above 0 and below 1");
+    assert(delayMinMs >= 0 && delayMinMs <= delayMaxMs, "delayMinMs must be from 0 to delayMaxMs");
     this.#sharePercent = sharePercentMax;
     this.#quantile = quantile;
     this.#delayMinMs = delayMinMs;
@@ -65,8 +69,9 @@ export class HedgeBudget {
   }
 
   /**
-   * Returns the delay before another replica may be asked: the quantile, at most an eighth too
-   * long. Undefined with too few latencies, and if the delay would exceed `delayMaxMs`.
+   * Returns the delay after which a request may be hedged: the quantile, overestimated by at most
+   * one eighth. Returns undefined if there are too few samples, or if the delay would exceed
+   * `delayMaxMs`.
    */
   delayMs(): number | undefined {
     if (this.#recorded < SAMPLES_MIN) return undefined;
@@ -80,12 +85,12 @@ export class HedgeBudget {
 
   /** Records the latency of a request, hedged or not, once. */
   record(latencyMs: number): void {
-    assert(latencyMs >= 0, "a latency is no less than 0");
+    assert(latencyMs >= 0, "a latency must not be negative");
     const cell = cellOf(latencyMs);
     const place = this.#recorded & (WINDOW - 1);
     if (this.#recorded >= WINDOW) {
       const oldest = this.#window[place]!;
-      assert(this.#counts[oldest]! > 0, "I2: the oldest latency was counted");
+      assert(this.#counts[oldest]! > 0, "I2: the oldest latency must have been counted");
       this.#counts[oldest]!--;
     }
     this.#window[place] = cell;
@@ -94,7 +99,7 @@ export class HedgeBudget {
     this.#savedPercent = Math.min(BURST * 100, this.#savedPercent + this.#sharePercent);
   }
 
-  /** Returns whether the budget allows one more hedge, and spends it. */
+  /** Spends one hedge from the budget. Returns false if the budget has none left. */
   tryHedge(): boolean {
     if (this.#savedPercent < 100) return false;
     this.#savedPercent -= 100;
@@ -109,14 +114,14 @@ export class HedgeBudget {
   }
 }
 
-/** Latencies beyond the last cell are counted in it. */
+/** Returns the bucket of a latency. Latencies beyond the last bucket are counted in that bucket. */
 function cellOf(latencyMs: number): number {
   const units = Math.min(UNITS_MAX, Math.floor(latencyMs * UNITS_PER_MS));
   const shift = Math.max(0, 31 - CELL_BITS - Math.clz32(units));
   return (shift << CELL_BITS) + (units >>> shift);
 }
 
-/** Returns the upper end of a cell, in units. */
+/** Returns the upper bound of a bucket, in units of 1/64 ms. */
 function endOf(cell: number): number {
   const shift = Math.max(0, (cell >>> CELL_BITS) - 1);
   return (cell - (shift << CELL_BITS) + 1) * 2 ** shift;

@@ -1,9 +1,10 @@
-// How a hint is stored:
+// The storage format of a hint, as one entry of the hint engine:
 //
-//   target keyspace key = since copy
+//   name  := target keyspace key
+//   value := sinceMs copyBytes
 //
-//   since   when the key was first kept for the target, in ms since 1970 by the clock on the wall
-//   copy    how many bytes of versions this node holds on account of it
+//   sinceMs     when the key was first hinted for the target, in wall-clock ms since 1970
+//   copyBytes   the size of the versions that this node stores only for the sake of the hint
 
 import { messageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
@@ -26,7 +27,7 @@ export function encodeHintName({ target, keyspace, key }: Hint): Uint8Array {
   return writer.take();
 }
 
-/** Decodes a copy of the name. @throws ClusterError CLUSTER_MESSAGE */
+/** Decodes a hint's name. The returned key is a copy. @throws ClusterError CLUSTER_MESSAGE */
 export function decodeHintName(name: Uint8Array): Hint {
   const reader = new ByteReader(name, 0, messageError);
   const target = reader.node();

@@ -1,16 +1,18 @@
-// Hinted handoff: the keys that a node keeps for unreachable replicas until they have them. A hint
-// has only the name of the key. The versions are in the node's own store of the keyspace, so the
-// newest ones are handed back (hand-back.ts).
+// Hinted handoff: records the keys whose writes an unreachable replica has missed, until that
+// replica has received them. A hint contains only the key. The versions are in this node's own
+// store for the keyspace, so the newest versions are the ones that get delivered (hand-back.ts).
 //
-// Each hint is an entry of a separate engine (hint-entry.ts), and is also in memory, in the order
-// of age.
+// Each hint is an entry in a separate engine (hint-entry.ts), and is also held in memory, ordered
+// by age.
 //
 // Invariants:
-//  I1. A hint and its versions are durable before `keep` resolves: only then may the write count
-//      for the primary.
-//  I2. A hint is removed only after its target has acknowledged the versions of the time when it
-//      was last kept, or later ones. For that each time has a number, which the removal must match.
-//  I3. No new key is kept for a node beyond its limits, unless the ring has changed.
+//  I1. A hint and its versions are durable before `add` resolves. Only then may the write count on
+//      behalf of the primary.
+//  I2. A hint is removed only after its target has acknowledged versions at least as new as those
+//      at the time the hint was last stored. To ensure this, a hint gets a new sequence number each
+//      time it is stored, and a removal must match that number.
+//  I3. No hint for a new key is stored once the target's limits are reached, unless the ring has
+//      changed.
 
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -35,19 +37,19 @@ export interface HintStoreParts {
   readonly observer?: HintObserver | undefined;
 }
 
-/** A hint as it was when it was last kept. */
+/** A snapshot of a pending hint, as it was when it was last stored. */
 export interface WaitingHint extends Hint {
   readonly copyBytes: number;
   readonly addition: number;
-  /** Whether it has waited for longer than the window. */
+  /** Whether the hint is older than the hint window (`HintLimits.windowMs`). */
   readonly isOverdue: boolean;
 }
 
 export class HintStore {
-  /** Pending hints are still handed back, but no new ones are kept. */
+  /** If true, pending hints are still delivered, but new hints are rejected. */
   isClosed = false;
   readonly #parts: HintStoreParts;
-  /** Hints by target; a target stays here after its last hint. */
+  /** The hints by target. A target's entry remains after its last hint is removed. */
   readonly #backlogs = new Map<NodeId, Backlog>();
   #additions = 0;
 
@@ -55,7 +57,7 @@ export class HintStore {
     this.#parts = parts;
   }
 
-  /** Loads the hints of an earlier run. Throws EngineError, and then has those read before. */
+  /** Loads the hints from disk. After an EngineError, the hints read so far remain loaded. */
   async load(): Promise<void> {
     const { engine, observer } = this.#parts;
     const cursor = engine.scan({});
@@ -77,8 +79,8 @@ export class HintStore {
   }
 
   /**
-   * Writes all known hints to a new engine, since the first was damaged. Those that it cannot store
-   * are handed back all the same, unless the node stops before.
+   * Writes all in-memory hints to a new engine, after the previous one was found corrupt. Hints
+   * that cannot be written are still delivered, unless the node stops first.
    */
   async restore(): Promise<void> {
     const { engine, probes } = this.#parts;
@@ -120,8 +122,8 @@ export class HintStore {
   }
 
   /**
-   * Returns whether the hint may be kept: this node stays on the ring, and has room for it (I3).
-   * Otherwise the refusal is counted.
+   * Returns whether the hint may be stored: this node is staying on the ring, and the target's
+   * limits allow it (I3). A refusal due to the limits is counted.
    */
   admits(hint: Hint, copyBytes: number): boolean {
     if (this.isClosed) return false;
@@ -137,10 +139,10 @@ export class HintStore {
   }
 
   /**
-   * Keeps a hint while `store` stores its versions. Resolves when both are durable (I1). Rejects
-   * with the error of either; a hint that is left then does no harm.
+   * Stores a hint while the `store` callback stores its versions. Resolves when both are durable
+   * (I1). Rejects if either fails; a hint that is left behind in that case is harmless.
    *
-   * @param copyBytes the size of versions that this node would not hold otherwise
+   * @param copyBytes the size of the versions that this node would not hold without the hint
    */
   async keep<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
     const { engine, clock, observer } = this.#parts;
@@ -160,8 +162,8 @@ export class HintStore {
   }
 
   /**
-   * Returns the hints of a node, the oldest first, without those whose versions are still being
-   * stored. Hints may be added and removed during the iteration.
+   * Iterates over the hints for a node, oldest first. Yields undefined in place of a hint whose
+   * versions are still being stored. Hints may be added and removed during the iteration.
    */
   *waiting(target: NodeId): Generator<WaitingHint | undefined, void, undefined> {
     for (const [text, kept] of this.#backlogOf(target).entries()) {
@@ -175,13 +177,13 @@ export class HintStore {
     return this.#backlogOf(target).size > 0;
   }
 
-  /** Whether a hint of the node has waited for longer than the window. */
+  /** Whether any hint for the node is older than the hint window. */
   isOverdue(target: NodeId): boolean {
     const { sinceMs } = this.#backlogOf(target);
     return sinceMs !== undefined && this.#isOver({ sinceMs });
   }
 
-  /** Whether there is a hint of the key for any node. */
+  /** Whether the key has a hint for any target. */
   isKept(hint: Pick<Hint, "keyspace" | "key">): boolean {
     const key = textOf(hint);
     for (const backlog of this.#backlogs.values()) if (backlog.get(key) !== undefined) return true;
@@ -189,8 +191,8 @@ export class HintStore {
   }
 
   /**
-   * Ends the hint in memory, unless it was kept again since (I2); returns whether it did. A later
-   * run finds it again until `erase` is done.
+   * Removes the hint from memory, unless it has been stored again since (I2), and returns whether
+   * it was removed. Until `erase` has completed, a restart would load the hint again.
    */
   end(hint: WaitingHint, end: HintEnd): boolean {
     const backlog = this.#backlogOf(hint.target);
@@ -201,7 +203,7 @@ export class HintStore {
     return true;
   }
 
-  /** Deletes an ended hint from disk, unless it was kept again. Throws EngineError. */
+  /** Deletes a removed hint from disk, unless it has been stored again. Throws EngineError. */
   erase(hint: Hint): MaybePromise<void> {
     if (this.#backlogOf(hint.target).get(textOf(hint)) !== undefined) return undefined;
     return this.#parts.engine.delete(encodeHintName(hint));
@@ -223,13 +225,13 @@ export class HintStore {
   }
 }
 
-/** The limits of the hints for each other node. */
+/** The limits on hints, which apply to each target node separately. */
 export interface HintLimits {
-  /** The maximum number of keys for one node; each takes some 150 bytes of memory. */
+  /** The maximum number of hinted keys. Each takes about 150 bytes of memory. */
   readonly countMax: number;
-  /** The maximum size of their names and versions, in bytes. */
+  /** The maximum total size of the hints' names and versions, in bytes. */
   readonly bytesMax: number;
-  /** After this time, in ms, a hint goes to the other owners of its key. */
+  /** The hint window in ms. After it, a hinted write is sent to the key's other owners instead. */
   readonly windowMs: number;
 }
 
@@ -239,33 +241,33 @@ const DEFAULTS: HintLimits = {
   windowMs: 3 * 3_600_000,
 };
 
-/** Checks the limits and adds the defaults. @throws ClusterError CLUSTER_SETTINGS */
+/** Validates the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
 export function hintLimitsOf(settings: Partial<HintLimits> = {}): HintLimits {
   const limits = { ...DEFAULTS, ...settings };
   for (const [name, value] of Object.entries(limits)) {
     if (Number.isInteger(value) && value >= 0) continue;
-    const message = `hints: ${name} is ${value}: give an integer from 0`;
+    const message = `hints: ${name} must be a non-negative integer, got ${value}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
   return limits;
 }
 
-/** Observes each hint, so that judges can check the counters. */
+/** Observes each hint, so that simulation checkers can verify the counters. */
 export interface HintObserver {
-  /** An earlier run of the node had left the hint. */
+  /** Called for a hint that was loaded from disk at startup. */
   found(hint: Hint): void;
-  /** The hint and its versions are durable. */
+  /** Called when the hint and its versions are durable. */
   kept(hint: Hint): void;
-  /** The hint was removed. */
+  /** Called when the hint has been removed. */
   removed(hint: Hint, end: HintEnd): void;
 }
 
-/** Returns the keyspace and the key as text, without the target. */
+/** Formats the keyspace and the key as a map key, without the target. */
 function textOf({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
   return `${keyspace}/${Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")}`;
 }
 
-/** The reverse of `textOf`: the name of a keyspace has no "/". */
+/** The inverse of `textOf`. It relies on keyspace names not containing "/". */
 function keyOf(text: string): Omit<Hint, "target"> {
   const end = text.indexOf("/");
   return { keyspace: text.slice(0, end), key: Buffer.from(text.slice(end + 1), "latin1") };

@@ -1,23 +1,25 @@
-// Determines how many replicas must answer a request (`needOf`), and whether those that have are
-// enough (`QuorumCount`).
+// Determines how many replicas must respond to a request (`needOf`), and whether those that have
+// responded are enough (`QuorumCount`).
 //
-// Steps of `needOf`; levels count as Cassandra's ConsistencyLevel, numbers as Riak's R and W:
-//  1. Convert a level or a count to a number of nodes over all data centres, or one per data
-//     centre.
+// Levels follow Cassandra's ConsistencyLevel, and numbers follow Riak's R and W. A requirement is
+// computed in three steps:
+//  1. Convert the level or count to a number of nodes, either in total or per data centre.
 //  2. Add PR or PW. It may exceed the count; both must be met.
 //  3. For a write, add the number of pending nodes in the same scope (CASSANDRA-833), so that
-//     enough of the current replicas answer. This includes PW, but not ANY, which needs no replica.
+//     enough of the current replicas respond. This applies to PW too, but not to ANY, which
+//     requires no replica.
 //
-// Answers are counted as in Riak's put and get (riak_kv_put_core, riak_kv_get_core), with
+// Responses are counted as in Riak's put and get (riak_kv_put_core, riak_kv_get_core), with
 // Cassandra's counts per data centre. Invariants:
-//  I1. Only the first verdict of a contact counts.
-//  I2. `nodes` and counts per data centre count different nodes in any role; `primaries` counts
-//      different nodes that were asked as primaries.
-//  I3. The state is `impossible` as soon as the missing answers could not suffice, and changes back
-//      only if a contact is added. `met` is final.
+//  I1. Only the first result (success or failure) of each contact counts.
+//  I2. `nodes` and the counts per data centre count distinct nodes in any role; `primaries` counts
+//      distinct nodes that were contacted as primaries.
+//  I3. The state becomes `impossible` as soon as the outstanding responses can no longer suffice,
+//      and changes back only if a contact is added. `met` is final.
 //
-// Hot: every request comes here. A plain level or count always gives the same `QuorumNeed` object.
-// Verdicts are bits by contact; a request has few, so that counting is a loop over them.
+// Hot path: every request passes through here. A plain level or count always yields the same
+// `QuorumNeed` object. Results are bit masks indexed by contact; a request has few contacts, so
+// counting is a simple loop over them.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -34,7 +36,7 @@ import {
 } from "./consistency.ts";
 import type { Topology } from "./topology.ts";
 
-/** The request's keyspace, coordinator and kind. */
+/** The keyspace, coordinator and operation of a request. */
 interface NeedContext {
   readonly keyspace: Keyspace;
   /** The topology of this keyspace. */
@@ -46,15 +48,22 @@ interface NeedContext {
   readonly pending: readonly Contact[];
 }
 
-/** Caches needs by topology and data centre: first those of LEVELS, then those of counts. */
+/**
+ * Caches requirements by topology and data centre. Each array is indexed by LEVELS, then by count.
+ */
 const memos = new WeakMap<Topology, Map<string, (QuorumNeed | undefined)[]>>();
 
-/** The default is QUORUM. @throws ClusterError CLUSTER_SETTINGS for a need that cannot be met */
+/**
+ * Returns the responses that a request requires. The default level is QUORUM.
+ * @throws ClusterError CLUSTER_SETTINGS if the requirement can never be met
+ */
 export function needOf(consistency: Consistency, of: NeedContext): QuorumNeed {
-  assert(of.keyspace === of.topology.keyspace, "a need is counted on the keyspace's own topology");
+  assert(of.keyspace === of.topology.keyspace, "the topology must belong to the keyspace");
   const { level, count, primaries } = consistency;
   if (level !== undefined && count !== undefined) {
-    throw refusal(`level ${level} and ${letterOf(of)} ${count} together: give one of them`);
+    throw refusal(
+      `level ${level} cannot be combined with ${letterOf(of)} ${count}; use only one of them`,
+    );
   }
   let need = count === undefined ? levelNeed(level ?? "QUORUM", of) : countNeed(count, of);
   if (primaries !== undefined && primaries !== 0) {
@@ -68,10 +77,10 @@ export function needOf(consistency: Consistency, of: NeedContext): QuorumNeed {
 function levelNeed(level: Level, of: NeedContext): QuorumNeed {
   const place = LEVELS.indexOf(level);
   if (place < 0) {
-    throw refusal(`there is no level ${JSON.stringify(level)}: give one of ${LEVELS.join(", ")}`);
+    throw refusal(`unknown level ${JSON.stringify(level)}; use one of ${LEVELS.join(", ")}`);
   }
   if (level === "ANY" && of.operation === "read") {
-    throw refusal("level ANY is for writes alone: a read needs ONE at least");
+    throw refusal("level ANY is valid only for writes; use ONE or higher for a read");
   }
   const memo = memoOf(of);
   return (memo[place] ??= makeLevelNeed(level, of));
@@ -138,8 +147,8 @@ function atMost(count: number, level: Level, { topology, keyspace }: NeedContext
   if (count <= n) return nodes(count);
   const name = JSON.stringify(keyspace.name);
   throw refusal(
-    `level ${level} asks for ${count} replicas, and N is ${n} in keyspace ${name}: ` +
-      "give ONE, QUORUM or ALL, or use a keyspace with more replicas",
+    `level ${level} requires ${count} replicas, but N is ${n} in keyspace ${name}: use ONE, ` +
+      "QUORUM or ALL, or a keyspace with more replicas",
   );
 }
 
@@ -150,8 +159,9 @@ function localReplicas(level: Level, { keyspace, localDc }: NeedContext): number
   if (local !== undefined) return local[1];
   const others = centres.map(([dc]) => dc).join(", ");
   throw refusal(
-    `level ${level} in data centre ${JSON.stringify(localDc)}, where keyspace ` +
-      `${JSON.stringify(keyspace.name)} has no replicas: ask a node of ${others}, or give QUORUM`,
+    `level ${level} cannot be met in data centre ${JSON.stringify(localDc)}, ` +
+      `where keyspace ${JSON.stringify(keyspace.name)} has no replicas: connect ` +
+      `to a node in ${others}, or use QUORUM`,
   );
 }
 
@@ -160,7 +170,7 @@ function replicated({ replicas }: Keyspace): [string, number][] {
 }
 
 function raise(need: QuorumNeed, pending: readonly Contact[]): QuorumNeed {
-  // PW must be met on this ring and on the next one.
+  // PW must be met on both the current ring and the next one.
   const least = Math.max(need.nodes, need.primaries);
   return {
     nodes: least === 0 ? 0 : least + pending.length,
@@ -180,9 +190,9 @@ function checkCount(what: string, value: number, min: number, of: NeedContext): 
   const { n } = of.topology;
   if (Number.isInteger(value) && value >= min && value <= n) return;
   const name = JSON.stringify(of.keyspace.name);
-  const wrong = value > n ? `is over N ${n}` : `is no count of the ${n} replicas`;
+  const wrong = value > n ? `exceeds N ${n}` : `is not a valid count for the ${n} replicas`;
   throw refusal(
-    `${what} ${value} ${wrong} of keyspace ${name}: give an integer from ${min} to ${n}`,
+    `${what} ${value} ${wrong} of keyspace ${name}: use an integer from ${min} to ${n}`,
   );
 }
 
@@ -190,7 +200,9 @@ function refusal(message: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", message);
 }
 
-/** Returns the need, unless a simulation has planted a bug here to test its judges. */
+/**
+ * Returns the requirement unchanged, unless a simulation has injected a bug to test its checkers.
+ */
 export function plantedNeed(
   need: QuorumNeed,
   operation: "read" | "write",
@@ -213,7 +225,10 @@ export function plantedNeed(
   return need;
 }
 
-/** Returns the first contacts that can meet the need, and no more; all if they cannot. */
+/**
+ * Returns the earliest contacts that suffice for the requirement. If they cannot meet it, returns
+ * all contacts that count towards it.
+ */
 export function fewest(contacts: readonly Contact[], need: QuorumNeed): Contact[] {
   let { nodes, primaries } = need;
   const perDc = new Map(need.perDc.map(({ dc, nodes: count }) => [dc, count]));
@@ -228,7 +243,7 @@ export function fewest(contacts: readonly Contact[], need: QuorumNeed): Contact[
   });
 }
 
-/** Verdicts are the bits of one integer. */
+/** The results of all contacts must fit into the bits of one integer. */
 const CONTACTS_MAX = 32;
 
 export type QuorumState = "waiting" | "met" | "impossible";
@@ -238,14 +253,14 @@ export class QuorumCount {
   #contacts: readonly Contact[];
   #succeeded = 0;
   #failed = 0;
-  /** The failed contacts that are still rebuilding. */
+  /** The contacts that failed because they are still rebuilding. */
   #rebuilding = 0;
   #hasOtherRing = false;
   #state: QuorumState = "waiting";
 
-  /** @param contacts at most 32, which must not change */
+  /** @param contacts at most 32; the caller must not modify the array */
   constructor(need: QuorumNeed, contacts: readonly Contact[]) {
-    assert(contacts.length <= CONTACTS_MAX, `a request asks at most ${CONTACTS_MAX}`);
+    assert(contacts.length <= CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
     this.#need = need;
     this.#contacts = contacts;
     this.#judge();
@@ -255,7 +270,7 @@ export class QuorumCount {
     return this.#state;
   }
 
-  /** Whether all have answered. */
+  /** Whether all contacts have succeeded or failed. */
   get isSettled(): boolean {
     return (this.#succeeded | this.#failed) === this.#all();
   }
@@ -275,7 +290,10 @@ export class QuorumCount {
     if (this.#state === "waiting") this.#judge();
   }
 
-  /** The error when too many have failed; CLUSTER_EPOCH, for a retry, if some know another ring. */
+  /**
+   * Returns the error for too many failures. If some replicas have a different ring, the code is
+   * CLUSTER_EPOCH, which makes the client retry.
+   */
   failure(): { readonly code: ClusterErrorCode; readonly message: string } {
     const what = `too many replicas failed, ${this.shortfall()}`;
     if (this.#hasOtherRing) {
@@ -286,7 +304,7 @@ export class QuorumCount {
     return { code: "CLUSTER_QUORUM", message: `${what}${advice ?? otherwise}` };
   }
 
-  /** The nodes that refused because they are still rebuilding. */
+  /** Returns the nodes that rejected the request because they are still rebuilding. */
   rebuilding(): NodeId[] {
     const contacts = this.#contacts.filter((_, i) => (this.#rebuilding & (1 << i)) !== 0);
     return contacts.map(({ node }) => node);
@@ -295,7 +313,7 @@ export class QuorumCount {
   /** Adds another contact, and returns its index. */
   add(contact: Contact): number {
     const index = this.#contacts.length;
-    assert(index < CONTACTS_MAX, `a request asks at most ${CONTACTS_MAX}`);
+    assert(index < CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
     this.#contacts = [...this.#contacts, contact];
     if (this.#state === "impossible") this.#judge();
     return index;
@@ -309,7 +327,7 @@ export class QuorumCount {
     return (this.#failed & (1 << index)) !== 0;
   }
 
-  /** The nodes that succeeded, each once. Pending ones are in neither list. */
+  /** Returns the distinct nodes that succeeded. Pending nodes are in neither list. */
   answeredBy(): AnsweredBy {
     const primaries: NodeId[] = [];
     const fallbacks: NodeId[] = [];
@@ -326,20 +344,20 @@ export class QuorumCount {
   }
 
   /**
-   * Says in a message what is missing: "2 of 3 nodes", "1 of 2 primaries", "dc1: 1 of 2 nodes". If
-   * both nodes and primaries are missing, it names the larger need, and primaries if both are
-   * equal. Empty when nothing is missing.
+   * Describes the unmet requirement for an error message: "2 of 3 nodes", "1 of 2 primaries" or
+   * "dc1: 1 of 2 nodes". If both nodes and primaries fall short, the larger requirement is
+   * described, or primaries if they are equal. Returns "" if the requirement is met.
    */
   shortfall(): string {
     return this.#missing(this.#succeeded);
   }
 
-  /** Says what would be missing even if all others still answered. */
+  /** Describes the requirement that would be unmet even if all outstanding contacts succeeded. */
   bestShortfall(): string {
     return this.#missing(this.#all() & ~this.#failed);
   }
 
-  /** A new count for the same need and contacts. Contacts that failed here have failed there. */
+  /** Returns a new count with the same requirement and contacts. It inherits only the failures. */
   again(): QuorumCount {
     const count = new QuorumCount(this.#need, this.#contacts);
     for (let i = 0; i < this.#contacts.length; i++) if (this.hasFailed(i)) count.fail(i);
@@ -365,7 +383,7 @@ export class QuorumCount {
   }
 
   #isAnswered(index: number): boolean {
-    assert(index >= 0 && index < this.#contacts.length, "I1: a verdict is of a contact");
+    assert(index >= 0 && index < this.#contacts.length, "I1: contact index is out of range");
     return ((this.#succeeded | this.#failed) & (1 << index)) !== 0;
   }
 
@@ -392,7 +410,7 @@ export class QuorumCount {
     return true;
   }
 
-  /** Counts different nodes of these contacts, in one data centre or in all (I2). */
+  /** Counts the distinct nodes in the mask, in one data centre or in all of them (I2). */
   #countNodes(mask: number, dc?: string): number {
     let count = 0;
     for (let i = 0; i < this.#contacts.length; i++) {
@@ -402,7 +420,7 @@ export class QuorumCount {
     return count;
   }
 
-  /** Counts different nodes of these contacts that were asked as primaries (I2). */
+  /** Counts the distinct nodes in the mask that were contacted as primaries (I2). */
   #countPrimaries(mask: number): number {
     let asPrimaries = 0;
     for (let i = 0; i < this.#contacts.length; i++) {
@@ -411,7 +429,7 @@ export class QuorumCount {
     return this.#countNodes(asPrimaries);
   }
 
-  /** Whether the node of a contact is also that of an earlier one of these. */
+  /** Whether an earlier contact in the mask is the same node as the contact at `index`. */
   #isRepeated(mask: number, index: number): boolean {
     const { node } = this.#contacts[index]!;
     for (let i = 0; i < index; i++) {
@@ -421,19 +439,22 @@ export class QuorumCount {
   }
 }
 
-/** Says why a request was refused before anything was sent. */
+/** Returns the error message for a request that is rejected because too few replicas are up. */
 export function tooFewUp(count: QuorumCount): string {
   return `too few replicas are up, ${count.bestShortfall()}: wait for them, or ask for less`;
 }
 
-/** Says what was missing at the deadline. */
+/** Returns the error message for a request that did not reach its quorum by the deadline. */
 export function tooLate(count: QuorumCount): string {
   const advice = adviseOnRebuilds(count.rebuilding());
   const otherwise = ": see which nodes are slow, or ask for less";
   return `no answer in time, ${count.shortfall()}${advice ?? otherwise}`;
 }
 
-/** The end of an error message that names rebuilding replicas; undefined if there are none. */
+/**
+ * Returns the end of an error message that names the rebuilding replicas, or undefined if there are
+ * none.
+ */
 export function adviseOnRebuilds(rebuilding: readonly NodeId[]): string | undefined {
   if (rebuilding.length === 0) return undefined;
   const names = [...new Set(rebuilding)].sort();

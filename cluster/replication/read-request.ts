@@ -1,21 +1,23 @@
-// The read path of a coordinator. It asks the replicas of one key for their versions.
+// The read path of a coordinator: reads the versions of one key from its replicas.
 //
 // Steps:
-//  1. Ask the nearest replica for its versions and the others for a digest of theirs. With blocking
-//     repair all answer only what is durable, so that no later read finds less.
-//  2. Wait until as many have answered as the level needs. `QuorumCount` decides that
-//     (quorum-count.ts).
-//  3. When their answers agree, that is the result. When they differ, ask all replicas for their
-//     versions, wait for as many again, if possible including those of step 2, and merge them.
-//  4. With blocking repair, send the merged versions to replicas that lack some of them, and wait
-//     until as many as the level needs hold them all.
-//  5. Answer the client.
-//  6. Repair in the background the replicas that lacked something, and those that answer late.
+//  1. Request the versions from the nearest replica, and a digest of the versions from the others.
+//     With blocking read repair, replicas return only durable data, so that no later read can see
+//     less.
+//  2. Wait until as many replicas have responded as the level requires (`QuorumCount` in
+//     quorum-count.ts).
+//  3. If the responses agree, that is the result. If they differ, request the versions from all
+//     replicas, wait for a quorum again, preferably including the replicas of step 2, and merge the
+//     versions.
+//  4. With blocking read repair, send the merged versions to the stale replicas, and wait until as
+//     many replicas as the level requires hold all of them.
+//  5. Respond to the client.
+//  6. In the background, repair the stale replicas, including those that respond late.
 //
 // Invariants:
-//  I1. A digest is never counted as versions: the result is made of versions that replicas sent.
+//  I1. A digest never counts as versions: the result consists of versions that replicas sent.
 //  I2. Every replica counts once in each of steps 2, 3 and 4.
-//  I3. The listener is told once.
+//  I3. The listener is notified exactly once.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -28,43 +30,50 @@ import { fewest, QuorumCount, tooFewUp, tooLate } from "./quorum-count.ts";
 import { digestOf, type LocalKeyspace, mergeHere, readHere, UNREADABLE } from "./replica.ts";
 import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
 
-/** Learns how a read ends. */
+/** Receives the outcome of a read. */
 export interface ReadListener {
-  /** @param versions the merged versions of the quorum; undefined when nothing was ever written */
+  /**
+   * @param versions the merged versions of the quorum, or undefined if the key was never written
+   */
   readDone(request: ReadRequest, versions: Uint8Array | undefined): void;
   readFailed(request: ReadRequest, error: ClusterError): void;
 }
 
 interface ReadParts {
   readonly key: Uint8Array;
-  /** The nodes to ask; the first one is asked for its versions. The list is not changed here. */
+  /**
+   * The nodes to contact; the first one gets the full read. The request does not modify the list.
+   */
   readonly contacts: readonly Contact[];
   readonly need: QuorumNeed;
   readonly mode: ReadMode;
   readonly deadlineMs: number;
   readonly listener: ReadListener;
-  /** The receiver of the answer, which repeats the number of the attempt. */
+  /** The recipient of the response, which echoes the attempt number. */
   readonly from: Asker;
   readonly attempt: number;
 }
 
 /**
- * The share of the remaining time that is left for a timeout to reach the client, if it names a
- * rebuilding replica. The client has the same deadline, and its own error cannot give that cause.
+ * The fraction of the remaining time that is reserved for a timeout error to reach the client, if
+ * the error names a rebuilding replica. The client has the same deadline, and its own timeout error
+ * cannot state that cause.
  */
 const REPORT_SHARE = 0.05;
 
+/** `first` is steps 1 and 2, `fetching` step 3, `repairing` step 4, and `after` step 6. */
 const Phase = { first: 0, fetching: 1, repairing: 2, after: 3, closed: 4 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class ReadRequest implements OpenRequest {
+  /** The parameters of the read. */
   readonly parts: ReadParts;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #answers: ReadAnswers;
-  /** Step 2: the contacts that answered, with versions or a digest. */
+  /** Step 2: the contacts that responded, with versions or a digest. */
   readonly #count: QuorumCount;
-  /** Step 3, if those differ: the contacts whose versions are waited for. */
+  /** Step 3, if the responses differ: the contacts whose versions are awaited. */
   #first: FirstToAnswer | undefined;
   /** Step 3: the contacts that sent their versions. */
   #fullAnswers: QuorumCount | undefined;
@@ -73,7 +82,7 @@ export class ReadRequest implements OpenRequest {
   #number = 0;
   #phase: Phase = Phase.first;
   #startedMs = 0;
-  /** The deadline, or a little earlier once a replica has answered that it is rebuilding. */
+  /** The deadline, moved slightly earlier once a replica has reported that it is rebuilding. */
   #endMs: number;
   #stopHedge: (() => void) | undefined;
 
@@ -98,7 +107,7 @@ export class ReadRequest implements OpenRequest {
     this.#number = this.#node.requests.open(this);
     if (mode.hedge) this.#startedMs = this.#node.runtime.clock.nowMs();
     if (mode.hedge && mode.fanOut === "r") this.#hedgeLater();
-    // The other nodes are asked first, since their answers take longer.
+    // The local replica is read last, because remote nodes take longer to respond.
     for (let i = this.#answers.asked.length - 1; i >= 0; i--) this.#ask(i, mode.digests && i > 0);
   }
 
@@ -130,7 +139,7 @@ export class ReadRequest implements OpenRequest {
     return this.#count.answeredBy();
   }
 
-  /** The count that the request waits for now. */
+  /** The quorum that the request is currently waiting for. */
   get #currentCount(): QuorumCount {
     return this.#repairs ?? this.#fullAnswers ?? this.#count;
   }
@@ -201,7 +210,7 @@ export class ReadRequest implements OpenRequest {
     else if (this.#first?.isAwaited(count) !== true) this.#merge();
   }
 
-  /** Does step 3 when enough have answered. */
+  /** Compares the responses once there is a quorum (step 3). */
   #compare(): void {
     const { runtime } = this.#node;
     const agreement = this.#answers.agree(this.#count);
@@ -223,7 +232,7 @@ export class ReadRequest implements OpenRequest {
     }
   }
 
-  /** Ends step 3, and does step 4. */
+  /** Merges the versions (end of step 3), and starts a blocking read repair (step 4). */
   #merge(): void {
     const { probes } = this.#node.runtime;
     for (const i of this.#answers.withVersions()) {
@@ -248,9 +257,9 @@ export class ReadRequest implements OpenRequest {
     this.#goOn();
   }
 
-  /** Does step 5, and as much of step 6 as is possible at once. */
+  /** Responds (step 5), and starts the background repairs that are already possible (step 6). */
   #finish(): void {
-    assert(this.#phase < Phase.after, "I3: one answer");
+    assert(this.#phase < Phase.after, "I3: a read must finish only once");
     const { mode, listener } = this.parts;
     const { clock, probes } = this.#node.runtime;
     this.#stopHedge?.();
@@ -262,7 +271,7 @@ export class ReadRequest implements OpenRequest {
     this.#closeWhenSettled();
   }
 
-  /** Does step 6 for a late answer. */
+  /** Handles a response that arrives after the client has its result (step 6). */
   #onLate(index: number): void {
     if (this.#answers.differs(index)) {
       this.#node.runtime.probes.mark("a late answer differed");
@@ -277,7 +286,7 @@ export class ReadRequest implements OpenRequest {
     this.#closeWhenSettled();
   }
 
-  /** @param before the previous digest of the result; contacts with that digest lack the rest */
+  /** @param before the previous digest of the result; contacts with that digest are now stale */
   #repairLacking(before: number): void {
     for (const index of this.#answers.behind(before)) {
       repairOne(this.#node, this.local, this.#repairing(index, 0), () => {});
@@ -285,7 +294,7 @@ export class ReadRequest implements OpenRequest {
     }
   }
 
-  /** @param number 0 if nobody waits for the answer */
+  /** @param number the request number, or 0 if the repair needs no acknowledgement */
   #repairing(index: number, number: number): Repairing {
     const { node } = this.#answers.asked[index]!;
     return { node, key: this.parts.key, versions: this.#answers.result!, number };
@@ -298,7 +307,7 @@ export class ReadRequest implements OpenRequest {
     this.#goOn();
   }
 
-  /** With fan-out `r`: asks one more contact, preferably in this data centre. */
+  /** With fan-out `r`, contacts one more replica, preferably in the given data centre. */
   #askAnother(centre: string): boolean {
     const next = this.#answers.nextOf(this.parts.contacts, centre);
     if (next === undefined) return false;
@@ -340,19 +349,19 @@ export class ReadRequest implements OpenRequest {
   }
 }
 
-/** The digest of a contact that has not answered yet. */
+/** The placeholder digest of a contact that has not responded yet. */
 const UNKNOWN = -1;
 
-/** The answers of the contacts of one read, and the result of merging them. */
+/** The responses of the contacts of one read, and the result of merging them. */
 class ReadAnswers {
   readonly #policy: ConflictPolicy;
-  /** Contacts that are asked. All indexes of contacts refer to this list. */
+  /** The contacts that the read was sent to. All contact indexes refer to this list. */
   asked: readonly Contact[];
   readonly #digests: number[] = [];
   readonly #versions: (Uint8Array | undefined)[] = [];
-  /** One bit for each contact that sent its versions, not only their digest. */
+  /** A bit mask of the contacts that sent their versions, rather than only a digest. */
   #full = 0;
-  /** The merged versions; undefined while no contact has stored anything. */
+  /** The merged versions, or undefined as long as no contact has returned any. */
   result: Uint8Array | undefined;
   resultDigest = 0;
 
@@ -362,24 +371,23 @@ class ReadAnswers {
     for (let i = 0; i < asked.length; i++) this.#digests.push(UNKNOWN);
   }
 
-  /** Returns the index of the contact; below 0 if the node was not asked. */
+  /** Returns the index of the node's contact, or -1 if the node was not contacted. */
   indexOf(node: NodeId): number {
     for (let i = 0; i < this.asked.length; i++) if (this.asked[i]!.node === node) return i;
     return -1;
   }
 
-  /** Returns a contact that was not asked yet, preferably in this data centre. */
+  /** Returns a replica that has not been contacted yet, preferably in the given data centre. */
   nextOf(contacts: readonly Contact[], centre: string): Contact | undefined {
     const left = contacts.filter(({ node }) => this.indexOf(node) < 0);
     return left.find(({ dc }) => dc === centre) ?? left[0];
   }
 
-  /** The data centre of the first contact that has not answered. */
+  /** Returns the data centre of the first contact that has not responded successfully. */
   lateCentre(count: QuorumCount): string {
     return this.asked.find((_, i) => !count.hasSucceeded(i))!.dc;
   }
 
-  /** Adds a contact. */
   add(contact: Contact): void {
     this.asked = [...this.asked, contact];
     this.#digests.push(UNKNOWN);
@@ -399,7 +407,7 @@ class ReadAnswers {
     return (this.#full & (1 << index)) !== 0;
   }
 
-  /** Whether the contact has answered, and does not hold the result. */
+  /** Whether the contact has responded with something other than the result. */
   differs(index: number): boolean {
     const digest = this.#digests[index]!;
     return digest !== UNKNOWN && digest !== this.resultDigest;
@@ -411,15 +419,15 @@ class ReadAnswers {
     return indexes.filter((i) => this.hasVersions(i));
   }
 
-  /** Returns the contacts that sent versions other than the result. */
+  /** Returns the contacts that sent versions that differ from the result. */
   lacking(): number[] {
     return this.withVersions().filter((i) => this.differs(i));
   }
 
   /**
-   * Returns the contacts that certainly lack some of the result: they sent their versions, or their
-   * digest is `before`, that of an earlier result. With any other digest the result may lack
-   * something.
+   * Returns the contacts that are known to be missing part of the result: either they sent their
+   * versions, or their digest is `before`, the digest of an earlier result. A contact with any
+   * other digest may hold versions that the result is missing.
    */
   behind(before: number): number[] {
     const indexes = [...this.asked.keys()];
@@ -428,14 +436,14 @@ class ReadAnswers {
     });
   }
 
-  /** Notes that the contact was sent the result, and so should hold it. */
+  /** Records that the result was sent to the contact, which should therefore hold it. */
   setRepaired(index: number): void {
     this.#digests[index] = this.resultDigest;
   }
 
   /**
-   * Returns whether all successful contacts hold the same. If one of them has sent its versions,
-   * these become the result.
+   * Compares the successful responses. Returns "no" if they differ. If they agree, returns
+   * "versions" if one contact sent its versions, which become the result, and otherwise "digests".
    */
   agree(count: QuorumCount): "versions" | "digests" | "no" {
     let full = -1;
@@ -470,14 +478,14 @@ interface Repairing {
   readonly node: NodeId;
   readonly key: Uint8Array;
   readonly versions: Uint8Array;
-  /** The number of the request that waits for the answer; 0 if none does. */
+  /** The number of the request that awaits the acknowledgement, or 0 if none is needed. */
   readonly number: number;
 }
 
 /**
- * Sends the result of the read to a replica that lacks a part of it.
+ * Sends the result of a read to a stale replica.
  *
- * @param done called after a repair in this node's own store; another node answers the request
+ * @param done called only after a local repair; a remote node sends its response to the request
  */
 function repairOne(
   self: NodeContext,
@@ -497,16 +505,18 @@ function repairOne(
 }
 
 /**
- * The share of the remaining time for which the first replicas are waited for. By default a client
- * gives up on a coordinator after a fifth of it, so the coordinator must answer before.
+ * The fraction of the remaining time for which the first responders are awaited. By default a
+ * client gives up on a coordinator after a fifth of that time, so the coordinator must respond
+ * sooner.
  */
 const PATIENCE_SHARE = 0.1;
 
 /**
- * The replicas that answered first, if they differ. Others could send their versions sooner, and
- * lack those of one of the first: the second question would make the read staler. So the versions
- * of the first are awaited, unless they fail, but only briefly, since any quorum keeps all
- * promises.
+ * The replicas that responded first, when their responses differ. Other replicas might send their
+ * versions sooner but be missing a version that a first responder has, so the second round of
+ * requests could make the read more stale. The versions of the first responders are therefore
+ * awaited unless they fail, but only briefly, because any quorum satisfies the consistency
+ * guarantees.
  */
 class FirstToAnswer {
   readonly #runtime: Runtime;
@@ -514,7 +524,7 @@ class FirstToAnswer {
   readonly #indexes: readonly number[];
   readonly #patienceEndMs: number;
 
-  /** @param count its successful contacts are the first */
+  /** @param count the quorum whose successful contacts are the first responders */
   constructor(runtime: Runtime, answers: ReadAnswers, count: QuorumCount, deadlineMs: number) {
     const nowMs = runtime.clock.nowMs();
     this.#runtime = runtime;
@@ -523,7 +533,7 @@ class FirstToAnswer {
     this.#patienceEndMs = nowMs + PATIENCE_SHARE * (deadlineMs - nowMs);
   }
 
-  /** @param fullAnswers its failed contacts are not awaited */
+  /** Whether to keep waiting. Contacts that have failed in `fullAnswers` are not awaited. */
   isAwaited(fullAnswers: QuorumCount): boolean {
     const { clock, probes } = this.#runtime;
     if (this.#indexes.every((i) => this.#answers.hasVersions(i) || fullAnswers.hasFailed(i)))

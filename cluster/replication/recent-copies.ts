@@ -1,24 +1,26 @@
-// Recognizes duplicate datagrams. Otherwise one copy of a write could be refused and reported as
-// `not-done`, while the other one takes effect.
+// Detects duplicate datagrams. Without this, one copy of a write could be rejected and reported as
+// `not-done` while the other copy takes effect.
 //
-// Each sender has a sliding window over the turns of its numbers (request-table.ts), like the
-// anti-replay window of IPsec (RFC 4303, section 3.4.3). Its bitmap is a ring of words, which is
-// never shifted (RFC 6479):
-//  1. A turn above the highest yet moves the window up, and is new.
-//  2. A turn in the window is new when its bit is not set yet.
-//  3. A turn below the window counts as a copy: to the sender the message seems lost.
+// Each sender has a sliding window over the sequence numbers of its requests (request-table.ts),
+// like the anti-replay window of IPsec (RFC 4303, section 3.4.3). The window's bitmap is a ring of
+// 32-bit words, which is never shifted (RFC 6479):
+//  1. A sequence number above the highest so far advances the window, and is new.
+//  2. A sequence number inside the window is new if its bit is not set yet.
+//  3. A sequence number below the window counts as a duplicate. To the sender, the message appears
+//     lost.
 //
-// A sender that restarts under the same name continues from another random turn, which may be
-// lower. So turns far from all earlier ones belong to another run, with its own window. The windows
-// of recent runs are kept, since copies of their messages may still arrive.
+// A sender that restarts under the same name continues from a new random sequence number, which may
+// be lower. A sequence number far from all earlier ones therefore belongs to a new incarnation of
+// the sender, which gets its own window. The windows of recent incarnations are kept, because
+// duplicates of their messages may still arrive.
 //
 // Invariants:
-//  I1. A copy is recognized if its sender is one of the last SENDERS_MAX, its run one of the last
-//      RUNS_MAX of that sender, and fewer than `farTurns` turns of the run have arrived since. Any
-//      other copy counts as a new message.
-//  I2. A new message counts as a copy only if it arrives after one that is a whole window of turns
-//      later, or if its sender restarted less than `farTurns` below its last turn, until its turns
-//      have caught up.
+//  I1. A duplicate is detected if its sender is among the last SENDERS_MAX, its incarnation is
+//      among that sender's last INCARNATIONS_MAX, and the incarnation has advanced by fewer than
+//      `incarnationGap` sequence numbers since. Any other duplicate counts as a new message.
+//  I2. A new message is mistaken for a duplicate in only two cases: it arrives after a message that
+//      is a full window ahead of it; or its sender restarted less than `incarnationGap` below its
+//      last sequence number, and has not caught up yet.
 
 import assert from "node:assert";
 import { turnOf } from "./request-table.ts";
@@ -27,10 +29,12 @@ const SENDERS_MAX = 512;
 const RUNS_MAX = 3;
 const WORD_BITS = 32;
 
-/** One run of a sender. The word of a turn is at its number modulo the length of the window. */
+/**
+ * The window of one incarnation of a sender. Word n of the bitmap is at n modulo `words.length`.
+ */
 class Run {
   readonly words: Int32Array;
-  /** The highest turn received, at which the window ends. */
+  /** The number of the word with the highest sequence number received. The window ends there. */
   highest: number;
 
   constructor(words: number, highest: number) {
@@ -38,7 +42,7 @@ class Run {
     this.highest = highest;
   }
 
-  /** Returns whether the turn was received before, or is below the window. */
+  /** Records a sequence number. Returns whether it was received before, or is below the window. */
   isCopy(word: number, bit: number): boolean {
     const { words } = this;
     const ahead = word - this.highest;
@@ -61,31 +65,35 @@ class Run {
 }
 
 class Sender {
-  /** The runs, newest first. */
+  /** The sender's incarnations, newest first. */
   readonly runs: Run[] = [];
   heardAt = 0;
 }
 
-/** Identifies senders by a unique name or number. */
+/** Tracks the recent messages of all senders, which are identified by a unique name or number. */
 export class RecentCopies<Id extends string | number> {
   readonly #words: number;
   readonly #farWords: number;
   readonly #senders = new Map<Id, Sender>();
-  /** Counts messages. */
+  /** A logical clock that counts received messages. */
   #now = 0;
 
   /**
-   * @param windowTurns a power of 2, at least 64; takes one bit per turn and sender
-   * @param farTurns more than the window; turns this far apart belong to different runs
+   * @param windowSize a power of 2, at least 64; costs one bit per sequence number and sender
+   * @param incarnationGap larger than the window; sequence numbers this far apart belong to
+   *        different incarnations
    */
   constructor(windowTurns: number, farTurns: number) {
-    assert(windowTurns >= 64 && Number.isInteger(Math.log2(windowTurns)), "a power of 2, from 64");
-    assert(farTurns > windowTurns, "what is far is not in the window");
+    assert(
+      windowTurns >= 64 && Number.isInteger(Math.log2(windowTurns)),
+      "the window size must be a power of 2, at least 64",
+    );
+    assert(farTurns > windowTurns, "the incarnation gap must be larger than the window");
     this.#words = windowTurns / WORD_BITS;
     this.#farWords = farTurns / WORD_BITS;
   }
 
-  /** @param number from a SlotTable of the sender, unique per message */
+  /** @param number a request number from the sender's SlotTable, unique per message */
   isCopy(from: Id, number: number): boolean {
     const turn = turnOf(number);
     const word = Math.floor(turn / WORD_BITS);
@@ -114,7 +122,7 @@ export class RecentCopies<Id extends string | number> {
     return sender;
   }
 
-  /** Forgets the sender that has been silent for longest. */
+  /** Evicts the sender whose last message is the oldest. */
   #forgetOne(): void {
     let oldest: Id | undefined;
     let heardAt = Number.POSITIVE_INFINITY;

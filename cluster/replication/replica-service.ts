@@ -1,13 +1,15 @@
-// Handles requests of other coordinators: it reads, makes and merges versions in this node's store,
-// and answers when they are durable.
+// Handles requests from coordinators on other nodes: reads, creates and merges versions in this
+// node's store, and responds once they are durable.
 //
 // Invariants:
-//  I1. Requests from a node with another ring are refused, since it may have chosen wrong replicas.
-//  I2. Malformed requests are refused with a status, and never touch the store.
-//  I3. If an event is refused, no copy of its message makes it either (for how long:
-//      recent-copies.ts). Merges need no such check: their events exist already, so their write is
-//      never reported as `not-done`, and merging twice changes nothing. A copy may leave a hint
-//      again, which has nothing new for the primary.
+//  I1. Requests from a node with a different ring are rejected, because that node may have chosen
+//      the wrong replicas.
+//  I2. Malformed requests are rejected with a status, and never touch the store.
+//  I3. If a request to create a version is rejected, no duplicate of the request creates the
+//      version either (recent-copies.ts explains for how long). Merges need no such check: their
+//      versions already exist, so the write is never reported as `not-done`, and merging is
+//      idempotent. A duplicate merge may store a hint again, which delivers nothing new to the
+//      primary.
 
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId } from "../runtime.ts";
@@ -33,19 +35,21 @@ import { type LoadLimit, writeBytesOf } from "./request-table.ts";
 import { NO_PART, type PartFound, scanHere } from "./scan-request.ts";
 
 /**
- * An event is refused if this many later requests of its coordinator arrived before it. When a
- * replica is silent, the next one is asked with the same request number, after one or two thirds of
- * its time: at 5 s, such a message counts as lost from a coordinator with 40,000 to 80,000 requests
- * a second.
+ * A request to create a version is ignored if this many later requests from its coordinator arrived
+ * before it. When a replica does not respond, the coordinator tries the next one with the same
+ * request number, after one or two thirds of the timeout. With a timeout of 5 s, such a request is
+ * treated as lost if the coordinator handles 40,000 to 80,000 requests per second.
  */
 const WINDOW_TURNS = 2 ** 17;
-/** A coordinator restarts this close below its last turn with a probability of 1 in 16,384. */
+/**
+ * The probability that a coordinator restarts this close below its last sequence number is 2^-14.
+ */
 const FAR_TURNS = 2 ** 22;
 
 export class ReplicaService {
   readonly #node: NodeContext;
   readonly #localKeyspaces: ReadonlyMap<string, LocalKeyspace>;
-  /** Limits the writes that wait to become durable. */
+  /** Limits the number of writes that are waiting to become durable. */
   readonly #limit: LoadLimit;
   readonly #copies = new RecentCopies<NodeId>(WINDOW_TURNS, FAR_TURNS);
 
@@ -148,7 +152,10 @@ export class ReplicaService {
     else scanHere(local, message).then(answer, () => answer(NO_PART));
   }
 
-  /** Returns the keyspace, and counts the write in the limit; or returns why it is refused. */
+  /**
+   * Counts the write against the load limit and returns its keyspace, or returns a rejection
+   * status.
+   */
   #admit(
     from: NodeId,
     message: CoordinateMessage | MergeMessage,
@@ -162,6 +169,7 @@ export class ReplicaService {
     return this.#limit.tryEnter(bytes) ? local : Status.overloaded;
   }
 
+  /** Occasionally true in a simulation, to exercise the handling of failed reads. */
   #failsRead(): boolean {
     return this.#node.runtime.probes.buggify("a replica fails a read");
   }

@@ -1,23 +1,23 @@
-// The replica of one keyspace in this node's own store. All requests read and write it here,
-// whether this node coordinates them or another one.
+// This node's replica of one keyspace. All reads and writes of the local store go through this
+// file, whichever node coordinates them.
 //
-//   readHere        the versions of a key
-//   coordinateHere  makes a client's write an event of this node
-//   mergeHere       takes in versions that another node made or holds
-//   keepHere        takes them in for a primary that could not be reached, with a hint
+//   readLocal        reads the versions of a key
+//   coordinateLocal  turns a client's write into a new version, with this node as its actor
+//   mergeLocal       merges versions that another node created or holds
+//   storeHintedCopy  merges versions for an unreachable primary, and stores a hint
 //
 // Steps of a change (`Replica`):
-//  1. Read what is stored of the key.
-//  2. Let the versions make of it what is to be stored (versioning/replica-versions.ts).
-//  3. Store it; it is visible from then on.
-//  4. Answer when it is as durable as the keyspace asks.
+//  1. Read the key's stored record.
+//  2. Compute the new record from it (versioning/replica-versions.ts).
+//  3. Store the new record, which is visible from then on.
+//  4. Respond when the record is as durable as the keyspace requires.
 //
 // Invariants:
-//  I1. One change of a key after the other: from step 1 to step 3 nothing else happens to it. When
-//      the engine answers at once, and shows the write at once, all steps are in one turn; else the
-//      key is locked.
-//  I2. A write is acknowledged only when it is durable, even if its versions were there before,
-//      since a visible write may still wait for its sync.
+//  I1. Changes to a key are serialised: nothing else changes the key between steps 1 and 3. If the
+//      engine reads synchronously and makes writes visible immediately, these steps run in one
+//      event-loop tick. Otherwise the key is locked.
+//  I2. A write is acknowledged only when it is durable, even if its versions were already present,
+//      because a visible write may still be waiting for its fsync.
 
 import assert from "node:assert";
 import type { Cursor, Engine, MaybePromise, ScanOptions } from "../../engines/engine.ts";
@@ -41,29 +41,29 @@ import type { HedgeBudget } from "./hedge.ts";
 import type { Hint } from "./hint-entry.ts";
 import type { Topology } from "./topology.ts";
 
-/** One keyspace on this node, as the requests on it need it. */
+/** The state of one keyspace on this node that requests need. */
 export interface LocalKeyspace {
   readonly keyspace: Keyspace;
   /** Replaced when the ring has changed. */
   topology: Topology;
   readonly replica: Replica;
-  /** The replica answers reads only while it is whole. */
+  /** The replica serves reads only while it has all its data (repair/completeness.ts). */
   readonly completeness: { readonly isWhole: boolean; readsRefused: number };
   readonly policy: ConflictPolicy;
   readonly hedges: HedgeBudget;
   /**
-   * For how long a client may go on trying a write, in ms. A write with more time is refused: after
-   * the key was deleted and the delete forgotten, a late try would write it again
-   * (docs/deletes.md).
+   * The longest time for which a client may keep retrying a write, in ms. A write with a longer
+   * timeout is rejected, because a late retry could resurrect the key after it was deleted and its
+   * tombstone removed (docs/deletes.md).
    */
   readonly triesMaxMs: number;
-  /** Called before a copy that does not belong to this node is dropped (repair/witness.ts). */
+  /** Called before this node drops its copy of a key that it does not own (repair/witness.ts). */
   readonly onGiving: (key: Uint8Array) => void;
 }
 
 /**
- * Stands for versions that the engine could not read, or that may be missing here. It is recognized
- * by its identity.
+ * A sentinel for versions that the engine could not read, or that this replica may be missing. It
+ * is compared by identity.
  */
 export const UNREADABLE = new Uint8Array(0);
 
@@ -87,7 +87,7 @@ export function readHere(
 
 interface KeyToWrite {
   readonly key: Uint8Array;
-  /** The primary that this node stands in for; a hint is then kept with the versions. */
+  /** If this node acts as a fallback: the primary for which a hint is stored with the versions. */
   readonly standsInFor: string | undefined;
 }
 
@@ -102,8 +102,9 @@ interface LocalMerge extends KeyToWrite {
 }
 
 /**
- * Makes the write an event of this node. `done` is called once, after a failure, or when the event
- * and its hint are durable; `versions` are then those that the node holds of the key.
+ * Turns a client's write into a new version, with this node as its actor. `done` is called once:
+ * after a failure, or when the version and its hint, if any, are durable. On success it receives
+ * all versions of the key that this node holds.
  */
 export function coordinateHere(
   self: NodeContext,
@@ -142,7 +143,7 @@ export function coordinateHere(
   }
 }
 
-/** Merges versions into those of the key. `done` is called once, as above. */
+/** Merges versions into the stored ones. `done` is called once, after a failure or when durable. */
 export function mergeHere(
   self: NodeContext,
   local: LocalKeyspace,
@@ -169,10 +170,10 @@ export function mergeHere(
 }
 
 /**
- * Keeps versions for a primary that was not reached. The result of the write does not depend on it,
- * so nothing happens if there is no room.
+ * Stores versions and a hint for a primary that was not reached. The outcome of the write does not
+ * depend on this, so nothing happens if the hint limits are reached.
  *
- * @param isOurs whether this node holds the versions anyway, so that they take up no more room
+ * @param isOwner whether this node holds the versions anyway, so that they take no extra space
  */
 export function keepHere(
   self: NodeContext,
@@ -191,7 +192,7 @@ export function keepHere(
   );
 }
 
-/** Stores the versions with a hint. Returns false, and stores nothing, without room for a hint. */
+/** Stores the versions with a hint. Returns false, and stores nothing, if the hint is refused. */
 function standIn<T>(
   { hints, runtime }: NodeContext,
   hint: Hint,
@@ -219,28 +220,30 @@ interface ReplicaParts {
   readonly policy: ConflictPolicy;
   readonly clock: NodeClock;
   readonly probes: NodeProbes;
-  /** Called for every change, in the turn in which the engine applied it. */
+  /** Notified of every change, in the event-loop tick in which the engine applied it. */
   readonly index?: Pick<VersionIndex, "stored">;
 }
 
-/** Returns the record to store, NOTHING to remove the stored one, or undefined for no change. */
+/** Returns the record to store, REMOVE to delete the stored record, or undefined for no change. */
 type Change = (stored: Uint8Array | undefined) => Uint8Array | undefined;
 
-/** Distinct from every record, since none is empty. */
+/** A sentinel that differs from every record, because records are never empty. */
 const NOTHING = new Uint8Array(0);
 
 export class Replica {
   readonly #parts: ReplicaParts;
-  /** The last change of each key that waits for the engine to read or show it, by key as text. */
+  /** Per-key locks: the last change of each key that waits for the engine to read or apply it. */
   readonly #changing = new Map<string, Promise<void>>();
-  /** The newest write that is not durable yet: an engine makes earlier ones durable with it. */
+  /**
+   * The newest write that is not yet durable. When it becomes durable, so do all earlier writes.
+   */
   #lastWrite: Promise<void> | undefined;
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
   }
 
-  /** Returns the versions of a key as sent to others; undefined for none. Throws EngineError. */
+  /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */
   read(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
     const { engine } = this.#parts;
     const stored = engine.get(key);
@@ -248,7 +251,9 @@ export class Replica {
     return stored && this.shared(stored);
   }
 
-  /** Iterates over the records in the order of keys; `shared` extracts the versions of a value. */
+  /**
+   * Iterates over the records in key order. Use `extractVersions` to get the versions of a record.
+   */
   scan(options: ScanOptions): Cursor {
     return this.#parts.engine.scan(options);
   }
@@ -258,12 +263,12 @@ export class Replica {
     return this.#parts.versions.shared(record);
   }
 
-  /** Reads, and waits until the result is durable, so that no crash takes back what was seen. */
+  /** Reads, and waits until the result is durable, so that a crash cannot undo what was read. */
   readDurable(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
     const found = this.read(key);
     const written = this.#lastWrite;
     if (written === undefined) return found;
-    // The read may fail before anybody awaits it.
+    // The read may fail before it is awaited; avoid an unhandled rejection.
     if (found instanceof Promise) found.catch(() => {});
     return written.then(
       () => found,
@@ -272,8 +277,8 @@ export class Replica {
   }
 
   /**
-   * Makes the write an event of this node. Resolves when it is durable. A refused write changes
-   * nothing. Throws EngineError and VersioningError.
+   * Turns a client's write into a new version, with this node as its actor. Resolves when the
+   * version is durable. A rejected write changes nothing. Throws EngineError and VersioningError.
    */
   coordinate(key: Uint8Array, write: ClientWrite): MaybePromise<CoordinateResult> {
     const { versions, probes } = this.#parts;
@@ -292,14 +297,14 @@ export class Replica {
     return changed.then(
       () => result!,
       (error: unknown) => {
-        // The write was visible, so its number may be in the clocks of others.
+        // The write was visible, so its counter may already be in other nodes' version vectors.
         if (result?.outcome === "written") versions.abandon(result.record);
         throw error;
       },
     );
   }
 
-  /** Merges versions of other nodes. Resolves when they are durable. Throws like `coordinate`. */
+  /** Merges versions from other nodes. Resolves when they are durable. Throws like `coordinate`. */
   merge(key: Uint8Array, received: Uint8Array): MaybePromise<void> {
     const { versions, policy, clock, probes } = this.#parts;
     if (probes.isPlanted("tombstones-dropped") && isDeleted(policy, received)) return undefined;
@@ -312,9 +317,9 @@ export class Replica {
   }
 
   /**
-   * Removes all that is stored of a key, if `isDue` says so of its versions. Resolves with whether
-   * it did, when that is durable. A later write here takes a new epoch, as after any loss. Throws
-   * EngineError.
+   * Removes a key's record if `shouldDrop` returns true for its versions. Resolves, once that is
+   * durable, to whether the record was removed. A later write of the key on this node starts a new
+   * actor epoch, as after any data loss. Throws EngineError.
    */
   drop(key: Uint8Array, isDue: (versions: Uint8Array) => boolean): MaybePromise<boolean> {
     let isDropped = false;
@@ -325,7 +330,7 @@ export class Replica {
     return changed === undefined ? isDropped : changed.then(() => isDropped);
   }
 
-  /** Removes a record that `check` refuses. Throws EngineError. */
+  /** Removes the key's record if `check` rejects it. Throws EngineError. */
   discard(key: Uint8Array): MaybePromise<void> {
     return this.#change(key, (stored) => {
       return stored === undefined || this.#isSound(stored) ? undefined : NOTHING;
@@ -347,7 +352,9 @@ export class Replica {
     }
   }
 
-  /** Resolves when each change that waits for the engine now is stored, or has failed. */
+  /**
+   * Resolves when every change that is currently waiting for the engine has been stored or failed.
+   */
   async settled(): Promise<void> {
     await Promise.allSettled([...this.#changing.values()]);
   }
@@ -364,7 +371,7 @@ export class Replica {
     return durable;
   }
 
-  /** Whether the engine already returns what was just written. */
+  /** Whether the engine makes a write visible to reads before it is durable. */
   get #isShown(): boolean {
     return this.#parts.engine.showsWrites === true;
   }
@@ -378,7 +385,7 @@ export class Replica {
     this.#changing.set(text, held);
   }
 
-  /** Changes a key that must wait for the engine, or for a change before it. */
+  /** Applies a change that must wait for the engine, or for an earlier change to the same key. */
   async #later(
     key: Uint8Array,
     before: Promise<void> | undefined,
@@ -399,7 +406,7 @@ export class Replica {
       if (!this.#isShown) await durable;
     } finally {
       if (this.#changing.get(text) === held) this.#changing.delete(text);
-      assert(release !== undefined, "I1: a lock is held");
+      assert(release !== undefined, "I1: the key must be locked");
       release();
     }
     await durable;
@@ -441,15 +448,15 @@ function isDeleted(policy: ConflictPolicy, versions: Uint8Array): boolean {
 const SEED = 0n;
 const DIGEST_BITS = 53;
 const HIGH_MASK = 2 ** (DIGEST_BITS - 32) - 1;
-/** Cuts the hash to a number without another BigInt. */
+/** A scratch buffer for truncating the hash to a number without allocating another BigInt. */
 const hashBytes = new DataView(new ArrayBuffer(8));
 
 /**
- * Returns the digest of versions, which a read compares instead of them: 0 when nothing is stored,
- * otherwise 1 to 2^53 - 1. Replicas with the same versions have the same digest, in whatever order
- * the versions came, since their bytes are the same (versioning/codec.ts). The digest is XXH64 (Y.
- * Collet), cut to the bits of a number. It does not protect against somebody who searches for two
- * equal digests.
+ * Returns the digest of encoded versions, which reads compare instead of the versions themselves: 0
+ * if nothing is stored, otherwise 1 to 2^53 - 1. Replicas with the same versions have the same
+ * digest regardless of the order in which the versions arrived, because the encoding is canonical
+ * (versioning/codec.ts). The digest is XXH64 (Y. Collet), truncated to 53 bits. It is not
+ * collision-resistant against an attacker.
  */
 export function digestOf(versions: Uint8Array | undefined): number {
   if (versions === undefined) return 0;

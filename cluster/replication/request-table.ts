@@ -1,22 +1,22 @@
-// The requests that a node has open (`RequestTable`), and how many it may have open (`LoadLimit`).
-// Each request has a number, which answers repeat. `SlotTable` finds the request by it, for clients
-// as well.
+// Tracks a node's open requests (`RequestTable`), and limits how many it may have (`LoadLimit`).
+// Each request has a number, which its responses echo. `SlotTable` looks requests up by number, and
+// is used by clients as well.
 //
-//   number := turn * SLOTS + slot      the turn grows with each number that is given out
+//   number := sequence * SLOTS + slot      the sequence grows with each number that is issued
 //
-// A Map would leave too much behind. When entries come and go, it moves to a new table again and
-// again, and each old table refers to its last entries and to the next table. Once one of them is
-// in the old part of the heap, all of that stays until the whole heap is collected, and the
-// collector copies every short-lived request twice. Here the next request reuses the slot at once.
+// A Map would create too much long-lived garbage. As entries are added and removed, it repeatedly
+// moves to a new backing table, and each old table references its last entries and the next table.
+// Once one of them is in the old generation, the entire chain survives until a full collection, and
+// the collector copies every short-lived request twice. A SlotTable reuses a slot immediately.
 //
 // Invariants:
-//  I1. A number is given out again only after TURNS_MAX others: at 100,000 per second, after 15
-//      days. The next run of a node begins at a random turn, so that late answers to this run find
-//      no request there.
-//  I2. A closed number finds nothing, even when another request has its slot.
-//  I3. While a request of a node is open, its `onTick` is called about every TICK_MS.
-//  I4. A request that was answered, and only waits for a silent replica, keeps no other request
-//      out.
+//  I1. A number is reused only after SEQUENCE_MAX others: after 15 days at 100,000 per second. A
+//      restarted node begins at a random sequence number, so that late responses to its previous
+//      incarnation match no request.
+//  I2. A closed number matches nothing, even if another request has reused its slot.
+//  I3. While a node's request is open, its `onTick` is called about every TICK_MS.
+//  I4. A request that has responded to its client, and is only waiting for an unresponsive replica,
+//      never causes another request to be rejected.
 
 import assert from "node:assert";
 import type { ClusterErrorCode } from "../errors.ts";
@@ -28,30 +28,32 @@ import type {
   ScanPartAnswerMessage,
 } from "../wire/message.ts";
 
-/** The maximum number of open numbers. */
+/** The maximum number of request numbers that can be open at once. */
 export const SLOTS = 2 ** 16;
-/** Keeps numbers within the safe integers. The first turn follows the last one. */
+/** Keeps request numbers within the safe integers. The sequence wraps around here. */
 const TURNS_MAX = 2 ** 37;
 
-/** Returns the turn of a number. It grows with each number of a table, up to the last turn. */
+/** Returns the sequence part of a request number, which grows with each number until it wraps. */
 export function turnOf(number: number): number {
   return Math.floor(number / SLOTS);
 }
 
-/** `&` is exact for all safe integers, and `%` of one beyond 32 bits is a call into C. */
+/** Uses `&`, which is exact for all safe integers, because `%` beyond 32 bits is a call into C. */
 function slotOf(number: number): number {
   return number & (SLOTS - 1);
 }
 
 export class SlotTable<T> {
-  /** The number that occupies each slot, or 0, and the value of that number. */
+  /** For each slot: the request number that occupies it, or 0, and the associated value. */
   readonly #numbers: number[] = [];
   readonly #values: (T | undefined)[] = [];
   readonly #free: number[] = [];
   #turn: number;
   #size = 0;
 
-  /** @param turn the first turn, 1 to 2^37 - 1; random if an earlier table had numbers */
+  /**
+   * @param sequence the first sequence number, 1 to 2^37 - 1; random if there was an earlier table
+   */
   constructor(turn: number) {
     this.#turn = turn;
   }
@@ -66,7 +68,7 @@ export class SlotTable<T> {
 
   /** Returns a new number, at least SLOTS. Its value is set later. The table must not be full. */
   reserve(): number {
-    assert(!this.isFull, "I1: there is a number left");
+    assert(!this.isFull, "I1: the table must not be full");
     const slot = this.#free.pop() ?? this.#numbers.push(0) - 1;
     const number = this.#turn * SLOTS + slot;
     this.#turn = this.#turn + 1 < TURNS_MAX ? this.#turn + 1 : 1;
@@ -78,7 +80,7 @@ export class SlotTable<T> {
   /** Sets the value of a reserved number. */
   set(number: number, value: T): void {
     const slot = slotOf(number);
-    assert(this.#numbers[slot] === number, "I2: the number is open");
+    assert(this.#numbers[slot] === number, "I2: the number must be open");
     this.#values[slot] = value;
   }
 
@@ -113,7 +115,7 @@ export class SlotTable<T> {
 
 /** The interval at which open requests check the clock, and so the precision of deadlines. */
 const TICK_MS = 20;
-/** Large, so that the turns of two runs are hardly ever close to each other (recent-copies.ts). */
+/** Large, so that two incarnations rarely have similar sequence numbers (recent-copies.ts). */
 const START_BOUND = 2 ** 36;
 
 export type ReplicaAnswer =
@@ -132,9 +134,11 @@ export const END_TEXTS: Readonly<Record<EndCode, string>> = {
 
 export interface OpenRequest {
   onAnswer(from: NodeId, message: ReplicaAnswer): void;
-  /** @param isCrowded whether a request that was answered must end now (I4) */
+  /**
+   * @param isCrowded whether the table is so full that a request that has responded must end (I4)
+   */
   onTick(nowMs: number, isCrowded: boolean): void;
-  /** Ends the request at once, since the node stops, or has another ring. */
+  /** Ends the request immediately, because the node is stopping or the ring has changed. */
   onEnd(code: EndCode): void;
 }
 
@@ -146,7 +150,7 @@ export class RequestTable {
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
-    // Answers to an earlier run must not count (I1).
+    // Responses to an earlier incarnation of this node must not count (I1).
     const random = runtime.random.split("request numbers");
     this.#open = new SlotTable(1 + random.nextBelow(START_BOUND));
   }
@@ -155,7 +159,7 @@ export class RequestTable {
     return this.#open.size;
   }
 
-  /** Whether new requests should be refused. Open ones may still open others. */
+  /** Whether new requests should be rejected. Open requests may still open sub-requests. */
   get isFull(): boolean {
     return this.#open.size > SLOTS / 2;
   }
@@ -170,7 +174,7 @@ export class RequestTable {
 
   close(number: number): void {
     const wasOpen = this.#open.delete(number);
-    assert(wasOpen, "a request is closed once");
+    assert(wasOpen, "a request must be closed only once");
   }
 
   answer(from: NodeId, message: ReplicaAnswer): void {
@@ -191,7 +195,7 @@ export class RequestTable {
     for (const request of this.#open.values()) request.onEnd("CLUSTER_CLOSED");
   }
 
-  /** Ends all requests, since replicas of a quorum must know the same ring: clients ask again. */
+  /** Ends all requests after a ring change, because a quorum must share one ring. Clients retry. */
   endAll(): void {
     const open = this.#open.values();
     this.#open.clear();
@@ -212,30 +216,31 @@ export class RequestTable {
   }
 }
 
-// A node limits how many requests of clients it has open, how many writes of other coordinators,
-// and how many bytes both hold together. It refuses a request over a limit before it does any work
-// for it, so that an overloaded node still answers what it has begun.
+// A node limits the number of open client requests, the number of open writes from other
+// coordinators, and the bytes that both hold together. It rejects a request that exceeds a limit
+// before doing any work for it, so that an overloaded node still completes the requests it has
+// started.
 //
-// A node may be slower than its settings assume, and then lowers its limit by itself:
-//  1. Each message tells how long it lay unread. The shortest wait of a window tells a standing
-//     queue from a short burst (CoDel, RFC 8289).
-//  2. If even the shortest wait is too long, fewer may be open than were in that window: in
-//     proportion to the wait, but at least half as many.
-//  3. Otherwise it grows by a quarter, up to the limit of the settings.
+// A node may be slower than its settings assume, so it adapts its limit:
+//  1. Each message carries its queuing delay. The shortest delay in a time window distinguishes a
+//     persistent queue from a short burst (CoDel, RFC 8289).
+//  2. If even the shortest delay is too long, the limit drops below that window's peak number of
+//     open requests: in proportion to the delay, but by at most half.
+//  3. Otherwise the limit grows by a quarter, up to the configured limit.
 //
 // Invariants:
-//  I1. The limit never falls below ACTIVE_MIN, or below that of the settings if it is lower.
-//  I2. Clients get only a part of the bytes. The rest is for writes of other nodes, which have
-//      already begun them.
-//  I3. A write that is larger than its part of the bytes is let in when nothing else is held;
-//      otherwise it never would be.
+//  I1. The limit never falls below ACTIVE_MIN, or below the configured limit if that is lower.
+//  I2. Clients may use only a fraction of the bytes. The rest is reserved for writes from other
+//      nodes, which have already started them.
+//  I3. A write that is larger than its byte limit is admitted when no other bytes are held.
+//      Otherwise it could never be admitted.
 
 const REQUESTS_MAX = 4096;
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024;
 
 export interface NodeLimits {
   readonly clients: LoadLimit;
-  /** The limit for writes of other coordinators. */
+  /** The limit for writes from other coordinators. */
   readonly replicas: LoadLimit;
 }
 
@@ -253,7 +258,7 @@ export function limitsOfNode({
   };
 }
 
-/** The longest acceptable wait for one turn of the event loop. A request waits for several. */
+/** The longest acceptable queuing delay for one event-loop tick. A request waits for several. */
 const WAITED_MS = 200;
 const WINDOW_MS = 100;
 const ACTIVE_MIN = 64;
@@ -267,17 +272,17 @@ export class LoadLimit {
   #allowed: number;
   #active = 0;
   #refused = 0;
-  /** The end of this window, its maximum of open requests, and its shortest wait. */
+  /** The end of the current window, its peak number of open requests, and its shortest delay. */
   #windowEndMs = Number.NEGATIVE_INFINITY;
   #activeMost = 0;
   #leastMs = Number.POSITIVE_INFINITY;
 
   /**
    * @param max the maximum number of open requests, at least 1
-   * @param bytes counts the bytes of all limits of the node; undefined for no limit of bytes
+   * @param bytes the byte counter that all limits of the node share, or undefined for no byte limit
    */
   constructor(max: number, bytes?: HeldBytes, isOfClients = false) {
-    assert(Number.isInteger(max) && max >= 1, "a limit is an integer from 1");
+    assert(Number.isInteger(max) && max >= 1, "the limit must be a positive integer");
     this.#max = max;
     this.#allowed = max;
     this.#bytes = bytes;
@@ -289,25 +294,25 @@ export class LoadLimit {
     return this.#active;
   }
 
-  /** The number of refused requests since the start. */
+  /** The number of requests rejected since startup. */
   get refused(): number {
     return this.#refused;
   }
 
-  /** Records how long a message waited unread. */
+  /** Records the queuing delay of a message, and adapts the limit at the end of a window. */
   waited(waitedMs: number, nowMs: number): void {
     if (waitedMs < this.#leastMs) this.#leastMs = waitedMs;
     if (nowMs < this.#windowEndMs) return;
     const share = Math.max(0.5, WAITED_MS / this.#leastMs);
     const allowed = share < 1 ? this.#activeMost * share : this.#allowed * GROWTH;
     this.#allowed = Math.min(this.#max, Math.max(ACTIVE_MIN, allowed));
-    // Waits become shorter only after open requests have ended.
+    // After a reduction, delays fall only once open requests have finished, so wait longer.
     this.#windowEndMs = nowMs + WINDOW_MS + (share < 1 ? 2 * this.#leastMs : 0);
     this.#activeMost = this.#active;
     this.#leastMs = Number.POSITIVE_INFINITY;
   }
 
-  /** Returns whether there was room. If so, `leave` must follow once, with the same `bytes`. */
+  /** Returns whether the request is admitted. If so, call `leave` once with the same `bytes`. */
   tryEnter(bytes = 0): boolean {
     const isFull = this.#active >= this.#allowed;
     if (isFull || this.#bytes?.tryTake(bytes, this.#isOfClients) === false) {
@@ -319,13 +324,13 @@ export class LoadLimit {
     return true;
   }
 
-  /** Counts a request that the caller refuses for a reason of its own. */
+  /** Counts a request that the caller rejects for some other reason. */
   refuse(): void {
     this.#refused++;
   }
 
   leave(bytes = 0): void {
-    assert(this.#active > 0, "only who has entered leaves");
+    assert(this.#active > 0, "leave() was called without a matching tryEnter()");
     this.#bytes?.give(bytes);
     this.#active--;
   }
@@ -338,7 +343,10 @@ export function writeBytesOf(key: Uint8Array, value: Uint8Array | undefined): nu
   return key.length + (value === undefined ? 0 : value.length);
 }
 
-/** Limits the memory of open writes, which a few large ones can fill as well as many small ones. */
+/**
+ * Limits the memory held by open writes, which a few large writes can exhaust as easily as many
+ * small ones.
+ */
 export class HeldBytes {
   readonly #max: number;
   #held = 0;
@@ -347,7 +355,7 @@ export class HeldBytes {
     this.#max = max;
   }
 
-  /** Returns whether there was room. If so, `give` must follow once, with the same `bytes`. */
+  /** Returns whether the bytes were reserved. If so, call `release` once with the same `bytes`. */
   tryTake(bytes: number, isClient: boolean): boolean {
     const max = isClient ? CLIENTS_SHARE * this.#max : this.#max;
     if (bytes > 0 && this.#held > 0 && this.#held + bytes > max) return false;
@@ -356,7 +364,7 @@ export class HeldBytes {
   }
 
   give(bytes: number): void {
-    assert(this.#held >= bytes, "only what was taken is given back");
+    assert(this.#held >= bytes, "cannot release more bytes than were reserved");
     this.#held -= bytes;
   }
 }

@@ -1,17 +1,17 @@
-// A range scan returns one page of keys in order, each merged from R of its replicas. There is no
-// snapshot over keys, and no read repair.
+// A range scan returns one page of keys in order, each merged from R of its replicas. It is not a
+// snapshot across keys, and does no read repair.
 //
 // Steps:
-//  1. Coverage: for each vnode choose as many replicas as the level needs, on few nodes, and ask
-//     every chosen node once for all its vnodes.
-//  2. When a node fails, or is late and can be spared, choose other replicas for its vnodes.
-//  3. When all have answered, merge their versions per key. The page ends at the earliest end of an
-//     answer that has more, since versions are missing after it.
+//  1. Compute a coverage plan: for each vnode, choose as many replicas as the level requires, using
+//     few nodes overall. Send each chosen node one request for all its vnodes.
+//  2. If a node fails, or is slow and can be replaced, choose other replicas for its vnodes.
+//  3. When all nodes have responded, merge their versions key by key. The page ends where the
+//     earliest truncated response ends, because versions are missing beyond that key.
 //  4. Return the keys that have a value, up to the limit, and the start of the next page.
 //
 // Invariants:
-//  I1. Every returned key was merged from as many replicas as the level needs.
-//  I2. The next page begins after the last key examined, whether it had a value or not.
+//  I1. Every returned key was merged from as many replicas as the level requires.
+//  I2. The next page begins after the last key examined, whether or not that key had a value.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -34,7 +34,7 @@ import type { Topology } from "./topology.ts";
 
 interface ScanFound {
   readonly entries: readonly ManyEntry[];
-  /** Undefined at the end of the range. */
+  /** The start of the next page, or undefined at the end of the range. */
   readonly next: Uint8Array | undefined;
   readonly answeredBy: AnsweredBy;
 }
@@ -42,15 +42,15 @@ interface ScanFound {
 interface ScanParts {
   readonly message: Pick<ScanMessage, "from" | "to" | "limit">;
   readonly need: QuorumNeed;
-  /** The replicas of a vnode, nearest first. */
+  /** Returns the replicas of a vnode, nearest first. */
   readonly contactsOf: (vnode: number) => readonly Contact[];
   readonly deadlineMs: number;
 }
 
-/** The answer of one node for some vnodes. */
+/** One node's response for some vnodes. */
 interface Part extends PartFound {
   readonly node: NodeId;
-  /** Whether the node is a primary of at least one of them. */
+  /** Whether the node is a primary for at least one of those vnodes. */
   readonly isPrimary: boolean;
 }
 
@@ -63,7 +63,7 @@ export async function scanPage(
   const failed = new Map<NodeId, Status>();
   const found: Part[] = [];
   const { topology } = local;
-  assert(topology.n > 0, "a keyspace has replicas");
+  assert(topology.n > 0, "a keyspace must have replicas");
   let asked = [...wholeCoverage(self, local, parts)];
   while (asked.length > 0) {
     const answers = await Promise.all(
@@ -88,7 +88,7 @@ export async function scanPage(
       failed.set(node, answer.status);
       again.push(...own);
     });
-    // On another ring the numbers of vnodes mean others.
+    // After a ring change, the same vnode numbers refer to different ranges.
     if (again.length > 0 && local.topology !== topology) {
       throw new ClusterError("CLUSTER_EPOCH", "the ring changed during the scan: ask again");
     }
@@ -103,15 +103,18 @@ type Coverage = ReadonlyMap<NodeId, readonly number[]>;
 
 interface KnownCoverage {
   readonly need: QuorumNeed;
-  /** The contacts of each vnode, which decide on the coverage. */
+  /** The contacts of each vnode from which the coverage was computed. */
   readonly contacts: readonly (readonly Contact[])[];
   readonly coverage: Coverage;
 }
 
-/** The last coverage of a whole ring: as long as the same nodes are up, all scans have the same. */
+/**
+ * Caches the last coverage of the entire ring, which is the same for all scans until a node goes up
+ * or down.
+ */
 const known = new WeakMap<Topology, KnownCoverage>();
 
-/** Does step 1 for all vnodes. */
+/** Returns the coverage plan for all vnodes (step 1). */
 function wholeCoverage(self: NodeContext, local: LocalKeyspace, parts: ScanParts): Coverage {
   const { topology } = local;
   const { need, contactsOf } = parts;
@@ -121,7 +124,8 @@ function wholeCoverage(self: NodeContext, local: LocalKeyspace, parts: ScanParts
   }
   const vnodes = [...topology.ring.tokens.keys()];
   const contacts = vnodes.map(contactsOf);
-  // Beginning with a vnode of its own, each node prefers others.
+  // Each node starts at one of its own vnodes, so that different coordinators prefer different
+  // nodes.
   const { nodeId } = self.runtime;
   const own = vnodes.findIndex((vnode) => topology.contactsOf(vnode)[0]?.node === nodeId);
   const order = [...vnodes.slice(own), ...vnodes.slice(0, own)];
@@ -130,7 +134,7 @@ function wholeCoverage(self: NodeContext, local: LocalKeyspace, parts: ScanParts
   return made;
 }
 
-/** Does step 1. */
+/** Computes a coverage plan for the given vnodes that avoids the failed nodes (step 1). */
 function coverage(
   vnodes: readonly number[],
   { need, contactsOf }: ScanParts,
@@ -158,8 +162,9 @@ function coverage(
 }
 
 /**
- * Moves primaries that are asked anyway before others of their data centre, since each node that is
- * asked reads up to a whole page. Stand-ins stay behind: they have only what primaries missed.
+ * Moves primaries that are already in the plan ahead of the others in their data centre, because
+ * each additional node reads up to a full page. Fallbacks stay last, because they hold only the
+ * writes that primaries missed.
  */
 function askedFirst(contacts: readonly Contact[], asked: Coverage): readonly Contact[] {
   const primaries = contacts.filter(({ role }) => role === "primary");
@@ -211,17 +216,17 @@ interface PartAsked extends Pick<ScanMessage, "from" | "to" | "limit"> {
   readonly node: NodeId;
   readonly vnodes: readonly number[];
   readonly deadlineMs: number;
-  /** Asked once when the answer is late: whether others can answer instead, and now will. */
+  /** Called once if the response is late. Returns whether other replicas will take over. */
   readonly trySpare: () => boolean;
 }
 
 /**
- * The share of the remaining time after which an answer is late. By default a client gives up on a
- * coordinator after a fifth of it.
+ * The fraction of the remaining time after which a response is late. By default a client gives up
+ * on a coordinator after a fifth of that time.
  */
 const PATIENCE_SHARE = 0.1;
 
-/** Asks another node for its part. */
+/** A request to another node for its part of a scan. */
 class PartRequest implements OpenRequest {
   readonly answer: Promise<PartFound>;
   readonly #node: NodeContext;
@@ -282,7 +287,7 @@ class PartRequest implements OpenRequest {
   }
 }
 
-/** Does steps 3 and 4. */
+/** Merges the nodes' responses into one page (steps 3 and 4). */
 function mergeParts(
   { policy }: LocalKeyspace,
   parts: readonly Part[],
@@ -335,7 +340,7 @@ function smallest(parts: readonly Part[], places: readonly number[]): Uint8Array
   return found;
 }
 
-/** Merges the versions of the key from all parts, and advances them past it. */
+/** Merges the key's versions from all parts, and advances each part's position past the key. */
 function mergeKey(
   parts: readonly Part[],
   places: number[],
@@ -356,7 +361,7 @@ function mergeKey(
       merged = policy.encode(policy.merge(policy.decode(merged), policy.decode(held)));
     }
   });
-  assert(merged !== undefined, "some part has the key");
+  assert(merged !== undefined, "at least one part must have the key");
   return merged;
 }
 
@@ -367,14 +372,14 @@ function after(key: Uint8Array): Uint8Array {
   return next;
 }
 
-/** The approximate size at which a part ends, in bytes. */
+/** The approximate size limit of one node's part, in bytes. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
 export interface PartFound {
   readonly status: Status;
   readonly keys: readonly Uint8Array[];
   readonly versions: readonly Uint8Array[];
-  /** Whether there may be more after the last key. */
+  /** Whether there may be more keys after the last one. */
   readonly hasMore: boolean;
 }
 
@@ -397,7 +402,7 @@ export async function scanHere(
   const keys: Uint8Array[] = [];
   const versions: Uint8Array[] = [];
   let bytes = 0;
-  // Without keys of other vnodes in between, the engine need not read ahead.
+  // If all vnodes are requested, no key is skipped, so the engine can stop at the limit.
   const isAll = wanted.size === topology.ring.tokens.length;
   const cursor = replica.scan({
     gte: from,

@@ -1,13 +1,13 @@
-// The nodes that the keys of one keyspace belong to on one ring (`Topology`), and those of them
-// that this node asks (`ContactLists`): only nodes that it believes to be up, the nearest first.
-// Each ring has a topology of its own.
+// `Topology` maps the keys of one keyspace to their nodes on one ring; each ring has its own.
+// `ContactLists` selects the nodes that this node contacts: only those it considers to be up,
+// nearest first.
 //
 // Invariants:
-//  I1. A topology never changes, and always returns the same array object for a vnode.
-//  I2. No list of contacts has a node twice, and primaries are on the ring.
+//  I1. A topology is immutable, and always returns the same array object for a vnode.
+//  I2. No contact list contains a node twice, and all primaries are on the ring.
 //
-// Hot: every request comes here. The lists of a vnode are made when they are first needed, and then
-// shared, so that each key costs a hash, a search and an index.
+// Hot path: every request passes through here. The lists of a vnode are built on first use and then
+// shared, so each key costs one hash, one search and one array lookup.
 
 import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
@@ -28,7 +28,7 @@ interface VnodeContacts {
 export class Topology {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
-  /** N: replicas over all data centres, as the keyspace asks for. */
+  /** N: the keyspace's configured number of replicas, summed over all data centres. */
   readonly n: number;
   readonly #lists: PreferenceLists;
   readonly #pending: (vnode: number) => readonly NodeId[];
@@ -38,10 +38,11 @@ export class Topology {
   readonly #fallbacks: (readonly NodeId[] | undefined)[];
 
   /**
-   * @param pending returns the nodes that take writes of a vnode besides its primaries, as future
-   *   or former replicas; default none. Called once per vnode.
+   * @param pending returns the nodes that receive a vnode's writes in addition to its primaries, as
+   *        future or former replicas. Called once per vnode. Default: none.
    * @param nodes all nodes that may be pending
-   * @throws RingError RING_RULES. With fewer nodes than replicas the list is just shorter.
+   * @throws RingError RING_RULES. Having fewer nodes than replicas is not an error; the lists are
+   *         just shorter.
    */
   constructor(
     ring: Ring,
@@ -62,7 +63,7 @@ export class Topology {
     this.#fallbacks = new Array(ring.tokens.length).fill(undefined);
   }
 
-  /** 0 to `ring.tokens.length` - 1. */
+  /** Returns the vnode of a key, from 0 to `ring.tokens.length` - 1. */
   vnodeOf(key: Uint8Array): number {
     return this.ring.lookup(positionOf(key));
   }
@@ -77,7 +78,9 @@ export class Topology {
     return this.#of(this.vnodeOf(key)).primaries;
   }
 
-  /** Returns all other nodes with a vnode, in the order in which they would stand in. */
+  /**
+   * Returns all other nodes that own a vnode, in the order in which they would act as fallbacks.
+   */
   fallbacks(vnode: number): readonly NodeId[] {
     const known = this.#fallbacks[vnode];
     if (known !== undefined) return known;
@@ -86,7 +89,7 @@ export class Topology {
     return made;
   }
 
-  /** Returns all other nodes that share a key with this node as primaries. */
+  /** Returns all other nodes that are primaries for some key for which `node` is a primary too. */
   neighboursOf(node: NodeId): readonly NodeId[] {
     const found = new Set<NodeId>();
     for (let vnode = 0; vnode < this.ring.tokens.length; vnode++) {
@@ -111,7 +114,7 @@ export class Topology {
     for (const node of nodes) coming.delete(node);
     const pending = Array.from(coming, (node): Contact => {
       const dc = this.#dcs.get(node);
-      assert(dc !== undefined, `I2: the pending node ${node} is a known one`);
+      assert(dc !== undefined, `I2: unknown pending node ${node}`);
       return { node, dc, role: "pending" };
     });
     const made = { primaries, all: pending.length === 0 ? primaries : [...primaries, ...pending] };
@@ -121,10 +124,11 @@ export class Topology {
 }
 
 /**
- * Returns the topology while the ring may be changing: primaries are read, and pending nodes only
- * take writes.
- * @throws ClusterError CLUSTER_SETTINGS if the founding ring has no node in a data centre that
- *   needs replicas, since its name must be wrong. On a later ring its nodes may have been lost.
+ * Returns the topology for a ring that may be changing: reads go to the primaries, and pending
+ * nodes only receive writes.
+ * @throws ClusterError CLUSTER_SETTINGS if the cluster's first ring has no node in a data centre
+ *         that requires replicas, because the name must then be wrong. This is not checked for
+ *         later rings, in which the data centre's nodes may have been lost.
  */
 export function topologyOf(ownership: Ownership, keyspace: Keyspace): Topology {
   const { reads, writes } = ringsOf(ownership);
@@ -132,7 +136,7 @@ export function topologyOf(ownership: Ownership, keyspace: Keyspace): Topology {
   if (writes === undefined) return new Topology(reads, keyspace);
   const ring = refined(reads, writes.tokens);
   const lists = new PreferenceLists(refined(writes, reads.tokens), keyspace.replicas);
-  // From the step `switch` on, no reads go to a node that is gone.
+  // From the `switch` step on, nodes that are gone serve no reads, so they need no writes either.
   const gone = new Set(ownership.step === "switch" ? ownership.change!.gone : []);
   const pending = (vnode: number): readonly NodeId[] => {
     const { nodes } = lists.at(vnode);
@@ -147,24 +151,28 @@ function checkCentres(ring: Ring, { name, replicas }: Keyspace): void {
     if (count === 0 || centres.has(dc)) continue;
     const known = [...centres].sort().join(", ");
     const message =
-      `keyspace ${JSON.stringify(name)} wants ${count} replicas in data centre ` +
-      `${JSON.stringify(dc)}, which has no node: name one of ${known}, or add nodes there`;
+      `keyspace ${JSON.stringify(name)} requires ${count} replicas in data centre ` +
+      `${JSON.stringify(dc)}, which has no nodes; use one of ${known}, or add nodes there`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
 }
 
 interface WriteContacts {
   readonly contacts: readonly Contact[];
-  /** Primaries that are believed to be down and have no stand-in among the contacts. */
+  /** Primaries that are considered down and have no fallback among the contacts. */
   readonly down: readonly NodeId[];
 }
 
 const NONE: readonly never[] = [];
 
-/** Orders contacts: this node, then its data centre, and then as in the preference list. */
+/**
+ * Orders contacts by distance: this node first, then its data centre, then preference list order.
+ */
 export class ContactLists {
   readonly #node: NodeContext;
-  /** The contacts of each vnode when all nodes are up, without and with pending nodes. */
+  /**
+   * The contacts of each vnode when all nodes are up: the primaries alone, and with pending nodes.
+   */
   readonly #primaries = new WeakMap<Topology, (readonly Contact[] | undefined)[]>();
   readonly #writers = new WeakMap<Topology, (WriteContacts | undefined)[]>();
 
@@ -178,7 +186,9 @@ export class ContactLists {
     return this.#active(topology, vnode, primaries).contacts;
   }
 
-  /** @param isAny a hint on this node is enough, so it stands in when no primary is up */
+  /**
+   * @param isAny whether a local hint suffices, so that this node is the fallback if no other is up
+   */
   toWrite(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
     const all = this.#writersOf(topology, vnode);
     if (this.#areUp(all.contacts)) return all;

@@ -1,24 +1,25 @@
-// The write path of a coordinator. It brings one put or delete to the replicas of its key.
+// The write path of a coordinator: replicates one put or delete to the replicas of its key.
 //
 // Steps:
-//  1. The contacts are chosen (topology.ts): the primaries that are up; with sloppy quorums a
-//     stand-in for each primary that is down; and nodes that are about to become replicas.
-//  2. One contact, this node if it is one, coordinates the write: it makes the write an event of
-//     its own and stores it (replica.ts).
-//  3. The other contacts merge the versions that this gave.
-//  4. The client is answered when as many replicas as the level needs have the write on disk.
-//     `QuorumCount` decides that (quorum-count.ts).
-//  5. A hint is kept for every primary that was down or did not answer by the deadline
+//  1. Choose the contacts (topology.ts): the primaries that are up; with sloppy quorums, a fallback
+//     for each primary that is down; and the nodes that are about to become replicas.
+//  2. One contact, this node if possible, coordinates the write: it creates the new version, with
+//     itself as the actor, and stores it (replica.ts).
+//  3. The other contacts merge the resulting versions.
+//  4. Respond to the client when as many replicas as the level requires have the write on disk
+//     (`QuorumCount` in quorum-count.ts).
+//  5. Store a hint for every primary that was down or did not respond by the deadline
 //     (hint-store.ts).
 //
-// A replica makes the write durable with its engine, and acknowledges it after that. Readers can
-// see the write on a replica from the moment it is stored there, before the client has its answer.
+// A replica acknowledges a write after its engine has made it durable. Readers can see the write on
+// a replica as soon as it is stored there, before the client gets its response.
 //
 // Invariants:
-//  I1. Every event of the write carries its request id: when a second replica is asked to make the
-//      event because the first one is silent, the two are one write.
+//  I1. Every version created for the write carries its request id. If a second replica has to
+//      create the version because the first one does not respond, the two versions count as one
+//      write.
 //  I2. A replica counts once, and only when the write is durable there.
-//  I3. The client is told `not-done` only when no replica can have stored the write.
+//  I3. The client gets the outcome `not-done` only if no replica can have stored the write.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../errors.ts";
@@ -32,12 +33,12 @@ import { QuorumCount, tooFewUp } from "./quorum-count.ts";
 import { coordinateHere, keepHere, type LocalKeyspace, mergeHere } from "./replica.ts";
 import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
 
-/** A coordinator gives up a write after this time, even if its client allows more. */
+/** A coordinator abandons a write after this time, even if the client's timeout is longer. */
 export const LONGEST_WRITE_MS = 10_000;
 
-/** Learns how a write ends. */
+/** Receives the outcome of a write. */
 export interface WriteListener {
-  /** @param versions those that the coordinating replica then held of the key */
+  /** @param versions the versions of the key on the coordinating replica after the write */
   writeDone(request: WriteRequest, versions: Uint8Array): void;
   writeFailed(request: WriteRequest, error: ClusterError): void;
 }
@@ -46,44 +47,47 @@ interface WriteParts {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value: Uint8Array | undefined;
-  /** The context of the write, as bytes and decoded. */
+  /** The causal context of the write, both encoded and decoded. */
   readonly contextBytes: Uint8Array | undefined;
   readonly context: Context | undefined;
   readonly id: RequestId;
-  /** Primaries and stand-ins in order of preference, then pending nodes; not changed here. */
+  /** Primaries and fallbacks in preference order, then pending nodes. The list is not modified. */
   readonly contacts: readonly Contact[];
   /** Primaries that are not among the contacts. */
   readonly down: readonly NodeId[];
   readonly need: QuorumNeed;
   readonly deadlineMs: number;
   readonly listener: WriteListener;
-  /** The receiver of the answer, which repeats the number of the attempt. */
+  /** The recipient of the response, which echoes the attempt number. */
   readonly from: Asker;
   readonly attempt: number;
+  /** Whether the response should include the key's values after the write. */
   readonly wantsValues: boolean;
 }
 
-/** A replica that does not make the event within this share of the time is passed over. */
+/** A replica that does not create the version within this fraction of the timeout is skipped. */
 const PATIENCE_SHARE = 0.3;
 
+/** `coordinating` is step 2, `replicating` step 3, and `after` follows the response of step 4. */
 const Phase = { coordinating: 0, replicating: 1, after: 2, closed: 3 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class WriteRequest implements OpenRequest {
+  /** The parameters of the write. */
   readonly parts: WriteParts;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #count: QuorumCount;
   #phase: Phase = Phase.coordinating;
   #number = 0;
-  /** The contact that is asked to make the event, and since when. */
+  /** The contact that is currently to create the version, and when that request was sent. */
   #chosen = -1;
   #askedMs = 0;
   #patienceMs = 0;
-  /** Contacts that were asked to make the event, one bit each. */
+  /** A bit mask of the contacts that were sent a request to create the version. */
   #tried = 0;
   #versions: Uint8Array | undefined;
-  /** Contacts that may have made the event, one bit each. */
+  /** A bit mask of the contacts that may have created the version. */
   #mayHaveIt = 0;
 
   constructor(self: NodeContext, local: LocalKeyspace, parts: WriteParts) {
@@ -93,7 +97,7 @@ export class WriteRequest implements OpenRequest {
     this.#count = new QuorumCount(parts.need, parts.contacts);
   }
 
-  /** Begins with step 2, since the parts already have the contacts. */
+  /** Begins with step 2, because the caller has already chosen the contacts. */
   start(): void {
     const { runtime, requests } = this.#node;
     if (this.#count.state === "impossible") {
@@ -141,7 +145,7 @@ export class WriteRequest implements OpenRequest {
     return this.#count.answeredBy();
   }
 
-  /** Does step 2. */
+  /** Has the given contact create the version (step 2). */
   #coordinate(index: number): void {
     const { runtime, epoch } = this.#node;
     const { key, value, contextBytes, id } = this.parts;
@@ -180,7 +184,7 @@ export class WriteRequest implements OpenRequest {
       this.#onRefused(index, status);
       return;
     }
-    assert(versions !== undefined, "who makes an event says what it stored");
+    assert(versions !== undefined, "a successful response must include the stored versions");
     this.#versions = versions;
     this.#phase = Phase.replicating;
     this.#count.succeed(index);
@@ -201,7 +205,7 @@ export class WriteRequest implements OpenRequest {
     }
   }
 
-  /** @param hasFailed false if the contact is merely silent */
+  /** @param hasFailed false if the previous contact is merely unresponsive */
   #coordinateElsewhere(hasFailed: boolean): void {
     const { contacts } = this.parts;
     const next = contacts.findIndex(
@@ -212,12 +216,15 @@ export class WriteRequest implements OpenRequest {
     } else if (next >= 0) {
       this.#coordinate(next);
     } else {
-      // All contacts are silent, so only the deadline ends the request.
+      // All contacts are unresponsive, so only the deadline can end the request.
       this.#askedMs = Number.POSITIVE_INFINITY;
     }
   }
 
-  /** Does step 3, and keeps hints for primaries that are known to be down. */
+  /**
+   * Sends the versions to the other contacts (step 3), and stores hints for primaries that are
+   * down.
+   */
   #replicate(coordinatedBy: number): void {
     const { runtime, epoch } = this.#node;
     const { contacts, key } = this.parts;
@@ -261,7 +268,7 @@ export class WriteRequest implements OpenRequest {
     }
   }
 
-  /** Does step 4. */
+  /** Responds to the client (step 4). */
   #finish(): void {
     if (this.#phase >= Phase.after) return;
     this.#phase = Phase.after;
@@ -288,7 +295,7 @@ export class WriteRequest implements OpenRequest {
     this.#fail("CLUSTER_TIMEOUT", message);
   }
 
-  /** Does step 5. */
+  /** Stores hints for the primaries that have not acknowledged the write (step 5). */
   #hintTheSilent(): void {
     const { contacts } = this.parts;
     for (let i = 0; i < contacts.length; i++) {
@@ -299,7 +306,7 @@ export class WriteRequest implements OpenRequest {
     }
   }
 
-  /** Keeps the write and a hint here for a primary. This does not count as an answer. */
+  /** Stores the write and a hint locally for a primary. This does not count towards the quorum. */
   #hint(target: NodeId): void {
     const { nodeId, probes } = this.#node.runtime;
     if (target === nodeId || probes.isPlanted("no-hints")) return;
@@ -326,7 +333,7 @@ export class WriteRequest implements OpenRequest {
   }
 
   #close(): void {
-    assert(this.#phase !== Phase.closed, "a write ends once");
+    assert(this.#phase !== Phase.closed, "a write must be closed only once");
     this.#phase = Phase.closed;
     this.#node.requests.close(this.#number);
   }

@@ -1,19 +1,20 @@
-// The slots of one data centre in ring order, while they are assigned to nodes. Two slots less than
-// `nodeWindow` apart should have different nodes, and less than `rackWindow` apart different racks.
-// A violating pair at distance d costs window - d, the number of windows that contain both. Summed
-// over all slots, which counts each pair twice, this equals the violations of riak_core
-// (riak_core_claim_binring_alg).
+// The slots (vnodes) of one data centre in ring order, while they are being assigned to nodes. Two
+// slots less than `nodeWindow` apart should be on different nodes, and two slots less than
+// `rackWindow` apart in different racks. A pair at distance d that violates this is a conflict, and
+// costs window - d: the number of windows that contain both slots. The sum over all slots, which
+// counts each pair twice, equals the violation count of riak_core (riak_core_claim_binring_alg).
 //
-//  I1. counts[x] is the number of slots that x holds; unassigned slots are not counted.
-//  I2. `homes` has the previous owner of each slot, if that node remains; a slot has moved if its
-//      owner differs.
+// Invariants:
+//  I1. counts[x] is the number of slots that node x holds. Unassigned slots are not counted.
+//  I2. `previousOwners` holds the previous owner of each slot, if that node is still on the ring. A
+//      slot has moved if its owner differs from that one.
 
 import assert from "node:assert";
 
-/** Marks a slot without a node. */
+/** Marks a slot that has no node. */
 export const NOBODY = -1;
 
-/** A pair on one node costs as much as this many in one rack: one failure loses both copies. */
+/** A conflict on one node costs this many rack conflicts, because one failure loses both copies. */
 const NODE_WEIGHT = 16;
 
 export interface CircleShape {
@@ -22,7 +23,7 @@ export interface CircleShape {
   /** The minimum and maximum number of slots per node, both inclusive. */
   readonly lows: Int32Array;
   readonly highs: Int32Array;
-  /** The previous owner of each slot, by number, or NOBODY. */
+  /** The index of each slot's previous owner, or NO_NODE. */
   readonly homes: Int32Array;
   /** The number of consecutive slots that should be on different nodes, at least 1. */
   readonly nodeWindow: number;
@@ -30,9 +31,9 @@ export interface CircleShape {
   readonly rackWindow: number;
 }
 
-/** The quality of a placement. Lower is better; the first field that differs decides. */
+/** The quality of a placement. Lower is better; `conflicts` is compared before `moves`. */
 export interface CircleScore {
-  /** Weighted pairs; 0 when no window has a node or a rack twice. */
+  /** The weighted number of conflicting pairs; 0 if no window contains a node or a rack twice. */
   readonly conflicts: number;
   readonly moves: number;
 }
@@ -55,14 +56,14 @@ export class Circle {
     this.owners = owners;
     this.counts = new Int32Array(shape.racks.length);
     for (const owner of owners) if (owner !== NOBODY) this.counts[owner] = this.counts[owner]! + 1;
-    // A longer window than the circle would make a slot its own neighbour.
+    // A window longer than the circle would make a slot its own neighbour.
     this.#nodeReach = Math.min(shape.nodeWindow, this.size);
     this.#rackReach = Math.min(shape.rackWindow, this.size);
     this.#reach = Math.max(this.#nodeReach, this.#rackReach) - 1;
     this.#racks = shape.racks;
   }
 
-  /** The cost of the slot if `node` held it, in weighted pairs. */
+  /** Returns the weighted conflicts that the slot would have if `node` held it. */
   conflictAt(slot: number, node: number): number {
     const { owners, size } = this;
     const racks = this.#racks;
@@ -89,7 +90,7 @@ export class Circle {
     return sum;
   }
 
-  /** Gives the slot to a node and updates the counts (I1). */
+  /** Assigns the slot to a node and updates the counts (I1). */
   assign(slot: number, node: number): void {
     const old = this.owners[slot]!;
     if (old !== NOBODY) this.counts[old] = this.counts[old]! - 1;
@@ -97,7 +98,9 @@ export class Circle {
     this.owners[slot] = node;
   }
 
-  /** 1 when the slot would leave a previous owner that remains, else 0 (I2). */
+  /**
+   * Returns 1 if `node` would take the slot from a previous owner that is still on the ring (I2).
+   */
   moveCost(slot: number, node: number): number {
     const home = this.shape.homes[slot]!;
     return home !== NOBODY && home !== node ? 1 : 0;
@@ -120,12 +123,12 @@ export function isBetter(a: CircleScore, b: CircleScore): boolean {
   return a.conflicts === b.conflicts ? a.moves < b.moves : a.conflicts < b.conflicts;
 }
 
-// A lower bound for the score of any placement: a search that reaches it can stop.
+// Returns a lower bound on the score of any placement. A search that reaches it can stop.
 //
-// Each slot is in `length` windows, so a node with `count` slots occurs in windows `count * length`
-// times in any placement. It has the fewest pairs when these occurrences are spread evenly over the
-// windows (the sum is convex). Nodes and racks are considered separately, so the best placement may
-// be worse than this bound.
+// Each slot is in `length` windows, so in any placement a node with `count` slots occurs in windows
+// `count * length` times. It has the fewest conflicting pairs when these occurrences are spread
+// evenly over the windows, because the sum is convex. Nodes and racks are considered separately, so
+// the best placement may be worse than this bound.
 
 export function scoreFloor(shape: CircleShape): CircleScore {
   const { racks, lows, highs, homes, nodeWindow, rackWindow } = shape;
@@ -141,13 +144,13 @@ export function scoreFloor(shape: CircleShape): CircleScore {
   return { conflicts: NODE_WEIGHT * ofNodes + ofRacks, moves: fewestMoves(shape) };
 }
 
-/** The fewest pairs for any counts between `lows` and `highs` that add up to `size`. */
+/** Returns the fewest conflicting pairs for any counts within the bounds that add up to `size`. */
 function fewestPairs(lows: Int32Array, highs: Int32Array, size: number, window: number): number {
   const length = Math.min(window, size);
   const counts = lows.slice();
   const costs = counts.map((count) => pairsOf(count, size, length));
   let left = size - counts.reduce((sum, count) => sum + count, 0);
-  assert(left >= 0, "the lower counts fit");
+  assert(left >= 0, "the minimum counts must not exceed the number of slots");
   // Costs are convex, so adding the cheapest slot first is optimal.
   for (; left > 0; left--) {
     let best = NOBODY;
@@ -159,21 +162,23 @@ function fewestPairs(lows: Int32Array, highs: Int32Array, size: number, window: 
       best = i;
       least = more;
     }
-    assert(best !== NOBODY, "the higher counts suffice");
+    assert(best !== NOBODY, "the maximum counts must cover all slots");
     counts[best] = counts[best]! + 1;
     costs[best] = costs[best]! + least;
   }
   return costs.reduce((sum, cost) => sum + cost, 0);
 }
 
-/** The number of pairs, over all `size` windows, for a node or rack with `count` slots. */
+/**
+ * Returns the fewest pairs, summed over all `size` windows, for a node or rack with `count` slots.
+ */
 function pairsOf(count: number, size: number, length: number): number {
   const each = Math.floor((count * length) / size);
   const more = count * length - each * size;
   return (size * each * (each - 1)) / 2 + more * each;
 }
 
-/** The number of slots that must leave a remaining node to satisfy the counts. */
+/** Returns how many slots must be taken from nodes that stay on the ring, to satisfy the counts. */
 function fewestMoves({ homes, highs, lows }: CircleShape): number {
   const held = new Int32Array(highs.length);
   let free = 0;

@@ -1,11 +1,12 @@
-// Partitions of equal size, whose number is fixed for the life of the ring, as in Riak and in
-// strategy 3 of Dynamo (section 6.2). Any `replicas` consecutive partitions should be on different
-// nodes and in different racks, so that the walk skips none and the load stays even.
+// A placement strategy with equal-sized partitions whose number is fixed for the life of the ring,
+// as in Riak and in strategy 3 of Dynamo (section 6.2). Any `replicas` consecutive partitions
+// should be on different nodes and in different racks, so that the ring walk (preference-list.ts)
+// skips none of them and the load stays even.
 //
 //  1. Each node gets partitions in proportion to its capacity, rounded down or up.
-//  2. So does each data centre; its slots are spread evenly over the ring.
-//  3. The slots of each data centre form a circle of their own, which is planned separately
-//     (place-slots.ts): the walk takes the replicas of a centre only from its own slots.
+//  2. So does each data centre. Its partitions, called slots here, are spread evenly over the ring.
+//  3. The slots of each data centre form their own circle, which is planned separately
+//     (place-slots.ts), because the walk takes a data centre's replicas only from its own slots.
 
 import type { RandomStream } from "../runtime.ts";
 import { type CircleShape, NOBODY } from "./circle.ts";
@@ -25,7 +26,7 @@ import {
   windowViolations,
 } from "./strategy.ts";
 
-/** The most partitions of a ring. */
+/** The maximum number of partitions in a ring. */
 export const PARTITIONS_MAX = 2 ** 16;
 
 /**
@@ -36,7 +37,7 @@ export function fixedPartitions(partitions: number): RingStrategy {
   const isPower = Number.isInteger(partitions) && Number.isInteger(Math.log2(partitions));
   if (!isPower || partitions < 1 || partitions > PARTITIONS_MAX) {
     const range = `a power of two from 1 to ${PARTITIONS_MAX}`;
-    throw new RingError("RING_OPTIONS", `${partitions} partitions: choose ${range}`);
+    throw new RingError("RING_OPTIONS", `partitions must be ${range}, got ${partitions}`);
   }
   return {
     name: "fixed-partitions",
@@ -53,13 +54,15 @@ function place(
   random: RandomStream,
 ): Placement {
   if (nodes.length > partitions) {
-    const message = `${nodes.length} nodes for ${partitions} partitions: there are too few`;
+    const message =
+      `${partitions} partitions are too few for ${nodes.length} nodes; ` +
+      "each node requires at least one partition";
     throw new RingError("RING_OPTIONS", message);
   }
   if (current !== undefined && current.tokens.length !== partitions) {
     const message =
-      `the ring has ${current.tokens.length} partitions, not ${partitions}: their number is ` +
-      "fixed; plan with the old number, or copy the data into a new cluster";
+      `the ring has ${current.tokens.length} partitions, not ${partitions}, and that number ` +
+      "cannot change; plan with the existing number, or copy the data into a new cluster";
     throw new RingError("RING_OPTIONS", message);
   }
   const weights = nodes.map(({ capacity }) => capacity);
@@ -80,7 +83,9 @@ function place(
   return { tokens: Uint32Array.from(owners, (_, slot) => (slot + 1) * width - 1), owners };
 }
 
-/** The previous owners, as indices into the nodes of the plan; NOBODY for a removed node. */
+/**
+ * Returns each slot's previous owner as an index into `nodes`, or NO_NODE if it has been removed.
+ */
 function homesOf(
   current: Ring | undefined,
   nodes: readonly RingNode[],
@@ -93,7 +98,7 @@ function homesOf(
   });
 }
 
-/** Step 2: the slots of each data centre, in ascending order. */
+/** Returns the slots of each data centre, in ascending order (step 2). */
 function centreSlots(
   centres: readonly Centre[],
   weights: readonly number[],
@@ -120,7 +125,7 @@ function centreSlots(
   return slots;
 }
 
-/** Prepares step 3: nodes are numbered within their data centre. */
+/** Returns the constraints for step 3, with nodes numbered within their data centre. */
 function shapeOf(
   centre: Centre,
   slots: readonly number[],
@@ -138,19 +143,19 @@ function shapeOf(
   };
 }
 
-// Assigns the slots of a ring of equal partitions to data centres. The walk considers the slots of
-// one centre at a time, so they should be spread evenly.
+// The code below assigns the slots to data centres. The ring walk considers the slots of one data
+// centre at a time, so each data centre's slots should be spread evenly.
 //
-//  1. For a new ring, each slot goes to the centre that is furthest behind its share.
-//  2. Otherwise each centre that needs more slots takes them one by one: first free ones, then
-//     slots of nodes that must give some up, then of nodes that can spare one. It avoids slots
-//     whose removal would bring equal racks of the other centre too close together, and prefers
-//     those furthest from its own slots.
+//  1. For a new ring, each slot goes to the data centre that is furthest below its share.
+//  2. Otherwise each data centre that needs more slots takes them one by one: first free slots,
+//     then slots of nodes that must give some up, then slots of nodes that can spare one. It avoids
+//     slots whose removal would bring two slots of one rack too close together in the other data
+//     centre, and prefers the slots that are furthest from its own.
 
 const FREE = -1;
 
 interface SlotState {
-  /** The node of each slot, or -1. */
+  /** The previous owner of each slot, or FREE. */
   readonly homes: Int32Array;
   /** The data centre of each node. */
   readonly centreOf: Int32Array;
@@ -161,7 +166,7 @@ interface SlotState {
   readonly quotas: Quotas;
 }
 
-/** Assigns a data centre to each slot, with the numbers of slots in `targets`. */
+/** Assigns a data centre to each slot, so that each gets its number of slots in `targets`. */
 function slotCentres(state: SlotState, targets: Int32Array): Int32Array {
   const { homes, centreOf } = state;
   if (homes.every((home) => home === FREE)) return dealCentres(homes.length, targets);
@@ -185,7 +190,7 @@ function slotCentres(state: SlotState, targets: Int32Array): Int32Array {
   return centres;
 }
 
-/** Step 1 of assigning data centres. */
+/** Assigns the slots of a new ring to data centres (step 1 above). */
 function dealCentres(size: number, targets: Int32Array): Int32Array {
   const centres = new Int32Array(size);
   const given = new Int32Array(targets.length);
@@ -211,7 +216,7 @@ interface Tally {
   readonly targets: Int32Array;
 }
 
-/** Step 2 of assigning data centres: finds the best slot to take. */
+/** Finds the best slot for a data centre to take (step 2 above). */
 function bestSlot(
   state: SlotState,
   centres: Int32Array,
@@ -243,7 +248,7 @@ function bestSlot(
   return best;
 }
 
-/** The number of pairs of equal racks that would be too close without each slot of a centre. */
+/** Returns, for each slot, how many same-rack pairs its removal would bring too close together. */
 function closingCosts(
   { homes, rackOf, racksApart }: SlotState,
   centres: Int32Array,
@@ -266,13 +271,13 @@ function closingCosts(
   return closing;
 }
 
-/** The distance of each slot to the nearest slot of a centre, in either direction. */
+/** Returns the distance from each slot to the data centre's nearest slot, in either direction. */
 function distancesTo(centres: Int32Array, centre: number): Int32Array {
   const size = centres.length;
   const distances = new Int32Array(size).fill(size - 1);
   for (const direction of [1, -1]) {
     let distance = size - 1;
-    // Two rounds, since the first slots need the distance to slots at the end of the ring.
+    // Go around twice, because the first slots may be nearest to slots at the end of the ring.
     for (let step = 0; step < 2 * size; step++) {
       const slot = direction === 1 ? step % size : size - 1 - (step % size);
       distance = centres[slot] === centre ? 0 : Math.min(size - 1, distance + 1);
@@ -282,18 +287,18 @@ function distancesTo(centres: Int32Array, centre: number): Int32Array {
   return distances;
 }
 
-// Divides a number of equal items in proportion to weights.
+// The code below divides a number of equal items in proportion to weights.
 
 /** Quotas this close to an integer are rounded to it, since weights are sums of fractions. */
 const ROUNDING = 1e-9;
 
 interface Quotas {
   readonly lows: Int32Array;
-  /** At most one above `lows`. */
+  /** Each entry is at most one above its entry in `minCounts`. */
   readonly highs: Int32Array;
 }
 
-/** The exact share of each weight in `total`, rounded down and up. */
+/** Returns each weight's exact share of `total`, rounded down and rounded up. */
 function quotasOf(weights: readonly number[], total: number): Quotas {
   const sum = weights.reduce((a, b) => a + b, 0);
   const quotas = weights.map((weight) => (weight / sum) * total);
@@ -304,8 +309,8 @@ function quotasOf(weights: readonly number[], total: number): Quotas {
 }
 
 /**
- * Counts within their quotas that add up to `total`, as close as possible to the current counts. In
- * a tie the first ones get more.
+ * Returns counts within their quotas that add up to `total` and are as close as possible to the
+ * current counts. In a tie, earlier entries get more.
  */
 function nearestCounts({ lows, highs }: Quotas, now: Int32Array, total: number): Int32Array {
   const counts = lows.slice();

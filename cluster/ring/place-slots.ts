@@ -1,12 +1,12 @@
-// Assigns the slots of a circle to nodes, for a new ring or after a change.
+// Assigns the slots of a circle (circle.ts) to nodes, for a new ring or after a change.
 //
-//  1. The current placement is kept as far as possible, and improved (`settle`).
-//  2. If avoidable conflicts remain, new placements (`spreadAfresh`) are tried too. They are
-//     rotated to move the fewest slots, and improved. One with fewer conflicts wins.
-//  3. The first placement of a ring is shuffled without creating conflicts. In a regular one, a
-//     single neighbour would take over all the load of a failed node.
-//  4. Where each node holds every key, conflicts cost nothing. So a change only does the first step
-//     of `settle` there, which moves hardly more slots than it must.
+//  1. The current placement is kept as far as possible, and improved (`optimise`).
+//  2. If avoidable conflicts remain, fresh placements (`spreadAfresh`) are tried too. Each is
+//     rotated so that the fewest slots move, and then improved. The one with fewer conflicts wins.
+//  3. The first placement of a ring is shuffled without creating conflicts. With a regular pattern,
+//     a single neighbour would take over the entire load of a failed node.
+//  4. If every node holds every key, conflicts cost nothing. A change then runs only the first step
+//     of `optimise`, which moves barely more slots than necessary.
 
 import assert from "node:assert";
 import type { RandomStream } from "../runtime.ts";
@@ -25,8 +25,8 @@ const TURNS_MAX = 1024;
 const SWAPS_PER_SLOT = 16;
 
 /**
- * The owner of each slot, within the counts of the shape.
- * @param holdAll whether each node holds a copy of every key, whichever slots it has
+ * Returns the owner of each slot, with each node's slot count within the constraints.
+ * @param holdAll whether each node holds a copy of every key, regardless of its slots
  */
 export function placeSlots(shape: CircleShape, random: RandomStream, holdAll: boolean): Int32Array {
   const floor = scoreFloor(shape);
@@ -86,18 +86,19 @@ function turnToHomes(owners: Int32Array, { homes }: CircleShape): Int32Array {
   return owners.map((_, slot) => owners[(slot + best) % size]!);
 }
 
-// Improves a placement: first, few windows should have a node or a rack twice; second, few slots
-// should change their owner.
+// The code below improves a placement. The first goal is that few windows contain a node or a rack
+// twice; the second is that few slots change their owner.
 //
 //  1. Fill: unassigned slots, and slots of nodes with too many, go to nodes with too few, each
 //     where it costs least.
 //  2. Anneal (Kirkpatrick, Gelatt, Vecchi: Optimization by Simulated Annealing, Science 1983): swap
-//     two slots, give a slot to a node with room, or return a moved slot to its previous owner in
-//     exchange for another. A step that costs nothing is accepted, others with probability
-//     exp(-cost / temperature). Half of the steps start at a slot that has moved or has a conflict.
-//  3. The cost of a conflict relative to a move rises with each round, so that early rounds find
-//     few moves and later ones remove conflicts. The last rounds are warmer, to escape local
-//     optima. Each round starts from the best placement so far.
+//     two slots, assign a slot to a node below its maximum count, or return a moved slot to its
+//     previous owner in exchange for another. A step that costs nothing is always accepted; any
+//     other step is accepted with probability exp(-cost / temperature). Half of the steps start at
+//     a slot that has moved or has a conflict.
+//  3. The cost of a conflict relative to a move rises from round to round, so that early rounds
+//     minimise moves and later rounds remove conflicts. The last rounds start at a higher
+//     temperature, to escape local optima. Each round starts from the best placement so far.
 //  4. The search ends early when it reaches the lower bound (`scoreFloor`).
 
 interface Round {
@@ -119,17 +120,17 @@ const ROUNDS: readonly Round[] = [
 const COLD = 0.1;
 const STEPS_PER_SLOT = 600;
 /**
- * The minimum number of steps, for circles with few slots. It is lower for a change, as a serving
- * node waits for its plan.
+ * The minimum number of steps, for circles with few slots. It is lower for a ring change than for
+ * the first ring, because a node that is serving requests waits for the plan.
  */
 const STEPS_MIN = { first: 100_000, later: 20_000 };
 const STEPS_MAX = 1_500_000;
-/** The maximum number of slots examined to place one. */
+/** The maximum number of slots examined in the search for one slot, once there is a candidate. */
 const SCAN_MAX = 2048;
 
 /**
- * The best circle found from `start`, whose slots may be unassigned.
- * @param floor the lower bound at which the search ends
+ * Returns the best placement found from `start`, which may have unassigned slots.
+ * @param lowerBound the score at which the search ends
  */
 function settle(
   shape: CircleShape,
@@ -153,7 +154,7 @@ function settle(
   return best;
 }
 
-/** Step 1 of `settle`. */
+/** Brings each node's slot count within its bounds (step 1 of `optimise`). */
 function fill(circle: Circle, random: RandomStream): void {
   const { lows, highs } = circle.shape;
   for (let node = 0; node < lows.length; node++) {
@@ -200,7 +201,7 @@ function takeCheapest(circle: Circle, node: number, random: RandomStream): void 
   circle.assign(best, node);
 }
 
-/** One round of steps 2 and 3. */
+/** One round of simulated annealing (steps 2 and 3 of `optimise`). */
 class Annealing {
   best: Int32Array;
   readonly #circle: Circle;
@@ -209,7 +210,7 @@ class Annealing {
   #temperature = COLD;
   #conflicts: number;
   #moves: number;
-  /** Slots with a conflict, or that have moved; updated now and then. */
+  /** The slots that have a conflict or have moved. The list is refreshed periodically. */
   readonly #wrong: Int32Array;
   #wrongCount = 0;
 
@@ -291,7 +292,9 @@ class Annealing {
     this.#moves += moves;
   }
 
-  /** Returns a moved slot to its previous owner; its node takes the other slot instead. */
+  /**
+   * Tries to return a moved slot to its previous owner. Its current owner takes `other` instead.
+   */
   #sendHome(slot: number, other: number): void {
     const { owners, shape } = this.#circle;
     const home = shape.homes[slot]!;
@@ -337,19 +340,19 @@ class Annealing {
   }
 }
 
-// Creates a new placement of a circle.
+// The code below creates a placement from scratch.
 //
-//  1. Each node gets its minimum count; the remaining slots go, one by one, to the rack with the
+//  1. Each node gets its minimum count. The remaining slots go, one by one, to the rack with the
 //     fewest.
-//  2. The ring is cut into floor(size / window) blocks of nearly equal length. The order of filling
-//     is: the first slots of all blocks, then the second slots, and so on. Racks fill them one
-//     after the other, the largest first. So a rack with at most one slot per block is never twice
-//     in a window, and a larger one cannot avoid violations anyway. With `mixed`, the racks that do
-//     not fill every block alternate instead. This helps where racks are so small that their nodes
-//     would recur too soon.
-//  3. The slots of a rack are dealt to its nodes in turn, in proportion to their counts.
+//  2. The ring is cut into floor(size / window) blocks of nearly equal length. Slots are filled in
+//     this order: the first slot of every block, then the second slot of every block, and so on.
+//     Racks take slots in that order, one rack after another, largest first. A rack with at most
+//     one slot per block thus never occurs twice in a window, and a larger rack cannot avoid
+//     violations anyway. With `mixed`, the racks that do not fill every block are interleaved
+//     instead. This helps when racks are so small that their nodes would recur too soon.
+//  3. The slots of a rack are distributed round-robin to its nodes, in proportion to their counts.
 
-/** The owner of each slot. The counts are within the bounds of the shape. */
+/** Returns the owner of each slot, with each node's slot count within the constraints. */
 function spreadAfresh(shape: CircleShape, mixed: boolean): Int32Array {
   const size = shape.homes.length;
   const counts = chooseCounts(shape);
@@ -387,7 +390,7 @@ function spreadAfresh(shape: CircleShape, mixed: boolean): Int32Array {
   return owners;
 }
 
-/** Step 1 of `spreadAfresh`. */
+/** Chooses each node's slot count (step 1 of `spreadAfresh`). */
 function chooseCounts({ racks, lows, highs, homes }: CircleShape): Int32Array {
   const counts = lows.slice();
   const totals = new Map<number, number>();
@@ -407,7 +410,7 @@ function chooseCounts({ racks, lows, highs, homes }: CircleShape): Int32Array {
   return counts;
 }
 
-/** Step 2 of `spreadAfresh`: all slots in the order in which racks fill them. */
+/** Returns all slots in the order in which racks fill them (step 2 of `spreadAfresh`). */
 function cellsInOrder(size: number, blocks: number): Int32Array {
   const cells = new Int32Array(size);
   const startOf = (block: number) => Math.floor((block * size) / blocks);
@@ -421,7 +424,7 @@ function cellsInOrder(size: number, blocks: number): Int32Array {
   return cells;
 }
 
-/** Gives each slot to the taker furthest behind its share; `dueOf` adds up to all slots. */
+/** Gives each slot to the recipient furthest below its quota. The quotas add up to all slots. */
 function dealInTurn(
   slots: Int32Array,
   takers: readonly number[],

@@ -18,7 +18,7 @@ import {
 import { centresOf, type RingStrategy, type Violations } from "./strategy.ts";
 
 export interface RingPlan {
-  /** The current ring itself when nothing changes; else a ring with the next epoch. */
+  /** The current ring itself if nothing changes; otherwise a ring with the next epoch. */
   readonly ring: Ring;
   readonly moves: readonly Move[];
   readonly violations: Violations;
@@ -42,8 +42,8 @@ export function plan(
   if (rules.racksApart !== undefined) checkRule(rules.racksApart);
   if (current !== undefined && current.strategy !== strategy.name) {
     const message =
-      `the ring was planned with ${current.strategy}, not ${strategy.name}: a ring keeps its ` +
-      "strategy; plan with the old one, or copy the data into a new cluster";
+      `the ring was planned with ${current.strategy}, not ${strategy.name}, and its strategy ` +
+      "cannot change; plan with the existing strategy, or copy the data into a new cluster";
     throw new RingError("RING_OPTIONS", message);
   }
   const placement = strategy.place(current, checked, rules, random);
@@ -72,9 +72,9 @@ function isSame(a: Ring, b: Ring): boolean {
   );
 }
 
-// The ranges that change their owner between two rings.
+// The code below finds the ranges that change owner between two rings.
 
-/** A range of positions that gets another owner. */
+/** A range of positions that moves to a different owner. */
 export interface Move {
   /** The first and last position of the range, both inclusive. */
   readonly first: number;
@@ -84,14 +84,16 @@ export interface Move {
   readonly to: NodeId;
 }
 
-/** The moves in ascending order, without overlaps; empty without a previous ring. */
+/**
+ * Returns the moves in ascending order, without overlaps. There are none without a previous ring.
+ */
 export function movesBetween(before: Ring | undefined, after: Ring): Move[] {
   if (before === undefined) return [];
   const ends = Float64Array.from([...before.tokens, ...after.tokens, RING_POSITIONS - 1]).sort();
   const moves: Move[] = [];
   let first = 0;
   for (const last of ends) {
-    // A token in both rings ends only one range.
+    // A token that is in both rings ends only one range.
     if (last < first) continue;
     const from = before.ownerOf(before.lookup(last)).id;
     const to = after.ownerOf(after.lookup(last)).id;
@@ -101,12 +103,12 @@ export function movesBetween(before: Ring | undefined, after: Ring): Move[] {
   return moves;
 }
 
-/** The share of all positions that moves, 0 to 1. */
+/** Returns the fraction of all positions that move, from 0 to 1. */
 export function movedShare(moves: readonly Move[]): number {
   return moves.reduce((sum, { first, last }) => sum + (last - first + 1) / RING_POSITIONS, 0);
 }
 
-/** The lowest share that must move so that every node owns its share by capacity. */
+/** Returns the smallest fraction that must move for ownership to be proportional to capacity. */
 export function idealShare(before: readonly RingNode[], after: readonly RingNode[]): number {
   const due = (nodes: readonly RingNode[]) => {
     const sum = nodes.reduce((total, { capacity }) => total + capacity, 0);
@@ -118,9 +120,9 @@ export function idealShare(before: readonly RingNode[], after: readonly RingNode
   return gained;
 }
 
-// The load of each node relative to its capacity.
+// The code below computes the load of each node relative to its capacity.
 
-/** The highest and lowest load of a node, where 1 is exactly its share by capacity. */
+/** The highest and lowest load of any node, where 1 is exactly proportional to its capacity. */
 interface Balance {
   readonly heaviest: number;
   readonly lightest: number;
@@ -129,11 +131,11 @@ interface Balance {
 export interface Imbalance {
   /** The balance of owned positions, over all data centres. */
   readonly ownership: Balance;
-  /** The balance of held copies, within each data centre. */
+  /** The balance of stored copies, within each data centre. */
   readonly replicas: Balance;
 }
 
-/** The share of all positions that each node owns, 0 to 1. */
+/** Returns the fraction of all positions that each node owns, from 0 to 1. */
 function ownershipOf(ring: Ring): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   ring.owners.forEach((owner, vnode) => {
@@ -142,7 +144,7 @@ function ownershipOf(ring: Ring): Float64Array {
   return shares;
 }
 
-/** The share of all positions of which each node holds a copy, 0 to 1. */
+/** Returns the fraction of all positions for which each node holds a copy, from 0 to 1. */
 function replicaLoadOf(ring: Ring, rule: ReplicationRule): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   const walk = new PlacementWalk(ring, rule);
@@ -168,7 +170,7 @@ function imbalanceOf(ring: Ring, rule: ReplicationRule): Imbalance {
   };
 }
 
-/** Both values are 1 when no node is due anything. */
+/** Compares actual with target loads. Both results are 1 if every target is 0. */
 function balanceOf(shares: Float64Array, due: readonly number[]): Balance {
   let heaviest = Number.NEGATIVE_INFINITY;
   let lightest = Number.POSITIVE_INFINITY;

@@ -1,12 +1,13 @@
-// The nodes that hold the copies of a vnode's keys.
+// Computes preference lists: the nodes that hold the copies of a vnode's keys.
 //
-// The walk is that of Cassandra's NetworkTopologyStrategy. It visits the vnodes once around the
-// ring, starting at the one with the key:
+// The ring walk is that of Cassandra's NetworkTopologyStrategy. It goes once around the ring,
+// starting at the key's vnode:
 //  1. A node is skipped if it was visited before, or if its data centre has all its replicas.
-//  2. A node in a rack that has no replica yet is taken.
-//  3. Any other node is put aside until each rack of its data centre has a replica. Then those put
-//     aside are taken in their order, followed by all further nodes.
-// So no list has a node twice, whatever the plan. If there are too few nodes, `missing` says so.
+//  2. A node in a rack that has no replica yet is selected.
+//  3. Any other node is deferred until each rack of its data centre has a replica. Then the
+//     deferred nodes are selected in order, followed by all further nodes.
+// A list therefore never contains a node twice, whatever the plan. If there are too few nodes,
+// `missing` reports that.
 
 import type { NodeId } from "../runtime.ts";
 import { checkReplicas, type ReplicationRule, type Ring } from "./ring.ts";
@@ -48,7 +49,7 @@ export class PreferenceLists {
     return this.#lists[vnode]!;
   }
 
-  /** The list for a position. */
+  /** Returns the list for a ring position. */
   of(position: number): PreferenceList {
     return this.#lists[this.ring.lookup(position)]!;
   }
@@ -57,8 +58,9 @@ export class PreferenceLists {
 /** The state of a walk for one data centre. */
 interface Centre {
   readonly name: string;
+  /** The number of replicas that the rule requires in this data centre. */
   readonly asked: number;
-  /** The nodes of the data centre that own a vnode. */
+  /** The number of nodes in the data centre that own a vnode. */
   nodes: number;
   racks: number;
   taken: number;
@@ -66,13 +68,13 @@ interface Centre {
   readonly aside: number[];
 }
 
-/** Runs the walk on indices of nodes. */
+/** Performs the ring walk, identifying nodes by their index in `ring.nodes`. */
 export class PlacementWalk {
   readonly #ring: Ring;
   readonly #centres: Centre[] = [];
   readonly #centreOf: Int32Array;
   readonly #rackOf: Int32Array;
-  /** The number of the last walk that visited each node, and that took a node of each rack. */
+  /** The number of the last walk that visited each node, and that selected a node in each rack. */
   readonly #nodeMet: Int32Array;
   readonly #rackTaken: Int32Array;
   #walks = 0;
@@ -114,14 +116,14 @@ export class PlacementWalk {
     this.#rackTaken = new Int32Array(racks.size);
   }
 
-  /** The replicas missing in every list, since they depend only on the nodes. */
+  /** Returns the missing replicas. They depend only on the nodes, so they apply to every list. */
   missing(): readonly MissingReplicas[] {
     return this.#centres
       .filter(({ asked, nodes }) => asked > nodes)
       .map(({ name, asked, nodes }) => ({ dc: name, replicas: asked - nodes }));
   }
 
-  /** The nodes of a vnode's list, as indices into `ring.nodes`. */
+  /** Returns the preference list of a vnode, as indices into `ring.nodes`. */
   from(vnode: number): number[] {
     const { owners } = this.#ring;
     this.#walks++;
@@ -164,9 +166,10 @@ export class PlacementWalk {
   }
 }
 
-// The replicas of a vnode while some nodes are down: the sloppy quorum of Dynamo (DeCandia et al.:
-// Dynamo, SOSP 2007, section 4.6). Each primary that is down is replaced by the next node of its
-// data centre on the walk that is up and not yet in the list.
+// The code below finds the replicas of a vnode while some nodes are down: the sloppy quorum of
+// Dynamo (DeCandia et al.: Dynamo, SOSP 2007, section 4.6). Each primary that is down is replaced
+// by a fallback: the next node on the walk that is in the same data centre, is up, and is not yet
+// in the list.
 
 export interface ActiveReplica {
   readonly node: NodeId;
@@ -175,13 +178,15 @@ export interface ActiveReplica {
 }
 
 export interface ActiveList {
-  /** The primaries that are up, in order, followed by the stand-ins. All are different nodes. */
+  /** The primaries that are up, in order, followed by the fallbacks. No node occurs twice. */
   readonly replicas: readonly ActiveReplica[];
-  /** Primaries that are down and have no stand-in. */
+  /** Primaries that are down and have no fallback. */
   readonly unfilled: readonly NodeId[];
 }
 
-/** All nodes with a vnode that are not in the list, in the order of the continued walk. */
+/**
+ * Returns all nodes that own a vnode and are not in the list, in the order of the continued walk.
+ */
 export function fallbacksOf(ring: Ring, vnode: number, list: PreferenceList): NodeId[] {
   const found = new Set<NodeId>(list.nodes);
   const primaries = found.size;

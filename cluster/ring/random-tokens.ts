@@ -1,10 +1,11 @@
-// Virtual nodes: each node has tokens in proportion to its capacity. Tokens never move, so only the
-// range that a new token cuts off changes its owner.
+// A placement strategy with virtual nodes: each node has tokens in proportion to its capacity.
+// Existing tokens never move, so only the range that a new token splits off changes owner.
 //
-//  1. The tokens of removed nodes are deleted, or inherited by a new node of the same rack and
-//     capacity. A node whose number of tokens shrinks gives up those that matter least for balance.
-//  2. Data centres are planned separately, since the walk considers the tokens of one at a time.
-//     New nodes get their tokens one after the other, from each rack in turn (`growTokens`).
+//  1. The tokens of a removed node are deleted, or inherited by a new node with the same rack and
+//     capacity. A node whose token count shrinks gives up the tokens that matter least for balance.
+//  2. Data centres are planned separately, because the ring walk (preference-list.ts) considers the
+//     tokens of one data centre at a time. New nodes get their tokens one after another,
+//     alternating between racks (`growTokens`).
 
 import assert from "node:assert";
 import type { RandomStream } from "../runtime.ts";
@@ -29,13 +30,14 @@ import { TokenCircle, type TokenTargets } from "./token-circle.ts";
 const TOKENS_MAX = 4096;
 
 /**
- * @param tokensPerNode the number for a node of mean capacity in the first plan, 1 to 4096; later
- * plans keep the ratio of tokens to capacity
+ * @param tokensPerNode the token count of a node with the mean capacity in the first plan, 1 to
+ *        4096; later plans keep the ratio of tokens to capacity
  * @throws RingError `RING_OPTIONS`
  */
 export function randomTokens(tokensPerNode: number): RingStrategy {
   if (!Number.isInteger(tokensPerNode) || tokensPerNode < 1 || tokensPerNode > TOKENS_MAX) {
-    const message = `${tokensPerNode} tokens a node: choose an integer from 1 to ${TOKENS_MAX}`;
+    const message =
+      "tokens per node must be an integer from 1 to " + `${TOKENS_MAX}, got ${tokensPerNode}`;
     throw new RingError("RING_OPTIONS", message);
   }
   return {
@@ -72,7 +74,9 @@ function place(
   };
 }
 
-/** The previous version of each node, or the node that it replaces; undefined for a new node. */
+/**
+ * Returns each node's entry in the current ring, or the node it replaces; undefined if it is new.
+ */
 function predecessors(
   current: Ring | undefined,
   nodes: readonly RingNode[],
@@ -90,7 +94,7 @@ function predecessors(
   });
 }
 
-/** The tokens that each node of the plan already has. */
+/** Returns the tokens that each node of the plan already has. */
 function heldTokens(
   current: Ring | undefined,
   before: readonly (RingNode | undefined)[],
@@ -104,7 +108,7 @@ function heldTokens(
   return held;
 }
 
-/** The number of tokens for each node, at least 1. It only changes with the node's capacity. */
+/** Returns each node's token count, at least 1. It changes only if the node's capacity changes. */
 function countsOf(
   tokensPerNode: number,
   nodes: readonly RingNode[],
@@ -122,7 +126,7 @@ function countsOf(
   });
 }
 
-/** The tokens of a data centre in ascending order, with their owners as numbers within it. */
+/** Returns a data centre's tokens in ascending order, with owners as indices into its members. */
 function tokensOf(centre: Centre, held: readonly (readonly number[])[]) {
   const pairs = centre.members
     .flatMap((node, member) => held[node]!.map((token) => ({ token, member })))
@@ -130,25 +134,26 @@ function tokensOf(centre: Centre, held: readonly (readonly number[])[]) {
   return { tokens: pairs.map(({ token }) => token), owners: pairs.map(({ member }) => member) };
 }
 
-// Places new tokens of a data centre, after Cassandra's replication-aware allocator
-// (CASSANDRA-7032). It minimizes the sum over nodes of (load - due)^2 / due, where the load counts
-// copies.
+// The code below places the new tokens of a data centre, following Cassandra's replication-aware
+// allocator (CASSANDRA-7032). It minimises the sum over all nodes of (load - target)^2 / target,
+// where the load includes copies.
 //
-//  1. The first tokens of a centre are evenly spaced from a random start, and dealt to nodes like
-//     equal partitions (place-slots.ts).
-//  2. The tokens of the first node in a rack that every walk must visit are evenly spaced too: it
-//     holds a copy of everything, wherever they are.
-//  3. Any other token is placed where it improves the balance most. While a node still lacks
-//     tokens, it aims at a proportional part of its due load; otherwise the first few tokens would
-//     take all of it. An owned range counts slightly more than a copy. Otherwise the search could
-//     get stuck at wide ranges, where a single cut does not change the copies of the owner.
-//  4. New tokens slide between their neighbours to improve the balance, one after the other,
-//     several times: first those of each new node, and at the end all of them.
+//  1. The first tokens of a data centre are evenly spaced from a random start, and assigned to
+//     nodes in the same way as equal partitions (place-slots.ts).
+//  2. If a node is the first in a rack that every walk must visit, its tokens are evenly spaced
+//     too, because it holds a copy of everything wherever its tokens are.
+//  3. Any other token is placed where it improves the balance most. While a node is still missing
+//     tokens, it aims for a proportional part of its target load; otherwise its first few tokens
+//     would take all of that load. An owned range counts slightly more than a copy. Otherwise the
+//     search could get stuck at wide ranges, where a single split does not change the owner's
+//     copies.
+//  4. New tokens are moved between their neighbours to improve the balance, one at a time and in
+//     several sweeps: first the tokens of each new node, and finally all new tokens.
 
 /** The weight of an owned range relative to a copy, in step 3. */
 const FIRST_WEIGHT = 1.2;
 const SWEEPS = 16;
-/** Sliding leaves each range at least 1/16 of the mean width. */
+/** Moving a token leaves each range at least 1/16 of the mean width. */
 const NARROWEST = 16;
 
 interface CentreTokens {
@@ -156,14 +161,14 @@ interface CentreTokens {
   readonly nodes: readonly RingNode[];
   /** The number of tokens that each node should have. */
   readonly counts: readonly number[];
-  /** The tokens of all data centres, as no two may be equal. New ones are added. */
+  /** The tokens of all data centres, which must be distinct. New tokens are added to this set. */
   readonly taken: Set<number>;
-  /** Tokens in ascending order, with their owners as numbers within the data centre. */
+  /** The tokens in ascending order, with their owners as indices into the data centre's members. */
   readonly tokens: readonly number[];
   readonly owners: readonly number[];
 }
 
-/** Removes tokens of nodes that have too many. */
+/** Removes tokens from nodes that have too many. */
 function shedTokens(state: CentreTokens): CentreTokens {
   const held = heldOf(state);
   const targets = targetsOf(state.centre, state.nodes, new Set(state.owners), 1);
@@ -243,7 +248,9 @@ function addTokens(
   return slideTokens(grown, (token) => !before.has(token));
 }
 
-/** All members: the first of each rack, then the second of each, and so on. */
+/**
+ * Returns all members in this order: the first of each rack, then the second of each, and so on.
+ */
 function inTurn({ members, racks, rackCount }: Centre): number[] {
   const seen = new Int32Array(rackCount);
   return members
@@ -262,7 +269,7 @@ function heldOf({ centre, owners }: CentreTokens): Int32Array {
   return held;
 }
 
-/** Unused tokens, evenly spaced from a random start. */
+/** Returns unused tokens, evenly spaced from a random start, and adds them to `taken`. */
 function spaceEvenly(count: number, taken: Set<number>, random: RandomStream): number[] {
   const start = random.nextBelow(RING_POSITIONS);
   return Array.from({ length: count }, (_, i) => {
@@ -289,7 +296,7 @@ function cutBest(circle: TokenCircle, node: number, count: number, taken: Set<nu
       bestToken = cut.token;
       bestGain = cut.gain;
     }
-    assert(best >= 0, "some range is wide enough to be cut");
+    assert(best >= 0, "at least one range must be wide enough to split");
     circle.insert(best, bestToken, node);
     taken.add(bestToken);
   }
@@ -313,21 +320,22 @@ function slideTokens(state: CentreTokens, maySlide: (token: number) => boolean):
   return { ...state, tokens: circle.tokens, owners: circle.owners };
 }
 
-/** The minimum width that a range should keep after a cut, in positions. */
+/** Returns the minimum width that a range should keep after a split, in positions. */
 function narrowest(circle: TokenCircle): number {
   return Math.ceil(RING_POSITIONS / circle.tokens.length / NARROWEST);
 }
 
-// Computes the load that each node of a data centre is due.
+// The code below computes the target load of each node in a data centre.
 
-/** The due load of a node without a share; not 0, as the balance divides by it. */
+/** The target load of a node that should hold nothing. Not 0, because the balance divides by it. */
 const NOTHING = 1e-9;
 
 /**
- * The due loads of the `present` members (numbers within the centre). While there are no more
- * members than replicas, all of them hold everything, so the owned ranges are balanced instead.
+ * Returns the target loads of the `present` members (indices into the data centre's members). If
+ * there are no more members than replicas, every member holds everything, so the owned ranges are
+ * balanced instead.
  *
- * @param firstWeight the weight of the first node of a walk; the others count 1
+ * @param firstWeight the weight of the first node of a walk; the other nodes have weight 1
  */
 function targetsOf(
   centre: Centre,
@@ -346,14 +354,14 @@ function targetsOf(
   const racksPresent = rackWeights.filter((weight) => weight > 0).length;
   let due = shareOut(weights, replicas);
   if (racksPresent >= replicas) {
-    // A walk takes no rack twice, so a rack is due at most one copy of everything.
+    // A walk selects no rack twice, so a rack's target is at most one copy of everything.
     const rackDue = shareOut(rackWeights, replicas);
     due = weights.map((weight, member) => {
       const rack = centre.racks[member]!;
       return weight === 0 ? 0 : (rackDue[rack]! * weight) / rackWeights[rack]!;
     });
   }
-  // The loads add up to this many copies, one of which counts as `firstWeight`.
+  // The loads add up to `replicas` copies, one of which has the weight `firstWeight`.
   const weightOfAll = (replicas - 1 + firstWeight) / replicas;
   return {
     racks: centre.racks,
@@ -364,7 +372,9 @@ function targetsOf(
   };
 }
 
-/** Divides `total` in proportion to the weights. No part exceeds 1; the others share the excess. */
+/**
+ * Divides `total` in proportion to the weights, caps each part at 1, and redistributes the excess.
+ */
 function shareOut(weights: readonly number[], total: number): number[] {
   const parts = weights.map(() => 0);
   const open = new Set([...weights.keys()].filter((i) => weights[i]! > 0));

@@ -15,7 +15,7 @@ import type { NodeId } from "../runtime.ts";
 export type StrategyName = "fixed-partitions" | "random-tokens";
 
 interface RingParts {
-  /** The number of the plan, an integer from 1. */
+  /** The version number of the ring: a positive integer that grows with each change. */
   readonly epoch: number;
   readonly strategy: StrategyName;
   readonly nodes: readonly RingNode[];
@@ -30,23 +30,26 @@ export class Ring implements RingParts {
   readonly nodes: readonly RingNode[];
   readonly tokens: Uint32Array;
   readonly owners: Uint16Array;
-  /** The number of tokens before all positions that begin with the bits of the index. */
+  /** A lookup table: for each prefix of leading position bits, the number of tokens before it. */
   readonly #tokensBefore: Uint32Array;
   readonly #bucketShift: number;
 
   /** @throws RingError `RING_NODES` */
   constructor(parts: RingParts) {
     const { epoch, strategy, nodes, tokens, owners } = parts;
-    assert(Number.isSafeInteger(epoch) && epoch >= 1, "the epoch is an integer from 1");
-    assert(tokens.length > 0 && tokens.length === owners.length, "I2: one owner for each vnode");
+    assert(Number.isSafeInteger(epoch) && epoch >= 1, "the epoch must be a positive integer");
+    assert(
+      tokens.length > 0 && tokens.length === owners.length,
+      "I2: each vnode must have one owner",
+    );
     this.epoch = epoch;
     this.strategy = strategy;
     this.nodes = checkNodes(nodes);
     this.tokens = tokens.slice();
     this.owners = owners.slice();
     for (let vnode = 0; vnode < tokens.length; vnode++) {
-      assert(vnode === 0 || tokens[vnode]! > tokens[vnode - 1]!, "I1: tokens rise");
-      assert(owners[vnode]! < nodes.length, "I2: an owner is one of the nodes");
+      assert(vnode === 0 || tokens[vnode]! > tokens[vnode - 1]!, "I1: tokens must be ascending");
+      assert(owners[vnode]! < nodes.length, "I2: owner index is out of range");
     }
     const bits = Math.min(20, Math.max(1, Math.ceil(Math.log2(tokens.length))));
     this.#bucketShift = 32 - bits;
@@ -58,9 +61,9 @@ export class Ring implements RingParts {
     }
   }
 
-  /** The vnode of a position: 0 to `tokens.length` - 1. */
+  /** Returns the vnode of a position, from 0 to `tokens.length` - 1. */
   lookup(position: number): number {
-    assert(position >>> 0 === position, "a position is an integer from 0 to 2^32 - 1");
+    assert(position >>> 0 === position, "a position must be an integer from 0 to 2^32 - 1");
     const { tokens } = this;
     const bucket = position >>> this.#bucketShift;
     let low = this.#tokensBefore[bucket]!;
@@ -77,7 +80,7 @@ export class Ring implements RingParts {
     return this.nodes[this.owners[vnode]!]!;
   }
 
-  /** The number of positions of a vnode, 1 to 2^32. */
+  /** Returns the number of positions in a vnode, from 1 to 2^32. */
   sizeOf(vnode: number): number {
     const last = this.tokens.length - 1;
     if (vnode > 0) return this.tokens[vnode]! - this.tokens[vnode - 1]!;
@@ -85,7 +88,7 @@ export class Ring implements RingParts {
   }
 }
 
-// The nodes that may hold partitions, and the number of copies.
+// The code below describes the nodes that may hold partitions, and the replication rules.
 
 export interface RingNode {
   readonly id: NodeId;
@@ -114,41 +117,51 @@ const REPLICAS_MAX = 32;
 /** Returns the nodes sorted by id. @throws RingError `RING_NODES` */
 export function checkNodes(nodes: readonly RingNode[]): readonly RingNode[] {
   if (nodes.length === 0 || nodes.length > NODES_MAX) {
-    throw wrongNodes(`${nodes.length} nodes: a ring has 1 to ${NODES_MAX}`);
+    throw wrongNodes(`a ring must have 1 to ${NODES_MAX} nodes, got ${nodes.length}`);
   }
   const ids = new Set<NodeId>();
   for (const { id, capacity, rack, dc } of nodes) {
-    if (typeof id !== "string" || id === "") throw wrongNodes("a node has no id: name it");
-    if (ids.has(id)) throw wrongNodes(`two nodes are called ${id}: name each once`);
+    if (typeof id !== "string" || id === "")
+      throw wrongNodes("every node must have a non-empty id");
+    if (ids.has(id)) throw wrongNodes(`duplicate node id ${id}; node ids must be unique`);
     ids.add(id);
     if (typeof capacity !== "number" || !(capacity > 0 && capacity < Number.POSITIVE_INFINITY)) {
-      throw wrongNodes(`node ${id} has capacity ${capacity}: give a finite number above 0`);
+      throw wrongNodes(
+        `the capacity of node ${id} must be a finite number above 0, got ${capacity}`,
+      );
     }
     for (const [what, name] of Object.entries({ rack, dc })) {
-      if (typeof name !== "string" || name === "") throw wrongNodes(`node ${id} has no ${what}`);
+      if (typeof name !== "string" || name === "")
+        throw wrongNodes(`node ${id} must have a non-empty ${what}`);
     }
   }
   const plain = nodes.map(({ id, capacity, rack, dc }) => ({ id, capacity, rack, dc }));
-  // Compares UTF-16 units, which gives the same order on every machine, unlike a locale.
+  // Compare UTF-16 code units, which, unlike a locale, gives the same order on every machine.
   return plain.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Also requires at least one replica. @throws RingError `RING_RULES` */
+/** Like `checkRule`, but also requires at least one replica. @throws RingError `RING_RULES` */
 export function checkReplicas(rule: ReplicationRule): void {
   checkRule(rule);
   if (Object.values(rule).some((replicas) => replicas > 0)) return;
-  const message = "the rule gives no replica at all: give at least one data centre one";
+  const message =
+    "the replication rule has no replicas; set at least one replica in one data centre";
   throw new RingError("RING_RULES", message);
 }
 
 /** @throws RingError `RING_RULES` */
 export function checkRule(rule: ReplicationRule): void {
   if (typeof rule !== "object" || rule === null) {
-    throw new RingError("RING_RULES", "a rule is an object: give replicas by data centre");
+    throw new RingError(
+      "RING_RULES",
+      "a replication rule must be an object that maps data centres to replica counts",
+    );
   }
   for (const [dc, replicas] of Object.entries(rule)) {
     if (Number.isInteger(replicas) && replicas >= 0 && replicas <= REPLICAS_MAX) continue;
-    const message = `${replicas} for data centre ${dc}: give an integer from 0 to ${REPLICAS_MAX}`;
+    const message =
+      `invalid count ${replicas} for data centre ${dc}: use an ` +
+      `integer from 0 to ${REPLICAS_MAX}`;
     throw new RingError("RING_RULES", message);
   }
 }
@@ -157,27 +170,28 @@ function wrongNodes(message: string): RingError {
   return new RingError("RING_NODES", message);
 }
 
-// The position of a key on the ring.
+// The code below maps keys to positions on the ring.
 
-/** Positions run from 0 to this minus 1, and wrap around. */
+/** The number of positions. They run from 0 to this value minus 1, and wrap around. */
 export const RING_POSITIONS = 2 ** 32;
 
 /**
- * The position of a key, 0 to 2^32 - 1: the engines' hash of the key, mixed once more. Without
- * mixing, all keys of a partition would share the first bits of that hash, and so use the same
- * lines of a filter and the same cells of an index. The mix is lowbias32 (C. Wellons), which is
- * invertible: two keys share a position only if they share the hash.
+ * Returns the position of a key, from 0 to 2^32 - 1: the engines' hash of the key, mixed once more.
+ * Without the mixing, all keys of a partition would share the leading bits of that hash, and so
+ * would fall into the same Bloom filter blocks and the same index buckets. The mixer is lowbias32
+ * (C. Wellons), which is invertible: two keys share a position only if they share a hash.
  */
 export function positionOf(key: Uint8Array): number {
-  assert(key instanceof Uint8Array, "a key is bytes: encode a text first (new TextEncoder())");
+  assert(key instanceof Uint8Array, "a key must be a Uint8Array; encode strings with TextEncoder");
   let bits = hashKey(key);
   bits = Math.imul(bits ^ (bits >>> 16), 0x7feb352d);
   bits = Math.imul(bits ^ (bits >>> 15), 0x846ca68b);
   return (bits ^ (bits >>> 16)) >>> 0;
 }
 
-// A ring as text: one JSON document, identical for equal rings on every machine, so that texts can
-// be compared and hashed. Owners are indices into the nodes, which are sorted by id.
+// The code below serialises a ring as one JSON document. Equal rings give identical text on every
+// machine, so that the texts can be compared and hashed. Owners are indices into the nodes, which
+// are sorted by id.
 
 const FORMAT = 1;
 const STRATEGIES: readonly StrategyName[] = ["fixed-partitions", "random-tokens"];
@@ -197,18 +211,20 @@ export function encodeRing(ring: Ring): string {
 export function decodeRing(text: string): Ring {
   const parts = parse(text);
   if (parts.format !== FORMAT) {
-    throw wrong(`its format is ${parts.format}: open it with the version that wrote it`);
+    throw wrong(`unsupported format ${parts.format}, which requires the version that wrote it`);
   }
   const { epoch, strategy } = parts;
-  if (!Number.isSafeInteger(epoch) || (epoch as number) < 1) throw wrong("its epoch is none");
-  if (!STRATEGIES.includes(strategy as StrategyName)) throw wrong("its strategy is unknown");
+  if (!Number.isSafeInteger(epoch) || (epoch as number) < 1)
+    throw wrong("the epoch must be a positive integer");
+  if (!STRATEGIES.includes(strategy as StrategyName)) throw wrong("unknown strategy");
   const nodes = readNodes(parts.nodes);
   const tokens = readIntegers("tokens", parts.tokens, RING_POSITIONS);
   const owners = readIntegers("owners", parts.owners, nodes.length);
-  if (tokens.length === 0) throw wrong("it has no tokens");
-  if (owners.length !== tokens.length) throw wrong("it has not one owner for each token");
+  if (tokens.length === 0) throw wrong("the list of tokens is empty");
+  if (owners.length !== tokens.length) throw wrong("the numbers of owners and tokens differ");
   tokens.forEach((token, i) => {
-    if (i > 0 && token <= tokens[i - 1]!) throw wrong(`token ${i} is not above the one before`);
+    if (i > 0 && token <= tokens[i - 1]!)
+      throw wrong(`token ${i} is not greater than the previous token`);
   });
   return new Ring({
     epoch: epoch as number,
@@ -224,15 +240,16 @@ function parse(text: string): Readonly<Record<string, unknown>> {
   try {
     value = JSON.parse(text);
   } catch {
-    throw wrong("it is not JSON");
+    throw wrong("the text is not valid JSON");
   }
-  if (typeof value !== "object" || value === null) throw wrong("it is not a JSON object");
+  if (typeof value !== "object" || value === null) throw wrong("the text is not a JSON object");
   return value as Readonly<Record<string, unknown>>;
 }
 
 function readNodes(value: unknown): readonly RingNode[] {
   const isObject = (node: unknown) => typeof node === "object" && node !== null;
-  if (!Array.isArray(value) || !value.every(isObject)) throw wrong("its nodes are no list");
+  if (!Array.isArray(value) || !value.every(isObject))
+    throw wrong('"nodes" must be a list of objects');
   const nodes = value as RingNode[];
   let ordered: readonly RingNode[];
   try {
@@ -241,33 +258,34 @@ function readNodes(value: unknown): readonly RingNode[] {
     if (error instanceof RingError) throw wrong(error.message);
     throw error;
   }
-  // In another order, the indices of owners would refer to other nodes.
-  if (ordered.some(({ id }, i) => id !== nodes[i]!.id)) throw wrong("its nodes are out of order");
+  // In any other order, the owner indices would refer to the wrong nodes.
+  if (ordered.some(({ id }, i) => id !== nodes[i]!.id))
+    throw wrong("the nodes are not sorted by id");
   return ordered;
 }
 
 function readIntegers(what: string, value: unknown, limit: number): number[] {
-  if (!Array.isArray(value)) throw wrong(`its ${what} are no list`);
+  if (!Array.isArray(value)) throw wrong(`"${what}" must be a list`);
   for (const [i, each] of value.entries()) {
     if (Number.isInteger(each) && each >= 0 && each < limit) continue;
-    throw wrong(`number ${i} of its ${what} is out of range`);
+    throw wrong(`${what}[${i}] is out of range`);
   }
   return value;
 }
 
 function wrong(what: string): RingError {
-  const cure = "fetch the plan again from the nodes that hold it";
-  return new RingError("RING_TEXT", `this text is not a ring: ${what}; ${cure}`);
+  const cure = "fetch the ring again from the nodes that hold it";
+  return new RingError("RING_TEXT", `cannot decode the ring: ${what}; ${cure}`);
 }
 
-// User errors about rings. Dispatch on `code`, never on the message.
+// Errors in user input about rings. Dispatch on `code`, never on the message.
 
 /**
- * - `RING_NODES`: an invalid description of a node, or two nodes with one id.
- * - `RING_RULES`: a replication rule that does not give a number of replicas by data centre.
- * - `RING_OPTIONS`: a number of partitions or tokens out of range, or a change of an option that is
- *   fixed for the life of a ring.
- * - `RING_TEXT`: a text that is not a ring.
+ * - `RING_NODES`: an invalid node description, or two nodes with the same id.
+ * - `RING_RULES`: a replication rule that does not map data centres to valid replica counts.
+ * - `RING_OPTIONS`: a number of partitions or tokens that is out of range, or a change to an option
+ *   that is fixed for the life of a ring.
+ * - `RING_TEXT`: text that is not a valid encoded ring.
  */
 export type RingErrorCode = "RING_NODES" | "RING_RULES" | "RING_OPTIONS" | "RING_TEXT";
 

@@ -1,5 +1,5 @@
-// Shared by the two strategies: the grouping of nodes by data centre, and the count of violations
-// of the placement rules.
+// Code that the two placement strategies share: grouping nodes by data centre, and counting
+// violations of the placement rules.
 
 import type { NodeId, RandomStream } from "../runtime.ts";
 import type { PlacementRules, Ring, RingNode, StrategyName } from "./ring.ts";
@@ -8,16 +8,18 @@ import type { PlacementRules, Ring, RingNode, StrategyName } from "./ring.ts";
 interface Violation {
   readonly kind: "node" | "rack" | "dc";
   readonly dc: string;
-  /** The vnode at which the violation starts; undefined if it concerns all. */
+  /** The vnode at which the violation starts, or undefined if it affects all vnodes. */
   readonly vnode?: number;
   /** The two nodes of a pair: the same node twice, or two nodes in one rack. */
   readonly nodes?: readonly [NodeId, NodeId];
 }
 
 export interface Violations {
-  /** Weighted pairs of vnodes on one node; 0 when no preference list has to skip a vnode. */
+  /**
+   * The weighted count of nearby vnode pairs on one node; 0 if no preference list skips a vnode.
+   */
   readonly node: number;
-  /** Weighted pairs of vnodes in one rack. */
+  /** The weighted count of nearby vnode pairs in one rack. */
   readonly rack: number;
   /** The number of replicas for which their data centre has no node. */
   readonly dc: number;
@@ -27,7 +29,7 @@ export interface Violations {
 
 export interface Placement {
   readonly tokens: Uint32Array;
-  /** Indices into the nodes. */
+  /** Indices into the list of nodes. */
   readonly owners: Uint16Array;
 }
 
@@ -48,14 +50,14 @@ export interface RingStrategy {
 
 const LISTED_MAX = 256;
 
-// Counts the violations of the placement rules. Like the walk, it considers the vnodes of one data
-// centre at a time.
+// The code below counts violations of the placement rules. Like the ring walk (preference-list.ts),
+// it considers the vnodes of one data centre at a time.
 
 /**
- * Violations of a plan in which consecutive vnodes should differ. Two vnodes of one node at
- * distance d share window - d windows; each of the two counts them, as in riak_core. The walk skips
- * such a node, so a violation costs balance, not a copy. Where each node holds every key it costs
- * nothing, and is not counted.
+ * Counts the violations of a plan in which consecutive vnodes should be on different nodes and
+ * racks. Two vnodes of one node at distance d share window - d windows, which are counted for each
+ * of the two, as in riak_core. The walk skips a repeated node, so a violation harms the balance but
+ * does not lose a copy. If every node holds every key, a violation is harmless and is not counted.
  */
 export function windowViolations(ring: Ring, rules: PlacementRules): Violations {
   const tally = new Tally();
@@ -82,7 +84,7 @@ export function windowViolations(ring: Ring, rules: PlacementRules): Violations 
   return tally;
 }
 
-/** Violations of a plan that relies on the walk to find different nodes and racks. */
+/** Counts the violations of a plan that relies on the walk to find distinct nodes and racks. */
 export function walkViolations(ring: Ring, rules: PlacementRules): Violations {
   const tally = new Tally();
   for (const centre of centresOf(ring.nodes, rules)) {
@@ -97,7 +99,9 @@ class Tally implements Violations {
   dc = 0;
   readonly listed: Violation[] = [];
 
-  /** @param windows the number of windows with this pair; 0 or less if it is far enough apart */
+  /**
+   * @param windows the number of windows that contain the pair; 0 or less if it is far enough apart
+   */
   add(violation: Violation, windows: number): void {
     if (windows <= 0) return;
     this[violation.kind] += 2 * windows;
@@ -115,25 +119,31 @@ class Tally implements Violations {
   }
 }
 
-// Groups the nodes of a ring by data centre, with the requirements of the rules.
+// The code below groups the nodes of a ring by data centre, with the rules that apply to each.
 
 export interface Centre {
   readonly name: string;
-  /** Indices into the nodes. */
+  /** Indices into the list of nodes. */
   readonly members: readonly number[];
   /** The rack of each member, as a number below `rackCount`. */
   readonly racks: Int32Array;
   readonly rackCount: number;
   /** The required number of replicas, even if there are fewer nodes. */
   readonly replicas: number;
-  /** How many consecutive vnodes should have different nodes, and different racks; at least 1. */
+  /**
+   * How many consecutive vnodes should be on different nodes, and in different racks; at least 1.
+   */
   readonly nodesApart: number;
   readonly racksApart: number;
-  /** Whether each member holds a copy of every key, since there are no more than replicas. */
+  /**
+   * Whether each member holds a copy of every key, because there are no more members than replicas.
+   */
   readonly holdAll: boolean;
 }
 
-/** Data centres in the order of their first node, followed by those that only the rules mention. */
+/**
+ * Returns the data centres in order of their first node, then those that only the rules mention.
+ */
 export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
   const members = new Map<string, number[]>();
   nodes.forEach(({ dc }, node) => {

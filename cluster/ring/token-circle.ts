@@ -1,9 +1,10 @@
 // The tokens of one data centre, and the resulting load of each node, updated as tokens are added
-// and removed.
+// and removed. A range's "walk" is the search for its replicas (preference-list.ts).
 //
-//  I1. `tokens` are ascending; `owners[i]` has the positions after tokens[i - 1] up to tokens[i].
-//  I2. loads[x] is the sum of the sizes of the ranges whose walk takes x, as a share of the ring;
-//      ranges whose walk takes x first count `firstWeight` times.
+// Invariants:
+//  I1. `tokens` are ascending; `owners[i]` owns the positions after tokens[i - 1] up to tokens[i].
+//  I2. loads[x] is the total size, as a fraction of the ring, of the ranges whose walk selects node
+//      x. Ranges whose walk selects x first count `firstWeight` times.
 //  I3. A token does not affect a range whose walk ends before reaching it, nor the ranges before
 //      that one, whose walks end no later.
 
@@ -16,13 +17,13 @@ export class TokenCircle {
   readonly owners: number[];
   readonly loads: Float64Array;
   readonly #targets: TokenTargets;
-  /** The load that each node should have now: its due load, or less while it gets its tokens. */
+  /** Each node's current goal: its target load, or less while it is still receiving tokens. */
   readonly #aims: Float64Array;
   readonly #walk: TokenWalk;
-  /** The load changes of a trial, and the affected nodes. */
+  /** The load changes of a tentative modification, and the affected nodes. */
   readonly #changes: Float64Array;
   readonly #touched: number[] = [];
-  /** The load changes per position that a cut takes, and the affected nodes. */
+  /** The load changes per position that a cut splits off, and the affected nodes. */
   readonly #slopes: Float64Array;
   readonly #slopeNodes: number[] = [];
 
@@ -43,23 +44,24 @@ export class TokenCircle {
     this.#apply();
   }
 
-  /** The number of positions in range i, 1 to 2^32. */
+  /** Returns the number of positions in range i, from 1 to 2^32. */
   widthOf(i: number): number {
     const before = i > 0 ? this.tokens[i - 1]! : this.tokens.at(-1)! - RING_POSITIONS;
     return this.tokens[i]! - before;
   }
 
-  /** Sets the node's aim to a share, 0 to 1, of its due load. */
+  /** Sets the node's current goal to a fraction, from 0 to 1, of its target load. */
   aimAt(node: number, share: number): void {
     this.#aims[node] = this.#targets.due[node]! * share;
   }
 
   /**
-   * The best position to cut range i for `node`, and the gain in balance, negative if it gets
-   * worse. The effect on earlier ranges is constant, and the effect on range i is proportional to
-   * the cut part, so the optimum is that of a parabola. Undefined if the range is too narrow.
+   * Returns the best position at which to cut range i for `node`, and the gain in balance, which is
+   * negative if the balance gets worse. The effect on earlier ranges is constant, and the effect on
+   * range i is proportional to the part that is cut off, so the optimum is the vertex of a
+   * parabola. Returns undefined if the range is too narrow.
    *
-   * @param widthMin the minimum width of both parts, or half of the range if that is less
+   * @param widthMin the minimum width of both parts, capped at half of the range
    */
   bestCut(i: number, node: number, widthMin: number): { token: number; gain: number } | undefined {
     const width = this.widthOf(i);
@@ -100,19 +102,19 @@ export class TokenCircle {
     }
   }
 
-  /** Returns the index of the new token. */
+  /** Cuts range i at `token` for `node`. Returns the index of the new token. */
   insert(i: number, token: number, node: number): number {
     this.#tryCut(i, this.#frontOf(i, token), node, 1);
     this.#apply();
-    // A cut of the first range may be after the last token.
+    // The first range wraps around, so a cut in it may lie after the last token.
     const at = i === 0 && token > this.tokens.at(-1)! ? this.tokens.length : i;
     this.tokens.splice(at, 0, token);
     this.owners.splice(at, 0, node);
-    assert(at === 0 || this.tokens[at - 1]! < token, "I1: tokens rise");
+    assert(at === 0 || this.tokens[at - 1]! < token, "I1: tokens must be ascending");
     return at;
   }
 
-  /** The gain in balance from removing token i, which must not be the only one. */
+  /** Returns the gain in balance from removing token i, which must not be the only token. */
   gainOfRemoval(i: number): number {
     const token = this.tokens[i]!;
     const node = this.owners[i]!;
@@ -129,8 +131,8 @@ export class TokenCircle {
   }
 
   /**
-   * The best position for token i between its neighbours. While it slides, the walks stay the same
-   * and loads change proportionally, so the optimum is that of a parabola.
+   * Returns the best position for token i between its neighbours. While the token moves, the walks
+   * stay the same and the loads change linearly, so the optimum is the vertex of a parabola.
    *
    * @param widthMin the minimum width of both adjacent ranges, if they are that wide now
    */
@@ -168,27 +170,30 @@ export class TokenCircle {
     this.#change(-share);
     this.#apply();
     this.tokens[i] = token;
-    assert(i === 0 || this.tokens[i - 1]! < token, "I1: tokens rise");
-    assert(i === this.tokens.length - 1 || token < this.tokens[i + 1]!, "I1: tokens rise");
+    assert(i === 0 || this.tokens[i - 1]! < token, "I1: tokens must be ascending");
+    assert(
+      i === this.tokens.length - 1 || token < this.tokens[i + 1]!,
+      "I1: tokens must be ascending",
+    );
   }
 
   #takeOut(i: number): void {
     const [token] = this.tokens.splice(i, 1);
     const [node] = this.owners.splice(i, 1);
-    assert(this.tokens.length > 0, "a ring keeps a token");
+    assert(this.tokens.length > 0, "the last token must not be removed");
     const next = i % this.tokens.length;
     this.#tryCut(next, this.#frontOf(next, token!), node!, -1);
   }
 
-  /** The number of positions of range i that a cut at `token` takes. */
+  /** Returns the number of positions that a cut at `token` splits off the front of range i. */
   #frontOf(i: number, token: number): number {
     const end = this.tokens[i]! >= token ? this.tokens[i]! : this.tokens[i]! + RING_POSITIONS;
     return this.widthOf(i) - (end - token);
   }
 
   /**
-   * Records the load changes if the first `positions` of range i are cut off for `node`; with sign
-   * -1, if such a cut is undone.
+   * Records the load changes of cutting off the first `positions` of range i for `node`. With sign
+   * -1, records the changes of undoing such a cut.
    */
   #tryCut(i: number, positions: number, node: number, sign: 1 | -1): void {
     const count = this.tokens.length;
@@ -215,7 +220,7 @@ export class TokenCircle {
     return this.widthOf(i) / RING_POSITIONS;
   }
 
-  /** Adds `size` to the load changes of all nodes taken by the last walk. */
+  /** Adds `size` to the load changes of all nodes that the last walk selected. */
   #change(size: number): void {
     for (let i = 0; i < this.#walk.count; i++) {
       const node = this.#walk.taken[i]!;
@@ -225,7 +230,9 @@ export class TokenCircle {
     }
   }
 
-  /** The decrease of the sum of (load - aim)^2 / due. A node that was touched twice counts once. */
+  /**
+   * Returns the decrease in the sum of (load - goal)^2 / target. A node listed twice counts once.
+   */
   #gain(): number {
     const { due } = this.#targets;
     let gain = 0;
@@ -255,25 +262,28 @@ export class TokenCircle {
   }
 }
 
-// The walk of preference-list.ts over the tokens of one data centre, optionally with one additional
-// token. It allocates no list, since planning needs millions of walks.
+// The code below performs the walk of preference-list.ts over the tokens of one data centre,
+// optionally with one additional token. It allocates no lists, because planning requires millions
+// of walks.
 
-/** The constraints and due loads of the nodes of one data centre. */
+/** The constraints and target loads of the nodes of one data centre. */
 export interface TokenTargets {
   /** The rack of each node, as a number. */
   readonly racks: Int32Array;
   /** The number of copies of each range, at most the number of nodes. */
   readonly replicas: number;
-  /** The different racks that each walk must visit: at most `replicas` and the number of racks. */
+  /**
+   * How many distinct racks a walk must visit: at most `replicas`, and at most the number of racks.
+   */
   readonly racksWanted: number;
-  /** The load that each node is due; above 0. */
+  /** The target load of each node; above 0. */
   readonly due: Float64Array;
-  /** The weight of the first node of a walk; the others count 1. */
+  /** The weight of the first node of a walk; the other nodes have weight 1. */
   readonly firstWeight: number;
 }
 
 class TokenWalk {
-  /** The nodes taken by the last run: the first `count` entries. */
+  /** The nodes that the last run selected, in the first `count` entries. */
   readonly taken: Int32Array;
   count = 0;
   readonly #targets: TokenTargets;
@@ -295,8 +305,8 @@ class TokenWalk {
   }
 
   /**
-   * Takes the nodes for range i. If `node` is not NOBODY, it is visited after `steps` tokens.
-   * Returns whether the walk went beyond that.
+   * Selects the replicas of range i. If `node` is not NO_NODE, it is visited after `steps` tokens,
+   * as if it had a token there. Returns whether the walk got that far.
    */
   run(owners: readonly number[], i: number, node: number, steps: number): boolean {
     this.#runs++;
@@ -313,7 +323,7 @@ class TokenWalk {
     return true;
   }
 
-  /** Takes the node or puts it aside; returns true when the walk is complete. */
+  /** Selects or defers the node. Returns true when the walk is complete. */
   #meet(node: number): boolean {
     const { racks, replicas, racksWanted } = this.#targets;
     if (this.#nodeMet[node] === this.#runs) return false;

@@ -24,7 +24,7 @@ const DAY_MS = 86_400_000;
 
 cryptoProvider.set(webcrypto as Crypto);
 
-/** Two PEM texts. */
+/** A certificate and its private key, both in PEM format. */
 export interface Credential {
   readonly cert: string;
   readonly key: string;
@@ -46,15 +46,15 @@ export async function newAuthority(cluster: string, nowMs: number, days: number)
   return { cert: certificate.toString("pem"), key: await keyText(keys.privateKey) };
 }
 
-/** The end of a certificate's validity, in ms since 1970. */
+/** Returns the time at which a certificate expires, in ms since 1970. */
 export function endOf(cert: string): number {
   return new X509Certificate(cert).notAfter.getTime();
 }
 
 /**
- * The certificate is valid for `days`, but no longer than that of the authority.
+ * Issues a certificate that is valid for `days`, but no longer than the authority's certificate.
  *
- * @param hosts names and addresses of the node
+ * @param hosts the host names and IP addresses of the node
  */
 export async function signCredential(
   authority: Credential,
@@ -90,7 +90,7 @@ export async function signCredential(
   return { cert: certificate.toString("pem"), key: await keyText(keys.privateKey) };
 }
 
-/** The key identifier in the authority's certificate, or one derived from the key. */
+/** Returns the key identifier in the authority's certificate, or else one derived from its key. */
 async function identifierOf(issuer: X509Certificate): Promise<AuthorityKeyIdentifierExtension> {
   const own = issuer.getExtension(SubjectKeyIdentifierExtension);
   return own === null
@@ -102,7 +102,7 @@ function hostName(value: string) {
   return { type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value } as const;
 }
 
-/** Starts a day earlier, as the clocks of machines may differ. */
+/** Returns a validity period that starts a day early, because machines' clocks may differ. */
 function validity(nowMs: number, days: number) {
   return { notBefore: new Date(nowMs - DAY_MS), notAfter: new Date(nowMs + days * DAY_MS) };
 }

@@ -26,7 +26,7 @@ interface HttpParts {
 
 type Answer = readonly [type: string, body: string | Uint8Array];
 
-/** Throws ClusterError CLUSTER_SETTINGS when it cannot listen at the address. */
+/** Starts the server. Throws ClusterError CLUSTER_SETTINGS if it cannot listen on the address. */
 export async function serveHttp(
   address: string,
   parts: HttpParts,
@@ -39,8 +39,10 @@ export async function serveHttp(
   };
   const listener: RequestListener = (request, response) => {
     const answer = answers[(request.url ?? "").split("?")[0]!];
-    if (request.method !== "GET") end(response, 405, ["text/plain", "this page is read only\n"]);
-    else if (answer === undefined) end(response, 404, ["text/plain", "there is / and /metrics\n"]);
+    if (request.method !== "GET")
+      end(response, 405, ["text/plain", "method not allowed; use GET\n"]);
+    else if (answer === undefined)
+      end(response, 404, ["text/plain", "not found; use / or /metrics\n"]);
     else {
       answer().then(
         (given) => end(response, 200, given),
@@ -58,8 +60,8 @@ export async function serveHttp(
   const host = address.slice(0, at).replace(/^\[|\]$/g, "");
   await new Promise<void>((resolve, reject) => {
     server.once("error", () => {
-      const cure = "see what listens there, or give another address";
-      reject(new ClusterError("CLUSTER_SETTINGS", `http: ${address} cannot be had: ${cure}`));
+      const cure = "check whether another process uses the port, or set another address";
+      reject(new ClusterError("CLUSTER_SETTINGS", `http: cannot listen on ${address}; ${cure}`));
     });
     server.listen(Number(address.slice(at + 1)), host, resolve);
   });
@@ -80,7 +82,10 @@ function assetOf(files: FileSystem, name: string): Uint8Array {
   return files.readFileSync(fileURLToPath(new URL(name, import.meta.url)));
 }
 
-/** The status, and the parts of the ring with their owners; `until` ends a part, 0 to 1. */
+/**
+ * Returns the node's status plus the ring's ranges with their owners. `until` is the end of a
+ * range, as a fraction of the ring.
+ */
 async function documentOf({ status, ring }: HttpParts) {
   const { nodes, tokens, owners } = ring();
   const parts = [...tokens].map((token, vnode) => {
@@ -92,20 +97,44 @@ async function documentOf({ status, ring }: HttpParts) {
 type Read = (node: ClusterNode) => number;
 
 const COUNTERS: readonly (readonly [string, string, Read])[] = [
-  ["requests_total", "Taken from clients and other nodes.", (it) => it.stats().requests],
-  ["shed_requests_total", "Refused, as too many were open.", (it) => it.stats().shedRequests],
-  ["malformed_total", "Datagrams that were no message.", (it) => it.stats().malformed],
-  ["hints_stored_total", "Writes kept for others.", (it) => it.stats().hints.stored],
-  ["hints_delivered_total", "Of those, handed back.", (it) => it.stats().hints.delivered],
-  ["hints_refused_total", "For want of room.", (it) => it.stats().hints.refused],
+  [
+    "requests_total",
+    "Requests received from clients and other nodes.",
+    (it) => it.stats().requests,
+  ],
+  [
+    "shed_requests_total",
+    "Requests rejected because too many were open.",
+    (it) => it.stats().shedRequests,
+  ],
+  ["malformed_total", "Datagrams that could not be decoded.", (it) => it.stats().malformed],
+  ["hints_stored_total", "Hints stored for other nodes.", (it) => it.stats().hints.stored],
+  [
+    "hints_delivered_total",
+    "Hints delivered to their target nodes.",
+    (it) => it.stats().hints.delivered,
+  ],
+  [
+    "hints_refused_total",
+    "Hints refused because a limit was reached.",
+    (it) => it.stats().hints.refused,
+  ],
 ];
 
 const GAUGES: readonly (readonly [string, string, Read])[] = [
-  ["open_requests", "Under way as coordinator.", (it) => it.stats().openRequests],
-  ["hints_pending", "Writes that wait for others.", (it) => it.stats().hints.pending],
-  ["stored_bytes", "Of the keys that it is to have.", (it) => it.stats().storedBytes],
-  ["ring_epoch", "Of the ring that it goes by.", (it) => it.epoch],
-  ["members_up", "Of the ring, as it believes.", upCount],
+  [
+    "open_requests",
+    "Requests that this node is currently coordinating.",
+    (it) => it.stats().openRequests,
+  ],
+  ["hints_pending", "Hints waiting to be delivered.", (it) => it.stats().hints.pending],
+  [
+    "stored_bytes",
+    "Size of the keys that the ring assigns to this node.",
+    (it) => it.stats().storedBytes,
+  ],
+  ["ring_epoch", "Epoch of the ring that this node uses.", (it) => it.epoch],
+  ["members_up", "Ring members that this node considers to be up.", upCount],
 ];
 
 function upCount(node: ClusterNode): number {
@@ -113,7 +142,7 @@ function upCount(node: ClusterNode): number {
   return node.ownership.ring.nodes.filter(({ id }) => node.liveness.isUp(id)).length;
 }
 
-/** The metrics of a node, read on each scrape. */
+/** Creates the Prometheus registry of a node. The metrics are read on each scrape. */
 export function metricsOf(node: ClusterNode, labels: Readonly<Record<string, string>>): Registry {
   const registry = new Registry();
   registry.setDefaultLabels(labels);

@@ -1,8 +1,8 @@
-// The settings of a node process, in YAML or JSON. Each has a description with its purpose, default
-// and trade-off, which editors show through the JSON Schema.
+// The settings of a node process, in YAML or JSON. Settings are described with their purpose,
+// default and trade-off, which editors show through the JSON Schema.
 //
-// Environment variables override the file. Their name is `RINGBENCH_NODE_` and the setting in
-// capitals, such as RINGBENCH_NODE_LISTEN or RINGBENCH_NODE_CACHE_BYTES.
+// Environment variables override the file. A variable's name is `RINGBENCH_NODE_` followed by the
+// setting in upper snake case, such as RINGBENCH_NODE_LISTEN or RINGBENCH_NODE_CACHE_BYTES.
 
 import { isPair, LineCounter, type Node, parseDocument, visit } from "yaml";
 import { z } from "zod";
@@ -12,12 +12,14 @@ import { NODE_NAME } from "../wire/bytes.ts";
 
 const ENVIRONMENT = "RINGBENCH_NODE_";
 
-const name = z.string().regex(NODE_NAME, 'letters, digits and "._-", 1 to 64 of them');
+const name = z
+  .string()
+  .regex(NODE_NAME, 'must be 1 to 64 letters, digits or characters from "._-"');
 const ADDRESS = /^(\[[0-9a-fA-F:]+\]|[^\s:*[\]]+):\d{1,5}$/;
-const address = z.string().regex(ADDRESS, "HOST:PORT");
+const address = z.string().regex(ADDRESS, "must be HOST:PORT");
 const ownAddress = z
   .string()
-  .regex(ADDRESS, "HOST:PORT, with 0.0.0.0 for all addresses of this machine");
+  .regex(ADDRESS, "must be HOST:PORT; use 0.0.0.0 for all addresses of this machine");
 const count = z.int().min(0);
 
 const place = {
@@ -27,7 +29,8 @@ const place = {
   rack: name
     .exactOptional()
     .describe(
-      "Nodes in a rack may fail together. Replicas are spread over racks. Default: the id.",
+      "The rack of the node. Nodes in one rack may fail together, so replicas are spread " +
+        "over racks. Default: the node's id.",
     ),
   capacity: z
     .number()
@@ -41,84 +44,106 @@ const keyspace = z
     name,
     replicas: z
       .record(name, count)
-      .describe("N by data centre. A write is stored N times, and N - W replicas may be down."),
+      .describe(
+        "The number of replicas, N, by data centre. A write is stored N times, and succeeds " +
+          "with up to N - W replicas down.",
+      ),
     conflicts: z
       .enum(["dvv", "vector-clock", "lww", "linearizable"])
       .exactOptional()
       .describe(
-        "The result of concurrent writes. dvv, the default, keeps both; lww drops one; " +
-          "linearizable prevents them, and needs a majority for every request.",
+        "How concurrent writes are handled. dvv, the default, keeps both; lww drops one; " +
+          "linearizable prevents them, and requires a majority for every request.",
       ),
     quorum: z
       .enum(["strict", "sloppy"])
       .exactOptional()
-      .describe("sloppy: others stand in for replicas that are down. Reads may be stale."),
+      .describe(
+        "With sloppy, fallback nodes replace replicas that are down, and reads may be stale.",
+      ),
     durability: z
       .enum(DURABILITIES)
       .exactOptional()
       .describe(
-        "The durability of a write before a replica acknowledges it. Default: group. os is faster.",
+        "How durable a write is before a replica acknowledges it. Default: group; os is faster.",
       ),
+    /** The number of siblings at which a write without a context is rejected. */
     siblingsMax: count.exactOptional(),
+    /**
+     * How many request ids of overwritten writes are kept per replica and key, to detect retries.
+     */
     requestMemory: count.exactOptional(),
     keyBytesMax: count.exactOptional(),
     valueBytesMax: count.exactOptional(),
   })
-  .describe("Must be the same on all nodes.");
+  .describe("The settings of a keyspace, which must be the same on all nodes.");
 
 export const nodeConfigSchema = z
   .strictObject({
     $schema: z.string().exactOptional(),
     cluster: name
       .default("ringbench")
-      .describe("The name of the cluster. Nodes of other clusters are refused."),
+      .describe("The name of the cluster. Nodes of other clusters are rejected."),
     id: name.describe(
-      "Unique in the cluster. It can never change, since the data belongs to this name.",
+      "The name of the node, unique in the cluster. It must never " +
+        "change, because the node's data is tied to it.",
     ),
     listen: ownAddress.describe(
-      "The address for clients and other nodes. Port 0 selects a free one.",
+      "The address to listen on for clients and other nodes. Port 0 selects a free port.",
     ),
     advertise: address
       .exactOptional()
       .describe(
-        "The address for others, if it differs from `listen`, as behind a proxy or in a container.",
+        "The address at which clients and other nodes reach this node, if it differs from " +
+          "`listen`, such as behind a proxy or in a container.",
       ),
-    dir: z.string().min(1).describe("The folder of all data of this node, and of no other."),
-    engine: z.string().default("lsm").describe("lsm, hashlog, memory, or an engine of your own."),
+    dir: z
+      .string()
+      .min(1)
+      .describe("The folder for all of this node's data. It must not be shared with another node."),
+    engine: z
+      .string()
+      .default("lsm")
+      .describe("The storage engine: lsm, hashlog, memory, or a custom engine."),
     engineSettings: z
       .record(z.string(), z.union([z.string(), z.number(), z.boolean()]))
       .default({})
-      .describe(
-        "Settings specific to the engine, for the stores of keyspaces, such as {tiered: true}.",
-      ),
+      .describe("Engine-specific settings for the stores of keyspaces, such as {tiered: true}."),
     cacheBytes: count
       .default(64 * 1024 * 1024)
-      .describe("The size of caches and in-memory tails of each store, in bytes."),
+      .describe("The memory for each store's caches and recently written data, in bytes."),
     scratch: z
       .boolean()
       .default(false)
       .describe(
-        "A loss of power may destroy all data, whatever its durability. For measurements at os.",
+        "Allows a power loss to destroy all data, whatever the durability setting. Intended " +
+          "for benchmarks at durability os.",
       ),
     ...place,
     nodes: z
       .array(z.strictObject({ id: name, address, ...place }))
       .default([])
-      .describe("The founding nodes, the same in all files. Omit it for a node that joins later."),
+      .describe(
+        "The initial nodes of the cluster, the same in every node's file. Omit this for a " +
+          "node that joins later.",
+      ),
     seeds: z
       .array(address)
       .default([])
-      .describe("Nodes that a joining node contacts. One that answers is enough."),
+      .describe("The addresses that a joining node contacts. One reachable seed is enough."),
     keyspaces: z.array(keyspace).min(1),
     http: ownAddress
       .exactOptional()
-      .describe("The address of a status page, and of /metrics for Prometheus. Default: none."),
+      .describe(
+        "The address that serves a status page, and /metrics for Prometheus. Default: none.",
+      ),
     tls: z
       .strictObject({
         ca: z
           .string()
           .describe(
-            "A PEM file with the authority that signed the certificates of nodes and clients.",
+            "A PEM file with the certificate authority that signed the " +
+              "certificates of nodes and clients.",
           ),
         cert: z.string(),
         key: z.string(),
@@ -129,28 +154,36 @@ export const nodeConfigSchema = z
       .string()
       .exactOptional()
       .describe(
-        "A file with lines TOKEN ROLE, the same on all nodes. Roles are read, write and admin. " +
-          "With tls, certificates only let clients connect. Without either, clients may do all.",
+        'A file of "TOKEN ROLE" lines, the same on all nodes. The roles are read, write and ' +
+          "admin. If tls is also set, certificates only allow clients to connect. With neither " +
+          "setting, clients have full access.",
       ),
     requestsMax: count
       .default(4096)
       .describe(
-        "The maximum number of open client requests. More are refused with RESOURCE_EXHAUSTED.",
+        "The maximum number of open client requests. Further requests " +
+          "are rejected with RESOURCE_EXHAUSTED.",
       ),
     requestBytesMax: count
       .default(256 * 1024 * 1024)
       .describe("The maximum total size of open writes. Half of it is reserved for other nodes."),
     connectionsMax: count
       .default(1024)
-      .describe("The maximum number of connections. An eighth of them is reserved for nodes."),
+      .describe(
+        "The maximum number of connections. An eighth of them is reserved for other nodes.",
+      ),
     replicaCalls: z
       .enum(["stream", "unary"])
       .default("stream")
-      .describe("unary: one gRPC call per request to a replica, a slow baseline for measurements."),
+      .describe(
+        "How requests are sent to replicas. unary makes one gRPC call per request, as a slow " +
+          "baseline for benchmarks.",
+      ),
     upkeepBytesPerSecond: count
       .default(8 * 1024 * 1024)
       .describe(
-        "The bandwidth of hints, repair and transfers. More repairs faster, but slows requests.",
+        "The bandwidth limit for background maintenance: hints, repair and transfers. A " +
+          "higher limit repairs faster, but slows down requests.",
       ),
     antiEntropySeconds: z
       .number()
@@ -167,7 +200,9 @@ export const nodeConfigSchema = z
     failureDetector: z
       .enum(["swim", "phi"])
       .default("swim")
-      .describe("The failure detector, the same on all nodes. phi is slower, but rarely wrong."),
+      .describe(
+        "The failure detector, the same on all nodes. phi is slower, but has few false positives.",
+      ),
     autoscale: z
       .strictObject({
         min: count,
@@ -181,11 +216,12 @@ export const nodeConfigSchema = z
       })
       .exactOptional()
       .describe(
-        "Adds and removes nodes according to the load. Needs a supervisor that can start nodes.",
+        "Adds and removes nodes according to the load. Requires a supervisor that can start nodes.",
       ),
   })
   .refine(({ nodes, seeds }) => nodes.length > 0 || seeds.length > 0, {
-    message: "give the nodes that the cluster begins with, or a seed of one that is there",
+    message:
+      "list the cluster's initial nodes in `nodes`, or an existing node's address in `seeds`",
     path: ["nodes"],
   });
 
@@ -193,7 +229,7 @@ export type NodeConfig = z.output<typeof nodeConfigSchema>;
 
 /**
  * @param file the source of the text, for error messages
- * @throws ClusterError CLUSTER_SETTINGS that lists every mistake with its position
+ * @throws ClusterError CLUSTER_SETTINGS, which lists every problem with its location
  */
 export function parseNodeConfig(
   text: string,
@@ -203,7 +239,7 @@ export function parseNodeConfig(
   const wrong = (what: string) => new ClusterError("CLUSTER_SETTINGS", `${file}: ${what}`);
   const document = readYaml(text, wrong);
   if (typeof document !== "object" || document === null || Array.isArray(document)) {
-    throw wrong("it has no settings: begin with `id: n1`");
+    throw wrong("expected a mapping of settings, such as `id: n1`");
   }
   const own = overrides(environment);
   const result = nodeConfigSchema.safeParse({ ...document, ...own });
@@ -216,51 +252,51 @@ export function parseNodeConfig(
   throw wrong(problems.join("; "));
 }
 
-/** Throws the error that `wrong` creates for the first mistake. */
+/** Parses YAML. Throws the error that `createError` returns for the first problem. */
 function readYaml(text: string, wrong: (what: string) => ClusterError): unknown {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter });
   const [error] = document.errors;
-  if (error !== undefined) throw wrong(`it is no YAML: ${error.message.split(/:?\n/)[0]}`);
+  if (error !== undefined) throw wrong(`invalid YAML: ${error.message.split(/:?\n/)[0]}`);
   const placeOf = (node: Node, above: readonly unknown[]) => {
     const setting = above.flatMap((each) => (isPair(each) ? String(each.key) : [])).join(".");
     return `${setting}, line ${lineCounter.linePos(node.range![0]).line}`;
   };
   visit(document, {
     Scalar: (_, scalar, above) => {
-      // YAML reads 64.000 as 64, and its author may mean 64 thousand.
+      // YAML reads 64.000 as 64, but the author may have meant 64 thousand.
       const [, whole] = /^(\d+)\.000$/.exec(scalar.source ?? "") ?? [];
       if (whole === undefined || typeof scalar.value !== "number") return;
-      const readings = `${whole}.000 can mean ${whole} or ${whole}000: write one of the two`;
+      const readings = `${whole}.000 is ambiguous; write either ${whole} or ${whole}000`;
       throw wrong(`${placeOf(scalar, above)}: ${readings}`);
     },
     Alias: (_, alias, above) => {
       if (alias.resolve(document) !== undefined) return;
-      const what = `${placeOf(alias, above)}: YAML takes *${alias.source} for an alias`;
-      throw wrong(`${what}; write it in quotes, and all addresses of a machine as 0.0.0.0`);
+      const what = `${placeOf(alias, above)}: YAML reads *${alias.source} as an alias`;
+      throw wrong(`${what}; put it in quotes, or use 0.0.0.0 for all addresses of this machine`);
     },
   });
   try {
     return document.toJS();
   } catch (cause) {
-    // Nested aliases could fill the memory.
-    throw wrong(`it is no YAML: ${(cause as Error).message}`);
+    // The parser rejects deeply nested aliases, which could exhaust memory.
+    throw wrong(`invalid YAML: ${(cause as Error).message}`);
   }
 }
 
-/** Whether the address means all addresses of the machine, so that others cannot use it. */
+/** Whether the address stands for all of the machine's addresses, which peers cannot connect to. */
 export function isWildcard(address: string): boolean {
   return /^(0\.0\.0\.0|\[::\]):/.test(address);
 }
 
-/** The address at which others reach a node that listens at `port`. */
+/** Returns the address at which peers and clients reach a node that listens on `port`. */
 export function reachableAt({ id, listen, advertise, nodes }: NodeConfig, port: number): string {
   if (advertise !== undefined) return advertise;
   const listed = isWildcard(listen) ? nodes.find((node) => node.id === id) : undefined;
   return listed?.address ?? listen.replace(/:\d+$/, `:${port}`);
 }
 
-/** Whether the setting accepts text, since a name may consist of digits. */
+/** Whether the setting accepts this string as it is. A name, for example, may consist of digits. */
 function takesText(setting: string, text: string): boolean {
   const fields: Readonly<Record<string, z.ZodType | undefined>> = nodeConfigSchema.shape;
   return fields[setting]?.safeParse(text).success === true;
@@ -272,7 +308,7 @@ function wordValue(text: string): string | number | boolean {
   return /^\d+(\.(?!000$)\d+)?$/.test(text) ? Number(text) : text;
 }
 
-/** The settings in environment variables. Numbers, `true` and `false` are converted. */
+/** Returns the settings in environment variables. Numbers, `true` and `false` are converted. */
 function overrides(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, unknown> {
