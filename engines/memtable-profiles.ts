@@ -1,8 +1,8 @@
-// The two profiles that all log-structured merge trees have.
+// The two memtable tuning profiles that all LSM engines share.
 
 import type { EngineProfile } from "./engine.ts";
 
-/** The sizes of a setting for memtables, which share the cache with the blocks that are read. */
+/** Describes an engine's memtable size setting. Memtables share the cache budget with blocks. */
 interface MemtableSizes {
   readonly setting: string;
   readonly range: { readonly default: number; readonly min: number; readonly max: number };
@@ -10,7 +10,10 @@ interface MemtableSizes {
   readonly smallBytes: number;
 }
 
-/** Each is left out if, within the range, it is not larger or smaller than the default. */
+/**
+ * Returns the large and small memtable profiles. A profile is omitted if its size, clamped to the
+ * range, is not larger (or smaller, respectively) than the default.
+ */
 export function memtableProfiles(sizes: MemtableSizes): EngineProfile[] {
   const { setting, range } = sizes;
   const within = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));

@@ -1,4 +1,4 @@
-// The default options of engines, and the settings specific to one engine.
+// Default engine options, and validation of engine-specific settings.
 
 import type {
   ChoiceSetting,
@@ -12,13 +12,13 @@ import { nodeFileSystem, systemClock } from "./storage/machine.ts";
 
 export const ENGINE_CACHE_BYTES_DEFAULT = 32 * 1024 * 1024;
 
-/** The options before `completeOptions`: everything but the folder has a default. */
+/** The input of `completeOptions`: every option except `dir` has a default. */
 export type OpenEngineOptions = { readonly dir: string } & Partial<EngineOptions>;
 
 /**
- * Fills in the defaults: the real file system and clock, durability `os`, 32 MiB of cache, and one
- * write at a time. Long work runs on a worker thread, or inline with any other file system, which
- * no other thread could access.
+ * Fills in the defaults: the real file system and clock, durability `os`, 32 MiB of cache, and no
+ * write grouping. Background work runs on a worker thread with the real file system, and inline
+ * with any other file system, which another thread could not access.
  */
 export function completeOptions(given: OpenEngineOptions): EngineOptions {
   const fileSystem = given.fileSystem ?? nodeFileSystem;
@@ -38,15 +38,16 @@ export function completeOptions(given: OpenEngineOptions): EngineOptions {
       try {
         onEvent(event);
       } catch {
-        // Errors of listeners are ignored.
+        // Errors thrown by the listener are ignored.
       }
     },
   };
 }
 
-// Validates settings by name and range. Their values may also be text from a command line.
+// The code below validates settings by name and range. Values may also be strings from a command
+// line.
 
-/** What `readSettings` returns for these declarations. */
+/** The type that `readSettings` returns for the given setting specs. */
 export type SettingValues<Specs extends SettingSpecs> = {
   readonly [Name in keyof Specs]: Specs[Name] extends ChoiceSetting
     ? Specs[Name]["values"][number]
@@ -58,8 +59,8 @@ export type SettingValues<Specs extends SettingSpecs> = {
 };
 
 /**
- * The given settings, completed by defaults. Throws ENGINE_OPTION for an unknown name, with the
- * valid ones, and for a value of the wrong type or out of range.
+ * Returns the given settings with defaults filled in. Throws ENGINE_OPTION for an unknown name
+ * (listing the valid names), and for a value that has the wrong type or is out of range.
  */
 export function readSettings<Specs extends SettingSpecs>(
   engine: string,
@@ -72,7 +73,8 @@ export function readSettings<Specs extends SettingSpecs>(
   for (const [name, value] of Object.entries(given)) {
     const spec = Object.hasOwn(specs, name) ? specs[name] : undefined;
     if (spec === undefined) {
-      const valid = names.length === 0 ? "it has none" : `it has ${names.join(", ")}`;
+      const valid =
+        names.length === 0 ? "this engine has no settings" : `valid settings: ${names.join(", ")}`;
       throw new EngineError("ENGINE_OPTION", `engine ${engine} has no setting ${name}; ${valid}`);
     }
     if (spec.kind === "module") values[name] = String(value);
@@ -92,8 +94,8 @@ function readChoice(engine: string, name: string, value: unknown, spec: ChoiceSe
   if (found !== undefined) return found;
   throw new EngineError(
     "ENGINE_OPTION",
-    `setting ${name} of engine ${engine} must be ${spec.values.join(" or ")}, ` +
-      `not ${String(value)}`,
+    `setting ${name} of engine ${engine} must be ` +
+      `${spec.values.join(" or ")}, got ${String(value)}`,
   );
 }
 
@@ -102,7 +104,7 @@ function readBoolean(engine: string, name: string, value: unknown): boolean {
   if (value === false || value === "false") return false;
   throw new EngineError(
     "ENGINE_OPTION",
-    `setting ${name} of engine ${engine} must be true or false, not ${String(value)}`,
+    `setting ${name} of engine ${engine} must be true or false, got ${String(value)}`,
   );
 }
 
@@ -114,7 +116,7 @@ function readInteger(engine: string, name: string, value: unknown, spec: Integer
   }
   throw new EngineError(
     "ENGINE_OPTION",
-    `setting ${name} of engine ${engine} must be a whole number from ${spec.min} to ${spec.max}, ` +
-      `not ${String(value)}`,
+    `setting ${name} of engine ${engine} must be an integer from ${spec.min} to ${spec.max}, ` +
+      `got ${String(value)}`,
   );
 }

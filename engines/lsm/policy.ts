@@ -90,7 +90,7 @@ export function brokenRule(
   if (!Array.isArray(tables) || tables.length === 0) {
     const isPromise = typeof (choice as { then?: unknown }).then === "function";
     return (
-      `P1: ${isPromise ? "the plan is a promise" : "the plan lists no tables"}; return ` +
+      `P1: ${isPromise ? "the plan is a promise" : "the plan lists no tables"}, expected ` +
       "{tables, toLevel}"
     );
   }

@@ -47,6 +47,7 @@ export interface RecoveredStore {
   readonly lastDurability: Durability | undefined;
   readonly sequence: number;
   readonly lastId: number;
+  /** Statistics about the recovery, reported by `stats()`. */
   readonly facts: Record<string, number | string | boolean>;
 }
 

@@ -1,18 +1,20 @@
-// The records of hot values, and the pages of memory that contain them.
+// The records of hot (in-memory) values, and the memory pages that contain them. A record is
+// identified by a 32-bit address (see `HotPages`).
 //
 //   page   := record*
-//   record := hash: u32, lengths: u32, valueLength: u32, key, zeros to 4, value, zeros to 8, slack
-//   lengths: bits 0-15 length of the key, 16-17 frequency, 18 dead, 19-31 slack in units of 8 bytes
+//   record := hash: u32, lengths: u32, valueLength: u32, key, pad to 4, value, pad to 8, slack
+//   lengths: bits 0-15 key length, 16-17 frequency, 18 dead, 19-31 slack in units of 8 bytes
 //
-// The key is next to the value, so that a read has one cache miss for both. A value begins at a
-// multiple of 4, so that it can be copied word by word.
+// Slack is the space left over when a value is overwritten with a shorter value. The key is stored
+// next to the value, so that a read incurs one cache miss for both. A value starts at a multiple of
+// 4, so that it can be copied in 32-bit words.
 //
 // Invariants:
 //  I1. The records of a page are contiguous, up to its `usedBytes`.
 //  I2. A dead record stays dead until its page is released.
-//  I3. A page is in one queue, or in none while it is emptied, or free.
-//  I4. liveBytes of a page is the sum of its records that are not dead; a free page has none.
-//  I5. Page 0 is never used, so that place 0 means none.
+//  I3. A page is in exactly one queue, unless it is being emptied or is free.
+//  I4. The `liveBytes` of a page is the total size of its live records; it is 0 for a free page.
+//  I5. Page 0 is never used, so that address 0 can mean "no record".
 
 import assert from "node:assert";
 import { toShared } from "../storage/record.ts";
@@ -24,10 +26,10 @@ const DEAD = 1 << 18;
 const SLACK_AT = 19;
 const SLACK_UNITS_MAX = 0x1fff;
 
-/** The maximum of a record's frequency, which has two bits. */
+/** The maximum value of a record's two-bit access frequency counter. */
 export const FREQUENCY_MAX = 3;
 
-/** The size of a record without slack. */
+/** Returns the size of a record without slack. */
 export function hotRecordBytes(keyLength: number, valueLength: number): number {
   const length = ((HEADER_BYTES + keyLength + 3) & ~3) + valueLength;
   return length + (-length & (UNIT_BYTES - 1));
@@ -48,7 +50,7 @@ export class HotRecords {
     this.#words = this.pages.words;
   }
 
-  /** Appends a new record to the queue; returns its place. */
+  /** Appends a new record to the queue; returns its address. */
   add(
     queue: Queue,
     hash: number,
@@ -71,7 +73,7 @@ export class HotRecords {
     return place;
   }
 
-  /** Appends a copy of a record to a queue, without slack; returns its new place. */
+  /** Appends a copy of a record to a queue, without slack; returns its new address. */
   copy(from: number, queue: Queue, frequency: number): number {
     const fromWords = this.#words[from >>> this.#bits]!;
     const fromWord = (from & this.#mask) * 2;
@@ -85,7 +87,7 @@ export class HotRecords {
     return place;
   }
 
-  /** Replaces a value in place. False when it does not fit, or would waste more than 1/8. */
+  /** Overwrites a value in place. Returns false if it does not fit or would waste over 1/8. */
   overwrite(place: number, value: Uint8Array): boolean {
     const words = this.#words[place >>> this.#bits]!;
     const word = (place & this.#mask) * 2;
@@ -102,20 +104,20 @@ export class HotRecords {
   kill(place: number): void {
     const words = this.#words[place >>> this.#bits]!;
     const at = (place & this.#mask) * 2 + 1;
-    assert((words[at]! & DEAD) === 0, "I2: a record dies once");
+    assert((words[at]! & DEAD) === 0, "I2: a record must not be marked dead twice");
     words[at] = words[at]! | DEAD;
     this.pages.kill(this.pages.pageOf(place), this.extentBytes(place));
   }
 
-  /** The place of the first record of the page, dead or not. */
+  /** Returns the address of the first record of the page, live or dead. */
   first(page: Page): number {
     return this.pages.placeAt(page, 0);
   }
 
-  /** The place of the next record of the page, or 0 after the last. */
+  /** Returns the address of the next record of the page, or 0 after the last record. */
   next(page: Page, place: number): number {
     const offset = (place & this.#mask) * UNIT_BYTES + this.extentBytes(place);
-    assert(offset <= page.usedBytes, "I1: a record ends where the next begins");
+    assert(offset <= page.usedBytes, "I1: a record must not extend past the used part of its page");
     return offset < page.usedBytes ? this.pages.placeAt(page, offset) : 0;
   }
 
@@ -190,7 +192,7 @@ export type Queue = (typeof Queue)[keyof typeof Queue];
 const UNIT_BYTES = 8;
 const PAGE_BYTES_MAX = 128 * 1024;
 const PAGE_BYTES_MIN = 1024;
-/** The number of free pages kept for reuse, so that eviction allocates nothing. */
+/** The maximum number of free pages kept for reuse, so that eviction allocates nothing. */
 const SPARE_PAGES_MAX = 4;
 const NO_WORDS = new Uint32Array(0);
 const NO_BYTES = new Uint8Array(0);
@@ -205,7 +207,7 @@ export interface Page {
   younger: Page | undefined;
 }
 
-/** The memory of a page for other threads; none when it is no longer used. */
+/** Sends a page's memory to reader threads. `words` is absent if the page has been freed. */
 export interface PageNews {
   readonly kind: "hotPage";
   readonly number: number;
@@ -215,35 +217,35 @@ export interface PageNews {
 interface PageList {
   oldest: Page | undefined;
   youngest: Page | undefined;
-  /** The page that new records go to; it is in the queue like the others. */
+  /** The page that new records are appended to. It is also a member of the queue. */
   open: Page | undefined;
   bytes: number;
 }
 
-// Pages are filled from the start, released as a whole, and organized in two queues. `share` moves
-// them to memory that other threads read too (hot-reader.ts).
+// Manages the memory pages. Pages are filled sequentially, released as a unit, and organised in two
+// queues. `share` moves them to shared memory that other threads can read (hot-reader.ts).
 //
-// A place is a 32-bit value: the number of the page, and an offset in units of 8 bytes. A record
-// that would waste much of a page gets one of its own, of exactly its size.
+// An address is a 32-bit value that combines the page number with an offset in units of 8 bytes. A
+// record that would waste much of a regular page gets a dedicated page of exactly its size.
 
 export class HotPages {
   readonly pageBytes: number;
-  /** The number of bits in a place that are the offset in its page. */
+  /** The number of low bits of an address that hold the offset within the page. */
   readonly unitBits: number;
   readonly unitMask: number;
-  /** The memory of each page, by number, as bytes and as words. */
+  /** The memory of each page, indexed by page number; `words` has the same as 32-bit words. */
   readonly bytes: Uint8Array[] = [NO_BYTES];
   readonly words: Uint32Array[] = [NO_WORDS];
   readonly #pages: (Page | undefined)[] = [undefined];
   readonly #freeNumbers: number[] = [];
-  /** Numbers of free pages of the usual size that keep their memory. */
+  /** The numbers of free regular-sized pages whose memory is kept for reuse. */
   readonly #spare: number[] = [];
   readonly #lists: readonly PageList[] = [newList(), newList()];
   #memoryBytes = 0;
   #liveBytes = 0;
   #tell: ((news: PageNews) => void) | undefined;
 
-  /** About 32 pages make up the budget, within the limits of their size. */
+  /** Chooses the page size so that the budget holds about 32 pages, within the page size limits. */
   constructor(budgetBytes: number) {
     const wanted = 2 ** Math.floor(Math.log2(budgetBytes / 32));
     this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, wanted));
@@ -251,7 +253,7 @@ export class HotPages {
     this.unitMask = this.pageBytes / UNIT_BYTES - 1;
   }
 
-  /** Moves all pages to shared memory, and tells other threads of each that comes or goes. */
+  /** Moves all pages to shared memory, and from then on reports each page allocated or freed. */
   share(tell: (news: PageNews) => void): void {
     for (const [number, words] of this.words.entries()) {
       if (words.length > 0) this.follow({ kind: "hotPage", number, words: toShared(words) });
@@ -259,14 +261,14 @@ export class HotPages {
     this.#tell = tell;
   }
 
-  /** Tells all, for a thread that begins to follow. */
+  /** Sends all current pages to a newly attached reader thread. */
   describe(tell: (news: PageNews) => void): void {
     for (const [number, words] of this.words.entries()) {
       if (words.length > 0) tell({ kind: "hotPage", number, words });
     }
   }
 
-  /** Takes the memory of a page from elsewhere. */
+  /** Sets or clears the memory of a page as the update specifies. */
   follow({ number, words = NO_WORDS }: PageNews): void {
     this.words[number] = words;
     this.bytes[number] = words.length === 0 ? NO_BYTES : new Uint8Array(words.buffer);
@@ -277,12 +279,12 @@ export class HotPages {
     return this.#memoryBytes;
   }
 
-  /** The size of records that are not dead. */
+  /** The total size of the live records. */
   get liveBytes(): number {
     return this.#liveBytes;
   }
 
-  /** The size of the pages of a queue. */
+  /** Returns the total size of the pages in a queue. */
   queueBytes(queue: Queue): number {
     return this.#lists[queue]!.bytes;
   }
@@ -299,20 +301,20 @@ export class HotPages {
     return ((page.number << this.unitBits) | (offset / UNIT_BYTES)) >>> 0;
   }
 
-  /** Whether `take` of this size needs no further page. */
+  /** Whether a record of this size fits in the queue's open page. */
   hasRoom(queue: Queue, lengthBytes: number): boolean {
     const { open } = this.#lists[queue]!;
     if (open === undefined || this.#isOwn(lengthBytes)) return false;
     return open.usedBytes + lengthBytes <= open.sizeBytes;
   }
 
-  /** The memory that a further page for this size would allocate. */
+  /** Returns the memory that must be allocated for a new page to hold a record of this size. */
   missingBytes(lengthBytes: number): number {
     if (this.#isOwn(lengthBytes)) return lengthBytes;
     return this.#spare.length > 0 ? 0 : this.pageBytes;
   }
 
-  /** Reserves `lengthBytes`, a multiple of 8, at the end of the queue; returns the place. */
+  /** Reserves `lengthBytes`, a multiple of 8, at the end of the queue; returns the address. */
   take(queue: Queue, lengthBytes: number): number {
     const list = this.#lists[queue]!;
     let page: Page | undefined;
@@ -332,19 +334,19 @@ export class HotPages {
     return place;
   }
 
-  /** Counts bytes of the page as dead; the caller releases a page without live ones. */
+  /** Counts bytes of the page as dead. The caller must release a page that has no live bytes. */
   kill(page: Page, lengthBytes: number): void {
     page.liveBytes -= lengthBytes;
     this.#liveBytes -= lengthBytes;
-    assert(page.liveBytes >= 0, "I4: no more is dead than was live");
+    assert(page.liveBytes >= 0, "I4: the live bytes of a page must not be negative");
   }
 
-  /** Whether a page in a queue gets no more records. */
+  /** Whether a page in a queue no longer accepts new records. */
   isClosed(page: Page): boolean {
     return page !== this.#lists[page.queue]!.open;
   }
 
-  /** The closed page of the usual size with the most dead bytes; undefined when no page has any. */
+  /** Returns the closed regular-sized page with the most dead bytes; undefined if none has any. */
   deadest(): Page | undefined {
     let found: Page | undefined;
     let most = 0;
@@ -371,7 +373,7 @@ export class HotPages {
     list.bytes -= page.sizeBytes;
   }
 
-  /** Appends a page that is in no queue to one. */
+  /** Appends an unlinked page to a queue. */
   link(page: Page, queue: Queue): void {
     const list = this.#lists[queue]!;
     page.queue = queue;
@@ -384,7 +386,7 @@ export class HotPages {
 
   /** Releases a page that is in no queue and has no live records. */
   release(page: Page): void {
-    assert(page.liveBytes === 0, "I4: a page that is given back holds nothing");
+    assert(page.liveBytes === 0, "I4: a released page must have no live records");
     this.#pages[page.number] = undefined;
     if (page.sizeBytes === this.pageBytes && this.#spare.length < SPARE_PAGES_MAX) {
       this.#spare.push(page.number);
@@ -407,7 +409,7 @@ export class HotPages {
     this.#tell?.({ kind: "hotPage", number });
   }
 
-  /** A record longer than an eighth of a page has its own page, to waste less. */
+  /** A record larger than an eighth of a page gets a dedicated page, to limit wasted space. */
   #isOwn(lengthBytes: number): boolean {
     return lengthBytes > this.pageBytes / 8;
   }
@@ -416,7 +418,10 @@ export class HotPages {
     let number = sizeBytes === this.pageBytes ? this.#spare.pop() : undefined;
     if (number === undefined) {
       number = this.#freeNumbers.pop() ?? this.#pages.length;
-      assert(number > 0 && number < 2 ** (32 - this.unitBits), "I5: the number fits into a place");
+      assert(
+        number > 0 && number < 2 ** (32 - this.unitBits),
+        "I5: a page number must be positive and fit in an address",
+      );
       const isShared = this.#tell !== undefined;
       const buffer = isShared ? new SharedArrayBuffer(sizeBytes) : new ArrayBuffer(sizeBytes);
       const words = new Uint32Array(buffer);

@@ -1,38 +1,42 @@
-// Finds the place of a value in memory by the hash of its key.
+// Maps the hash of a key to the address of its record in memory (hot-records.ts).
 //
-// It uses extendible hashing (Fagin et al., TODS 1979), like the index of all keys: the top bits of
-// the hash choose a small table, which splits when it is full, so that growth never causes a long
-// pause. Within a table: linear probing, and deletion by shifting back (Knuth, TAOCP 3, 6.4,
+// Like the index of all keys, it uses extendible hashing (Fagin et al., TODS 1979): the top bits of
+// the hash select a small table, which splits when it is full, so that growth never causes a long
+// pause. Each table uses linear probing with backward-shift deletion (Knuth, TAOCP 3, 6.4,
 // algorithm R), so that no tombstones accumulate.
 //
 // Invariants:
-//  I1. Place 0 marks a free slot. No place is in two slots.
-//  I2. A table is at most 3/4 full, so that a probe ends.
-//  I3. A table of local depth d is in 2^(depth - d) adjacent cells of the directory.
-//  I4. In shared memory, the version of a table is odd while its slots change, or a record in it.
-//      So memory in which other threads read a record is used for another one only after a change
-//      of the version. Other threads are told of a new table before it or its records change.
+//  I1. Address 0 marks a free slot. No address appears in two slots.
+//  I2. A table is at most 3/4 full, so that every probe sequence terminates.
+//  I3. A table of local depth d occupies 2^(depth - d) adjacent cells of the directory.
+//  I4. In shared memory, the version of a table is odd while its slots or any of its records are
+//      being modified. Memory from which another thread may be reading a record is therefore reused
+//      only after the version has changed. Other threads are notified of a new table before the
+//      table or its records change.
 
 import assert from "node:assert";
 import { toShared } from "../storage/record.ts";
 import type { HotRecords } from "./hot-records.ts";
 
 const TABLE_SLOTS = 4096;
-/** A full table of this depth doubles, since splitting would not separate equal hashes. */
+/** A full table of this depth doubles in size, since splitting would not separate equal hashes. */
 const DEPTH_MAX = 20;
 
 interface Table {
-  /** Pairs of hash and place. */
+  /** Pairs of hash and record address. */
   slots: Uint32Array;
   depth: number;
   count: number;
-  /** In shared memory; absent if no other thread reads the table. */
+  /** The seqlock version, in shared memory; absent if no other thread reads the table. */
   version?: Int32Array;
-  /** Changes under way, each within the one before. */
+  /** The nesting depth of modifications in progress. */
   changes: number;
 }
 
-/** Cells of the directory, which has 2^depth, have another table. */
+/**
+ * Notifies reader threads that `cells` directory cells, starting at `first`, now refer to a new
+ * table. The directory has 2^depth cells.
+ */
 export interface TableNews {
   readonly kind: "hotTable";
   readonly depth: number;
@@ -44,7 +48,7 @@ export interface TableNews {
 
 type TellTable = (news: TableNews) => void;
 
-/** Begins a change that other threads must not see (I4). */
+/** Begins a modification that other threads must not observe while it is in progress (I4). */
 function begin(table: Table): void {
   if (table.version !== undefined && table.changes++ === 0) Atomics.add(table.version, 0, 1);
 }
@@ -78,20 +82,20 @@ export class HotTable {
     return this.#count;
   }
 
-  /** Moves all tables to shared memory, and tells other threads of each new one. */
+  /** Moves all tables to shared memory, and from then on reports each new table. */
   share(tell: TellTable): void {
     this.#tell = tell;
     for (const table of new Set(this.#directory)) moveToShared(table);
   }
 
-  /** Tells all, for a thread that begins to follow. */
+  /** Sends all current tables to a newly attached reader thread. */
   describe(tell: TellTable): void {
     for (let first = 0; first < this.#directory.length; ) {
       first += this.#describeAt(first, tell);
     }
   }
 
-  /** Tells the table whose first cell this is; returns the number of its cells. */
+  /** Sends the table that starts at directory cell `first`; returns the number of its cells. */
   #describeAt(first: number, tell: TellTable): number {
     const { depth, slots, version } = this.#directory[first]!;
     const cells = 1 << (this.#depth - depth);
@@ -99,7 +103,9 @@ export class HotTable {
     return cells;
   }
 
-  /** Keeps other threads from the records of a hash, until the returned function is called. */
+  /**
+   * Makes other threads discard reads of this hash's table until the returned function is called.
+   */
   hold(hash: number): () => void {
     const table = this.#directory[hash >>> this.#shift]!;
     begin(table);
@@ -110,7 +116,7 @@ export class HotTable {
     return this.#memoryBytes + this.#directory.length * 8;
   }
 
-  /** The place of the key's record, or 0. */
+  /** Returns the address of the key's record, or 0. */
   find(hash: number, key: Uint8Array, start: number, length: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
@@ -121,7 +127,7 @@ export class HotTable {
     }
   }
 
-  /** The first place with this hash, which is very likely that of the key; or 0. */
+  /** Returns the first address with this hash, which very likely belongs to the key, or 0. */
   candidate(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
@@ -131,15 +137,15 @@ export class HotTable {
     }
   }
 
-  /** The place in the slot where a probe for this hash begins. */
+  /** Returns the address stored in the slot where probing for this hash begins. */
   firstSlot(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     return slots[((hash << 1) & (slots.length - 1)) + 1]!;
   }
 
-  /** Adds the place of a key that has none. */
+  /** Adds the address of a key that is not yet in the table. */
   add(hash: number, place: number): void {
-    assert(place !== 0, "I1: place 0 marks a free slot");
+    assert(place !== 0, "I1: address 0 is reserved for free slots");
     const table = this.#directory[hash >>> this.#shift]!;
     if ((table.count + 1) * 8 > table.slots.length * 3) {
       this.#makeRoom(table, hash);
@@ -152,7 +158,7 @@ export class HotTable {
     this.#count++;
   }
 
-  /** Updates the place of a moved record. */
+  /** Updates the address of a moved record. */
   move(hash: number, from: number, to: number): void {
     const table = this.#directory[hash >>> this.#shift]!;
     begin(table);
@@ -218,7 +224,10 @@ export class HotTable {
     const span = 1 << (this.#depth - depth);
     const first = table.depth === 0 ? 0 : (hash >>> (32 - table.depth)) * 2 * span;
     for (let i = 0; i < span; i++) {
-      assert(this.#directory[first + i] === table, "I3: a table's cells are neighbours");
+      assert(
+        this.#directory[first + i] === table,
+        "I3: the directory cells of a table must be adjacent",
+      );
       this.#directory[first + i] = low;
       this.#directory[first + span + i] = high;
     }
@@ -229,7 +238,10 @@ export class HotTable {
         this.#describeAt(first + at * span, this.#tell);
       }
     }
-    assert(Math.max(low.count, high.count) < TABLE_SLOTS, "I2: a split leaves a free slot");
+    assert(
+      Math.max(low.count, high.count) < TABLE_SLOTS,
+      "I2: both tables must have a free slot after a split",
+    );
   }
 }
 
@@ -252,7 +264,7 @@ function slotOf(slots: Uint32Array, hash: number, place: number): number {
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
   while (slots[at + 1] !== place) {
-    assert(slots[at + 1] !== 0, "I1: a record in memory has a slot");
+    assert(slots[at + 1] !== 0, "I1: every record in memory must have a slot");
     at = (at + 2) & mask;
   }
   return at;

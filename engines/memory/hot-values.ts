@@ -1,26 +1,26 @@
-// The cache of values in memory, with a limit in bytes. Its eviction policy is S3-FIFO (Yang,
-// Zhang, Qiu, Yue, Vinayak: "FIFO queues are all you need for cache eviction", SOSP 2023, algorithm
-// 1), applied to pages instead of single values, like in segment-structured caches (Yang, Yue,
-// Vinayak: "Segcache", NSDI 2021), so that eviction leaves no fragments.
+// The in-memory value cache, limited in bytes. Its eviction policy is S3-FIFO (Yang, Zhang, Qiu,
+// Yue, Vinayak: "FIFO queues are all you need for cache eviction", SOSP 2023, algorithm 1). The
+// policy is applied to pages instead of single values, as in segment-structured caches (Yang, Yue,
+// Vinayak: "Segcache", NSDI 2021), so that eviction causes no fragmentation.
 //
 // Steps when a new page is needed:
-//  1. When a quarter of the used memory is dead, the pages with the most dead bytes are cleaned:
+//  1. If a quarter of the used memory is dead, the pages with the most dead bytes are cleaned:
 //     their live values move to the end of their queue.
-//  2. While the page exceeds the budget, another one is evicted. If the small queue has more than a
-//     tenth of the budget, this is its oldest page. Values that were read more than once move to
-//     the main queue; of the others only the hash is kept, as a ghost.
+//  2. While the new page would exceed the budget, a page is evicted. If the small queue holds more
+//     than a tenth of the budget, its oldest page is evicted. Values that were read more than once
+//     move to the main queue; for all other values only the hash is kept, as a ghost.
 //  3. Otherwise the oldest page of the main queue is evicted. Values that were read since they were
-//     last examined move to the end of the queue, with a frequency lower by one; the others are
-//     dropped.
-//  4. To keep a step short when all values are in use, at most half of the bytes of evicted pages
-//     are kept, highest frequency first. Unused allowance is carried over, up to some pages.
+//     last examined move to the end of the queue, with their frequency decremented; all other
+//     values are dropped.
+//  4. To bound the work when all values are in use, at most half of the bytes of evicted pages are
+//     kept, highest frequency first. Unused credit carries over, up to `CREDIT_PAGES_MAX` pages.
 //
-// A new value enters the small queue, or the main queue if it has a ghost. So values that are read
-// only once use at most a tenth of the memory.
+// A new value enters the small queue, or the main queue if it has a ghost. Values that are read
+// only once therefore use at most a tenth of the memory.
 //
 // Invariants:
-//  I1. A key has at most one live record, which is in the table and has the newest value.
-//  I2. The memory of pages exceeds the budget by at most one page, during an eviction.
+//  I1. A key has at most one live record, which is in the table and holds the newest value.
+//  I2. The page memory exceeds the budget by at most one page, and only during an eviction.
 
 import assert from "node:assert";
 import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
@@ -35,9 +35,11 @@ import {
 } from "./hot-records.ts";
 import { HotTable, type TableNews } from "./hot-table.ts";
 
-/** The share of the budget for the small queue. */
+/** The fraction of the budget for the small queue. */
 const SMALL_SHARE = 0.1;
-/** A longer record is never cached, since it would evict too many others. */
+/**
+ * A record above this fraction of the budget is never cached, as it would evict too many others.
+ */
 const RECORD_SHARE_MAX = 1 / 8;
 /** The minimum frequency at which a value is kept, for the small and the main queue. */
 const KEPT_FREQUENCY: readonly number[] = [2, 1];
@@ -66,19 +68,19 @@ export class HotValues {
     this.#budgetBytes = budgetBytes - this.records.pages.pageBytes;
   }
 
-  /** Moves all values to memory that other threads read too (hot-reader.ts). */
+  /** Moves all values to shared memory that other threads can read (hot-reader.ts). */
   share(tell: (news: HotNews) => void): void {
     this.records.pages.share(tell);
     this.#table.share(tell);
   }
 
-  /** Tells all, for a thread that begins to follow. */
+  /** Sends all current pages and tables to a newly attached reader thread. */
   describe(tell: (news: HotNews) => void): void {
     this.records.pages.describe(tell);
     this.#table.describe(tell);
   }
 
-  /** Keeps other threads from the value of a key, until the returned function is called. */
+  /** Makes other threads discard reads of the key's value until the returned function is called. */
   hold(bytes: Uint8Array, start: number, length: number): () => void {
     return this.#table.hold(hashKey(bytes, start, length));
   }
@@ -103,17 +105,20 @@ export class HotValues {
     return this.#table.memoryBytes + this.#ghosts.memoryBytes;
   }
 
-  /** The place of the value of bytes[start .. start + length), or 0. Does not count as a use. */
+  /**
+   * Returns the record address for key `bytes[start .. start + length)`, or 0. Not counted as a
+   * use.
+   */
   find(bytes: Uint8Array, start: number, length: number): number {
     return this.#table.find(hashKey(bytes, start, length), bytes, start, length);
   }
 
-  /** A place with this hash, which is very likely that of the key; or 0. */
+  /** Returns an address with this hash, which very likely belongs to the key, or 0. */
   candidate(hash: number): number {
     return this.#table.candidate(hash);
   }
 
-  /** Reads the slots and records of keys that are about to be written, as `KeyIndex.fetch`. */
+  /** Prefetches the slots and records of keys about to be written, like `KeyIndex.fetch`. */
   fetch(hashes: Uint32Array, count: number): void {
     const places = this.#fetched;
     for (let i = 0; i < count; i++) places[i] = this.#table.firstSlot(hashes[i]!);
@@ -122,7 +127,7 @@ export class HotValues {
     }
   }
 
-  /** A copy of the value at the place, owned by the caller. Counts as a use. */
+  /** Returns a copy of the value at the address, owned by the caller. Counts as a use. */
   read(place: number): Uint8Array {
     const { records } = this;
     const frequency = records.frequency(place);
@@ -181,13 +186,13 @@ export class HotValues {
       this.#evictPage();
       assert(
         pages.memoryBytes <= this.#budgetBytes + pages.pageBytes,
-        "I2: emptying a page takes at most another",
+        "I2: evicting a page must allocate at most one more page",
       );
       if (pages.memoryBytes > this.#budgetBytes) pages.dropSpare();
     }
   }
 
-  /** Step 1: whether cleaning is due, and some page would return a quarter of itself. */
+  /** Step 1: whether a quarter of the memory is dead, and some page is at least a quarter dead. */
   #hasDebris(): boolean {
     const { pages } = this.records;
     const dead = pages.memoryBytes - pages.liveBytes;
@@ -202,7 +207,7 @@ export class HotValues {
 
   #clean(): void {
     const page = this.#debrisPage();
-    assert(page !== undefined, "there is a page to clean");
+    assert(page !== undefined, "cleaning requires a page with dead records");
     const { pages } = this.records;
     pages.unlink(page);
     for (let place = this.records.first(page); place !== 0; ) {
@@ -221,7 +226,7 @@ export class HotValues {
     const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_SHARE;
     const queue = smallIsFull || pages.oldest(Queue.main) === undefined ? Queue.small : Queue.main;
     const page = pages.oldest(queue);
-    assert(page !== undefined, "what fills the budget is in a queue");
+    assert(page !== undefined, "a queue must have a page to evict when the budget is exceeded");
     pages.unlink(page);
     const keptFrequency = this.#keptFrequency(page, KEPT_FREQUENCY[queue]!);
     for (let place = this.records.first(page); place !== 0; ) {
@@ -235,9 +240,9 @@ export class HotValues {
   }
 
   /**
-   * Step 4: the lowest frequency, at least `lowest`, for which all values of the page with this
-   * frequency or a higher one can be kept. The remaining allowance is for some values with a
-   * frequency one lower.
+   * Step 4: returns the lowest frequency, at least `lowest`, such that the credit covers all values
+   * of the page with that frequency or higher. The remaining credit is spent on some of the values
+   * with the next lower frequency.
    */
   #keptFrequency(page: Page, lowest: number): number {
     const { records } = this;
@@ -271,7 +276,7 @@ export class HotValues {
     }
     if (stays) {
       const next = queue === Queue.small ? 0 : frequency - 1;
-      // A page with a single record moves as a whole, in `evictPage`.
+      // A dedicated page is not copied; `#evictPage` relinks the entire page instead.
       if (page.sizeBytes !== records.pages.pageBytes) records.setFrequency(place, next);
       else this.#keep(place, Queue.main, next);
       return;
@@ -287,14 +292,14 @@ export class HotValues {
     const copy = this.records.copy(place, queue, frequency);
     this.#table.move(this.records.hash(place), place, copy);
     this.records.kill(place);
-    assert(!this.records.isDead(copy), "I1: a key's record is live");
+    assert(!this.records.isDead(copy), "I1: a moved record must be live");
   }
 }
 
 const CELLS_MIN = 1024;
 
-// The ghost queue of S3-FIFO: the hashes of recently evicted values. A value that returns while its
-// ghost exists has proved that it is reused.
+// The ghost queue of S3-FIFO: the hashes of recently evicted values. A value that is inserted again
+// while its ghost exists is known to be reused.
 //
 // The table is approximate: each hash has one cell, and is overwritten by the next hash with the
 // same low bits. So a ghost lasts, on average, for as many evictions as there are cells, and no
@@ -307,7 +312,7 @@ class GhostTable {
     return this.#cells.byteLength;
   }
 
-  /** Provides at least as many cells as there are values in memory; growing clears the table. */
+  /** Grows the table to at least one cell per value in memory. Growing clears the table. */
   resize(values: number): void {
     if (values <= this.#cells.length) return;
     this.#cells = new Uint32Array(2 ** Math.ceil(Math.log2(values)));
@@ -327,22 +332,22 @@ class GhostTable {
 }
 
 const POOL_BYTES = 16 * 1024;
-/** A longer value gets its own memory: pooling would save little, and retain much. */
+/** Larger values get a separate buffer: pooling them would save little and retain much memory. */
 const POOLED_BYTES_MAX = POOL_BYTES / 8;
 
-// Copies values for the caller into shared buffers, with one allocation for many values. Downside:
-// a value that the caller retains also retains the 16 KiB around it.
+// Copies values for the caller into pooled buffers, with one allocation for many values. The
+// drawback is that a value retained by the caller keeps its entire 16 KiB buffer alive.
 //
 // Invariants:
 //  I3. Returned bytes are never written again, since the caller owns them.
 
 export class ValuePool {
   #words = new Uint32Array(POOL_BYTES / 4);
-  /** Cached, as reading the property of the array costs more than copying a value. */
+  /** Caches `#words.buffer`, because that getter costs more than copying a value. */
   #buffer = this.#words.buffer;
   #next = 0;
 
-  /** A copy of `lengthBytes` bytes from words[start ..]. */
+  /** Returns a copy of `lengthBytes` bytes, starting at `words[start]`. */
   copy(words: Uint32Array, start: number, lengthBytes: number): Uint8Array {
     const count = (lengthBytes + 3) >>> 2;
     if (lengthBytes > POOLED_BYTES_MAX) {
@@ -357,7 +362,7 @@ export class ValuePool {
     const target = this.#words;
     const at = this.#next;
     this.#next = at + count;
-    assert(this.#next <= target.length, "I3: a place in the pool is used once");
+    assert(this.#next <= target.length, "I3: a copy must fit in the unused part of the pool");
     for (let i = 0; i < count; i++) target[at + i] = words[start + i]!;
     return new Uint8Array(this.#buffer, at * 4, lengthBytes);
   }

@@ -1,5 +1,5 @@
-// Reads a store of this engine in a thread that has not opened it: hot values from the memory of
-// the owner, and others from files.
+// Reads a memory store from a thread other than the one that opened it (the owner). Hot values come
+// from the owner's shared memory, and all other values from files.
 
 import type { Engine, EngineHandle } from "../engine.ts";
 import { type LogNews, LogReader } from "../storage/log-reader.ts";
@@ -27,7 +27,7 @@ class MemoryReader extends LogReader {
   }
 }
 
-/** @param memoryBytes the owner's setting */
+/** @param memoryBytes the owner's `memoryBytes` setting */
 export function attachToMemory(handle: EngineHandle, memoryBytes: number): Promise<Engine> {
   return FollowingReader.attach(handle, (owner) => new MemoryReader(handle, owner, memoryBytes));
 }

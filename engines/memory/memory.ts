@@ -1,14 +1,15 @@
-// The memory engine keeps all keys in memory, and hot values up to a limit in bytes. All records
-// are in logs and snapshot files, which are read when the store is opened.
+// The memory engine keeps all keys in memory, and hot values up to a size limit. Every record is
+// also stored in a log or a snapshot file; these files are read when the store is opened.
 //
 //   manifest:  snapshot file*  log+     the last log is open
 //
-// When the logs are much longer than the live records, a new log is started. Then all live records
-// are written to snapshot files in the background, which replace the previous files.
+// When the logs are much larger than the live records, a new log is started. All live records are
+// then written in the background to snapshot files, which replace the previous files.
 //
 // Invariants:
-//  I1. A live key's words are (number of its file, offset of its record there / 4, length of its
-//      value), even if its value is in memory. So eviction writes nothing.
+//  I1. The index entry of a live key holds three 32-bit words `a`, `b` and `c`: the file number,
+//      the record's offset in that file / 4, and the value length. This holds even if the value is
+//      in memory, so eviction writes nothing.
 //  I2. Every file that the index or a snapshot refers to is open.
 
 import { checkBytes } from "../check-bytes.ts";
@@ -43,7 +44,8 @@ export const MEMORY_IDENTITY: FolderIdentity = { engine: "memory", format: 1 };
 
 export const memoryModule: EngineModule = {
   name: "memory",
-  description: "all keys and the hot values in memory, every record in logs and snapshot files",
+  description:
+    "keeps all keys and hot values in memory, and every record in logs and snapshot files",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
   settings: () => MEMORY_SETTINGS,
@@ -52,7 +54,10 @@ export const memoryModule: EngineModule = {
   async open(options) {
     const settings = readSettings("memory", options.settings, MEMORY_SETTINGS);
     if (!LOGGED_CAPABILITIES.durability.includes(options.durability)) {
-      throw new EngineError("ENGINE_UNSUPPORTED", `memory has no level ${options.durability}`);
+      throw new EngineError(
+        "ENGINE_UNSUPPORTED",
+        `engine memory does not support durability ${options.durability}`,
+      );
     }
     const { fileSystem, dir, errorIfMissing } = options;
     const lock = claimFolder(fileSystem, dir, MEMORY_IDENTITY, errorIfMissing);
@@ -72,9 +77,9 @@ export const memoryModule: EngineModule = {
 interface MemorySettings {
   /** The maximum memory for values. */
   readonly memoryBytes: number;
-  /** Logs with a smaller total size never trigger a snapshot file. */
+  /** No snapshot file is written while the total size of the logs is below this. */
   readonly snapshotLogBytes: number;
-  /** A new file is started before one exceeds this size. */
+  /** The maximum size of a file; a new file is started before it would be exceeded. */
   readonly fileSizeBytes: number;
 }
 
@@ -91,10 +96,10 @@ class MemoryEngine extends LoggedEngine {
   #snapshotFailure: string | undefined;
   #snapshots = 0;
   #snapshotBytesWritten = 0;
-  /** The size of live keys and values, and that of their records. */
+  /** The size of the live keys and values; `#liveRecordBytes` is the size of their records. */
   #liveBytes = 0;
   #liveRecordBytes = 0;
-  /** Size of the logs that the last snapshot file failed to replace; 0 after a success. */
+  /** The size of the logs when the last snapshot attempt failed; 0 after a success. */
   #triedLogBytes = 0;
 
   constructor(options: EngineOptions, settings: MemorySettings, lock: FolderLock) {
@@ -128,7 +133,7 @@ class MemoryEngine extends LoggedEngine {
     return value;
   }
 
-  /** The fast path for hot keys: one place in memory has both key and value. */
+  /** The fast path for hot keys: the key and the value are adjacent in memory. */
   #getNewest(key: Uint8Array): Uint8Array | undefined {
     this.assertOpen();
     checkBytes("key", key);
@@ -154,7 +159,7 @@ class MemoryEngine extends LoggedEngine {
   }
 
   protected override indexDelete(): void {
-    // Until then other threads read the values near it from files.
+    // Apply pending cache updates now; until then, other threads read nearby values from files.
     this.#values.hot();
   }
 
@@ -166,7 +171,7 @@ class MemoryEngine extends LoggedEngine {
     }
     if (this.#snapshotting !== undefined || !this.#isSnapshotDue()) return;
     this.#writeSnapshot().catch((error: unknown) => {
-      // The logs still have all records; the next attempt follows when they are twice as long.
+      // The logs still have all records; retry when they have doubled in size.
       this.#snapshotFailure = String(error);
       this.#triedLogBytes = this.#files.logBytes;
     });
@@ -210,7 +215,7 @@ class MemoryEngine extends LoggedEngine {
   /** Writes snapshot files now, and removes the files that they replace. */
   async compact(): Promise<void> {
     this.assertOpen();
-    // Of several calls that waited for one snapshot file, the first has begun the next by now.
+    // Loop, because another waiting call may already have started the next snapshot.
     while (this.#snapshotting !== undefined) await this.#snapshotting.catch(() => {});
     this.assertOpen();
     await this.#writeSnapshot();
@@ -336,13 +341,13 @@ class MemoryEngine extends LoggedEngine {
     if (!this.versions.hasSnapshots) this.#table.dropRetired();
   }
 
-  /** Whether the logs are twice as long as the live records, or as those of a failed attempt. */
+  /** Whether the logs are twice the size of the live records, and have doubled since a failure. */
   #isSnapshotDue(): boolean {
     const twice = 2 * Math.max(this.#liveRecordBytes, this.#triedLogBytes);
     return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, twice);
   }
 
-  /** `sign` is 1 for a value that becomes live, -1 for one that no longer is. */
+  /** `sign` is 1 for a value that becomes live, and -1 for a value that stops being live. */
   #countLive(id: number, valueLength: number, sign: number): void {
     const keyLength = this.versions.index.entries.keyLength(id);
     this.#liveBytes += sign * (keyLength + valueLength);

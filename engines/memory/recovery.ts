@@ -1,14 +1,14 @@
-// Opens the files of a memory store, and fills the index and the cache of hot values.
+// Opens the files of a memory store, and rebuilds the index and the cache of hot values.
 //
 // Steps:
-//  1. The manifest lists the files: logs, and possibly snapshot files.
-//  2. Each file is read in order and verified. For each key, the record with the highest sequence
-//     wins. The records of a snapshot file have the sequence of the last write before it was
-//     started.
-//  3. Values are cached as if they were written now. So the last ones read, which are the newest,
-//     are hot, and those that do not fit remain in their files.
-//  4. Only after every file was found intact, the torn tail of the open log is cut off, and
-//     unlisted files are removed. Before that nothing is changed.
+//  1. Read the manifest, which lists the logs and any snapshot files.
+//  2. Read and verify each file in order. For each key, the record with the highest sequence number
+//     wins. The records of a snapshot file carry the sequence number of the last write before the
+//     snapshot was started.
+//  3. Cache values as if they had just been written. The values read last, which are the newest,
+//     end up in memory; values that do not fit remain only in their files.
+//  4. Once every file has been found intact, truncate the torn tail of the open log and remove
+//     unlisted files. Nothing is modified before this step.
 
 import path from "node:path";
 import type { Durability, EngineOptions } from "../engine.ts";
@@ -44,13 +44,13 @@ import {
 import type { HotValues } from "./hot-values.ts";
 
 export interface RecoveredMemory {
-  /** In the order of the manifest. */
+  /** The files, in manifest order. */
   readonly files: StoreFile[];
   /** The durability of the last file, if it is a log. */
   readonly openLogDurability: Durability | undefined;
   readonly sequence: number;
   readonly keys: number;
-  /** The size of live keys and values, and that of their records. */
+  /** The size of the live keys and values; `liveRecordBytes` is the size of their records. */
   readonly liveBytes: number;
   readonly liveRecordBytes: number;
   readonly facts: Record<string, number | string | boolean>;
@@ -72,7 +72,7 @@ interface Recovery {
   records: number;
 }
 
-/** Throws EngineError; then all files are closed. */
+/** Recovers the store. On failure, closes all files and throws EngineError. */
 export function recoverMemory(
   options: EngineOptions,
   index: KeyIndex,
@@ -114,8 +114,9 @@ export function recoverMemory(
 }
 
 /**
- * The writes of a killed process are in the kernel's cache, but perhaps not on the device. They are
- * synced here, because the manifest will list them, and a flush will report them as durable.
+ * Truncates the torn tail and syncs the logs. The writes of a killed process are in the page cache,
+ * but may not be on the device. They must be synced now, because the manifest will list them and a
+ * flush will report them as durable.
  */
 function makeSafe(files: readonly StoreFile[]): void {
   const last = files.at(-1);
@@ -127,7 +128,12 @@ function makeSafe(files: readonly StoreFile[]): void {
 function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): void {
   const { fileSystem, dir } = recovery.options;
   const id = storeFileId(entry.name);
-  if (id === 0) throw corruption(path.join(dir, MANIFEST_NAME), 0, `it lists ${entry.name}`);
+  if (id === 0)
+    throw corruption(
+      path.join(dir, MANIFEST_NAME),
+      0,
+      `the manifest lists an unexpected file ${entry.name}`,
+    );
   checkListed(fileSystem, dir, entry);
   const file = openCached(fileSystem, path.join(dir, entry.name), "write");
   const stored = recovery.table.add(id, entry.name, file, LOG_HEADER_BYTES);

@@ -1,21 +1,21 @@
-// Replaces the files of a store by snapshot files, during reads and writes.
+// Replaces the files of a store with snapshot files, while reads and writes continue.
 //
 // Steps:
-//  1. The log is synced in the background, so that later syncs are short, and a new one is started.
-//  2. In steps, each record that is the newest of its key and in a previous file is copied to a
-//     snapshot file. Keys written since then have their record in the new log. Every copy gets the
-//     sequence as of step 1, so that records in the new log are newer.
-//  3. The snapshot files are synced, and then the log, since the previous files will be removed,
-//     and newer records are only in the log.
-//  4. The manifest replaces the previous files by the snapshot files.
-//  5. In steps, the index entries of the copied keys are updated by compare-and-swap.
-//  6. The previous files are retired, and removed when no open snapshot refers to them.
+//  1. The log is synced in the background, so that later syncs are short, and a new log is started.
+//  2. Incrementally, each record that is the newest of its key and lies in a previous file is
+//     copied to a snapshot file. Keys written since step 1 have their record in the new log. Every
+//     copy gets the sequence number as of step 1, so that records in the new log are newer.
+//  3. The snapshot files are synced, and then the log, because the previous files will be removed
+//     and newer records exist only in the log.
+//  4. The manifest is rewritten to list the snapshot files instead of the previous files.
+//  5. Incrementally, the index entries of the copied keys are updated by compare-and-swap.
+//  6. The previous files are retired, and removed once no open snapshot refers to them.
 //
-// A crash before step 4 leaves unlisted snapshot files, and a later one unlisted previous files.
-// The next open removes them.
+// A crash before step 4 leaves unlisted snapshot files; a crash after it leaves unlisted previous
+// files. The next open removes either kind.
 //
 // Invariants:
-//  I1. While the index is read, no write can be undone, so skipped keys need no second look.
+//  I1. No write can be rolled back while the index is read, so skipped keys need not be revisited.
 
 import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
@@ -31,7 +31,10 @@ import { OFFSET_UNIT_BYTES, type SnapshotFile, type StoreFile, snapshotName } fr
 /** The maximum number of entries examined per step, copied or not. */
 const STEP_ENTRIES = 512;
 
-/** Returns the value of an entry's record, from memory or its file. Valid until the next call. */
+/**
+ * Returns the value of index entry `id` from memory or from its file, valid until the next call.
+ * `a`, `b` and `c` are the entry's file number, record position and value length (I1 in memory.ts).
+ */
 type ValueSource = (id: number, a: number, b: number, c: number) => Uint8Array;
 
 export interface SnapshotParts {
@@ -40,7 +43,7 @@ export interface SnapshotParts {
   readonly readValue: ValueSource;
   readonly fileSizeBytes: number;
   readonly nextId: () => number;
-  /** Lets other work run. */
+  /** Yields to the event loop. */
   readonly pause: () => Promise<unknown>;
   /** Throws if the engine was closed meanwhile. */
   readonly assertOpen: () => void;
@@ -57,7 +60,10 @@ interface ReplaceParts extends SnapshotParts {
   readonly retire: (replaced: readonly StoreFile[]) => void;
 }
 
-/** Returns the number of bytes written. Throws EngineError; then the store is unchanged. */
+/**
+ * Returns the number of bytes written. Throws EngineError and leaves the store unchanged on
+ * failure.
+ */
 export async function replaceBySnapshot(parts: ReplaceParts): Promise<number> {
   const { options, writer, versions, fileSizeBytes, nextId } = parts;
   const { dir } = options;
@@ -76,8 +82,8 @@ export async function replaceBySnapshot(parts: ReplaceParts): Promise<number> {
     parts.assertOpen();
     numbers = parts.replace(replaced, output.files);
   } catch (cause) {
-    const error = ioError(cause, "cannot replace the logs by a snapshot file");
-    // If the content of the manifest is unknown, files that it may list are kept.
+    const error = ioError(cause, "cannot replace the logs with a snapshot file");
+    // After ENGINE_READ_ONLY the manifest may list the new files, so they must be kept.
     if (error.code !== "ENGINE_READ_ONLY") output.discard();
     throw error;
   }
@@ -88,7 +94,7 @@ export async function replaceBySnapshot(parts: ReplaceParts): Promise<number> {
   return output.bytesWritten;
 }
 
-/** Writes the state of a snapshot to another folder. Returns the files. */
+/** Writes the state of a snapshot to another directory, and returns the files. */
 export async function copySnapshot(
   parts: SnapshotParts,
   dir: string,
@@ -141,12 +147,12 @@ function settle(writer: LogWriter): void {
   try {
     writer.writeAll();
   } catch {
-    // The error was reported to the caller of the write.
+    // The error has already been reported to the caller of the write.
   }
 }
 
 const BUFFER_BYTES = 128 * 1024;
-/** The approximate size of a step: some tenths of a millisecond if all of it is read. */
+/** The approximate bytes per step; reading them from files takes a few tenths of a millisecond. */
 const STEP_BYTES = 32 * 1024;
 /** Written bytes are synced in intervals of this size, so that the last sync is short. */
 const SYNC_BYTES = 8 * 1024 * 1024;
@@ -154,7 +160,7 @@ const SYNC_BYTES = 8 * 1024 * 1024;
 interface SnapshotWriterOptions {
   readonly options: EngineOptions;
   readonly dir: string;
-  /** The sequence of every record: that of the last write before the snapshot. */
+  /** The sequence number for every record: that of the last write before the snapshot. */
   readonly sequence: number;
   /** A new file is started when one has reached this size. */
   readonly fileSizeBytes: number;
@@ -162,8 +168,9 @@ interface SnapshotWriterOptions {
   readonly nextId: () => number;
 }
 
-// Writes snapshot files: live records in the format of the log, in files with names of their own.
-// It works in steps, with other work in between, and starts a new file when one is full.
+// Writes snapshot files, which hold live records in the log format but have their own file
+// extension. It works in steps so that other work can run in between, and starts a new file when
+// the current file is full.
 
 class SnapshotWriter {
   readonly #options: SnapshotWriterOptions;
@@ -188,7 +195,7 @@ class SnapshotWriter {
     return this.files.length;
   }
 
-  /** Whether the buffer has enough for a write. */
+  /** Whether the buffer holds enough data for one step. */
   get isFull(): boolean {
     return this.#used >= STEP_BYTES;
   }
@@ -210,7 +217,7 @@ class SnapshotWriter {
     return offset;
   }
 
-  /** Writes the buffer, and lets other work run after larger amounts. */
+  /** Writes the buffer, then finishes or syncs the file if enough bytes have been written. */
   async step(): Promise<void> {
     this.#write();
     if (this.#offset >= this.#options.fileSizeBytes) await this.#endFile();
@@ -220,7 +227,7 @@ class SnapshotWriter {
     }
   }
 
-  /** Syncs all files, but not their folder. */
+  /** Syncs all files, but not their directory. */
   async finish(): Promise<void> {
     this.#write();
     await this.#endFile();
@@ -276,14 +283,14 @@ class SnapshotWriter {
 }
 
 /**
- * A move has 4 words: the id, the numbers of the old file and, in the upper half, of the new one,
- * and the old and new position.
+ * A move takes four 32-bit words: the entry id; the old file number (low half) and the index of the
+ * new file (high half); the old position; and the new position.
  */
 const MOVE_WORDS = 4;
 const BLOCK_MOVES = 8192;
 
-// The previous and new positions of copied records, for updating the index once the snapshot file
-// is listed. It is stored in blocks, so that growing copies nothing.
+// The old and new positions of copied records, used to update the index once the snapshot files are
+// in the manifest. The list is stored in blocks, so that it can grow without copying.
 
 class MoveList {
   readonly #blocks: Uint32Array[] = [];
@@ -304,9 +311,9 @@ class MoveList {
   }
 
   /**
-   * Updates the index entries of some thousand keys by compare-and-swap: a key that was written or
-   * deleted meanwhile keeps its newer entry. `numbers` are those of the new files. False when all
-   * are done.
+   * Updates the index entries of one block of moves by compare-and-swap: a key that was written or
+   * deleted in the meantime keeps its newer entry. `numbers` holds the file numbers of the new
+   * files. Returns false when no moves remain.
    */
   step(entries: EntryArena, numbers: readonly number[]): boolean {
     const block = this.#blocks[this.#done];

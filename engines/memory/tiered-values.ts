@@ -1,8 +1,12 @@
-// Reads the values of all keys, the hot ones from memory and the others from files.
+// Reads the value of any key: hot values from memory, and cold values from files.
+//
+// The parameters `a`, `b` and `c` are the three words of an index entry: the file number, the
+// position of the record, and the value length (I1 in memory.ts).
 //
 // Invariants:
-//  I1. A value in memory is the newest of its key. The exception is the key `#superseded`, whose
-//      value is dropped before the next access to memory. Until then other threads do not see it.
+//  I1. A value in memory is the newest value of its key. The exception is the key `#superseded`,
+//      whose value is dropped before the next access to memory, and hidden from other threads until
+//      then.
 //  I2. Only gets count as uses and bring values into memory; scans and snapshots do not.
 
 import type { EngineStats, ScanChunk } from "../engine.ts";
@@ -26,7 +30,7 @@ import type { VersionedIndex } from "../storage/versioned-index.ts";
 import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
 import { type HotNews, HotValues } from "./hot-values.ts";
 
-/** One in so many gets is timed; a power of two. */
+/** One in this many gets is timed. Must be a power of two. */
 const SAMPLE_EVERY = 64;
 const NO_BYTES = new Uint8Array(0);
 
@@ -38,7 +42,7 @@ export class TieredValues {
   /** The id of a key whose value in memory is outdated, or 0. */
   #superseded = 0;
   #isShared = false;
-  /** Lets other threads see the value of the key that was superseded. */
+  /** Releases the write lock that hides the superseded value from other threads. */
   #release: (() => void) | undefined;
   readonly #bytesRead = { get: 0, scan: 0, snapshot: 0 };
   #gets = 0;
@@ -55,13 +59,13 @@ export class TieredValues {
     this.#hot = new HotValues(memoryBytes);
   }
 
-  /** Moves the values in memory to where other threads read them too (hot-reader.ts). */
+  /** Moves the hot values to shared memory that other threads can read (hot-reader.ts). */
   share(tell: (news: HotNews) => void): void {
     this.hot().share(tell);
     this.#isShared = true;
   }
 
-  /** The values in memory, all of which are the newest (I1). */
+  /** Returns the cache of hot values, after dropping any superseded value (I1). */
   hot(): HotValues {
     if (this.#superseded !== 0) {
       const id = this.#superseded;
@@ -73,7 +77,7 @@ export class TieredValues {
     return this.#hot;
   }
 
-  /** The value of the key if it is in memory. */
+  /** Returns the value of the key if it is in memory. */
   getHot(key: Uint8Array): Uint8Array | undefined {
     const hot = this.hot();
     const place = hot.find(key, 0, key.length);
@@ -82,7 +86,7 @@ export class TieredValues {
     return hot.read(place);
   }
 
-  /** The value for an index entry, current or from a snapshot, for a get. */
+  /** Returns the value of an index entry for a get. The entry may be current or from a snapshot. */
   get(id: number, a: number, b: number, c: number): Uint8Array {
     const { entries } = this.#versions.index;
     const place = this.#placeOf(id, a, b);
@@ -124,7 +128,7 @@ export class TieredValues {
     this.#release = this.#hot.hold(entries.keyPage(id), entries.keyStart(id), keyLength);
   }
 
-  /** Adds a record to a scan's chunk: the key, and unless `keysOnly` `c` bytes of value. */
+  /** Adds a record to a scan's chunk: the key and, unless `keysOnly` is set, the value. */
   push(chunk: FlatChunk, id: number, a: number, b: number, c: number, keysOnly: boolean): void {
     const { entries } = this.#versions.index;
     if (!keysOnly) this.pushFrom(chunk, 0, id, a, b, c);
@@ -139,7 +143,7 @@ export class TieredValues {
       );
   }
 
-  /** Adds a record with its value; `place` is a guess of its place in memory, or 0. */
+  /** Adds a record with its value. `place` is the record's probable address in memory, or 0. */
   pushFrom(chunk: FlatChunk, place: number, id: number, a: number, b: number, c: number): void {
     const { entries } = this.#versions.index;
     const { records } = this.#hot;
@@ -161,7 +165,7 @@ export class TieredValues {
     }
   }
 
-  /** A view of the value for a snapshot file, valid until the next call. */
+  /** Returns a view of the value for writing a snapshot file, valid until the next call. */
   readonly view = (id: number, a: number, b: number, c: number): Uint8Array => {
     const place = this.#placeOf(id, a, b);
     if (place === 0) return this.#readCold(id, a, b, c, "snapshot");
@@ -204,7 +208,7 @@ export class TieredValues {
     };
   }
 
-  /** The place in memory of the value for an index entry, or 0. */
+  /** Returns the memory address of an index entry's value, or 0 if it is not in memory. */
   #placeOf(id: number, a: number, b: number): number {
     const { entries } = this.#versions.index;
     if (entries.a(id) !== a || entries.b(id) !== b) return 0;
@@ -240,8 +244,9 @@ export class ColdReader {
   }
 
   /**
-   * The value, with `length` bytes, of the entry's key, whose record begins at `unit` of the file.
-   * The caller owns it. Throws ENGINE_CORRUPTION with file and offset, or ENGINE_IO.
+   * Reads the `length`-byte value of entry `id` from the record at `unit` (in units of
+   * `OFFSET_UNIT_BYTES`) of file `number`. The caller owns the result. Throws ENGINE_CORRUPTION,
+   * with file and offset, or ENGINE_IO.
    */
   read(entries: EntryArena, id: number, number: number, unit: number, length: number): Uint8Array {
     const stored = this.#files.get(number);
@@ -257,7 +262,11 @@ export class ColdReader {
     const { buffer } = this.#pool;
     this.#fill(buffer, at, bytes, stored, offset);
     if (!hasKey(buffer, at, entries, id) || valueLengthAt(buffer, at) !== length) {
-      throw corruption(stored.file.path, offset, "the record is of another key");
+      throw corruption(
+        stored.file.path,
+        offset,
+        "the record does not match the expected key and value length",
+      );
     }
     return buffer.bytes.subarray(at + valueAt, at + valueAt + length);
   }
@@ -276,9 +285,9 @@ export class ColdReader {
       throw ioError(cause, `cannot read ${file.path}`, file.path);
     }
     this.bytesRead += count;
-    if (count < length) throw corruption(file.path, offset, "the record is cut short");
+    if (count < length) throw corruption(file.path, offset, "truncated record");
     if (!verifyRecord(buffer, at, length, id, offset)) {
-      throw corruption(file.path, offset, "the record does not verify");
+      throw corruption(file.path, offset, "record checksum mismatch");
     }
   }
 }
@@ -295,19 +304,19 @@ function hasKey(buffer: RecordBuffer, at: number, entries: EntryArena, id: numbe
   return true;
 }
 
-/** A pick consists of the id and the words a, b, c of its index entry. */
+/** Each entry selected by a scan takes four 32-bit words: its id, and its `a`, `b` and `c`. */
 const PICK_WORDS = 4;
 
 // Reads a chunk of a scan from memory and files.
 //
-// Consecutive keys have their values anywhere in memory. Read one by one, each would wait for two
-// cache misses: the slot in the table, and the value. Therefore the chunk is processed in passes,
-// each with one access per record, so that the cache misses of a pass overlap.
+// The values of consecutive keys are scattered across memory. Read one by one, each would stall on
+// two cache misses: the slot in the hash table, and the value. The chunk is therefore processed in
+// passes, each with one memory access per record, so that the cache misses within a pass overlap.
 //
 // Steps:
 //  1. Compute the hash of each key.
-//  2. Read the slot of each hash, which very likely has the place of the value.
-//  3. Read the first word at each place.
+//  2. Read the slot of each hash, which very likely holds the address of the value.
+//  3. Read the first word at each address, to prefetch the record.
 //  4. Compare the keys and copy the values; values that are not in memory are read from files.
 
 export class TierReader implements BatchReader {
@@ -319,7 +328,7 @@ export class TierReader implements BatchReader {
   /** Stores the result of step 3, so that its reads are not optimized away. */
   touched = 0;
 
-  /** `count` gets the size of the keys and values of each chunk. */
+  /** `count` is called with the total key and value bytes of each chunk. */
   constructor(versions: VersionedIndex, values: TieredValues, count: (bytes: number) => void) {
     this.#versions = versions;
     this.#values = values;
@@ -362,7 +371,7 @@ export class TierReader implements BatchReader {
   }
 }
 
-// The mean latency of sampled gets. Other gets need not read the clock.
+// The mean latency of sampled gets. Sampling spares all other gets from reading the clock.
 
 class LatencySample {
   #count = 0;

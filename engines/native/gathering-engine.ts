@@ -1,5 +1,5 @@
-// The write path of stores that commit transactions synchronously: one transaction per write, or
-// one for all writes of a turn.
+// The write path for stores that commit transactions synchronously: either one transaction per
+// write, or one transaction for all writes of an event-loop tick.
 
 import { WriteBatch } from "../batch.ts";
 import type { Batch, EngineModule, EngineOptions, MaybePromise, Snapshot } from "../engine.ts";
@@ -15,7 +15,7 @@ export abstract class GatheringEngine extends NativeEngine {
   readonly #turn: Turn | undefined;
   readonly #gathered = new WriteBatch();
   readonly #isScratch: boolean;
-  /** Whether commits at `os` preserve flushed data across a loss of power. */
+  /** Whether commits at `os` durability must keep flushed data safe from a power loss. */
   protected isGuarded: boolean;
 
   constructor(
@@ -27,11 +27,11 @@ export abstract class GatheringEngine extends NativeEngine {
     this.#turn = sharesCommits(options) ? new Turn(() => this.#commitTurn()) : undefined;
     this.#isScratch = options.scratch === true;
     this.isGuarded = guardsFromStart(options, folder);
-    // These stores sync their files, but not the folder.
+    // These stores sync their files, but not the directory.
     this.fileSystem.syncDirSync(this.dataDir);
   }
 
-  /** Protects flushed data from later writes. `syncStore` calls it at `os`, before it syncs. */
+  /** Protects flushed data from later writes. At `os` durability, `syncStore` calls this first. */
   protected guardFlushed(): void {
     if (this.isGuarded || this.#isScratch) return;
     this.onGuarded();
@@ -41,12 +41,12 @@ export abstract class GatheringEngine extends NativeEngine {
   /** Called when `isGuarded` becomes true. */
   protected onGuarded(): void {}
 
-  /** Commits one put at the engine's level, before it returns. */
+  /** Commits one put synchronously, at the engine's durability level. */
   protected abstract commitPut(key: Uint8Array, value: Uint8Array): void;
   protected abstract commitDelete(key: Uint8Array): void;
   /** Commits a non-empty batch in one transaction, which is rolled back if it throws. */
   protected abstract commitBatch(batch: Batch): void;
-  /** A copy of the value, or undefined. */
+  /** Returns a copy of the value, or undefined. */
   protected abstract read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined;
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
@@ -106,7 +106,7 @@ export abstract class GatheringEngine extends NativeEngine {
     return undefined;
   }
 
-  /** Commits the pending writes of this turn, so that a scan or a snapshot sees them. */
+  /** Commits the pending writes of this tick, so that a scan or a snapshot sees them. */
   protected settleTurn(): void {
     this.#turn?.settle();
   }

@@ -1,31 +1,33 @@
 // Engine `leveldb`: LevelDB 1.20 through classic-level 3.
 //
-// The fastest methods of the package are used:
-//  - get: `getSync`, in this thread. A get with a promise takes four times as long.
-//  - put, delete: the package has no synchronous write, so each one goes to a worker thread
-//    (`put`). With writers grouped by tick, or at `group`, all writes of a turn form one chained
-//    batch. At most one commit runs at a time, so that the log has the order of the calls; further
-//    writes wait for the next commit.
+// The adapter uses the package's fastest methods:
+//  - get: `getSync`, on the calling thread. The promise-based get takes four times as long.
+//  - put, delete: the package has no synchronous write, so each write goes to a worker thread
+//    (`put`). With writers grouped by tick, or at `group` durability, all writes of an event-loop
+//    tick form one chained batch. At most one commit runs at a time, so that the log is in call
+//    order; further writes wait for the next commit.
 //  - scan: `nextv`, 1000 records at a time.
 //
 // Durability:
-//  - `os`: `sync: false`. LevelDB passes each record, a whole batch, to write(2) before the write
-//    returns, so it survives kill -9. `flush` syncs each log through a descriptor of our own: a
-//    synced write would only sync the newest log, but the memtable of an older one may not be a
-//    table yet. Logs and tables are never overwritten, so flushed data stays durable.
-//  - `group`: one batch for all waiting writers with `sync: true`, which calls fdatasync for the
+//  - `os`: `sync: false`. LevelDB passes each log record (an entire batch) to write(2) before the
+//    write returns, so it survives kill -9. `flush` syncs every log through a separate descriptor:
+//    a synced write would sync only the newest log, but the memtable of an older log may not have
+//    been written to a table yet. Logs and tables are never overwritten, so flushed data stays
+//    durable.
+//  - `group`: one batch for all waiting writers with `sync: true`, which calls fdatasync on the
 //    log.
-//  - `sync`: one batch per write with `sync: true`, one after the other, since LevelDB would merge
-//    concurrent ones into one fdatasync.
-//  - `memory`: not supported, as there is always a write(2).
-// On macOS LevelDB uses fsync(2), which leaves the data in the cache of the drive.
+//  - `sync`: one batch per write with `sync: true`, issued sequentially, because LevelDB would
+//    merge concurrent writes into one fdatasync.
+//  - `memory`: not supported, because LevelDB always calls write(2).
+// On macOS LevelDB uses fsync(2), which leaves the data in the drive's cache.
 //
-// Arguments (R2): the binding copies keys and values before its calls return. Reads: LevelDB does
-// not verify the checksums of table blocks by default, and the binding has no option for it, so
-// `verifiesReads` is false. A damaged log is silently truncated at the damage.
+// The binding copies keys and values before its calls return, as rule R2 in engines/engine.ts
+// requires. By default LevelDB does not verify the checksums of table blocks, and the binding has
+// no option to enable that, so `verifiesReads` is false. A corrupt log is silently truncated at the
+// corruption.
 //
-// `cacheBytes`: half for the block cache, half for the two memtables (`writeBufferBytes`, 1/4 of
-// it each). `compression` (default true, as the package has it): snappy for table blocks.
+// `cacheBytes` is split evenly between the block cache and the two memtables (`writeBufferBytes`, a
+// quarter each). `compression` (default true, as in the package) enables Snappy for table blocks.
 
 import {
   type Batch,
@@ -70,7 +72,7 @@ export interface ClassicLevelSnapshot {
 }
 
 export interface ClassicLevelIterator {
-  /** Reads up to `count` records; none at the end. */
+  /** Reads up to `count` records; returns an empty array at the end. */
   nextv(count: number): Promise<[Uint8Array, Uint8Array | undefined][]>;
   close(): Promise<void>;
 }
@@ -147,14 +149,14 @@ async function loadClassicLevel(): Promise<{ readonly ClassicLevel: ClassicLevel
 function settingSpecs(cacheBytes: number) {
   const quarterBytes = Math.max(64 * 1024, Math.floor(cacheBytes / 4));
   return {
-    compression: { kind: "boolean", default: true, meaning: "Snappy for blocks" },
+    compression: { kind: "boolean", default: true, meaning: "compress blocks with Snappy" },
     writeBufferBytes: {
       kind: "integer",
       default: quarterBytes,
       min: 64 * 1024,
       max: Math.max(1024 * MIB, quarterBytes),
       defaultText: "a quarter of `cacheBytes`, at least 64 KiB",
-      rangeNote: "of a larger default LevelDB uses 1 GiB",
+      rangeNote: "LevelDB uses at most 1 GiB, even if the default is larger",
       meaning: "size of each of the two memtables",
     },
   } as const;
@@ -164,7 +166,7 @@ function profiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-compression",
-      why: "reads and merges need less processor time, but data that compress take more disk",
+      why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compression: false },
     },
     ...memtableProfiles({
@@ -193,12 +195,13 @@ async function openLeveldb(
       compression,
       cacheSize: Math.max(0, options.cacheBytes - 2 * writeBufferBytes),
       writeBufferSize: writeBufferBytes,
-      // Lets other threads open the same store, which then share it with its caches.
+      // Lets other threads open the same store and share it, including its caches.
       multithreading: true,
     });
     const engine = new LeveldbEngine(options, folder, store);
     await store.open();
-    // A new store names its first manifest, which it has not synced, until this rename is durable.
+    // Until LevelDB's rename of CURRENT is durable, a new store points to its first manifest, which
+    // was never synced.
     if (folder.isNew) options.fileSystem.syncDirSync(folder.dataDir);
     return engine;
   } catch (error) {
@@ -360,12 +363,12 @@ class LeveldbCursor implements Cursor {
   }
 }
 
-// Writes to a store whose commits run on another thread: one at a time, in the order of the calls,
-// so that a prefix survives a crash (R6).
+// Queues writes to a store whose commits run on another thread. Commits run one at a time in call
+// order, so that a prefix of the writes survives a crash (rule R6 in engines/engine.ts).
 //
 // Invariants:
 //  I1. At most one commit runs at a time.
-//  I2. Writes reach the store in the order of the calls.
+//  I2. Writes reach the store in call order.
 
 export interface CommitQueue {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
@@ -410,7 +413,9 @@ export class SingleCommits implements CommitQueue {
     while (this.#last !== undefined) await this.#last.catch(ignore);
   }
 
-  /** The batch already has copies; it is written in its turn. */
+  /**
+   * Queues a batch behind earlier commits. The batch already holds copies of its keys and values.
+   */
   #enqueue(batch: ClassicLevelBatch): Promise<void> {
     const { sync } = this.#options;
     const write = (): Promise<void> => batch.write({ sync });
@@ -439,7 +444,7 @@ interface Group {
   readonly reject: (error: unknown) => void;
 }
 
-/** Writes of one turn, and those that arrive during a commit, share the next commit. */
+/** Groups the writes of one tick, and any that arrive during a commit, into the next commit. */
 export class GroupedCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
@@ -501,7 +506,7 @@ export class GroupedCommits implements CommitQueue {
       () => {
         this.#committing = undefined;
         group.resolve();
-        // The writers that this wakes can join the next commit.
+        // Start the next commit in a microtask, so that the writers resumed above can join it.
         queueMicrotask(this.#start);
       },
       (error) => {

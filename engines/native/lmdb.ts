@@ -1,31 +1,35 @@
-// Engine `lmdb`: LMDB through the package lmdb 3.5 (lmdb-js).
+// Engine `lmdb`: LMDB through the package lmdb 3.5 (lmdb-js). Rules R2, R3 and R9 are defined in
+// engines/engine.ts.
 //
-// The fastest methods of the package are used, for a store whose data is in the page cache:
-//  - get: `getBinaryFast`, in this thread, and a copy for the caller (R3). The package's
-//    `getBinary`, which copies too, is a fifth slower.
-//  - put, delete: a synchronous write transaction in this thread, which takes 8 us per write
-//    instead of 80 us with the package's promise. With writers grouped by tick, or at `group`, all
-//    writes of a turn share one transaction. The package's `useWritemap` takes half the time,
-//    but it writes to room that the disk may not have: a full one would end the process.
+// The adapter uses the methods that are fastest when the data is in the page cache:
+//  - get: `getBinaryFast` on the calling thread, followed by a copy for the caller (R3). The
+//    package's `getBinary`, which also copies, is a fifth slower.
+//  - put, delete: a synchronous write transaction on the calling thread, which takes 8 us per write
+//    instead of 80 us with the package's promise API. With writers grouped by tick, or at `group`
+//    durability, all writes of an event-loop tick share one transaction. The package's
+//    `useWritemap` would halve the time, but it writes to mapped pages that may have no disk space
+//    behind them, so a full disk would crash the process.
 //  - scan: the package's range iterator, copied into flat chunks.
 //
 // Durability. LMDB has no log: a commit writes the changed pages and then a meta page.
 //  - `os`: transactions without a sync (MDB_NOSYNC). A commit calls pwrite(2) for its pages and
-//    then for the meta page, so it survives kill -9. A loss of power may damage the whole file,
-//    because pages are reused, and the meta page may reach the device before the new pages.
-//    Therefore, after the first flush, and in an existing store, transactions are those of `group`,
-//    unless the store is scratch. The cheapest alternative in LMDB, a commit that leaves only the
-//    meta page unsynced (MDB_NOMETASYNC), would still take half the time.
+//    then for the meta page, so it survives kill -9. A power loss may corrupt the entire file,
+//    because pages are reused and the meta page may reach the device before the new pages. After
+//    the first flush, and in an existing store, transactions are therefore synced as at `group`,
+//    unless the store is a scratch store. LMDB's cheapest safe alternative, a commit that leaves
+//    only the meta page unsynced (MDB_NOMETASYNC), would still take half as long as a synced
+//    commit.
 //  - `group`: the package's `overlappingSync` is off, so LMDB itself commits: it calls fdatasync
 //    for the pages, and then writes the meta page through a descriptor opened with O_DSYNC. All
-//    writers of a turn share a commit.
+//    writers of a tick share a commit.
 //  - `sync`: the same, with one transaction per write.
-//  - `memory`: not supported, as a commit always reaches the kernel.
-// On macOS the pages reach the disk (F_FULLFSYNC), but O_DSYNC leaves the meta page in its cache.
+//  - `memory`: not supported, because a commit always reaches the kernel.
+// On macOS the pages reach the disk (F_FULLFSYNC), but O_DSYNC leaves the meta page in the drive's
+// cache.
 //
-// Arguments (R2): a write is complete, or copied to the batch of its turn, when the call returns.
-// Reads: pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes.
-// `cacheBytes` has no effect, since LMDB uses the kernel's page cache (`stats().recovery.cache`).
+// When a write call returns, the write is either committed or copied to the batch of the current
+// tick (R2). Pages carry no checksum, so `verifiesReads` is false. Keys are 1 to 1978 bytes long.
+// `cacheBytes` has no effect, because LMDB uses the kernel's page cache (`stats().recovery.cache`).
 
 import type {
   Batch,
@@ -58,12 +62,12 @@ import {
 import { installedVersion, loadPackage } from "./package.ts";
 
 const PACKAGE = "lmdb";
-/** Flags of a synchronous commit (2), and of one without a sync (MDB_NOSYNC, 0x10000). */
+/** The transaction flags for a synced commit (2); an unsynced commit adds MDB_NOSYNC (0x10000). */
 const SYNCED_COMMIT = 2;
 const UNSYNCED_COMMIT = 0x1_0002;
 const GUARDED_LEVEL: Durability = "group";
 
-/** The longest key of the package, in bytes, inclusive, with its page size of 4 KiB. */
+/** The maximum key length in bytes that the package allows with its page size of 4 KiB. */
 const LMDB_KEY_BYTES_MAX = 1978;
 
 // The part of the package lmdb that the adapter uses. It is declared here because the package is
@@ -79,7 +83,7 @@ interface LmdbRecord {
 }
 
 interface LmdbStore {
-  /** Valid until the next call. The length of the value is `lastSize`. */
+  /** The result is valid until the next call. The length of the value is `lastSize`. */
   getBinaryFast(key: Uint8Array, options?: object): Uint8Array | undefined;
   readonly lastSize: number;
   put(key: Uint8Array, value: Uint8Array): Promise<boolean>;
@@ -87,10 +91,10 @@ interface LmdbStore {
   putSync(key: Uint8Array, value: Uint8Array): boolean;
   removeSync(key: Uint8Array): boolean;
   transactionSync(action: () => void, flags: number): void;
-  /** Records, or only keys with `values: false`. */
+  /** Returns records, or only keys with `values: false`. */
   getRange(options: object): Iterable<LmdbRecord | Uint8Array>;
   useReadTransaction(): LmdbTransaction;
-  /** Lets the next read see the newest commit, also of another thread. */
+  /** Lets the next read see the newest commit, including commits by other threads. */
   resetReadTxn(): void;
   getStats(): { readonly entryCount?: number };
   sync(callback: (error?: unknown) => void): void;
@@ -128,7 +132,7 @@ export const lmdbModule: EngineModule = {
   profiles: () => [
     {
       name: "no-read-ahead",
-      why: "random reads beyond the memory load fewer pages, but scans wait for each page",
+      why: "random reads of data larger than memory load fewer pages, but scans wait for each page",
       settings: { readAhead: false },
     },
   ],
@@ -192,7 +196,7 @@ class LmdbEngine extends GatheringEngine implements Engine {
     }
   }
 
-  /** Copies the state at the call in key order, from a read transaction. */
+  /** Copies the state at the time of the call, in key order, from a read transaction. */
   override async checkpoint(dir: string): Promise<void> {
     this.admitOpen();
     const snapshot = this.snapshot();
@@ -246,7 +250,8 @@ class LmdbEngine extends GatheringEngine implements Engine {
         ? store.getBinaryFast(key)
         : store.getBinaryFast(key, { transaction: (snapshot as LmdbSnapshot).transaction });
     if (found === undefined) return undefined;
-    // The package returns its reused buffer or a view of the map, so the value is copied at once.
+    // The package returns a reused buffer or a view of the memory map, so copy the value right
+    // away.
     const value = Buffer.allocUnsafe(store.lastSize);
     if (Buffer.isBuffer(found)) found.copy(value, 0, 0, value.length);
     else value.set(found);
@@ -290,8 +295,8 @@ class LmdbEngine extends GatheringEngine implements Engine {
 }
 
 /**
- * Reads in a thread that never writes. A thread that ended within a write transaction would leave a
- * lock on which all others wait for ever.
+ * A read-only engine for an attached thread. Such threads never write, because a thread that died
+ * inside a write transaction would leave a lock that blocks all other threads forever.
  */
 class LmdbReader extends LmdbEngine {
   readonly #store: LmdbStore;
@@ -325,7 +330,9 @@ class LmdbReader extends LmdbEngine {
     return super.snapshot();
   }
 
-  /** The package would go on with the transaction of an earlier turn (R9). */
+  /**
+   * Resets the read transaction once per tick; the package would otherwise reuse a stale one (R9).
+   */
   #refresh(): void {
     if (this.#isFresh) return;
     this.#isFresh = true;
@@ -344,14 +351,14 @@ const SETTINGS = {
   readAhead: {
     kind: "boolean",
     default: true,
-    defaultText: "`true`; `choose` turns it off where the data exceed the memory",
+    defaultText: "`true`; `choose` turns it off if the data does not fit in memory",
     meaning: "reads from the device also load the following pages",
   },
 } as const;
 
 interface LmdbFlags {
   readonly readAhead: boolean;
-  /** Whether a commit syncs nothing; the default is that LMDB syncs it. */
+  /** Whether commits skip the sync. By default, LMDB syncs every commit. */
   readonly noSync?: boolean;
 }
 
@@ -390,8 +397,8 @@ function isEmptyRange(range: ScanBounds): boolean {
  * upper bound in reverse.
  */
 function lmdbRange(range: ScanBounds, transaction: LmdbTransaction | undefined): object {
-  // A bound longer than any key is invalid. Its prefix separates the keys in the same way, if the
-  // prefix itself counts as below the bound.
+  // LMDB rejects a bound that is longer than the maximum key length. The truncated bound partitions
+  // the keys in the same way, provided that a key equal to it is treated as below the bound.
   const isLowerCut = range.lower !== undefined && range.lower.length > LMDB_KEY_BYTES_MAX;
   const isUpperCut = range.upper !== undefined && range.upper.length > LMDB_KEY_BYTES_MAX;
   const lowerBytes = range.lower?.subarray(0, LMDB_KEY_BYTES_MAX);
@@ -432,15 +439,15 @@ class LmdbSnapshot implements Snapshot {
 }
 
 /**
- * Reads the first chunk when it is created: the package takes its snapshot with the first record,
- * but a cursor must see the state at the call.
+ * Reads the first chunk in the constructor: the package takes its snapshot when the first record is
+ * read, but a cursor must see the state at the time of the `scan` call.
  */
 class LmdbCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #records: Iterator<LmdbRecord | Uint8Array>;
   readonly #keysOnly: boolean;
   readonly #open: OpenReaders;
-  /** Read, but not returned yet. */
+  /** A chunk that has been read but not yet returned. */
   #ready: FlatRowsChunk | undefined;
 
   constructor(
@@ -469,7 +476,7 @@ class LmdbCursor implements Cursor {
     if (this.#open.delete(this)) this.#records.return?.();
   }
 
-  /** Undefined at the end, and after `close`. The package returns copies of keys and values. */
+  /** Reads the next chunk; undefined at the end or after `close`. The package returns copies. */
   #read(): FlatRowsChunk | undefined {
     if (!this.#open.has(this)) return undefined;
     const rows: (Uint8Array | undefined)[] = [];

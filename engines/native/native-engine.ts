@@ -1,11 +1,12 @@
-// The common part of all adapters for native stores: the folder and its lock, limits, counters,
-// errors, the bounds and chunks of scans, and the refusal of unsupported calls.
+// The code shared by all adapters for native stores: the store directory and its lock, size limits,
+// counters, error conversion, scan bounds and chunks, and the rejection of unsupported calls.
 //
-// A data folder has our mark and lock, and the native store's files in `data/`.
+// A store directory holds ringbench's marker and lock files, and the native store's files in
+// `data/`.
 //
 // Invariants:
-//  I1. After the beginning of `close`, no call reaches the native store.
-//  I2. The folder is locked before the store is opened, and unlocked after it is closed.
+//  I1. Once `close` has been called, no further call reaches the native store.
+//  I2. The directory is locked before the store is opened, and unlocked after it is closed.
 
 import path from "node:path";
 import { checkBatch, checkBounds, checkBytes } from "../check-bytes.ts";
@@ -29,10 +30,10 @@ import type { File, FileSystem, FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity, makeFolder } from "../storage/folder.ts";
 import { OwnedEngine } from "../threads/owner.ts";
 
-/** The longest value that the adapters accept: what Node's buffers and these stores handle well. */
+/** The maximum value size for all adapters; Node's buffers and these stores handle it well. */
 export const NATIVE_VALUE_BYTES_MAX = 64 * 1024 * 1024;
 
-/** The maximum size and number of records of a chunk. A single record may be longer. */
+/** The maximum bytes and records per scan chunk. A single record may exceed the byte limit. */
 export const CHUNK_BYTES = 64 * 1024;
 export const CHUNK_RECORDS = 1000;
 
@@ -54,8 +55,8 @@ export function claimNativeFolder(
   if (!supports.durability.includes(options.durability)) {
     throw new EngineError(
       "ENGINE_UNSUPPORTED",
-      `engine ${name} cannot give durability ${options.durability}; ` +
-        `it gives ${supports.durability.join(", ")}`,
+      `engine ${name} does not support durability ${options.durability}; use ` +
+        `${supports.durability.join(", ")}`,
     );
   }
   const { fileSystem, dir } = options;
@@ -71,12 +72,12 @@ export function claimNativeFolder(
   return { lock, dataDir, isNew };
 }
 
-/** The folder of a store that another thread of this process has opened, and holds the lock of. */
+/** Returns the folder of a store that another thread of this process has opened and locked. */
 export function attachedFolder({ options }: EngineHandle): NativeFolder {
   return { lock: { release() {} }, dataDir: path.join(options.dir, "data"), isNew: false };
 }
 
-/** Options of the store with which an attached thread only reads: its close syncs nothing. */
+/** Returns the options for an attached read-only thread, chosen so that `close` syncs nothing. */
 export function readerOptions({ options }: EngineHandle): EngineOptions {
   return completeOptions({ ...options, durability: "sync", scratch: true });
 }
@@ -92,8 +93,9 @@ export function openFailure(error: unknown, options: EngineOptions, folder: Nati
 }
 
 /**
- * Whether an engine at `os` opens a store that may have durable data, which later writes must not
- * endanger. At the other levels no write does.
+ * Whether an engine must protect flushed data from its first write on. This is the case when it
+ * opens an existing store at `os` durability; at the other levels, writes never endanger durable
+ * data.
  */
 export function guardsFromStart(options: EngineOptions, folder: NativeFolder): boolean {
   return options.durability === "os" && options.scratch !== true && !folder.isNew;
@@ -142,7 +144,7 @@ export abstract class NativeEngine {
 
   share(): EngineHandle {
     this.admitOpen();
-    // Every adapter is an engine.
+    // Every subclass implements `Engine`, so the cast is safe.
     this.#owned ??= new OwnedEngine(this as unknown as Engine, this.#options, {
       native: this.nativeHandle(),
       onThreads: (threads) => this.onThreads(threads),
@@ -153,7 +155,9 @@ export abstract class NativeEngine {
   /** Called with the number of threads that use the store, when it changes. */
   protected onThreads(_threads: number): void {}
 
-  /** What other threads need to attach to the native store, besides its folder. */
+  /**
+   * Returns any handle that other threads need, besides the folder, to attach to the native store.
+   */
   protected nativeHandle(): unknown {
     return undefined;
   }
@@ -190,8 +194,9 @@ export abstract class NativeEngine {
   protected abstract closeStore(): Promise<void>;
 
   /**
-   * Syncs each log of a store, since the store itself syncs only the newest, or all of them only by
-   * a write. A log that was removed meanwhile is in a table, which was synced.
+   * Syncs every log file of the store. The native store can sync only its newest log, or all logs
+   * only as part of a write. If a log has been removed in the meantime, its data is in a synced
+   * table.
    */
   protected async syncLogs(): Promise<void> {
     const { fileSystem, dataDir } = this;
@@ -248,15 +253,15 @@ export abstract class NativeEngine {
     throw this.unsupported("checkpoint");
   }
 
-  /** Every call with a key begins here. Throws ENGINE_CLOSED, ENGINE_TYPE or ENGINE_LIMIT. */
+  /** Validates a key at the start of a call. Throws ENGINE_CLOSED, ENGINE_TYPE or ENGINE_LIMIT. */
   protected admitKey(key: Uint8Array): void {
     if (this.closed) throw this.closedError();
     checkBytes("key", key);
     if (key.length > this.#maxKeyBytes || key.length < this.#minKeyBytes) {
       throw new EngineError(
         "ENGINE_LIMIT",
-        `a key of ${key.length} bytes; engine ${this.name} takes ` +
-          `${this.#minKeyBytes} to ${this.#maxKeyBytes}`,
+        `invalid key length of ${key.length} bytes; engine ${this.name} supports keys of ` +
+          `${this.#minKeyBytes} to ${this.#maxKeyBytes} bytes`,
       );
     }
   }
@@ -267,8 +272,8 @@ export abstract class NativeEngine {
     if (value.length > this.supports.maxValueBytes) {
       throw new EngineError(
         "ENGINE_LIMIT",
-        `a value of ${value.length} bytes; engine ${this.name} takes at most ` +
-          `${this.supports.maxValueBytes}`,
+        `value of ${value.length} bytes is too large; engine ${this.name} supports at most ` +
+          `${this.supports.maxValueBytes} bytes`,
       );
     }
     this.userBytesWritten += key.length + value.length;
@@ -279,7 +284,7 @@ export abstract class NativeEngine {
     checkBounds(options);
   }
 
-  /** Checks the whole batch first, so that a refusal changes nothing. */
+  /** Validates the entire batch up front, so that a rejected batch changes nothing. */
   protected admitBatch(batch: Batch): void {
     this.admitOpen();
     checkBatch(batch);
@@ -294,7 +299,7 @@ export abstract class NativeEngine {
     this.userBytesWritten = before;
   };
 
-  /** Throws ENGINE_CLOSED. Also used by cursors. */
+  /** Throws ENGINE_CLOSED if the engine is closed. Also used by cursors. */
   admitOpen(): void {
     if (this.closed) throw this.closedError();
   }
@@ -310,10 +315,10 @@ export abstract class NativeEngine {
 
   protected unsupported(what: string): EngineError {
     if (this.closed) return this.closedError();
-    return new EngineError("ENGINE_UNSUPPORTED", `engine ${this.name} has no ${what}`);
+    return new EngineError("ENGINE_UNSUPPORTED", `engine ${this.name} does not support ${what}`);
   }
 
-  /** The error of a cursor: its failure, or ENGINE_CLOSED if the engine was closed meanwhile. */
+  /** Converts a cursor's error; the result is ENGINE_CLOSED if the engine has since been closed. */
   scanFailure(error: unknown): EngineError {
     return this.closed ? this.closedError() : this.failure(error, "scan");
   }
@@ -324,8 +329,8 @@ export abstract class NativeEngine {
   }
 
   /**
-   * The statistics that all adapters have. The size of the native files is read by opening them,
-   * except for those that the stores lock with fcntl: closing any descriptor of such a file would
+   * Returns the statistics that all adapters report. File sizes are read by opening the files,
+   * except for files that the stores lock with fcntl: closing any descriptor of such a file would
    * release the process's lock.
    */
   protected commonStats(): EngineStats {
@@ -357,11 +362,11 @@ export function sharesCommits(options: EngineOptions): boolean {
   return options.durability === "os" && options.writeGrouping === "tick";
 }
 
-// Lets the writers of one turn of the microtask queue share a commit and a promise.
+// Lets all writers in one pass of the microtask queue share a commit and a promise.
 //
-// Steps: the first write of a turn queues the commit as a microtask. Writers that are already
-// queued before it add their writes and get the same promise. Then the commit runs, and wakes them
-// all.
+// The first write queues the commit as a microtask. Writers whose microtasks are already queued
+// ahead of it add their writes and get the same promise. The commit then runs and resumes all of
+// them.
 
 export class Turn {
   readonly #commit: () => void;
@@ -392,7 +397,7 @@ export class Turn {
   }
 
   readonly #run = (): void => {
-    // The turn was settled early, so the queued microtask has nothing to do.
+    // The writes were already committed by `settle`, so the queued microtask has nothing to do.
     if (this.#promise === undefined) return;
     this.#promise = undefined;
     const resolve = this.#resolve;
@@ -417,7 +422,8 @@ export function levelBounds(range: ScanBounds): Record<string, Uint8Array> {
 
 const EMPTY = new Uint8Array(0);
 
-// Chunks over the rows of a native package, which own their buffers, so that nothing is copied.
+// Scan chunks that wrap the rows of a native package. The rows own their buffers, so nothing is
+// copied.
 
 /** Rows as pairs `[key, value]`; the value is missing or undefined with `keysOnly`. */
 export class PairsChunk implements ScanChunk {
@@ -483,8 +489,9 @@ const NO_SPACE = /No space left|Disk quota exceeded|File too large|MDB_MAP_FULL|
 const CORRUPTION = /corrupt|checksum mismatch|MDB_INVALID|MDB_PAGE_NOTFOUND|malformed/i;
 
 /**
- * Converts an error of a native store to an EngineError with its cause. `file` is the data folder
- * or file, unless the message has a file or an offset of its own.
+ * Converts a native store's error to an EngineError, keeping the original as its cause. `file` is
+ * the data folder or file to report, unless the message names a file itself. An offset in the
+ * message is reported too.
  */
 export function nativeError(cause: unknown, what: string, file: string): EngineError {
   if (cause instanceof EngineError) return cause;
@@ -496,8 +503,8 @@ export function nativeError(cause: unknown, what: string, file: string): EngineE
   }
   const message = cause instanceof Error ? cause.message : String(cause);
   if (message.includes("MDB_READERS_FULL")) {
-    const cure = "close snapshots, cursors or iterators that you are done with";
-    return new EngineError("ENGINE_LIMIT", `${what}: too many are open; ${cure}`, { cause });
+    const cure = "close snapshots, cursors or iterators that are no longer needed";
+    return new EngineError("ENGINE_LIMIT", `${what}: too many open readers; ${cure}`, { cause });
   }
   let mapped: EngineErrorCode | undefined;
   if (NO_SPACE.test(message)) mapped = "ENGINE_NO_SPACE";

@@ -9,7 +9,7 @@ const require = createRequire(import.meta.url);
 
 /**
  * Loads the package of an engine with the given import. Throws ENGINE_UNAVAILABLE, with a one-line
- * message, when it is not installed or its native part does not load on this machine.
+ * message, if it is not installed or its native addon fails to load on this machine.
  */
 export async function loadPackage(
   engine: string,
@@ -24,8 +24,8 @@ export async function loadPackage(
     throw new EngineError(
       "ENGINE_UNAVAILABLE",
       code === "ERR_MODULE_NOT_FOUND" && installedVersion(packageName) === NOT_INSTALLED
-        ? `engine ${engine} needs the package ${packageName}: npm install ${packageName}`
-        : `engine ${engine}: the package ${packageName} does not load: ${reason}`,
+        ? `engine ${engine} requires the package ${packageName}: npm install ${packageName}`
+        : `engine ${engine}: cannot load the package ${packageName}: ${reason}`,
       { cause },
     );
   }
@@ -36,7 +36,7 @@ export async function loadPackage(
  * npm drops such an optional package silently, and installing it again would not help. A package
  * that the user has compiled is accepted.
  *
- * @param platforms those with a binary, in the form "linux-x64"
+ * @param platforms the platforms with a prebuilt binary, in the form "linux-x64"
  */
 export function checkPrebuilt(
   engine: string,
@@ -53,9 +53,9 @@ export function checkPrebuilt(
 }
 
 /**
- * Throws ENGINE_UNAVAILABLE when the processor lacks instructions that the binary of a package
- * needs, as the process would end with SIGILL. `cpuInfo` is the text of /proc/cpuinfo; without one,
- * the check is skipped.
+ * Throws ENGINE_UNAVAILABLE if the processor is missing instructions that the package's binary
+ * requires, because the process would otherwise crash with SIGILL. `cpuInfo` is the text of
+ * /proc/cpuinfo; the check is skipped if it lists no flags.
  */
 export function needInstructions(
   engine: string,
@@ -69,12 +69,12 @@ export function needInstructions(
   const names = missing.join(" and ").toUpperCase();
   throw new EngineError(
     "ENGINE_UNAVAILABLE",
-    `engine ${engine}: the package ${packageName} is compiled for processors with ${names}, ` +
-      "which this one lacks; use another engine or machine",
+    `engine ${engine}: the package ${packageName} requires ${names}, which this processor ` +
+      "does not support; use another engine or machine",
   );
 }
 
-/** Empty except on Linux. */
+/** Returns the text of /proc/cpuinfo, or an empty string on systems other than Linux. */
 function readCpuInfo(): string {
   try {
     return Buffer.from(nodeFileSystem.readFileSync("/proc/cpuinfo")).toString();
@@ -85,7 +85,7 @@ function readCpuInfo(): string {
 
 const NOT_INSTALLED = "not installed";
 
-/** The version in the package's package.json, or "not installed". */
+/** Returns the version in the package's package.json, or "not installed". */
 export function installedVersion(packageName: string): string {
   try {
     const main = require.resolve(packageName);

@@ -1,29 +1,30 @@
 // Engine `rocksdb`: RocksDB through @nxtedition/rocksdb 12.
 //
-// The package reads and writes in this thread, and its promises only resolve a tick later. So the
-// adapter calls the underlying synchronous methods (`_getManySync`, `_writeSync`, `_nextvSync`),
-// which are two to eight times faster. They are also safer, as the asynchronous reads keep no
-// reference to the key.
+// The package reads and writes on the calling thread; its promises merely resolve a tick later. The
+// adapter therefore calls the underlying synchronous methods (`_getManySync`, `_writeSync`,
+// `_nextvSync`), which are two to eight times faster. They are also safer, because the asynchronous
+// reads keep no reference to the key.
 //
 // Durability:
-//  - `os`: `sync: false`. The log is on and `manual_wal_flush` off (the package has no option for
-//    either), so each write batch is passed to write(2) before the write returns. `flush` syncs the
-//    logs.
-//  - `group`: one batch for all writers of a turn with `sync: true`, which calls fdatasync for the
-//    log.
+//  - `os`: `sync: false`. The log is on and `manual_wal_flush` is off (the package has no option
+//    for either), so each write batch is passed to write(2) before the write returns. `flush` syncs
+//    the logs.
+//  - `group`: one batch for all writers of an event-loop tick with `sync: true`, which calls
+//    fdatasync on the log.
 //  - `sync`: one batch per write with `sync: true`.
-//  - `memory`: not supported, as the package cannot turn the log off.
-// On macOS its syncs leave the data in the cache of the drive, as it is built without F_FULLFSYNC.
+//  - `memory`: not supported, because the package cannot turn the log off.
+// On macOS, syncs leave the data in the drive's cache, because the package is built without
+// F_FULLFSYNC.
 //
-// Arguments (R2): the native batch copies. Reads: block checksums (XXH3) are verified, which is
-// RocksDB's default, on every read from a file.
+// The native batch copies keys and values, as rule R2 in engines/engine.ts requires. Block
+// checksums (XXH3) are verified on every read from a file, which is RocksDB's default.
 //
-// `cacheBytes`: `memtableBytes` (default half of it) for memtables, the rest for the block cache.
-// The package sizes memtables only together with leveled compaction tuned to that budget
-// (`compaction: "level"`): up to 6 memtables of a sixth each, ZSTD from level 2 on, always. With
-// `memtableBytes` 0 it uses RocksDB's defaults (2 memtables of 64 MiB, regardless of the budget),
-// and `compression` (default true: ZSTD with a dictionary at every level) can be turned off. The
-// log is compressed by default, as in the package (`walCompression`).
+// `cacheBytes` is split between the memtables (`memtableBytes`, by default half) and the block
+// cache. The package can size memtables only together with leveled compaction tuned to that budget
+// (`compaction: "level"`), which means up to 6 memtables of a sixth each, and ZSTD always on from
+// level 2 down. With `memtableBytes` 0, it uses RocksDB's defaults (2 memtables of 64 MiB,
+// regardless of the budget), and `compression` (default true: ZSTD with a dictionary at every
+// level) can be turned off. The log is compressed by default, as in the package (`walCompression`).
 
 import {
   type Batch,
@@ -64,7 +65,9 @@ const PACKAGE = "@nxtedition/rocksdb";
 /** The package's x86 binaries are compiled with `-march=znver1`. */
 const INSTRUCTIONS = ["avx2", "bmi2"];
 
-/** An empty key that has memory. The package treats one without memory as missing, and aborts. */
+/**
+ * An empty key with a backing buffer. The package treats an unbacked key as missing, and aborts.
+ */
 const EMPTY_KEY = new Uint8Array(8).subarray(0, 0);
 
 // The part of @nxtedition/rocksdb that the adapter uses. It is declared here because the package is
@@ -92,8 +95,8 @@ export interface RocksStore {
   close(): Promise<void>;
   _chainedBatch(): RocksBatch;
   /**
-   * Undefined for an absent key. Null for a value that was not read because the previous ones
-   * reached `highWaterMarkBytes`, by default 2 GiB.
+   * Returns undefined for an absent key, and null for a value that was not read because the
+   * preceding values reached `highWaterMarkBytes` (2 GiB by default).
    */
   _getManySync(keys: readonly Uint8Array[], options: object): (Uint8Array | null | undefined)[];
   iterator(options: object): RocksIterator;
@@ -149,7 +152,7 @@ export const rocksdbModule: EngineModule = {
   },
 };
 
-/** The folders in `prebuilds/` of the package. Its build from source has paths for only these. */
+/** The platforms in the package's `prebuilds/`. Its source build also supports only these. */
 export const ROCKSDB_PLATFORMS: readonly string[] = ["darwin-arm64", "linux-x64"];
 
 type RocksLevelConstructor = new (location: string | bigint, options: object) => RocksStore;
@@ -177,27 +180,27 @@ function settingSpecs(cacheBytes: number) {
       kind: "boolean",
       default: true,
       rangeNote: "`false` only with `memtableBytes` 0",
-      meaning: "ZSTD for blocks",
+      meaning: "compress blocks with ZSTD",
     },
-    walCompression: { kind: "boolean", default: true, meaning: "compresses the write-ahead log" },
+    walCompression: { kind: "boolean", default: true, meaning: "compress the write-ahead log" },
     memtableBytes: {
       kind: "integer",
       default: Math.min(SIZE_BYTES_MAX, Math.max(MIB, Math.floor(cacheBytes / 2))),
       min: 0,
       max: SIZE_BYTES_MAX,
       defaultText: "half of `cacheBytes`, at least 1 MiB",
-      rangeNote: "0 for RocksDB's own memtables",
+      rangeNote: "0 for RocksDB's default memtable sizes",
       meaning: "memory for all memtables",
     },
   } as const;
 }
 
-/** None turns `compression` off, since the memtables would then ignore the budget. */
+/** No profile turns `compression` off, because the memtables would then ignore the budget. */
 function profiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-wal-compression",
-      why: "writes need less processor time, but data that compress make a longer log",
+      why: "writes use less CPU time, but compressible data makes the log larger",
       settings: { walCompression: false },
     },
     ...memtableProfiles({
@@ -220,8 +223,8 @@ function rocksOptions(options: EngineOptions): object {
   if (!settings.compression && memtableBytes > 0) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "setting compression of engine rocksdb can only be false with memtableBytes 0: " +
-        "the package compresses from level 2 on when memtables are sized",
+      "setting compression of engine rocksdb can only be false with memtableBytes 0: the " +
+        "package always compresses level 2 and deeper when memtableBytes is set",
     );
   }
   const sized = {
@@ -371,7 +374,9 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 }
 
-/** The store of another thread, which must not be closed here: that would close it for all. */
+/**
+ * A store opened by another thread. It must not be closed here, as that would affect all threads.
+ */
 class AttachedRocksdb extends RocksdbEngine {
   protected override async closeStore(): Promise<void> {}
 }
@@ -411,7 +416,7 @@ class RocksdbCursor implements Cursor {
 
 const READ_OPTIONS = { valueEncoding: "buffer" };
 
-/** The values of all keys, in as many reads as the package needs. */
+/** Reads the values of all keys, repeating the call for values that the package deferred. */
 export function readMany(
   store: Pick<RocksStore, "_getManySync">,
   keys: readonly Uint8Array[],

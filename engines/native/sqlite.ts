@@ -1,26 +1,30 @@
-// Engine `sqlite`: SQLite through Node's own node:sqlite, one WITHOUT ROWID table of blobs.
+// Engine `sqlite`: SQLite through Node's built-in node:sqlite, with one WITHOUT ROWID table of
+// blobs.
 //
-// All calls use prepared statements in this thread. A write is one implicit transaction; with
-// writers grouped by tick, or at `group`, all writes of a turn share one explicit transaction.
-// Scans and snapshots have connections of their own with a read transaction, so they see the state
-// at the call during later writes; idle connections are reused. A scan with a limit of up to 128 is
-// read completely at the call, through the writer's connection.
+// All calls run prepared statements on the calling thread. A write is one implicit transaction;
+// with writers grouped by tick, or at `group` durability, all writes of an event-loop tick share
+// one explicit transaction. Each scan and snapshot uses a separate connection with a read
+// transaction, so it keeps seeing the state at the time of the call despite later writes; idle
+// connections are reused. A scan with a limit of up to 128 is read in full during the call, through
+// the writer's connection.
 //
-// Durability. `journal_mode` is WAL, and `synchronous` depends on the level:
+// Durability. `journal_mode` is WAL, and `synchronous` depends on the durability level:
 //  - `os`: OFF in a new store. A commit writes its pages to the log with write(2) and syncs
 //    nothing, so it survives kill -9. After the first flush, and in an existing store, it is
-//    NORMAL: SQLite syncs the log before a checkpoint and the file after it, so that the log never
-//    overwrites the only durable copy of a page. A scratch store stays at OFF.
-//  - `group`: FULL. A commit syncs the log before it returns; all writers of a turn share it.
+//    NORMAL: SQLite syncs the log before a checkpoint and the database file after it, so that the
+//    log never overwrites the only durable copy of a page. A scratch store stays at OFF.
+//  - `group`: FULL. A commit syncs the log before it returns; all writers of a tick share the
+//    commit.
 //  - `sync`: FULL, with one transaction per write.
-//  - `memory`: not supported, as a commit always reaches the kernel.
+//  - `memory`: not supported, because a commit always reaches the kernel.
 //
-// Arguments (R2): statements bind copies, or run before the call returns. Reads: pages have no
-// checksum, so `verifiesReads` is false. `PRAGMA integrity_check` ignores values, so `verify` is
-// not supported.
+// Statements either bind copies of their arguments or run before the call returns, as rule R2 in
+// engines/engine.ts requires. Pages have no checksum, so `verifiesReads` is false. `PRAGMA
+// integrity_check` ignores values, so `verify` is not supported.
 //
-// `cacheBytes`: three quarters for the writer's page cache, which also serves `get`; a sixteenth
-// for each of up to four idle readers. Other threads get an eighth each, which the writer gives up.
+// Three quarters of `cacheBytes` go to the writer's page cache, which also serves `get`, and a
+// sixteenth to each of up to four idle readers. Each other thread gets an eighth, which is taken
+// from the writer's cache.
 
 import path from "node:path";
 import type { DatabaseSync, StatementSync } from "node:sqlite";
@@ -59,9 +63,9 @@ import { loadPackage } from "./package.ts";
 const FILE_NAME = "store.sqlite";
 const LOG_NAME = `${FILE_NAME}-wal`;
 const IDLE_READERS_MAX = 4;
-/** A scan of up to this many records is read completely at the call. */
+/** A scan of up to this many records is read in full during the `scan` call. */
 const SHORT_SCAN_RECORDS = 128;
-/** Each further thread has this part of the cache: half for `get`, half for its idle readers. */
+/** Each other thread gets 1/8 of the cache: half of that for `get`, half for its idle readers. */
 const THREAD_PARTS = 8;
 const BUSY_MS_MAX = 5000;
 const KIB = 1024;
@@ -74,7 +78,7 @@ interface SqlitePackage {
 
 export const sqliteModule: EngineModule = {
   name: "sqlite",
-  description: "SQLite through node:sqlite, a table WITHOUT ROWID and a write-ahead log",
+  description: "SQLite through node:sqlite, with a WITHOUT ROWID table and a write-ahead log",
   version: () => `SQLite ${process.versions.sqlite ?? "absent"}`,
   supports: {
     durability: ["os", "group", "sync"],
@@ -124,8 +128,8 @@ export const sqliteModule: EngineModule = {
 };
 
 /**
- * Kept open until the end, as closing any descriptor of this file would release SQLite's locks in
- * the whole process.
+ * Opens the database file for syncing. The descriptor stays open until the engine closes, because
+ * closing any descriptor of this file would release SQLite's locks for the entire process.
  */
 function openFile({ fileSystem, scratch }: EngineOptions, folder: NativeFolder): File {
   const file = fileSystem.openSync(path.join(folder.dataDir, FILE_NAME), "write");
@@ -139,7 +143,7 @@ interface SqliteParts {
   readonly folder: NativeFolder;
   readonly sqlitePackage: SqlitePackage;
   readonly database: DatabaseSync;
-  /** Absent in threads that only read. */
+  /** The database file; absent in read-only threads. */
   readonly file?: File;
 }
 
@@ -169,8 +173,9 @@ function openDatabase(
 }
 
 /**
- * A reader that meets the log's index during a change locks writers out for a moment, to read it
- * again. Without a timeout, a write of another thread would fail at that moment.
+ * Sets the cache size and a busy timeout. A reader that finds the WAL index in the middle of a
+ * change briefly locks out writers in order to reread it. Without a timeout, a write on another
+ * thread would fail at that moment.
  */
 function tuneConnection(database: DatabaseSync, cacheBytes: number): void {
   // SQLite interprets a negative cache size as KiB.
@@ -236,7 +241,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     }
   }
 
-  /** Runs VACUUM in this thread, which rebuilds the file without free pages, in key order. */
+  /** Runs VACUUM on the calling thread, which rebuilds the file in key order without free pages. */
   override async compact(): Promise<void> {
     this.admitOpen();
     this.settleTurn();
@@ -247,7 +252,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     }
   }
 
-  /** Runs VACUUM INTO in this thread, so that the copy has the state at the call, and syncs it. */
+  /** Runs VACUUM INTO synchronously, so the copy has the state at the call, and syncs the copy. */
   override async checkpoint(dir: string): Promise<void> {
     this.admitOpen();
     this.settleTurn();
@@ -270,7 +275,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     };
   }
 
-  /** The writer gives up what the others get. */
+  /** Shrinks the writer's cache by the amount that the other threads use. */
   protected override onThreads(threads: number): void {
     if (this.closed) return;
     const parts = Math.max(1 / THREAD_PARTS, 3 / 4 - (threads - 1) / THREAD_PARTS);
@@ -361,7 +366,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
 type SqliteRow = readonly (Uint8Array | undefined)[];
 
 interface SqliteRows {
-  /** The next row, or undefined at the end. */
+  /** Returns the next row, or undefined at the end. */
   next(): SqliteRow | undefined;
   /** Releases the statement; call it once. */
   finish(): void;
@@ -379,7 +384,7 @@ const NO_KEY = new Uint8Array(0);
 class SqliteReader {
   readonly #database: DatabaseSync;
   readonly #get: StatementSync;
-  /** Idle statements by their text, without those in use. */
+  /** The prepared statements that are not in use, by SQL text. */
   readonly #idle = new Map<string, StatementSync>();
 
   constructor(database: DatabaseSync) {
@@ -388,10 +393,10 @@ class SqliteReader {
     this.#get.setReturnArrays(true);
   }
 
-  /** Fixes the state that this connection reads. */
+  /** Starts a read transaction, which pins the state that this connection sees. */
   begin(): void {
     this.#database.exec("BEGIN");
-    // SQLite fixes the state at the first read, so one is made now.
+    // SQLite takes its snapshot at the first read, so perform one now.
     this.#get.get(NO_KEY);
   }
 
@@ -403,7 +408,7 @@ class SqliteReader {
     return (this.#get.get(key) as unknown as SqliteRow | undefined)?.[0];
   }
 
-  /** The rows of the range, in order: `[key, value]`, or `[key]` with `keysOnly`. */
+  /** Returns the rows of the range in order: `[key, value]`, or `[key]` with `keysOnly`. */
   rows(range: ScanBounds): SqliteRows {
     const sql = scanSql(range);
     const statement = this.#idle.get(sql) ?? this.#prepare(sql);
@@ -422,7 +427,7 @@ class SqliteReader {
     };
   }
 
-  /** All rows at once, for short ranges. */
+  /** Returns all rows at once; for short ranges. */
   allRows(range: ScanBounds): SqliteRow[] {
     const sql = scanSql(range);
     let statement = this.#idle.get(sql);
@@ -444,7 +449,7 @@ class SqliteReader {
   }
 }
 
-/** The bounds in the order of the statement's parameters. */
+/** Returns the bounds in the order of the statement's parameters. */
 function boundsOf(range: ScanBounds): Uint8Array[] {
   const bounds: Uint8Array[] = [];
   if (range.lower !== undefined) bounds.push(range.lower);
@@ -527,7 +532,7 @@ class SqliteCursor implements Cursor {
   }
 }
 
-/** The cursor of a short scan, which was read completely at the call and holds no resources. */
+/** The cursor of a short scan, which was read in full up front and holds no resources. */
 class SqliteShortCursor implements Cursor {
   readonly #engine: NativeEngine;
   #rows: readonly SqliteRow[];

@@ -1,8 +1,9 @@
-// Engine `null` stores nothing, and answers every read at once with the same value. It measures the
-// overhead of the harness, which limits the result of any engine.
+// Engine `null` stores nothing, and returns the same value immediately for every read. It measures
+// the overhead of the harness, which is an upper bound on the performance of any engine.
 //
-// It uses no files, so it takes no lock, and all durability levels are equal. All reads return the
-// same array, which callers must not modify (R3 does not hold).
+// It uses no files, so it takes no lock and all durability levels behave the same. All reads return
+// the same array, which callers must not modify; this is an exception to rule R3 in
+// engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
 import { checkBatch, checkBounds, checkBytes } from "../check-bytes.ts";
@@ -48,7 +49,7 @@ const supports: Capabilities = {
   maxValueBytes: VALUE_BYTES_MIN_SUPPORTED,
 };
 
-/** The length of a scan without a limit, which must end somewhere. */
+/** The default number of records returned by a scan without a limit. */
 const SCAN_RECORDS_DEFAULT = 100;
 const CHUNK_RECORDS_MAX = 256;
 
@@ -65,7 +66,7 @@ const SETTINGS = {
     default: SCAN_RECORDS_DEFAULT,
     min: 0,
     max: 1_000_000,
-    meaning: "records that a scan without a limit returns",
+    meaning: "number of records that a scan without a limit returns",
   },
 } as const;
 
@@ -128,7 +129,7 @@ class NullEngine implements Engine {
 
   batch(batch: Batch): void {
     if (this.#closed) throw closedError();
-    // The harness passes a WriteBatch, which has checked its operations and is not read again.
+    // The harness passes a WriteBatch, which has already validated its operations.
     if (batch instanceof WriteBatch) return;
     checkBatch(batch);
     batch.forEach(checkOperation);
@@ -208,12 +209,12 @@ function closedError(): EngineError {
 }
 
 function unsupported(what: string): EngineError {
-  return new EngineError("ENGINE_UNSUPPORTED", `engine ${NAME} has no ${what}`);
+  return new EngineError("ENGINE_UNSUPPORTED", `engine ${NAME} does not support ${what}`);
 }
 
 export const nullModule: EngineModule = {
   name: NAME,
-  description: "keeps nothing and answers at once: measures the harness",
+  description: "stores nothing and returns immediately: measures harness overhead",
   version: () => "1",
   supports,
   settings: () => SETTINGS,

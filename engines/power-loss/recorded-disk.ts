@@ -1,14 +1,15 @@
-// Computes the files that remain after a loss of power from a recording of their changes.
+// Replays a recording of file system changes, and computes the files that remain after a power
+// loss.
 //
-// The model guarantees only what fsync(2) does, and additionally an order of names:
-//  - A file has the content that it had when its last finished sync began. Each sector written
-//    later has the old content, the new one, or a mixture (MemoryFile).
-//  - Names change in the order of the calls, as in the journals of ext4 and XFS, and a prefix of
-//    these changes survives. It includes at least all changes up to the last one in a synced
-//    folder. Many file systems also persist the name when they sync a file, but the model does not
-//    rely on it.
-//  - A write through an O_DSYNC descriptor counts as a sync of the whole file, since lmdb has
-//    synced the rest of it just before.
+// The model guarantees only what fsync(2) does, plus an ordering of directory operations:
+//  - A file keeps the content that it had when its last completed sync began. Each sector written
+//    later holds the old content, the new content, or a mixture (MemoryFile).
+//  - Directory operations (create, rename, remove) are applied in call order, as in the journals of
+//    ext4 and XFS, and a prefix of them survives. The prefix extends at least to the last operation
+//    in a synced directory. Many file systems also persist a file's name when the file is synced,
+//    but the model does not rely on that.
+//  - A write through an O_DSYNC descriptor counts as a sync of the entire file, because lmdb syncs
+//    the rest of the file just before such a write.
 
 import path from "node:path";
 import { MemoryFile, type RandomLike } from "../storage/memory-file.ts";
@@ -22,7 +23,7 @@ interface NameChange {
 class RecordedDisk {
   readonly #files = new Map<string, MemoryFile>();
   readonly #changes: NameChange[] = [];
-  /** The number of changes that are on the device. */
+  /** The number of directory operations that are durable. */
   #durableChanges = 0;
   /** The state that each sync will make durable, by the number of the sync. */
   readonly #syncs = new Map<number, { readonly changes: number; readonly version: number }>();
@@ -77,12 +78,12 @@ class RecordedDisk {
     return files;
   }
 
-  /** The files as the kernel has them. */
+  /** Returns the files as they are in the page cache, including unsynced changes. */
   files(): Map<string, Uint8Array> {
     return new Map([...this.#files].map(([name, file]) => [name, file.share()]));
   }
 
-  /** The number of name changes up to the last one in the folder. */
+  /** Returns the number of directory operations up to and including the last one in `dir`. */
   #changesIn(dir: string): number {
     const isIn = (name: string | undefined) =>
       name !== undefined && path.join(dir, path.basename(name)) === path.normalize(name);
@@ -97,8 +98,8 @@ class RecordedDisk {
 }
 
 /**
- * The files, by path, after a loss of power following these events. The folder was empty at first.
- * The same random stream gives the same files.
+ * Returns the files, by path, that remain if power is lost after these events. The directory is
+ * assumed to start empty. The same random stream produces the same files.
  */
 export function filesAfterPowerLoss(
   events: Iterable<DiskEvent>,
@@ -109,14 +110,14 @@ export function filesAfterPowerLoss(
   return disk.losePower(random);
 }
 
-/** The files, by path, that a process leaves which is killed after these events. */
+/** Returns the files, by path, that remain if the process is killed after these events. */
 export function filesAfterKill(events: Iterable<DiskEvent>): Map<string, Uint8Array> {
   const disk = new RecordedDisk();
   for (const event of events) disk.apply(event);
   return disk.files();
 }
 
-/** A change, or the beginning or end of a sync. Paths are relative to the recorded folder. */
+/** A change, or the start or end of a sync. Paths are relative to the recorded directory. */
 export type DiskEvent =
   | { readonly kind: "open"; readonly file: string }
   | {
@@ -129,6 +130,6 @@ export type DiskEvent =
   | { readonly kind: "truncate"; readonly file: string; readonly sizeBytes: number }
   | { readonly kind: "remove"; readonly file: string }
   | { readonly kind: "rename"; readonly file: string; readonly to: string }
-  /** A sync of a file or a folder begins; its end has the same number in `sync`. */
+  /** The start of a file or directory sync. The matching end event has the same `sync` number. */
   | { readonly kind: "sync-begin"; readonly file: string; readonly sync: number }
   | { readonly kind: "sync-end"; readonly file: string; readonly sync: number };

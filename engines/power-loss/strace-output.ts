@@ -1,15 +1,16 @@
-// Reads the changes of a program to the files of a folder from the output of strace. This is the
-// only way to observe a store that does not use our FileSystem.
+// Parses strace output into the changes that a program made to the files in a directory. This is
+// the only way to observe a store that does not use ringbench's FileSystem interface.
 //
-// Steps for each line, which has a call, or half of one that another thread interrupted:
-//  1. The first half is kept until the second. A sync begins with its first half and ends with the
-//     second.
-//  2. For each descriptor, the position of the next write is tracked, and whether writes are
-//     synced.
-//  3. Each change of a file or a name in the folder becomes an event.
+// Each line holds a system call, or half of a call that was interrupted by another thread's output:
+//  1. The first half is buffered until the second half arrives. A sync begins at its first half and
+//     ends at its second half.
+//  2. For each descriptor, the parser tracks the position of the next write, and whether writes are
+//     synchronous.
+//  3. Each change to a file or a file name in the directory becomes an event.
 //
-// Writes through memory maps are not visible, so mapping a file for writing throws, except for
-// files that no store reads after a crash. A `read` does not move the position of a later `write`.
+// Writes through memory maps are not visible, so a writable mapping makes the parser throw, except
+// for files that no store reads after a crash. `read` calls are not traced, so they do not advance
+// the position of a later `write`.
 
 import path from "node:path";
 import { EngineError } from "../errors.ts";
@@ -22,13 +23,13 @@ const CALLS = [
   ...["fsync", "fdatasync", "msync", "mmap", "link", "linkat", "copy_file_range", "sendfile"],
 ];
 
-/** Arguments of strace that precede the program; `readTrace` reads the file `output`. */
+/** Returns the strace arguments that precede the program; `readTrace` parses the file `output`. */
 export function straceArguments(output: string): string[] {
   const whole = ["-xx", "-s", String(2 ** 26)];
   return ["-f", "--seccomp-bpf", "-y", ...whole, "-e", `trace=${CALLS}`, "-o", output];
 }
 
-/** Mapped for writing by lmdb and sqlite, which recreate these files after a crash. */
+/** Files that lmdb and sqlite map for writing, and recreate after a crash. */
 const MEMORY_OF_PROCESSES = /(?:^|\/)(?:lock\.mdb|.*-shm)$/;
 
 interface Descriptor {
@@ -38,9 +39,9 @@ interface Descriptor {
 }
 
 /**
- * The events below `dir`, an absolute path without links, in the order in which they happened.
- * Throws ENGINE_UNSUPPORTED for a change that is not modelled, and ENGINE_CORRUPTION for a text
- * that strace does not write.
+ * Returns the events under `dir`, an absolute path without symbolic links, in the order in which
+ * they happened. Throws ENGINE_UNSUPPORTED for a change that is not modelled, and ENGINE_CORRUPTION
+ * for text that is not valid strace output.
  */
 export function readTrace(trace: Uint8Array, dir: string): DiskEvent[] {
   const reader = new TraceReader(dir);
@@ -57,7 +58,7 @@ export function readTrace(trace: Uint8Array, dir: string): DiskEvent[] {
 class TraceReader {
   readonly events: DiskEvent[] = [];
   readonly #dir: string;
-  /** The first half of a call by thread, and the sync that began with it. */
+  /** By thread id: the first half of an unfinished call, and the sync that it started, if any. */
   readonly #halves = new Map<
     string,
     { readonly text: string; readonly sync: number | undefined }
@@ -71,20 +72,22 @@ class TraceReader {
 
   line(line: string): void {
     const [, thread, rest = ""] = /^(\d+) +(.*)$/s.exec(line) ?? [];
-    if (thread === undefined) throw unreadable(line, "a thread and its call belong");
-    if (/^(?:\+\+\+|---) /.test(rest)) return; // A thread ended, or got a signal.
+    if (thread === undefined) throw unreadable(line, "a thread id and a system call");
+    if (/^(?:\+\+\+|---) /.test(rest)) return; // A thread exited or received a signal.
     if (rest.endsWith("<unfinished ...>")) {
       const text = rest.slice(0, -"<unfinished ...>".length).trimEnd();
       this.#halves.set(thread, { text, sync: this.#beginSync(text) });
     } else if (rest.startsWith("<... ")) {
       const half = this.#halves.get(thread);
       this.#halves.delete(thread);
-      if (half === undefined) throw unreadable(line, "the first half of this call belongs");
+      if (half === undefined) throw unreadable(line, "an earlier line that starts this call");
       this.#call(half.text + rest.slice(rest.indexOf(">") + 1), half.sync);
     } else this.#call(rest, this.#beginSync(rest));
   }
 
-  /** Undefined when the call does not sync a recorded file. */
+  /**
+   * Emits a sync-begin event and returns its number; undefined unless a recorded file is synced.
+   */
   #beginSync(call: string): number | undefined {
     const [, opened = ""] = /^f(?:data)?sync\((\d+<[^>]*>)/.exec(call) ?? [];
     const file = this.#fileOf(opened);
@@ -96,7 +99,7 @@ class TraceReader {
   #call(call: string, sync: number | undefined): void {
     const end = call.lastIndexOf(") ");
     const [, result] = /^\) += (\?|-?\d+(?:<[^>]*>)?)/.exec(call.slice(end)) ?? [];
-    if (result === undefined) throw unreadable(call, "a call with its result belongs");
+    if (result === undefined) throw unreadable(call, "a system call and its result");
     if (result === "?" || result.startsWith("-")) return;
     const open = call.indexOf("(");
     const name = call.slice(0, open);
@@ -107,7 +110,7 @@ class TraceReader {
   }
 
   #open(name: string, parts: readonly string[], result: string): void {
-    // Names are in hexadecimal digits, so none of them looks like a flag.
+    // Paths are hex-escaped, so a path cannot be mistaken for a flag.
     const flags = name === "creat" ? "O_CREAT|O_TRUNC" : parts.join();
     this.#descriptors.set(Number.parseInt(result, 10), {
       position: 0,
@@ -142,10 +145,13 @@ class TraceReader {
     else if (!isHarmless(name, parts, file)) throw notModelled(name, file);
   }
 
-  /** Descriptors that the program inherited or copied are not known. */
+  /**
+   * Returns the tracked descriptor. Throws for inherited or duplicated ones, which are not tracked.
+   */
   #descriptor(name: string, opened: string, file: string): Descriptor {
     const descriptor = this.#descriptors.get(Number.parseInt(opened, 10));
-    if (descriptor === undefined) throw notModelled(`${name} through a copied descriptor`, file);
+    if (descriptor === undefined)
+      throw notModelled(`${name} through a duplicated descriptor`, file);
     return descriptor;
   }
 
@@ -158,7 +164,7 @@ class TraceReader {
   ): void {
     const texts = parts.filter((part) => /^(?:\[?\{iov_base=)?"/.test(part));
     const bytes = Buffer.concat(texts.map((text) => decodeBytes(text))).subarray(0, length);
-    if (bytes.length < length) throw unreadable(texts.join(), `${length} bytes belong`);
+    if (bytes.length < length) throw unreadable(texts.join(), `${length} bytes of data`);
     const at = name === "pwrite64" ? 3 : parts.length - (name === "pwritev2" ? 2 : 1);
     const position = name.startsWith("p") ? wholeNumber(parts[at]) : descriptor.position;
     if (!name.startsWith("p")) descriptor.position += length;
@@ -174,7 +180,9 @@ class TraceReader {
     this.events.push({ kind: "sync-begin", file, sync }, { kind: "sync-end", file, sync });
   }
 
-  /** Parses a descriptor like `21<path>`. Undefined when the file is not in the folder. */
+  /**
+   * Returns the relative path in a descriptor like `21<path>`; undefined if outside the directory.
+   */
   #fileOf(opened: string): string | undefined {
     const found = /^\d+<([^>]*)>/.exec(opened);
     return found === null ? undefined : this.#relative(decode(found[1]!));
@@ -195,22 +203,26 @@ function isHarmless(name: string, parts: readonly string[], file: string): boole
 }
 
 function notModelled(call: string, file: string): EngineError {
-  const cure = "an engine that takes its files from options.fileSystem needs no recording";
-  return new EngineError("ENGINE_UNSUPPORTED", `${call} of ${file} is not modelled; ${cure}`);
+  const cure =
+    "use options.fileSystem for all files of the engine, so that no strace recording is needed";
+  return new EngineError(
+    "ENGINE_UNSUPPORTED",
+    `${call} on ${file} is not supported by the power-loss model; ${cure}`,
+  );
 }
 
 const SHOWN_CHARACTERS = 60;
 
 function unreadable(text: string, what: string): EngineError {
   const shown = JSON.stringify(text.slice(0, SHOWN_CHARACTERS));
-  const message = `${shown} is in the output of strace where ${what}; record it again`;
+  const message = `invalid strace output ${shown}: expected ${what}; record the trace again`;
   return new EngineError("ENGINE_CORRUPTION", message);
 }
 
 function wholeNumber(text = ""): number {
   const number = /^\d+$/.test(text) ? Number(text) : Number.NaN;
   if (Number.isSafeInteger(number)) return number;
-  throw unreadable(text, "a position or a size belongs");
+  throw unreadable(text, "a position or a size");
 }
 
 function decode(text: string): string {
@@ -219,24 +231,26 @@ function decode(text: string): string {
 
 const BACKSLASH = 92;
 
-/** strace writes all bytes as `\x2f`, in quotes or without; nothing else has a backslash. */
+/** Decodes a string in which strace has escaped every byte, as in `\x2f`. It may be quoted. */
 function decodeBytes(text: string): Buffer {
   const start = text.indexOf("\\");
   if (start < 0) return Buffer.alloc(0);
   const end = text.endsWith('"') ? text.length - 1 : text.length;
-  // Digit by digit, since traces have megabytes, and to remove each `\x` takes ten times as long.
+  // Decode digit by digit: traces are megabytes long, and stripping each `\x` is ten times slower.
   const bytes = Buffer.alloc(Math.ceil((end - start) / 4));
   for (let i = 0, at = start; i < bytes.length; i++, at += 4) {
     const high = digitOf(text.charCodeAt(at + 2));
     const low = digitOf(text.charCodeAt(at + 3));
     const isByte = text.charCodeAt(at) === BACKSLASH && high < 16 && low < 16;
-    if (!isByte) throw unreadable(text.slice(at), "a byte belongs");
+    if (!isByte) throw unreadable(text.slice(at), "a hex-escaped byte");
     bytes[i] = (high << 4) | low;
   }
   return bytes;
 }
 
-/** The value of a lower-case hexadecimal digit, from its character code; 16 or more for others. */
+/**
+ * Returns the value of a lower-case hex digit's character code; 16 or more for other characters.
+ */
 function digitOf(code: number): number {
   if (code >= 48 && code < 58) return code - 48;
   return code >= 97 ? code - 87 : 16;
