@@ -322,7 +322,7 @@ function readCpuQuota(files: SystemFiles): CpuQuota | undefined {
       const limit = isCgroupV1 ? readCgroupV1Limit(files, dir) : readCgroupV2Limit(files, dir);
       const throttled = parseField(readText(files, `${dir}/cpu.stat`), "nr_throttled") ?? 0;
       const timesThrottled = quota.timesThrottled + throttled;
-      const tighter = limit.cores < quota.cores ? { ...limit, isOfContainer: depth === 0 } : {};
+      const tighter = limit.cores < quota.cores ? { ...limit, isContainerLimit: depth === 0 } : {};
       quota = { ...quota, ...tighter, timesThrottled };
     }
   }
@@ -336,14 +336,14 @@ function readCpuQuota(files: SystemFiles): CpuQuota | undefined {
 function readCgroupV2Limit(files: SystemFiles, dir: string) {
   const file = `${dir}/cpu.max`;
   const [quota, period] = (readText(files, file) ?? "max").split(" ").map(Number);
-  return { cores: toCores(quota, period), file, lifted: "max" };
+  return { cores: toCores(quota, period), file, unlimitedValue: "max" };
 }
 
 function readCgroupV1Limit(files: SystemFiles, dir: string) {
   const file = `${dir}/cpu.cfs_quota_us`;
   const quota = Number(readText(files, file) ?? -1);
   const period = Number(readText(files, `${dir}/cpu.cfs_period_us`));
-  return { cores: toCores(quota, period), file, lifted: "-1" };
+  return { cores: toCores(quota, period), file, unlimitedValue: "-1" };
 }
 
 function toCores(quota = Number.NaN, period = Number.NaN): number {

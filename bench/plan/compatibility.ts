@@ -281,7 +281,7 @@ function toReason(error: unknown): string {
   return error.message
     .replace(/^keyspace "data": /, "")
     .replace(/ (of|in) keyspace "data"/, "")
-    .replace(/: give an integer from .*/, "");
+    .replace(/: use an integer from .*/, "");
 }
 
 const FAULTS_BY_TARGET: Readonly<Record<TargetKind, readonly RunFault["kind"][]>> = {

@@ -15,7 +15,7 @@ const ATTEMPTS_MAX = 3;
 
 /**
  * Resolves to the number of keys that could not be read.
- * @param rest waits before unreadable keys are retried.
+ * @param waitBeforeRetry waits before unreadable keys are retried.
  */
 export async function runFinalReads(
   store: CheckedStore,

@@ -130,7 +130,7 @@ export async function loadEngineCapabilities(
         continue;
       }
       const suggestion = error.code === "ENGINE_UNKNOWN" ? suggestNames(name, engineNames()) : "";
-      const isSimilar = /^(did you mean|the nearest)/.test(suggestion);
+      const isSimilar = suggestion.startsWith("did you mean");
       const message = error.message + (isSimilar ? `; ${suggestion}` : "");
       const experimentError = new ExperimentError([{ position: findPosition(), message }]);
       throw new UsageError(experimentError.describe(file));

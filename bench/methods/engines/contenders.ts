@@ -10,7 +10,7 @@ import { engineNames } from "../../../engines/registry.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { createSingleThreadError, supportsThreads } from "../../agents/generators.ts";
-import { probeEngine as openOnce } from "../../measure/store.ts";
+import { probeEngine } from "../../measure/store.ts";
 import type { Timer } from "../../measure/timer.ts";
 import {
   findColdStartProblem,
@@ -101,7 +101,7 @@ export async function loadContenders(
       if (limit !== undefined) unsupported.push({ engine: label, reason: limit });
       else if (problem !== undefined) skip(label, problem);
       else {
-        if (cluster === undefined) await probeEngine(settings, options);
+        if (cluster === undefined) await probeContender(settings, options);
         contenders.push({ store, settings, isProgram: false });
       }
     } catch (error) {
@@ -240,9 +240,9 @@ function disambiguateNames(
 }
 
 /** Detects a missing package or an invalid setting before other engines run. */
-function probeEngine(
+function probeContender(
   { engine, engineSettings: settings, durability, cacheBytes }: SuiteSettings,
   { dataParent }: LoadOptions,
 ): Promise<void> {
-  return openOnce(engine, dataParent, { durability, cacheBytes, settings });
+  return probeEngine(engine, dataParent, { durability, cacheBytes, settings });
 }
