@@ -167,7 +167,7 @@ export class Hosting {
   /** Returns why keys cannot move to other nodes; undefined when they can. */
   whyFixed(): string | undefined {
     if (this.repairs !== undefined || this.localKeyspaces.size === 0) return undefined;
-    return "nodes that do not compare replicas cannot hand over keys: set antiEntropy";
+    return "nodes cannot hand over keys without anti-entropy; set antiEntropy";
   }
 
   async #settle({ epoch }: Ownership): Promise<void> {

@@ -90,8 +90,11 @@ export class ClusterNode {
       adopt: (ownership) => this.#adopt(ownership),
       letGo: () => this.#serving?.letGo() ?? false,
       whyBusy: (ownership) => {
-        if (this.#autoscaler?.isDismissed === true) return "it has been dismissed, and ends soon";
-        return this.#serving === undefined ? "it starts" : this.#serving.whyBusy(ownership);
+        if (this.#autoscaler?.isDismissed === true)
+          return "it has been dismissed by the autoscaler, and will stop soon";
+        return this.#serving === undefined
+          ? "it is still starting"
+          : this.#serving.whyBusy(ownership);
       },
       whyFixed: () => this.#serving?.hosting.whyFixed(),
       onRefused: (event) => this.#tell(event),
@@ -332,7 +335,7 @@ export class ClusterNode {
   }
 }
 
-const EARLY = "the node is starting, and serves in a moment: ask another one until then";
+const EARLY = "the node is still starting; retry shortly, or use another node";
 
 interface MessageRouterParts {
   readonly probes: NodeProbes;

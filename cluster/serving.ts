@@ -121,7 +121,9 @@ export class Serving {
    * if there is none. The text is sent to other nodes and is part of simulation digests.
    */
   whyBusy(ownership: Ownership): string | undefined {
-    return this.#running === undefined ? "it starts" : this.#running.upkeep.whyBusy(ownership);
+    return this.#running === undefined
+      ? "it is still starting"
+      : this.#running.upkeep.whyBusy(ownership);
   }
 
   /**

@@ -143,7 +143,9 @@ export class Registers {
 
   /** Returns why the handover is not complete yet, or undefined if it is complete. */
   whyBusy(): string | undefined {
-    return this.#running === undefined ? "it is not open" : this.#running.sweep.whyBusy();
+    return this.#running === undefined
+      ? "its registers are not open"
+      : this.#running.sweep.whyBusy();
   }
 
   /**
@@ -224,7 +226,9 @@ export class Registers {
     }
     const { voters } = this.#parts.votersOf(key);
     if (voters.length < this.#votersMin) {
-      const message = `${voters.length} voters of the key, ${this.#votersMin} needed: add nodes`;
+      const message =
+        `the key has ${voters.length} voters, but requires at ` +
+        `least ${this.#votersMin}; add nodes`;
       request.fail(new ClusterError("CLUSTER_UNAVAILABLE", message));
       return request.answer;
     }

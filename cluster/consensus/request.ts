@@ -132,7 +132,7 @@ export class RegisterRequest {
   }
 
   timeOut(timeoutMs: number): void {
-    const message = `no quorum of voters agreed within ${timeoutMs} ms: ${this.#cure()}`;
+    const message = `no quorum of voters agreed within ${timeoutMs} ms; ${this.#cure()}`;
     this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
   }
 
@@ -144,14 +144,14 @@ export class RegisterRequest {
     probes.mark("consensus may have forgotten a request");
     this.cancelTimer?.();
     const message =
-      "another try of the request may have been done, and the key has had more clients since " +
-      "than are remembered: read the key";
+      "another attempt of this request may have been applied, but the key has had too many " +
+      "clients since then to keep its outcome; read the key to check";
     this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
   }
 
   close(): void {
     this.cancelTimer?.();
-    const message = `the node is closed: ask another; ${this.#cure()}`;
+    const message = `the node is closed; use another node; ${this.#cure()}`;
     this.#settle.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#fate() }));
   }
 
@@ -165,8 +165,11 @@ export class RegisterRequest {
   }
 
   #cure(): string {
-    if (!this.mayWrite) return "nothing was changed, ask again";
-    return "it may have been done or be done later, ask again with the same id";
+    if (!this.mayWrite) return "nothing was changed, so it is safe to retry";
+    return (
+      "the write may have been applied or may still be applied, " +
+      "so retry with the same request id"
+    );
   }
 }
 

@@ -76,7 +76,7 @@ export class Sweep {
   /** Cancels the current task and starts the given task. */
   begin(task: SweepTask): void {
     this.stop();
-    this.#whyBusy = "it has just begun to hand keys over";
+    this.#whyBusy = "it has only just started to hand over keys";
     const turn = this.#turn;
     this.#parts.watch(task === "forget" ? this.#forget(turn) : this.#handOver(turn));
   }
@@ -111,7 +111,7 @@ export class Sweep {
       });
       await Promise.all(readers);
       read += moving.length;
-      this.#whyBusy = `it is handing keys over to their next voters: ${read} are done`;
+      this.#whyBusy = `it is handing over keys to their next voters (${read} done so far)`;
     });
     if (!isDone) return;
     this.#whyBusy = undefined;

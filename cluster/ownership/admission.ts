@@ -117,8 +117,8 @@ export class Admission {
     const isKin = message.founding === 0 || founding === 0 || message.founding === founding;
     if (message.kind === "refused") this.#refused(from, message.reason, message.text);
     else if (message.cluster !== cluster) {
-      const names = `it is of cluster ${message.cluster}, not of ${cluster}`;
-      const cure = "give both the same name, or take one out of the seeds of the other";
+      const names = `it belongs to cluster ${message.cluster}, not ${cluster}`;
+      const cure = "use the same cluster name on both nodes, or remove one from the other's seeds";
       this.#refuse(from, "cluster", `${names}: ${cure}`);
     } else if (message.kind === "greet") this.#judge(from, decodeIntroduction(message.text), isKin);
     else if (!isKin) this.#refuse(from, "founding", FOUNDING);
@@ -139,7 +139,7 @@ export class Admission {
       this.#refuse(from, "ring", `its ring has ${theirs.ring}, not ${ours.ring}: ${JOIN_ANEW}`);
     } else if (!isKin) this.#refuse(from, "founding", FOUNDING);
     else if (difference !== undefined) {
-      const cure = "give it the keyspaces of the cluster";
+      const cure = "configure it with the cluster's keyspaces";
       this.#refuse(from, "keyspaces", `${difference}: ${cure}`);
     } else this.send(from, { kind: "welcome", text: encodeOwnership(ownership) });
   }
@@ -218,7 +218,9 @@ export class Admission {
 
 const JOIN_ANEW =
   "start it with an empty folder and without a ring, with nodes of this cluster as seeds";
-const FOUNDING = `it is of another cluster of this name, founded with another ring: ${JOIN_ANEW}`;
+const FOUNDING =
+  "it belongs to another cluster with the same name, created " +
+  `with a different ring; ${JOIN_ANEW}`;
 
 // The introduction of a new node, and the differences for which a cluster refuses it. All nodes
 // must agree on the keyspaces and the ring, or they would count quorums differently.

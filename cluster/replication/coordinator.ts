@@ -101,14 +101,14 @@ export class Coordinator implements ReadListener, WriteListener {
     const mayBeCopy = isWrite && typeof from === "string";
     if (mayBeCopy && this.#copies.isCopy(message.id.client, message.attempt)) return;
     if (this.#isClosed) {
-      const text = "the node stops: ask another";
+      const text = "the node is shutting down; retry on another node";
       this.#answers.fail(from, message, new ClusterError("CLUSTER_CLOSED", text));
       return;
     }
     const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
     const why = this.#whyFull(waitedMs, bytes);
     if (why !== undefined) {
-      const text = `the node ${why}: ask another, or later`;
+      const text = `the node ${why}; retry later or on another node`;
       this.#answers.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
       return;
     }
@@ -151,12 +151,12 @@ export class Coordinator implements ReadListener, WriteListener {
       this.#limit.waited(waitedMs, this.#node.runtime.clock.nowMs());
       if (waitedMs > WAITED_MS_MAX) {
         this.#limit.refuse();
-        return `is ${Math.round(waitedMs)} ms behind`;
+        return `is overloaded (the request was queued for ${Math.round(waitedMs)} ms)`;
       }
     }
     if (!this.#node.requests.isFull && this.#limit.tryEnter(bytes)) return undefined;
     const open = Math.max(this.#limit.active, this.#node.requests.size);
-    return `has ${open} requests open, as many as it has time and memory for`;
+    return `is overloaded (${open} requests are open)`;
   }
 
   #start(
@@ -182,8 +182,8 @@ export class Coordinator implements ReadListener, WriteListener {
       case Kind.compareAndSet: {
         const { name, conflicts } = local.keyspace;
         const text =
-          `keyspace ${name} is ${conflicts}, and compare-and-set is for linearizable ones: ` +
-          "read, and put with the context of the read";
+          `compare-and-set requires a linearizable keyspace, but keyspace ${name} uses ` +
+          `${conflicts}; read the key, then put with the context of that read`;
         throw new ClusterError("CLUSTER_KEYSPACE", text);
       }
       case Kind.scan:
@@ -296,13 +296,15 @@ export class Coordinator implements ReadListener, WriteListener {
 
   #servedOf({ keyspace, epoch }: ClientMessage): ServedKeyspace {
     if (epoch !== 0 && epoch !== this.#node.epoch) {
-      const text = `the node has epoch ${this.#node.epoch} of the ring, not ${epoch}: get its ring`;
+      const text =
+        `the request has ring epoch ${epoch}, but the node has epoch ${this.#node.epoch}; ` +
+        "fetch the node's ring";
       throw new ClusterError("CLUSTER_EPOCH", text);
     }
     const served = this.#served.get(keyspace);
     if (served !== undefined) return served;
     const known = [...this.#served.keys()].join(", ");
-    const text = `there is no keyspace ${keyspace}: there are ${known}`;
+    const text = `unknown keyspace ${keyspace}; use one of ${known}`;
     throw new ClusterError("CLUSTER_KEYSPACE", text);
   }
 
@@ -336,7 +338,9 @@ function askRegisters(
   registers: Registers,
 ): ReturnType<Registers["get"]> {
   if (message.kind === Kind.scan || message.kind === Kind.getMany) {
-    const text = `keyspace ${keyspace.name} is linearizable, key by key: get one key at a time`;
+    const text =
+      `scans and multi-key reads are not supported on linearizable keyspace ${keyspace.name}; ` +
+      "get one key at a time";
     throw new ClusterError("CLUSTER_KEYSPACE", text);
   }
   const { key, timeoutMs } = message;
@@ -358,19 +362,19 @@ const KEYS_MAX = 10_000;
 
 function checkKeyCount(keys: number): void {
   if (keys <= KEYS_MAX) return;
-  const text = `${keys} keys in one request: ask for up to ${KEYS_MAX} at a time`;
+  const text = `a request may have at most ${KEYS_MAX} keys, got ${keys}; split the request`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
 function checkKey({ name, keyBytesMax: max }: Keyspace, key: Uint8Array): void {
   if (key.length <= max) return;
-  const text = `a key of ${key.length} bytes: keyspace ${name} takes up to ${max}`;
+  const text = `a key in keyspace ${name} must be at most ${max} bytes, got ${key.length}`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
 function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): void {
   if (value.length <= max) return;
-  const text = `a value of ${value.length} bytes: keyspace ${name} takes up to ${max}`;
+  const text = `a value in keyspace ${name} must be at most ${max} bytes, got ${value.length}`;
   throw new ClusterError("CLUSTER_LIMIT", text);
 }
 
@@ -383,8 +387,9 @@ function checkPut(
   if (value !== undefined) checkValue(keyspace, value);
   if (timeoutMs <= triesMaxMs) return;
   const text =
-    `${timeoutMs} ms for a write: keyspace ${keyspace.name} takes up to ${triesMaxMs}, half of ` +
-    "the graceMs after which deletes are forgotten; give it less time, or all nodes more graceMs";
+    `the write timeout in keyspace ${keyspace.name} must be at most ${triesMaxMs} ms (half ` +
+    `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
+    "timeout, or raise graceMs on all nodes";
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
@@ -394,7 +399,7 @@ function checkPut(
 function checkNoLevel(name: string, { level, count, primaries }: Consistency): void {
   if (level === undefined && count === undefined && primaries === undefined) return;
   const given = level ?? `R or W ${count ?? ""}, PR or PW ${primaries ?? ""}`;
-  const text = `keyspace ${name} is linearizable and takes no level: leave out ${given}`;
+  const text = `linearizable keyspace ${name} does not accept a consistency level; remove ${given}`;
   throw new ClusterError("CLUSTER_SETTINGS", text);
 }
 
@@ -506,7 +511,8 @@ export class GetMany implements ReadListener {
     const found = foundIn(request.local.policy, versions);
     const bytes = found.values.reduce((sum, { length }) => sum + length, 0);
     if (this.#valuesBytes + bytes > VALUES_BYTES_MAX) {
-      const text = "its value does not fit into one answer with the others: ask for fewer keys";
+      const text =
+        "the value does not fit into one response with the other values; request fewer keys";
       this.#settle(attempt, { ...NOTHING, key, error: { code: "CLUSTER_LIMIT", text } });
       return;
     }

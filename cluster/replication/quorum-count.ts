@@ -295,12 +295,15 @@ export class QuorumCount {
    * CLUSTER_EPOCH, which makes the client retry.
    */
   failure(): { readonly code: ClusterErrorCode; readonly message: string } {
-    const what = `too many replicas failed, ${this.shortfall()}`;
+    const what = `too many replicas failed, with successful responses from ${this.shortfall()}`;
     if (this.#hasOtherRing) {
-      return { code: "CLUSTER_EPOCH", message: `${what}, some with another ring: ask again` };
+      return {
+        code: "CLUSTER_EPOCH",
+        message: `${what}, and some have a different ring; retry the request`,
+      };
     }
     const advice = adviseOnRebuilds(this.rebuilding());
-    const otherwise = ": ask again if they are starting, else look at them";
+    const otherwise = "; retry if the nodes are starting, or check their logs";
     return { code: "CLUSTER_QUORUM", message: `${what}${advice ?? otherwise}` };
   }
 
@@ -441,14 +444,17 @@ export class QuorumCount {
 
 /** Returns the error message for a request that is rejected because too few replicas are up. */
 export function tooFewUp(count: QuorumCount): string {
-  return `too few replicas are up, ${count.bestShortfall()}: wait for them, or ask for less`;
+  return (
+    `too few replicas are up, ${count.bestShortfall()}; wait for ` +
+    "them, or use a lower consistency level"
+  );
 }
 
 /** Returns the error message for a request that did not reach its quorum by the deadline. */
 export function tooLate(count: QuorumCount): string {
   const advice = adviseOnRebuilds(count.rebuilding());
-  const otherwise = ": see which nodes are slow, or ask for less";
-  return `no answer in time, ${count.shortfall()}${advice ?? otherwise}`;
+  const otherwise = "; check which nodes are slow, or use a lower consistency level";
+  return `timed out with responses from ${count.shortfall()}${advice ?? otherwise}`;
 }
 
 /**

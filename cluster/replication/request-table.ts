@@ -128,8 +128,8 @@ export type ReplicaAnswer =
 export type EndCode = Extract<ClusterErrorCode, "CLUSTER_CLOSED" | "CLUSTER_EPOCH">;
 
 export const END_TEXTS: Readonly<Record<EndCode, string>> = {
-  CLUSTER_CLOSED: "the node stops",
-  CLUSTER_EPOCH: "the ring has changed under way: ask again",
+  CLUSTER_CLOSED: "the node is shutting down",
+  CLUSTER_EPOCH: "the ring changed during the request; retry it",
 };
 
 export interface OpenRequest {

@@ -90,7 +90,7 @@ export async function scanPage(
     });
     // After a ring change, the same vnode numbers refer to different ranges.
     if (again.length > 0 && local.topology !== topology) {
-      throw new ClusterError("CLUSTER_EPOCH", "the ring changed during the scan: ask again");
+      throw new ClusterError("CLUSTER_EPOCH", "the ring changed during the scan; retry it");
     }
     asked = [...coverage([...new Set(again)], parts, failed)];
   }
@@ -147,8 +147,10 @@ function coverage(
     if (count.state === "impossible") {
       const nodes = contactsOf(vnode).map(({ node }) => node);
       const rebuilding = nodes.filter((node) => failed.get(node) === Status.rebuilding);
-      const advice = adviseOnRebuilds(rebuilding) ?? ": wait";
-      const message = `too few replicas of a part of the range, ${count.bestShortfall()}${advice}`;
+      const advice = adviseOnRebuilds(rebuilding) ?? "; wait for them to recover";
+      const message =
+        "too few replicas are available for part of the range, " +
+        `${count.bestShortfall()}${advice}`;
       throw new ClusterError(codeOf([...failed.values()]), message);
     }
     for (const { node } of fewest(left, need)) {
@@ -278,7 +280,7 @@ class PartRequest implements OpenRequest {
       return;
     }
     this.#node.requests.close(this.#number);
-    const message = "a part of the range was not answered in time: ask for fewer keys, or later";
+    const message = "timed out waiting for part of the range; request fewer keys, or retry later";
     this.#reject(new ClusterError("CLUSTER_TIMEOUT", message));
   }
 

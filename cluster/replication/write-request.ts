@@ -290,8 +290,8 @@ export class WriteRequest implements OpenRequest {
       }
     }
     const shortfall = this.#count.shortfall();
-    const cure = "read the key, or ask again with the same request";
-    const message = `no answer in time from enough replicas, ${shortfall}: ${cure}`;
+    const cure = "read the key to check the outcome, or retry with the same request id";
+    const message = `the write timed out with responses from ${shortfall}; ${cure}`;
     this.#fail("CLUSTER_TIMEOUT", message);
   }
 
@@ -340,7 +340,7 @@ export class WriteRequest implements OpenRequest {
 }
 
 const SIBLINGS_MESSAGE =
-  "the key has too many siblings for a write without a context: " +
-  "read it, and write what they come to with the context of that read";
+  "the key has too many siblings for a write without a context; read the key, resolve the " +
+  "siblings, and write the result with the context of that read";
 const CLOCK_MESSAGE =
-  "a timestamp is too far ahead of a replica's clock: see that the clocks of all nodes are right";
+  "a timestamp is too far ahead of a replica's clock; synchronise the clocks of all nodes";
