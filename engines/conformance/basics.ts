@@ -53,7 +53,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: the empty key is a key",
+    name: "basics: the empty key is a valid key",
     rule: "R1",
     needs: ["persistent", "emptyKey"],
     async run(context) {
@@ -71,7 +71,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: awkward keys stay apart (0xFF, zeros, prefixes, invalid UTF-8)",
+    name: "basics: edge-case keys stay distinct (0xFF, zeros, prefixes, invalid UTF-8)",
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
@@ -89,7 +89,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: getMany keeps the order, with gaps and repeats",
+    name: "basics: getMany keeps the order, with absent and repeated keys",
     rule: "getMany",
     needs: ["persistent"],
     async run(context) {
@@ -108,7 +108,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: writes of one turn apply in the order of the calls",
+    name: "basics: writes issued in one tick apply in call order",
     rule: "R5",
     needs: ["persistent"],
     async run(context) {
@@ -133,7 +133,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: with showsWrites a write is there as soon as its call returned",
+    name: "basics: with showsWrites, a write is visible as soon as the call returns",
     rule: "R5",
     needs: ["persistent"],
     async run(context) {
@@ -152,7 +152,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: a caller may reuse its buffers as soon as a call returned (R2)",
+    name: "basics: the caller may reuse its buffers as soon as a call returns",
     rule: "R2",
     needs: ["persistent"],
     async run(context) {
@@ -200,7 +200,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: views into larger buffers are taken as they are",
+    name: "basics: accepts views into larger buffers as keys and values",
     rule: "R2",
     needs: ["persistent"],
     async run(context) {
@@ -216,7 +216,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: what get returned belongs to the caller (R3)",
+    name: "basics: the caller owns the buffer that get returns",
     rule: "R3",
     needs: ["persistent"],
     async run(context) {
@@ -246,7 +246,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "basics: readers and writers of one turn do not disturb one another",
+    name: "basics: reads and writes issued in one tick do not interfere",
     rule: "R5",
     needs: ["persistent"],
     async run(context) {

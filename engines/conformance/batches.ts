@@ -82,7 +82,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "batches: a batch may be cleared and filled again as soon as the call returned (R2)",
+    name: "batches: a batch may be cleared and refilled as soon as the call returns",
     rule: "R2",
     needs: ["persistent"],
     async run(context) {
@@ -106,7 +106,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "batches: a batch keeps its place among the writes of a turn",
+    name: "batches: a batch applies in call order among the writes of one tick",
     rule: "R5",
     needs: ["persistent"],
     async run(context) {
@@ -147,7 +147,7 @@ export const batchesCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "batches: a batch with one operation too long is refused as a whole",
+    name: "batches: a batch with one oversized key is rejected entirely",
     rule: "R1",
     needs: ["persistent", "atomicBatch"],
     async run(context) {

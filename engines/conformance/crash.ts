@@ -56,9 +56,12 @@ async function killAndReopen(
 }
 
 function crashCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
-  const clients = writeGrouping === "one" ? "one client" : `${CLIENTS} clients in ticks`;
+  const clients =
+    writeGrouping === "one" ? "one client" : `${CLIENTS} clients with writes grouped per tick`;
   return {
-    name: `crash: kill -9 at ${durability} keeps a prefix with all acknowledged, ${clients}`,
+    name:
+      `crash: kill -9 at ${durability} keeps a prefix that includes ` +
+      `all acknowledged writes, ${clients}`,
     rule: "R6",
     needs: ["persistent", "processes"],
     durability,

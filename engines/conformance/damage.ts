@@ -210,13 +210,13 @@ async function damageLog(context: CaseContext): Promise<void> {
 
 export const damageCases: readonly ConformanceCase[] = [
   {
-    name: "damage: a flipped bit is never handed out as data",
+    name: "damage: a flipped bit is never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
     run: flipBits,
   },
   {
-    name: "damage: a log with changed bytes, after a kill, is never handed out as data",
+    name: "damage: corrupted log bytes after a kill are never returned as data",
     rule: "R7",
     needs: ["persistent", "verifiesReads"],
     run: damageLog,

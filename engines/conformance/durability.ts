@@ -79,9 +79,12 @@ async function losePower(
 }
 
 function powerCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
-  const clients = writeGrouping === "one" ? "one client" : `${CLIENTS} clients in ticks`;
+  const clients =
+    writeGrouping === "one" ? "one client" : `${CLIENTS} clients with writes grouped per tick`;
   return {
-    name: `power: a loss at ${durability} keeps a prefix with all acknowledged, ${clients}`,
+    name:
+      `power: a power loss at ${durability} keeps a prefix that ` +
+      `includes all acknowledged writes, ${clients}`,
     rule: "R6",
     needs: ["persistent"],
     durability,
@@ -207,13 +210,13 @@ const LEVELS = ["group", "sync"] as const;
 
 export const durabilityCases: readonly ConformanceCase[] = [
   {
-    name: "power: a batch that is cut at any of its writes is there as a whole or not at all",
+    name: "power: a batch interrupted at any of its writes is applied entirely or not at all",
     rule: "batch",
     needs: ["persistent", "atomicBatch"],
     run: cutAtEveryWrite,
   },
   {
-    name: "power: a loss at os leaves what was flushed, whatever was written since",
+    name: "power: a power loss at level os keeps all flushed writes, despite later unflushed ones",
     rule: "flush",
     needs: ["persistent"],
     durability: "os",
@@ -221,7 +224,7 @@ export const durabilityCases: readonly ConformanceCase[] = [
   },
   ...LEVELS.flatMap((level) => [powerCase(level, "one"), powerCase(level, "tick")]),
   {
-    name: "power: at sync each write has an fdatasync of its own",
+    name: "power: at level sync, each write gets its own fdatasync",
     rule: "R6",
     needs: ["persistent"],
     durability: "sync",

@@ -29,7 +29,7 @@ function everyCall(engine: Engine, supports: Capabilities, dir: string): Call[] 
 
 export const errorsCases: readonly ConformanceCase[] = [
   {
-    name: "errors: the engine is what its module says",
+    name: "errors: the opened engine matches its module's name and manifest",
     rule: "supports",
     needs: [],
     async run(context) {
@@ -67,7 +67,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "errors: a cursor and a snapshot that are open at close do no harm",
+    name: "errors: closing with an open cursor and snapshot leaves the store intact",
     rule: "close",
     needs: ["persistent", "scan"],
     async run(context) {
@@ -86,7 +86,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "errors: close twice, at once and again",
+    name: "errors: close may be called concurrently and repeatedly",
     rule: "close",
     needs: [],
     async run(context) {
@@ -116,7 +116,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "errors: a durability level that the manifest lacks throws ENGINE_UNSUPPORTED",
+    name: "errors: a durability level that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
     async run(context) {
@@ -133,7 +133,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "errors: what the manifest lacks throws ENGINE_UNSUPPORTED",
+    name: "errors: an operation that is not in the manifest throws ENGINE_UNSUPPORTED",
     rule: "supports",
     needs: [],
     async run(context) {

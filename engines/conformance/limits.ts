@@ -76,7 +76,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "limits: the longest key of the manifest, and one byte more",
+    name: "limits: accepts the manifest's longest key, and rejects one byte more",
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
@@ -132,7 +132,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "limits: a value longer than the manifest says is refused, and nothing changes",
+    name: "limits: a value above the manifest's limit is rejected, and nothing changes",
     rule: "R1",
     needs: ["persistent"],
     async run(context) {

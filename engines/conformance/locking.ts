@@ -33,7 +33,9 @@ async function expectRefusedUntouched(context: CaseContext, dir: string): Promis
 
 export const lockingCases: readonly ConformanceCase[] = [
   {
-    name: "locking: a second open in this process throws ENGINE_LOCKED, the first goes on",
+    name:
+      "locking: a second open in this process throws " +
+      "ENGINE_LOCKED, and the first keeps working",
     rule: "open",
     needs: ["persistent"],
     async run(context) {
@@ -55,7 +57,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "locking: two folders at once do not meet",
+    name: "locking: two stores that are open at once do not interfere",
     rule: "open",
     needs: ["persistent"],
     async run(context) {
@@ -135,7 +137,7 @@ export const lockingCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "locking: what another process holds is refused, and free after kill -9",
+    name: "locking: a folder locked by another process is refused, and released after kill -9",
     rule: "open",
     needs: ["persistent", "processes"],
     async run(context) {

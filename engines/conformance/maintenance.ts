@@ -78,7 +78,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "maintenance: reads and writes go on during compact",
+    name: "maintenance: reads and writes continue during compact",
     rule: "compact",
     needs: ["persistent", "compact"],
     async run(context) {

@@ -39,7 +39,7 @@ async function expectRecordKept(context: CaseContext, { settings }: EngineProfil
 
 export const profilesCases: readonly ConformanceCase[] = [
   {
-    name: "profiles: each has a name, a reason and declared settings, and keeps a record",
+    name: "profiles: each has a name, a reason and declared settings, and can store a record",
     rule: "profiles",
     needs: [],
     async run(context) {

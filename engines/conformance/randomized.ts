@@ -116,13 +116,15 @@ async function randomizedRun(context: CaseContext, writeGrouping: "one" | "tick"
 
 export const randomizedCases: readonly ConformanceCase[] = [
   {
-    name: "randomized: 10,000 seeded steps beside the model, reopened every 500, one at a time",
+    name: "randomized: 10,000 seeded steps match the model, reopened every 500, writes not grouped",
     rule: "model",
     needs: ["persistent"],
     run: (context) => randomizedRun(context, "one"),
   },
   {
-    name: "randomized: 10,000 seeded steps beside the model, reopened every 500, in ticks",
+    name:
+      "randomized: 10,000 seeded steps match the model, reopened " +
+      "every 500, writes grouped per tick",
     rule: "model",
     needs: ["persistent"],
     run: (context) => randomizedRun(context, "tick"),

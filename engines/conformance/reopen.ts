@@ -8,7 +8,7 @@ import { Model } from "./model.ts";
 
 export const reopenCases: readonly ConformanceCase[] = [
   {
-    name: "reopen: everything is there, at every durability level",
+    name: "reopen: all data is kept, at every durability level",
     rule: "R6",
     needs: ["persistent"],
     async run(context) {
@@ -58,7 +58,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "reopen: writes that were not waited for are there after close",
+    name: "reopen: close persists writes that were not awaited",
     rule: "R6",
     needs: ["persistent"],
     async run(context) {
@@ -128,7 +128,7 @@ export const reopenCases: readonly ConformanceCase[] = [
     },
   },
   {
-    name: "reopen: errorIfMissing opens what is there, and creates nothing where nothing is",
+    name: "reopen: errorIfMissing opens an existing store, and never creates one",
     rule: "open",
     needs: ["persistent"],
     async run(context) {
