@@ -267,7 +267,7 @@ export function renderQuorumSection(
   const where = isForAll ? "for all settings" : "for all settings that have the parameter";
   const shared = constantColumns
     .map(({ describeShared, ...column }) => ({
-      say: describeShared,
+      describeShared,
       text: listDistinctValues(column, lines)[0],
     }))
     .filter(
