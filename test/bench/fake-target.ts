@@ -1,10 +1,12 @@
-// A target of which a test says what every operation does, and clients that count what they were
-// asked for.
+// A fake target whose operations behave as the test specifies, and workload clients that count the
+// operations they generate.
 
 import { Outcome, PENDING, type Target, type TargetResult } from "../../bench/measure/target.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
 
-/** What a fake store does with an operation: an outcome at once, or a promise of anything. */
+/**
+ * Handles one operation of a fake store: returns an immediate outcome, or a promise of any value.
+ */
 export type Behaviour = (client: number, operation: Operation) => Outcome | Promise<unknown>;
 
 export class FakeTarget implements Target {
@@ -12,9 +14,9 @@ export class FakeTarget implements Target {
   readonly finishFromKind: number = 6;
   isElsewhere = false;
   fatal: unknown;
-  /** What rejected promises were rejected with. */
+  /** The errors of rejected operations. */
   readonly failures: unknown[] = [];
-  /** Retries that are still to be asked for, after errors. */
+  /** How many more failed operations will be retried. */
   retries = 0;
   retryAfterNs = 0;
   readonly #behaviour: Behaviour;

@@ -1,5 +1,5 @@
-// Many logical clients on a real engine on a real disk: what was acknowledged is in its files, and
-// writers of one moment share a sync or a write.
+// Runs many logical clients against a real engine on a real disk. Every acknowledged write must be
+// in the engine's files, and concurrent writers must share one sync or write call.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -28,7 +28,10 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Reads of the latest records, and three times as many inserts; values follow from the keys. */
+/**
+ * Creates a workload of 25 % reads of the latest records and 75 % inserts, whose values are derived
+ * from their keys.
+ */
 function integrityWorkload(records: number): CoreWorkload {
   const sizes = [`recordcount=${records}`, `operationcount=${OPERATIONS}`, "fieldlength=10"];
   const preset = toPresetOverrides(findPreset("workloadd"));
@@ -53,7 +56,7 @@ function drive(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
   });
 }
 
-/** How many of the first `count` records the store has, each with the value of its key. */
+/** Counts how many of the first `count` records are in the store with the correct value. */
 async function intactRecords(store: string, count: number) {
   const workload = integrityWorkload(count);
   const engine = await openEngine("hashlog", { dir: store, errorIfMissing: true });
@@ -77,11 +80,11 @@ async function intactRecords(store: string, count: number) {
 }
 
 describe.each([
-  // What shares: fdatasync at `group`; at `os` nothing is synced, and the write is shared.
+  // The call that writers share: fdatasync at `group`, and write at `os`, where nothing is synced.
   ["group", "syncs"],
   ["os", "writes"],
 ] as const)("hashlog at %s, 64 clients", (durability: Durability, shared) => {
-  test("what was acknowledged is in the files, and shared a call", async () => {
+  test("acknowledged writes are in the files, and share system calls", async () => {
     const store = path.join(dir, "store");
     const options = { dir: store, durability, writeGrouping: "tick" } as const;
     const engine = await openEngine("hashlog", options);
@@ -92,7 +95,8 @@ describe.each([
       ["INSERT", { OK: RECORDS }],
     ]);
     const loaded = engine.stats();
-    // Twenty rounds of 64 would do; a store that shares nothing needs one for each.
+    // Twenty batches of 64 writes would suffice, whereas a store without group commit needs one
+    // call per record.
     expect(loaded[shared]).toBeGreaterThan(0);
     expect(loaded[shared]).toBeLessThan(RECORDS / 8);
     if (durability === "os") expect(loaded.syncs ?? 0).toBeLessThan(10);
@@ -106,8 +110,8 @@ describe.each([
     expect(counts.VERIFY).toBe(counts.READ);
     expect(engine.stats()[shared]! - loaded[shared]!).toBeLessThan(counts.INSERT! / 8);
 
-    // A copy of the files while the store is open, as a crash would leave them: nothing that was
-    // acknowledged may still be in memory only.
+    // Copy the files while the store is open, as a crash would leave them. No acknowledged write
+    // may exist only in memory.
     const copy = path.join(dir, "copy");
     fs.cpSync(store, copy, { recursive: true });
     const acknowledged = RECORDS + counts.INSERT!;

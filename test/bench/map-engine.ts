@@ -1,12 +1,12 @@
-// A small engine in memory for tests of the load generator: answers at once or with promises, and
-// fails when it is told to.
+// A small in-memory engine for tests of the load generator. It responds synchronously or with
+// promises, and can be made to fail.
 
 import type { Engine, MaybePromise, ScanChunk, ScanOptions } from "../../engines/engine.ts";
 import { nullModule } from "../../engines/null/null.ts";
 
 export interface MapEngineOptions {
   readonly promises: boolean;
-  /** Called before each operation; what it throws is the operation's failure. */
+  /** Called before each get, put and scan. If it throws, the operation fails with that error. */
   readonly before?: (what: "get" | "put" | "scan", key: Uint8Array) => void;
 }
 
@@ -21,7 +21,7 @@ export class MapEngine {
     this.#options = options;
   }
 
-  /** Only what a target uses is there. */
+  /** Casts this object to an Engine. It implements only the members that a target uses. */
   asEngine(): Engine {
     return this as unknown as Engine;
   }

@@ -21,7 +21,7 @@ describe("numbers", () => {
     ["1.5e3", 1500],
     ["2M", 2e6],
     ["0", 0],
-  ])("count %s", (text, value) => {
+  ])("parses the count %s", (text, value) => {
     expect(parseCount("--n", text, { min: 0 })).toBe(value);
   });
 
@@ -32,7 +32,7 @@ describe("numbers", () => {
     ["1gb", 2 ** 30],
     ["64k", 65_536],
     ["300 MB", 300 * 2 ** 20],
-  ])("bytes %s", (text, value) => {
+  ])("parses the byte size %s", (text, value) => {
     expect(parseBytes("--b", text, { min: 0 })).toBe(value);
   });
 
@@ -43,35 +43,35 @@ describe("numbers", () => {
     ["200 ms", 0.2],
     ["2min", 120],
     ["1k", 1000],
-  ])("%s for a flag in seconds", (text, seconds) => {
+  ])("parses %s for a flag in seconds", (text, seconds) => {
     expect(parseTimeIn("s", "--seconds", text, { min: 0 })).toBe(seconds);
   });
 
-  test("a time without sense, or out of range, is refused in the unit of the flag", () => {
+  test("rejects an invalid or out-of-range duration, using the flag's unit", () => {
     const parse = (text: string) => parseTimeIn("s", "--seconds", text, { min: 1 });
-    expect(() => parse("soon")).toThrow('--seconds "soon" is not a time, as 5, 5s or 1h');
+    expect(() => parse("soon")).toThrow('--seconds "soon" is not a duration, such as 5, 5s or 1h');
     expect(() => parse("200ms")).toThrow("must be at least 1");
   });
 
   test.each(["", "x", "1.5", "1e-3", "-1", "0x10", "1e", "5T", "Infinity", "1__k"])(
-    "%j is no count",
+    "rejects %j as a count",
     (text) => {
       expect(() => parseCount("--n", text, { min: 0, max: 1e9 })).toThrow(/^--n /);
     },
   );
 
-  test("a range is inclusive", () => {
+  test("the bounds of a range are inclusive", () => {
     expect(parseNumber("--x", "0.5", { min: 0.5, max: 0.5 })).toBe(0.5);
     expect(() => parseNumber("--x", "0.4", { min: 0.5 })).toThrow("at least 0.5");
   });
 });
 
 describe("clock", () => {
-  test("cost and step of a clock that takes 25 ns", () => {
+  test("measures the cost and step of a clock that takes 25 ns per read", () => {
     expect(measureClock(new VirtualTime(25))).toEqual({ costNs: 25, stepNs: 25 });
   });
 
-  test("the sparse clock reads rarely, and every time where operations are slow", () => {
+  test("the sparse clock reads its source rarely, but every time if calls are slow", () => {
     const quick = new VirtualTime(10);
     const sparse = new SparseClock(quick);
     for (let i = 0; i < 6400; i++) sparse.now();
@@ -84,20 +84,20 @@ describe("clock", () => {
 });
 
 describe("environment", () => {
-  test("is what the schema says", () => {
+  test("conforms to the result schema", () => {
     const environment = captureEnvironment(os.tmpdir());
     expect(resultSchema.shape.environment.parse(environment)).toEqual(environment);
     expect(environment.node).toBe(process.version);
     expect(environment.clockCostNs).toBeGreaterThan(0);
   });
 
-  test("the file system of a folder that is not there yet is that of its parent", () => {
+  test("reports the parent's file system for a directory that does not exist yet", () => {
     const below = path.join(os.tmpdir(), "no", "such", "folder");
     const parent = captureEnvironment(os.tmpdir()).fileSystem;
     expect(captureEnvironment(below).fileSystem).toBe(parent);
   });
 
-  test("warns of what makes figures doubtful, and of nothing else", () => {
+  test("warns only about conditions that make measurements unreliable", () => {
     const warningsOf = (facts: Parameters<typeof runEnvironmentChecks>[0]) => {
       return runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
     };
@@ -110,7 +110,7 @@ describe("environment", () => {
   });
 });
 
-test("processes are started with huge pages, unless the user has said otherwise", () => {
+test("child processes use huge pages, unless the user has disabled them", () => {
   const offered = (given?: string) => {
     const environment = given === undefined ? {} : { GLIBC_TUNABLES: given };
     return createChildEnvironment(environment).GLIBC_TUNABLES;
@@ -131,7 +131,7 @@ describe("lateness", () => {
     return { lateness: histogramOf(value), workLateness: histogramOf(work) };
   };
 
-  test("up to a tenth of the response time is noise, beyond it the run is invalid", () => {
+  test("is noise up to a tenth of the response time, and invalidates the run above that", () => {
     const noise = evaluateLateness(lateBy(990_000), responseOf(1e7));
     expect(noise).toMatchObject({ invalid: false, latenessNs: { p99: expect.any(Number) } });
     expect(noise.note).toBeUndefined();
@@ -140,26 +140,26 @@ describe("lateness", () => {
     expect(verdict.invalidReason).toMatch(/^the load generator was the bottleneck: .* 10 %$/);
   });
 
-  test("what a machine takes from any thread is a note, however quick the store is", () => {
+  test("of up to 100 µs only adds a note, however fast the store is", () => {
     const { invalid, note } = evaluateLateness(lateBy(99_000), responseOf(101_000));
     expect(invalid).toBe(false);
     expect(note).toContain("the load generator's own lateness");
     expect(evaluateLateness(lateBy(101_000), responseOf(102_000)).invalid).toBe(true);
   });
 
-  test("so is what a generator that slept was woken late by, but not its own work", () => {
+  test("from a late wake-up only adds a note, but from the generator's work invalidates", () => {
     const judged = (work: number) => evaluateLateness(lateBy(2e6, work), responseOf(5e6));
     expect(judged(490_000)).toMatchObject({ invalid: false, note: expect.any(String) });
     expect(judged(510_000).invalid).toBe(true);
   });
 
-  test("nothing was sent: nothing is judged", () => {
+  test("is not evaluated if no request was sent", () => {
     const silent = { lateness: new Histogram(), workLateness: new Histogram() };
     expect(evaluateLateness(silent, responseOf(1000))).toEqual({ invalid: false });
   });
 });
 
-test("a status line has YCSB's form", () => {
+test("a status line follows YCSB's format", () => {
   const histogram = new Histogram();
   for (let i = 1; i <= 4; i++) histogram.record(i * 1000);
   const progress = { finished: 2000, total: 10_000, elapsedNs: 20e9, opsPerSec: 123.456 };
@@ -172,7 +172,7 @@ test("a status line has YCSB's form", () => {
   );
 });
 
-test("data folders are gone at the end, with a parent that was made for them", () => {
+test("closing removes the data directory, and its parent if that was created for it", () => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-dir-"));
   const parent = path.join(root, "results");
   const data = new DataDir(parent);

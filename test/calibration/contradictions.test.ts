@@ -1,4 +1,5 @@
-// A property of all outputs together: whatever the result, no two of them contradict each other.
+// Property test: for any result, the outputs that rank stores (report, claims, site, `choose` and a
+// repeated run) never contradict each other.
 
 import { expect, test } from "vitest";
 import type { Result } from "../../reports/model/result.ts";
@@ -51,12 +52,12 @@ function askAll(result: Result, isOpen: boolean): Record<string, Answer> {
     "run RESULT": askRepeat(result),
     site: askSite(published),
     "report of the published result": askReport(published),
-    // `choose` has no open loop.
+    // `choose` does not support open-loop load.
     ...(!isOpen && { choose: askChoose(result) }),
   };
 }
 
-/** Published values have five digits. */
+/** Compares with a tolerance, because published values are rounded to five digits. */
 function differ(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && Math.abs(a / b - 1) > 1e-3;
 }
@@ -67,15 +68,15 @@ function findContradictions(one: Answer, other: Answer): string[] {
     const isReversed = other.leads.some((lead) => lead.better === worse && lead.worse === better);
     const rejected = [better, worse].filter((name) => other.used?.includes(name) === false);
     return [
-      ...(isReversed ? [`opposite directions of ${better} and ${worse}`] : []),
-      ...(differ(factor, same?.factor) ? [`two ratios of ${better} to ${worse}`] : []),
-      ...rejected.map((name) => `${name} is ranked here and rejected there`),
+      ...(isReversed ? [`${better} and ${worse} are ranked in opposite orders`] : []),
+      ...(differ(factor, same?.factor) ? [`the ratios of ${better} to ${worse} differ`] : []),
+      ...rejected.map((name) => `${name} is ranked by the first and rejected by the second`),
     ];
   });
   for (const [name, value] of one.values ?? []) {
-    if (differ(value, other.values?.get(name))) found.push(`two values of ${name}`);
+    if (differ(value, other.values?.get(name))) found.push(`the values of ${name} differ`);
     if (other.used?.includes(name) === false)
-      found.push(`${name} is shown here and rejected there`);
+      found.push(`${name} is shown by the first and rejected by the second`);
   }
   return found;
 }
@@ -100,7 +101,7 @@ test(`no two outputs contradict each other on ${RESULTS} generated results`, () 
     }
   }
   expect(problems.slice(0, 10)).toEqual([]);
-  // Outputs that said nothing could not contradict each other.
+  // Guards against passing vacuously: outputs that rank nothing cannot contradict each other.
   expect(leads).toBeGreaterThan(10 * RESULTS);
   expect(defects).toBeGreaterThan(RESULTS / 2);
 });

@@ -28,7 +28,7 @@ const TWINS = {
   engine: ["one", "two"].map((as) => ({ name: "memory", as })),
 };
 
-test("of two equal entries no output prefers one, and the result can be published", async () => {
+test("no output prefers one of two identical entries, and the result is publishable", async () => {
   const { out, dir, verdicts } = await runExperiment({
     ...TWINS,
     repeat: 3,
@@ -41,19 +41,22 @@ test("of two equal entries no output prefers one, and the result can be publishe
   expect(await cli("publish", dir, "--check")).toMatchObject({ exit: 0 });
 });
 
-test.each([1, 2])("seed %i alone decides a claim against a number only", async (seed) => {
-  const { claims, err } = await runExperiment({
-    ...TWINS,
-    seed,
-    claims: ["one p99 < two", "one p99 < 1 s"],
-    workload: { name: "workloada", records: 50, operations: 200, value: 100 },
-  });
-  expect(err).toContain('the claim "one p99 < two" will be undecided: it compares entries');
-  expect(claims).toMatchObject([
-    { verdict: "undecided", reason: expect.stringContaining("one seed") },
-    { verdict: "holds", reason: "with this seed" },
-  ]);
-});
+test.each([1, 2])(
+  "a single seed (%i) decides claims against a number, but not between entries",
+  async (seed) => {
+    const { claims, err } = await runExperiment({
+      ...TWINS,
+      seed,
+      claims: ["one p99 < two", "one p99 < 1 s"],
+      workload: { name: "workloada", records: 50, operations: 200, value: 100 },
+    });
+    expect(err).toContain('the claim "one p99 < two" will be undecided: it compares entries');
+    expect(claims).toMatchObject([
+      { verdict: "undecided", reason: expect.stringContaining("one seed") },
+      { verdict: "holds", reason: "with this seed" },
+    ]);
+  },
+);
 
 test("a strict quorum has no stale read, no lost write and no error", async () => {
   const { verdicts, exit } = await runExperiment({
@@ -66,7 +69,7 @@ test("a strict quorum has no stale read, no lost write and no error", async () =
   expect([verdicts, exit]).toEqual([["fails", "fails", "fails", "holds", "holds"], 1]);
 });
 
-test("a store that finds no key is rejected by terminal, claims, report and charts", async () => {
+test("a store that finds no keys is excluded in terminal, claims, report and charts", async () => {
   const open = `async (options) => {
     const engine = await memoryModule.open(options);
     const get = () => undefined;
@@ -95,7 +98,7 @@ test("a store that finds no key is rejected by terminal, claims, report and char
 test("a store that fails in a later run is not ranked by its earlier ones", async () => {
   const dir = newDir();
   const opened = JSON.stringify(path.join(dir, "opened"));
-  // The file counts the runs, each of which is a new process that reads.
+  // Each run reads in a new process, so the distinct PIDs in the file count the runs.
   const open = `async (options) => {
     const [engine, fs] = [await memoryModule.open(options), await import("node:fs")];
     const get = engine.get.bind(engine);
@@ -119,7 +122,7 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
   expect(out).toContain("Not ranked: crash (not comparable: the store failed after 3 of 4 runs)");
 });
 
-test("a claim about the only engine is decided if that is a module of the user", async () => {
+test("a claim about the only engine is decided when that engine is a user module", async () => {
   const { verdicts } = await runExperiment({
     engine: changedEngine(newDir(), "mine", "{}"),
     claims: ["errors = 0"],

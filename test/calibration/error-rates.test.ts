@@ -1,5 +1,5 @@
-// Measures how often each output is wrong about stores whose true speeds are known. The seeds are
-// the numbers of the trials. docs/statistics.md must show exactly these rates.
+// Measures how often each output ranks stores wrongly, using generated results in which the true
+// speeds are known. Trial i uses seed i. docs/statistics.md must show exactly these rates.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -13,10 +13,10 @@ import { generateResult, nameStore, type Store } from "./stores.ts";
 const TRIALS = 2000;
 const PAGE = fs.readFileSync(new URL("../../docs/statistics.md", import.meta.url), "utf8");
 
-/** In the order of the columns of the page. */
+/** The outputs, in the order of the table columns in docs/statistics.md. */
 const OUTPUTS: readonly ((result: Result) => Answer)[] = [askReport, askSite, askClaims, askChoose];
 
-/** Returns for each output the percentage of the trials whose answer has the property. */
+/** Returns, for each output, the percentage of trials whose answer satisfies the predicate. */
 function measure(
   stores: readonly Store[],
   runs: number,
@@ -47,19 +47,22 @@ test.each([
   ["2 equal stores", 5, listEqual(2)],
   ["7 equal stores", 3, listEqual(7)],
   ["7 equal stores", 5, listEqual(7)],
-])("%s with %i runs are rarely put in an order", (title, runs, stores) => {
+])("%s with %i runs are rarely ranked apart", (title, runs, stores) => {
   const percentages = measure(stores, runs, ordersAnyPair);
   expect(Math.max(...percentages)).toBeLessThanOrEqual(6);
   expect(percentages.at(-1)).toBeLessThanOrEqual(1);
   expectOnPage(title, runs, percentages);
 });
 
-test.each([3, 5])("nor if one of them is five times as noisy, with %i runs", (runs) => {
-  const percentages = measure([...listEqual(6), { speed: 1, noise: 0.25 }], runs, ordersAnyPair);
-  expect(Math.max(...percentages)).toBeLessThanOrEqual(6);
-  expect(percentages.at(-1)).toBeLessThanOrEqual(2);
-  expectOnPage("7 equal stores, one with 25 % of noise", runs, percentages);
-});
+test.each([3, 5])(
+  "equal stores are rarely ranked apart if one is five times as noisy (%i runs)",
+  (runs) => {
+    const percentages = measure([...listEqual(6), { speed: 1, noise: 0.25 }], runs, ordersAnyPair);
+    expect(Math.max(...percentages)).toBeLessThanOrEqual(6);
+    expect(percentages.at(-1)).toBeLessThanOrEqual(2);
+    expectOnPage("7 equal stores, one with 25 % of noise", runs, percentages);
+  },
+);
 
 test("the summary of ten workloads rarely names a leader among two equal stores", () => {
   let named = 0;
@@ -94,13 +97,13 @@ test.each([
   [1.1, 10],
   [1.2, 3],
   [1.5, 3],
-])("the page says how often a ratio of %f is found with %i runs", (speed, runs) => {
+])("the docs state how often a true ratio of %f is detected with %i runs", (speed, runs) => {
   const percentages = measure([{ speed }, { speed: 1 }], runs, findsFirst);
   expectOnPage(`a lead of ${Math.round(100 * (speed - 1))} %`, runs, percentages);
 });
 
-// It decodes histograms, and is too slow for all rows of the page.
-test("the advice of `run` rarely takes one of equal settings, and finds a lead of 20 %", () => {
+// This output decodes histograms, which is too slow to cover every row of the docs table.
+test("`run` rarely recommends one of several equal settings, and finds a 20 % lead", () => {
   for (const [count, runs] of [
     [2, 3],
     [2, 5],

@@ -1,4 +1,4 @@
-// Asks each output of ringbench what it says about one result, and puts the answers into one form.
+// Extracts the ranking that each output of ringbench gives for a result, in one common form.
 
 import { buildChoice } from "../../bench/methods/choose/choice.ts";
 import { groupIntoCells } from "../../bench/methods/claims/cells.ts";
@@ -19,16 +19,16 @@ import { WORKLOAD } from "./stores.ts";
 export interface Lead {
   readonly better: string;
   readonly worse: string;
-  /** By which factor it is better, from 1; absent if the output does not say. */
+  /** The factor by which `better` leads, at least 1. Absent if the output does not report it. */
   readonly factor?: number;
 }
 
 export interface Answer {
-  /** The pairs that the output puts in an order. */
+  /** The pairs of stores that the output ranks apart. */
   readonly leads: readonly Lead[];
-  /** The stores whose rows it uses; absent if the output does not say. */
+  /** The stores whose rows the output uses. Absent if the output does not report them. */
   readonly used?: readonly string[];
-  /** The values of the ranking metric that it shows, by store. */
+  /** The displayed value of the ranking metric, by store. */
   readonly values?: ReadonlyMap<string, number>;
 }
 
@@ -49,7 +49,7 @@ function makeLead(a: string, b: string, isBetter: boolean, ratio: number): Lead 
   return isBetter ? { better: a, worse: b, factor } : { better: b, worse: a, factor };
 }
 
-/** The last line in the terminal, and the verdict of the report. */
+/** Returns the ranking of the report's verdict, which is also the last line in the terminal. */
 export function askReport(result: Result): Answer {
   const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
   const { places, compare } = computeSetVerdict(set!);
@@ -65,7 +65,7 @@ export function askReport(result: Result): Answer {
 
 const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
-/** The lists of a site name only those that may be first. */
+/** Returns the ranking on a results site, whose lists name only the stores that may be first. */
 export function askSite(result: Result): Answer {
   const [standing] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
   const { leaders = [], stores: all = [] } = standing ?? {};
@@ -79,10 +79,10 @@ export function askSite(result: Result): Answer {
 }
 
 const { layout } = new Histogram();
-/** The keys are cells of the layout: a few thousand of them serve all generated runs. */
+/** Encoded histograms by cell index. A few thousand cells cover all generated runs. */
 const encodedLatencies = new Map<number, string>();
 
-/** Each run has one latency, so its histogram has one value. */
+/** Encodes a histogram with a single value, because a generated run has only one latency. */
 function encodeLatency(latencyNs: number): string {
   const cell = layout.indexOf(Math.round(latencyNs));
   if (!encodedLatencies.has(cell)) {
@@ -96,7 +96,10 @@ function encodeLatency(latencyNs: number): string {
 const QUORUM = { count: 2 };
 const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM, write: QUORUM } };
 
-/** The advice of `run`, if the stores were settings of a cluster whose reads miss nothing. */
+/**
+ * Returns the recommendation of `run`, treating each store as a cluster setting without stale
+ * reads.
+ */
 export function askAdvice(result: Result): Answer {
   const staleness = { reads: 1000, staleReads: 0, interval: [0, 0.004], lostUpdates: 0 };
   const rows = result.rows.map((row) => {
@@ -111,7 +114,7 @@ export function askAdvice(result: Result): Answer {
   return { leads: others.map((worse) => ({ better, worse })) };
 }
 
-/** `run RESULT`, if the repeat had exactly the rows of the original. */
+/** Returns the ranking of `run RESULT`, assuming that the repeat reproduced the original rows. */
 export function askRepeat(result: Result): Answer {
   const { pairs } = findAgreement(result, result.rows);
   const leads = pairs.flatMap(({ a, b, now: { verdict, ratio } }) => {
@@ -121,12 +124,15 @@ export function askRepeat(result: Result): Answer {
   return { leads };
 }
 
-/** Returns the result as a site stores it. */
+/** Returns the result as a results site stores it. */
 export function publish(result: Result): Result {
   return parsePublished(formatPublishedResult(result, PUBLISHER), "generated").result;
 }
 
-/** `choose` and `start` at their last look, which has 80 % of their error rate. */
+/**
+ * Returns the ranking of `choose` and `start` at their final check, which is allotted 80 % of their
+ * error rate.
+ */
 export function askChoose(result: Result): Answer {
   const records = listStores(result).map((name) => {
     const rows = result.rows.filter(({ engine }) => engine === name);
@@ -140,7 +146,7 @@ export function askChoose(result: Result): Answer {
   };
 }
 
-/** One claim for each pair. A claim that fails names a winner too. */
+/** Evaluates one claim for each pair of stores. A failed claim also identifies a winner. */
 export function askClaims(result: Result): Answer {
   const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
   const cells = groupIntoCells(result.rows);

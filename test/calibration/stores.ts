@@ -1,4 +1,4 @@
-// Generates results of stores whose speed, tail, debt and correctness are known.
+// Generates results for stores with known speed, tail latency, compaction debt and defects.
 
 import type { Result, Row } from "../../reports/model/result.ts";
 import type { Random } from "../../workloads/random.ts";
@@ -10,11 +10,11 @@ export const WORKLOAD = "workloada";
 export type Defect = "blind" | "errors" | "crash" | "interrupted" | "time limit" | "no clock";
 
 export interface Store extends KnownStore {
-  /** The time of its pending compactions over the time of its operations. Default: 0. */
+  /** The time of the pending compactions divided by the time of the operations. Default: 0. */
   readonly debt?: number;
-  /** Its p99 over its mean latency. Default: 3. */
+  /** The p99 latency divided by the mean latency. Default: 3. */
   readonly tail?: number;
-  /** What goes wrong in its second run; a blind store finds no key in any run. */
+  /** A defect of the second run, except for "blind": that store finds no key in any run. */
   readonly defect?: Defect;
 }
 
@@ -22,7 +22,7 @@ export interface Design {
   readonly runs: number;
   /** The standard deviation of the logarithm of the machine's speed. Default: 0.2. */
   readonly drift?: number;
-  /** Whether the load is given, so that stores are ranked by their tails. Default: false. */
+  /** Whether the load is open-loop, in which case stores are ranked by p99. Default: false. */
   readonly isOpen?: boolean;
 }
 

@@ -1,4 +1,4 @@
-// Made-up runs of an engine, a cluster and Redis that did the same work.
+// Synthetic runs of the same workload on an engine, a cluster and Redis.
 
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { makeRow } from "./fixture.ts";
@@ -16,7 +16,7 @@ export function redisCluster(writes: string, n = 3): ClusterSettings {
   return { nodes: n, n, reads: "primary", writes, conflicts: "lww" };
 }
 
-/** Three runs, whose rates are 2 % apart. */
+/** Returns three runs whose throughputs are 2 % apart. */
 export function threeRuns(engine: string, opsPerSec: number, over: Partial<Row> = {}): Row[] {
   return [1, 2, 3].map((run) => {
     const rate = opsPerSec * (1 + 0.02 * (run - 2));

@@ -1,5 +1,5 @@
-// Made-up runs of clusters whose reads were judged. Histograms take the time of a fixture, so all
-// rows share those of one.
+// Synthetic cluster runs with staleness measurements. Histograms are slow to build, so all rows
+// share those of one base row.
 
 import type { Result, Row, Staleness } from "../../reports/model/result.ts";
 import { makeComparison, makeResult, makeRow, seededRandom } from "./fixture.ts";
@@ -8,7 +8,7 @@ export interface QuorumOptions {
   readonly r: number;
   readonly w: number;
   readonly run?: number;
-  /** Of 100,000 reads. */
+  /** The number of stale reads out of 100,000. */
   readonly staleReads?: number;
   readonly predicted?: number;
   readonly over?: Partial<Row>;
@@ -71,7 +71,7 @@ function makeStaleness(staleReads: number, predicted: number | undefined): Stale
   };
 }
 
-/** All of 1 <= R, W <= 3, of N = 3: where R + W is above N no read is stale. */
+/** Returns runs for every 1 <= R, W <= 3 with N = 3. No read is stale where R + W > N. */
 export function makeQuorumResult(runs: number, over: Partial<Result> = {}): Result {
   const rows: Row[] = [];
   for (const r of [1, 2, 3]) {
@@ -86,7 +86,9 @@ export function makeQuorumResult(runs: number, over: Partial<Result> = {}): Resu
   return makeResult(rows, { kind: "quorum", title: "Quorums of three replicas", ...over });
 }
 
-/** What `npm start` makes: six workloads on seven engines, then every R and W. */
+/**
+ * Returns a result like that of `npm start`: six workloads on seven engines, then every R and W.
+ */
 export function makeStartResult(): Result {
   const { rows } = makeComparison(7, ["workloada"], 3);
   const ofEngines = ["a", "b", "c", "d", "e", "f"].flatMap((letter) => {
@@ -95,7 +97,7 @@ export function makeStartResult(): Result {
   return makeResult([...ofEngines, ...makeQuorumResult(1).rows]);
 }
 
-/** Ten settings of two benchmarks, five runs of each, every one of them a minute with events. */
+/** Returns 10 settings x 2 benchmarks x 5 repeats. Each run lasts a minute and has events. */
 export function makeHundredRuns(): Result {
   const random = seededRandom(100);
   const latency = base.latencyNs!;

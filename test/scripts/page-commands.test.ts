@@ -19,11 +19,11 @@ test("measuring commands are found with their headings, and fitted to the machin
     words: ["engines"],
     lacking: ["the rivals", "db_bench"],
   });
-  expect(fitted(first!.words, { ...bare, rivals: "r", hasDbBench: true }).words).toEqual([
+  expect(fitted(first!.words, { ...bare, rivals: "r", hasDbBench: true }).args).toEqual([
     ...["engines", "--rival", "r/rival --engine=redb"],
     ...["--db-bench", "--db-bench-cache", "same"],
   ]);
-  expect(fitted(second!.words, bare).words).toEqual(["ycsb", "load", "--dir", "d"]);
+  expect(fitted(second!.words, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
 test("every command of the page of results that can be published is found", () => {

@@ -1,4 +1,4 @@
-// The files of the checkout that people write: what .gitignore names is left out.
+// Reads the text files of the checkout, except those that .gitignore excludes.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -6,16 +6,22 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 
-/** Files that are not text. */
+/** Matches the names of binary files. */
 const BINARY = /\.(?:png|jpg|gif|ico|woff2?|gz|zst|bin|hlog)$/;
 
-/** Reads `folder/` and `*.suffix` lines, which is all that .gitignore uses here. */
+/**
+ * Returns a predicate for ignored names. Supports only `folder/` and `*.suffix` patterns, which are
+ * the only kinds in this repository's .gitignore.
+ */
 export function ignoredBy(gitignore: string): (name: string, isFolder: boolean) => boolean {
   const lines = gitignore.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   const folders = new Set(lines.filter((l) => l.endsWith("/")).map((l) => l.slice(0, -1)));
   const suffixes = lines.filter((l) => l.startsWith("*")).map((l) => l.slice(1));
   const strange = lines.find((l) => !l.endsWith("/") && !l.startsWith("*"));
-  if (strange !== undefined) throw new Error(`.gitignore: teach checkout.ts to read "${strange}"`);
+  if (strange !== undefined)
+    throw new Error(
+      `unsupported .gitignore pattern "${strange}"; add support for it to checkout.ts`,
+    );
   // In a worktree `.git` is a file.
   return (name, isFolder) =>
     name === ".git" || (isFolder ? folders.has(name) : suffixes.some((s) => name.endsWith(s)));
@@ -25,7 +31,7 @@ export function readText(path: string): string {
   return readFileSync(join(ROOT, path), "utf8");
 }
 
-/** Texts by path from the root, with `/`, sorted. */
+/** Returns the contents of each file, sorted and keyed by its `/`-separated path from the root. */
 export function readCheckout(): Map<string, string> {
   const ignored = ignoredBy(readText(".gitignore"));
   const paths: string[] = [];
@@ -41,7 +47,10 @@ export function readCheckout(): Map<string, string> {
   return new Map(paths.sort().map((path) => [path, readText(path)]));
 }
 
-/** Files that package.json or a script runs or publishes, as sources: the roots of all imports. */
+/**
+ * Returns the source files that package.json or a script runs or publishes. They are the roots of
+ * the import graph.
+ */
 export function entryFiles(text: string): string[] {
   const files = new Set<string>();
   for (const [, path] of text.matchAll(/"\.?\/?dist\/([\w./-]+?)(?:\.d\.ts|\.js)"/g)) {

@@ -12,19 +12,19 @@ const check = (files: Record<string, string>) =>
 
 const two = "export const x = 1;\nexport const y = 2;\n";
 
-test("an export that nobody imports is dead", () => {
+test("an export that is never imported is dead", () => {
   expect(check({ "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two })).toEqual([
     "a.ts:2 dead y",
   ]);
 });
 
-test("a use under another name counts, a mention in a comment or a string does not", () => {
+test("an aliased import counts as a use, but a mention in a comment or string does not", () => {
   const main = 'import { y as z } from "./a.ts";\n// x\nconst s = "x";\n';
   expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:1 dead x"]);
 });
 
-test("a file that nobody imports is dead", () => {
-  expect(check({ "main.ts": "let a;\n", "b.ts": two })).toEqual(["b.ts:1 dead it"]);
+test("a file that is never imported is dead", () => {
+  expect(check({ "main.ts": "let a;\n", "b.ts": two })).toEqual(["b.ts:1 dead this"]);
 });
 
 test.each([
@@ -37,7 +37,7 @@ test.each([
   'const w = new URL("./a.ts", import.meta.url);\n',
   'const w = new URL(built ? "./a.ts" : "./a.js", import.meta.url);\n',
   'import { x } from "./a.ts";\ntype Y = typeof import("./a.ts").y;\n',
-])("%s uses both", (main) => {
+])("%s uses both exports", (main) => {
   expect(check({ "main.ts": main, "a.ts": two })).toEqual([]);
 });
 
@@ -46,11 +46,11 @@ test.each([
   'const x = (await import("./a.ts")).x;\n',
   'const load = () => import("./a.ts").then((m) => m.x);\n',
   'export { x } from "./a.ts";\n',
-])("%s uses only one", (main) => {
+])("%s uses only the export x", (main) => {
   expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:2 dead y"]);
 });
 
-test("a type that a living export mentions lives; one that only a body mentions does not", () => {
+test("a type is used if a used export mentions it, unless only in a function body", () => {
   const a =
     "export interface In { a: Part }\nexport interface Part { b: 1 }\nexport type Inner = 1;\n" +
     "export function f(a: In): void {\n  const i: Inner = 1;\n}\n";
@@ -59,14 +59,14 @@ test("a type that a living export mentions lives; one that only a body mentions 
   ]);
 });
 
-test("a constant that a living export mentions is dead all the same", () => {
-  const a = "export const part = 1;\nexport const whole = [part];\n";
-  expect(check({ "main.ts": 'import { whole } from "./a.ts";\n', "a.ts": a })).toEqual([
+test("a constant is dead even if a used export mentions it", () => {
+  const a = "export const part = 1;\nexport const list = [part];\n";
+  expect(check({ "main.ts": 'import { list } from "./a.ts";\n', "a.ts": a })).toEqual([
     "a.ts:1 dead part",
   ]);
 });
 
-test("what only tests use is dead, unless it is made for tests", () => {
+test("an export that only tests use is dead, unless its file is meant for tests", () => {
   const files = { "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two };
   const test = 'import { y } from "../a.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["a.ts:2 tests y"]);
@@ -74,7 +74,7 @@ test("what only tests use is dead, unless it is made for tests", () => {
   expect(check({ "main.ts": "let a;\n", "kit/a.ts": two, "test/a.test.ts": kit })).toEqual([]);
 });
 
-test("helpers in test/ are held to it too", () => {
+test("unused exports of helpers in test/ are dead too", () => {
   const files = { "main.ts": "let a;\n", "test/help.ts": two };
   const test = 'import { x } from "./help.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["test/help.ts:2 dead y"]);
@@ -86,7 +86,7 @@ test("entry points are read from package.json", () => {
   expect(entryFiles(text)).toEqual(["bench/main.ts", "engines/a.ts", "bench/start.ts"]);
 });
 
-test(".gitignore is understood, or refused", () => {
+test("parses folder and suffix patterns in .gitignore, and rejects other patterns", () => {
   const ignored = ignoredBy("dist/\n*.tgz\n");
   expect(ignored("dist", true)).toBe(true);
   expect(ignored(".git", true)).toBe(true);

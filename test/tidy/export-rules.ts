@@ -1,9 +1,10 @@
-// No dead exports and no dead files.
+// Finds dead exports and dead files.
 //
-//  1. Every import marks the names that it takes in the file that it names.
-//  2. A type that a living export of the same file mentions lives: callers may have to name it.
-//  3. What is left is dead. A name that tests alone use is dead too, unless it is public API: the
-//     tests then hold up code that nothing needs.
+//  1. Every import marks the imported names as used in the target file.
+//  2. A type is also used if a used export of the same file mentions it, since callers may have to
+//     name the type.
+//  3. All other exports are dead. An export that only tests use is dead too, unless it is public
+//     API: otherwise the tests would keep unneeded code alive.
 
 import type { ExportFact, FileFacts } from "./facts.ts";
 import { targetOf } from "./import-rules.ts";
@@ -11,14 +12,16 @@ import { isIn } from "./name-rules.ts";
 import type { Problem } from "./problem.ts";
 
 export interface EntryPoints {
-  /** Files that are run, or whose exports are the package's own: never dead. */
+  /**
+   * Files that are executed, or whose exports are the package's public API. They are never dead.
+   */
   readonly files: readonly string[];
   /** Files and folders that exist to be used by tests. */
   readonly forTests: readonly string[];
 }
 
 interface Uses {
-  /** By file: names that others take, "*" for any. */
+  /** For each file, the names that other files import from it. "*" stands for any name. */
   readonly byCode: Map<string, Set<string>>;
   readonly byTests: Map<string, Set<string>>;
 }
@@ -31,14 +34,14 @@ export function checkExports(facts: readonly FileFacts[], entries: EntryPoints):
     const code = uses.byCode.get(file.path);
     const tests = uses.byTests.get(file.path);
     if (code === undefined && tests === undefined) {
-      return [{ path: file.path, line: 1, message: "no other file imports it: delete it" }];
+      return [{ path: file.path, line: 1, message: "no other file imports this file; delete it" }];
     }
     const taken = new Set([...(code ?? []), ...(testsCount ? (tests ?? []) : [])]);
     return deadOf(file.exports, taken).map(({ name, line }) => {
       const byTests = tests !== undefined && (tests.has(name) || tests.has("*"));
       const message = byTests
-        ? `only tests import ${name}: test it through what the code uses, or make it public API`
-        : `no other file imports ${name}: take the export away`;
+        ? `only tests import ${name}; test it through its callers, or make it public API`
+        : `no other file imports ${name}; remove the export`;
       return { path: file.path, line, message };
     });
   });

@@ -1,9 +1,12 @@
-// What the tidy rules know of a TypeScript file: plain data, read once from the compiler's tree.
+// The information that the tidy rules need about a TypeScript file. It is plain data, extracted
+// once from the compiler's syntax tree.
 //
-// Type-only imports carry `typeOnly`: they vanish when Node strips the types, so they may name a
-// module that the file must not touch at run time.
+// Type-only imports have `typeOnly` set. Node removes them when it strips types, so they may name a
+// module that the file must not load at run time.
 
-/** `static` and `export` stand at the top; `url` is `new URL("./x.ts", import.meta.url)`. */
+/**
+ * `static` and `export` are top-level statements. `url` is `new URL("./x.ts", import.meta.url)`.
+ */
 export type ImportKind = "static" | "export" | "dynamic" | "url" | "type";
 
 export interface ImportFact {
@@ -11,35 +14,39 @@ export interface ImportFact {
   readonly kind: ImportKind;
   readonly typeOnly: boolean;
   readonly line: number;
-  /** Names as the other module exports them; "*" when any of them may be meant. */
+  /**
+   * The imported names, as the other module exports them. "*" means that any export may be used.
+   */
   readonly names: readonly string[];
 }
 
 export interface ExportFact {
   readonly name: string;
   readonly line: number;
-  /** An interface or a type alias. */
+  /** True for an interface or a type alias. */
   readonly isType: boolean;
-  /** Handed on from another module. */
+  /** True if the name is re-exported from another module. */
   readonly handedOn: boolean;
-  /** Names in the declaration outside of function bodies. */
+  /** The identifiers in the declaration, excluding function bodies. */
   readonly mentions: ReadonlySet<string>;
 }
 
 export interface FunctionFact {
-  /** `Class.method`, the variable that holds it, or `callee()` for a callback. */
+  /**
+   * `Class.method`, the name of the variable that holds the function, or `callee()` for a callback.
+   */
   readonly name: string;
   readonly line: number;
   readonly lines: number;
 }
 
-/** A use of a global or of a member of one: `Date.now`, `setTimeout`, `new Date()`. */
+/** A use of a global or of a global's member, such as `Date.now`, `setTimeout` or `new Date()`. */
 export interface NameFact {
   readonly name: string;
   readonly line: number;
 }
 
-/** A construct that is banned wherever it stands. */
+/** A language construct that is banned everywhere. */
 export interface SyntaxFact {
   readonly what: "enum" | "namespace" | "default export" | "export *";
   readonly line: number;
@@ -48,7 +55,7 @@ export interface SyntaxFact {
 /** A test or a `describe` that may be skipped. */
 export interface SkipFact {
   readonly line: number;
-  /** Its name behind those of the `describe`s around it. */
+  /** The titles of the enclosing `describe` blocks and of the test itself, joined with " > ". */
   readonly names: string;
 }
 
@@ -61,6 +68,8 @@ export interface FileFacts {
   readonly names: readonly NameFact[];
   readonly syntax: readonly SyntaxFact[];
   readonly skips: readonly SkipFact[];
-  /** Every string literal, for packages that are named rather than imported. */
+  /**
+   * Every string literal, used to find packages that are referenced by name rather than imported.
+   */
   readonly strings: ReadonlySet<string>;
 }

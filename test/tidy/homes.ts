@@ -1,32 +1,33 @@
-// Where the outside world comes in: every use of the clock, of chance, of timers, files, network,
-// processes and threads has a home, and a home has a reason. Keep it short: code that takes these
-// things from outside can be run in virtual time and on a simulated disk.
+// The bans on direct access to the outside world: clocks, randomness, timers, files, the network,
+// processes and threads. Each ban lists the files that are exempt from it, with a reason. Keep
+// these lists short: code that receives such dependencies as parameters can run in virtual time and
+// on a simulated disk.
 
 import type { Ban, Home } from "./name-rules.ts";
 
 const TESTS: Home = {
   path: "test/",
-  reason: "tests work on real folders and real processes; what they test does not",
+  reason: "tests use real folders and real processes, even if the code under test does not",
 };
 const CHILD: Home = {
   path: "engines/conformance/process.ts",
-  reason: "kill -9 needs a process to kill, and a deadline should it hang",
+  reason: "kill -9 needs a process to kill, and a timeout in case that process hangs",
 };
 const POSITION: Home = {
   path: "engines/error-position.ts",
-  reason: "only a process that dies of a module says where it does not compile",
+  reason: "Node prints the position of a compile error only when it ends a process",
 };
 const DB_BENCH: Home = {
   path: "bench/db-bench/program.ts",
-  reason: "runs the native db_bench and rivals beside the engines",
+  reason: "runs db_bench and compatible programs, to compare them with the engines",
 };
 const COMMIT: Home = {
   path: "bench/system/package-info.ts",
-  reason: "finds package.json, and asks git which commit was measured",
+  reason: "finds package.json, and gets the measured commit from git",
 };
 const PROCESSES: Home = {
   path: "bench/stores/process-cluster.ts",
-  reason: "starts nodes as processes of this machine, in folders and at ports of their own",
+  reason: "starts nodes as local processes, each with its own folder and ports",
 };
 const SERVERS: Home = {
   path: "bench/stores/served/server-processes.ts",
@@ -34,31 +35,34 @@ const SERVERS: Home = {
 };
 const NETWORK: Home = {
   path: "bench/faults/server-network.ts",
-  reason: "makes a network for servers of other stores, which a fault can cut",
+  reason: "creates a virtual network for servers of other stores, which a fault can partition",
 };
 const COMMANDS: Home = {
   path: "bench/faults/command.ts",
-  reason: "runs commands of the user as faults, and reads their errors",
+  reason: "runs user-supplied commands that inject faults, and reads their error output",
 };
 const GATE: Home = {
   path: "bench/methods/gate/",
-  reason: "checks versions out, and runs each in a process of its own",
+  reason: "checks out the versions to compare, and runs each in a separate process",
 };
 const GUARD: Home = {
   path: "cluster/simulation/world/guard.ts",
-  reason: "puts what is real out of reach while virtual time runs",
+  reason: "blocks access to the real system during a simulation",
 };
 const GUARD_TEST: Home = {
   path: "test/cluster/simulation/world/guard.test.ts",
-  reason: "reaches for it, to be refused",
+  reason: "uses the real system to check that the simulation guard blocks it",
 };
 const GUARD_TESTS: readonly Home[] = [
   GUARD_TEST,
-  { path: "test/cluster/simulation/world/world.test.ts", reason: "reaches for it, to be refused" },
+  {
+    path: "test/cluster/simulation/world/world.test.ts",
+    reason: "uses the real system to check that the simulation guard blocks it",
+  },
 ];
 const RUNNER: Home = {
   path: "bench/run/",
-  reason: "measures engines in processes of their own, with bounds and files of the real machine",
+  reason: "measures engines in separate processes, with real resource limits and files",
 };
 const LIMITS: Home = {
   path: "bench/system/memory-group.ts",
@@ -76,22 +80,22 @@ const SCRIPTS: Home = { path: "scripts/", reason: "the build and the CI run on t
 
 export const BANS: readonly Ban[] = [
   {
-    what: "a clock",
+    what: "a real clock",
     names: [
       ...["Date.now", "Date()", "new Date()", "process.hrtime"],
       ...["performance.now", "performance.timeOrigin"],
     ],
     modules: ["perf_hooks"],
     members: ["process.hrtime"],
-    instead: "take the clock from outside (engines/storage/machine.ts has the real one)",
+    instead: "take the clock as a parameter (the real one is in engines/storage/machine.ts)",
     homes: [
-      { path: "engines/storage/machine.ts", reason: "the one real clock" },
+      { path: "engines/storage/machine.ts", reason: "implements the only real clock" },
       GUARD,
       GUARD_TEST,
     ],
   },
   {
-    what: "chance",
+    what: "unseeded randomness",
     names: ["Math.random", "crypto.randomUUID", "crypto.getRandomValues", "crypto.randomBytes"],
     modules: [],
     members: [
@@ -102,41 +106,43 @@ export const BANS: readonly Ban[] = [
       "crypto.webcrypto",
       "crypto.getRandomValues",
     ],
-    instead: "take a seeded generator from outside (workloads/random.ts), so that runs repeat",
+    instead:
+      "take a seeded generator (workloads/random.ts) as a parameter, so that runs are reproducible",
     homes: [
-      { path: "cluster/server/certificates.ts", reason: "keys that nobody may guess" },
+      { path: "cluster/server/certificates.ts", reason: "private keys must be unpredictable" },
       {
         path: "bench/stores/served/local-postgres.ts",
-        reason: "a password that nobody may guess",
+        reason: "the password must be unpredictable",
       },
       GUARD_TEST,
     ],
   },
   {
-    what: "a timer",
+    what: "a real timer",
     names: ["setTimeout", "setInterval", "setImmediate"],
     modules: ["timers", "timers/promises"],
     members: ["util.setTimeout"],
     instead:
-      "take timers from outside (bench/measure/timer.ts has the real ones); tests wait for events",
+      "take timers as a parameter (the real ones are in " +
+      "bench/measure/timer.ts); in tests, wait for an event",
     homes: [
-      { path: "bench/measure/timer.ts", reason: "the one real timer" },
+      { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
       { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
       {
         path: "engines/storage/machine.ts",
-        reason: "lets others have a turn during long reads and jobs, which are synchronous",
+        reason: "yields to the event loop during long synchronous reads and jobs",
       },
       CHILD,
       GUARD,
       ...GUARD_TESTS,
       {
         path: "test/bench/virtual-time.ts",
-        reason: "a turn of the event loop lets microtasks end",
+        reason: "waits for an event-loop tick, so that pending microtasks finish",
       },
     ],
   },
   {
-    what: "the disk",
+    what: "the real file system",
     names: [],
     modules: ["fs", "fs/promises"],
     members: [],
@@ -146,32 +152,36 @@ export const BANS: readonly Ban[] = [
       SCRIPTS,
       {
         path: "engines/storage/machine.ts",
-        reason: "the real FileSystem, and the lock, which belongs to a file that it opens",
+        reason:
+          "implements the real FileSystem, and the folder lock, which is held on an open file",
       },
-      { path: "engines/storage/mapped-tail.ts", reason: "a part of the real FileSystem" },
+      { path: "engines/storage/mapped-tail.ts", reason: "is part of the real FileSystem" },
       { path: "engines/storage/process-limits.ts", reason: "reads the limits from /proc" },
       {
         path: "engines/storage/save-file.ts",
-        reason: "keeps links, modes and owners, which a FileSystem does not know",
+        reason: "preserves links, modes and owners, which the FileSystem interface does not expose",
       },
       {
         path: "bench/fault-suite/",
-        reason: "damages files that native engines open by themselves",
+        reason: "damages files that native engines open directly",
       },
       {
         path: "docs/examples/tiny-store.ts",
-        reason: "has its records in files, as a store that ringbench asks has them elsewhere",
+        reason: "is an example store that keeps its own records in files",
       },
       {
         path: "engines/conformance/say.ts",
-        reason: "tells its parent, synchronously, how far it got",
+        reason: "reports its progress to its parent process synchronously",
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },
-      { path: "bench/system/", reason: "reads the files that users name, and makes folders" },
+      { path: "bench/system/", reason: "reads user-supplied files, and creates folders" },
       { path: "bench/methods/", reason: "checks and cleans the folders that a spec names" },
       { path: "bench/spec/", reason: "finds presets, and the modules that a spec names" },
       { path: "bench/live/live-page.ts", reason: "reads the page that it serves" },
-      { path: "bench/plan/user-modules.ts", reason: "follows imports through links, as Node does" },
+      {
+        path: "bench/plan/user-modules.ts",
+        reason: "follows imports through symbolic links, as Node does",
+      },
       { path: "bench/cli/", reason: "checks and writes the folders that a command line names" },
       GATE,
       PROCESSES,
@@ -179,51 +189,56 @@ export const BANS: readonly Ban[] = [
       COMMANDS,
       {
         path: "bench/stores/served/server-folder.ts",
-        reason: "makes the folders of those servers, and removes them",
+        reason: "creates and removes the data directories of local servers",
       },
       {
         path: "bench/stores/served/server-control.ts",
-        reason: "makes the folder that only who started them can reach",
+        reason: "creates the private folder of the control channel",
       },
       {
         path: "bench/stores/served/local-postgres.ts",
-        reason: "finds its programs, and gives its servers what they need in their folders",
+        reason: "finds the PostgreSQL programs, and prepares the servers' data directories",
       },
       {
         path: "bench/stores/served/local-cassandra.ts",
-        reason: "writes the settings of its nodes",
+        reason: "writes the configuration of Cassandra nodes",
       },
-      { path: "bench/stores/served/cassandra-programs.ts", reason: "finds them, or gets them" },
+      { path: "bench/stores/served/cassandra-programs.ts", reason: "finds or downloads Cassandra" },
       { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
       RUNNER,
       MICRO_THREADS,
       GUARD,
-      { path: "reports/files/write.ts", reason: "puts reports on the disk" },
-      { path: "reports/page/page.ts", reason: "reads chart.js out of its package" },
+      { path: "reports/files/write.ts", reason: "writes reports to disk" },
+      { path: "reports/page/page.ts", reason: "reads chart.js from its package" },
       { path: "reports/page/client-script.ts", reason: "reads the modules of a page's script" },
-      { path: "bench/publish/site.ts", reason: "keeps the folder of a site" },
+      { path: "bench/publish/site.ts", reason: "maintains the directory of a results site" },
     ],
   },
   {
-    what: "a way to lose a file when the disk is full",
+    what: "a write that can lose the file on a full disk",
     names: ["fs.writeFileSync", "fs.writeFile", "fs.createWriteStream", "fs.copyFileSync"],
     modules: [],
     members: ["fs.writeFileSync", "fs.writeFile", "fs.createWriteStream", "fs.copyFileSync"],
-    instead: "use saveFile (engines/storage/save-file.ts), which keeps the old content",
+    instead:
+      "use saveFile (engines/storage/save-file.ts), which keeps " +
+      "the old contents if the write fails",
     homes: [
       TESTS,
       SCRIPTS,
-      { path: "engines/storage/save-file.ts", reason: "writes in place what has no other way" },
+      {
+        path: "engines/storage/save-file.ts",
+        reason: "writes in place if there is no alternative",
+      },
       {
         path: "bench/cli/commands/repair/cluster.ts",
-        reason: "writes to a folder that it has just made",
+        reason: "writes to a folder that it has just created",
       },
       { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
-      { path: "bench/fault-suite/", reason: "makes stores to damage" },
+      { path: "bench/fault-suite/", reason: "creates stores in order to damage them" },
       LIMITS,
       RESTART,
       PROCESSES,
-      { path: "bench/stores/served/", reason: "makes its files anew whenever a server starts" },
+      { path: "bench/stores/served/", reason: "recreates its files whenever a server starts" },
     ],
   },
   {
@@ -231,27 +246,36 @@ export const BANS: readonly Ban[] = [
     names: ["fetch", "WebSocket"],
     modules: ["net", "http", "https", "http2", "dgram", "tls", "dns", "dns/promises"],
     members: [],
-    instead: "take a transport from outside",
+    instead: "take a transport as a parameter",
     homes: [
-      { path: "bench/faults/free-ports.ts", reason: "tries where those processes may listen" },
-      { path: "bench/stores/served/local-redis.ts", reason: "tells its servers whom to follow" },
-      { path: "bench/stores/served/local-etcd.ts", reason: "asks its servers who leads" },
-      { path: "bench/stores/served/server-control.ts", reason: "takes commands for servers" },
-      { path: "test/bench/stores/served/local-etcd.test.ts", reason: "writes to them" },
-      { path: "bench/faults/", reason: "links with faults, and clients that do not behave" },
-      { path: "bench/live/live-page.ts", reason: "shows an experiment to a browser" },
-      { path: "test/bench/live/", reason: "reads that page" },
-      { path: "cluster/server/http.ts", reason: "metrics and the status page of a node" },
-      { path: "test/bench/faults/", reason: "connects through that wire" },
+      { path: "bench/faults/free-ports.ts", reason: "probes for free ports for new nodes" },
+      {
+        path: "bench/stores/served/local-redis.ts",
+        reason: "configures replication between its servers",
+      },
+      { path: "bench/stores/served/local-etcd.ts", reason: "queries its servers for their leader" },
+      {
+        path: "bench/stores/served/server-control.ts",
+        reason: "receives commands for local servers",
+      },
+      { path: "test/bench/stores/served/local-etcd.test.ts", reason: "writes to the etcd servers" },
+      { path: "bench/faults/", reason: "implements faulty links and misbehaving clients" },
+      { path: "bench/live/live-page.ts", reason: "serves the live page of an experiment" },
+      { path: "test/bench/live/", reason: "fetches the live page" },
+      { path: "cluster/server/http.ts", reason: "serves the metrics and status page of a node" },
+      { path: "test/bench/faults/", reason: "connects through the faulty links" },
       {
         path: "test/bench/cli/commands/cluster/cluster-up.test.ts",
-        reason: "takes ports that a cluster wants",
+        reason: "occupies ports that a cluster needs",
       },
-      { path: "cluster/transport/grpc/access.ts", reason: "who may connect to a node" },
-      { path: "test/cluster/server/", reason: "connects to nodes, and does not behave" },
+      { path: "cluster/transport/grpc/access.ts", reason: "controls access to the port of a node" },
+      { path: "test/cluster/server/", reason: "connects to nodes as a misbehaving client" },
       { path: "bench/stores/served/etcd.ts", reason: "compares certificates with addresses" },
-      { path: "test/bench/stores/served/postgres.test.ts", reason: "trusts its own server" },
-      { path: "test/support/free-port.ts", reason: "finds a port that nobody listens at" },
+      {
+        path: "test/bench/stores/served/postgres.test.ts",
+        reason: "trusts the certificate of its test server",
+      },
+      { path: "test/support/free-port.ts", reason: "finds an unused port" },
       GUARD,
     ],
   },
@@ -262,11 +286,11 @@ export const BANS: readonly Ban[] = [
     members: [],
     instead: "take a NodeNetwork (cluster/runtime.ts), or a client",
     homes: [
-      { path: "cluster/transport/grpc/", reason: "the transport between processes" },
-      { path: "cluster/server/", reason: "opens it for a node" },
-      { path: "bench/cli/flags/cluster-connection.ts", reason: "says who asks" },
-      { path: "bench/agents/", reason: "between a runner and its agents" },
-      { path: "bench/stores/served/etcd.ts", reason: "etcd speaks it" },
+      { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
+      { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
+      { path: "bench/cli/flags/cluster-connection.ts", reason: "creates the client's credentials" },
+      { path: "bench/agents/", reason: "connects a runner to its agents" },
+      { path: "bench/stores/served/etcd.ts", reason: "etcd's API uses gRPC" },
       SCRIPTS,
       TESTS,
     ],
@@ -276,45 +300,64 @@ export const BANS: readonly Ban[] = [
     names: [],
     modules: ["child_process", "cluster"],
     members: [],
-    instead: "do it in this process, or in the harness (engines/conformance/, bench/)",
+    instead:
+      "do the work in this process, or move it to the harness (engines/conformance/, bench/)",
     homes: [
       ...[TESTS, SCRIPTS, CHILD, POSITION, COMMIT, DB_BENCH, PROCESSES, SERVERS, GATE, GUARD],
       ...[COMMANDS, NETWORK, MICRO_THREADS],
       {
         path: "bench/fault-suite/recorded-cycles.ts",
-        reason: "has strace watch a process that writes",
+        reason: "traces a writing process with strace",
       },
-      { path: "bench/fault-suite/strace.ts", reason: "finds out whether strace works here" },
+      {
+        path: "bench/fault-suite/strace.ts",
+        reason: "checks whether strace works on this machine",
+      },
       {
         path: "bench/cli/commands/new/tarball.ts",
-        reason: "lets npm pack ringbench for a new project",
+        reason: "runs npm to pack ringbench for a new project",
       },
       { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
-      { path: "bench/stores/served/cassandra-programs.ts", reason: "lets Maven download them" },
+      {
+        path: "bench/stores/served/cassandra-programs.ts",
+        reason: "runs Maven to download Cassandra",
+      },
       RUNNER,
       RESTART,
       { path: "bench/system/reaper.ts", reason: "only another process can clean up after kill -9" },
     ],
   },
   {
-    what: "a thread",
+    what: "a worker thread",
     names: [],
     modules: ["worker_threads"],
     members: [],
-    instead: "take background work from outside",
+    instead: "take the executor of background work as a parameter",
     homes: [
       {
         path: "engines/lsm/background.ts",
-        reason: "flush and compaction off the thread that serves",
+        reason: "runs flushes and compactions off the thread that serves requests",
       },
-      { path: "engines/lsm/worker-thread.ts", reason: "the other end of it" },
+      {
+        path: "engines/lsm/worker-thread.ts",
+        reason: "is the entry point of the LSM background thread",
+      },
       { path: "engines/storage/process-limits.ts", reason: "workers keep fewer files open" },
-      { path: "bench/run/worker/work-thread.ts", reason: "hears Ctrl-C while long work goes on" },
+      {
+        path: "bench/run/worker/work-thread.ts",
+        reason: "keeps the main thread responsive to Ctrl-C during long tasks",
+      },
       { path: "engines/threads/", reason: "lets several threads use an engine" },
       { path: "engines/conformance/thread.ts", reason: "tests an engine from another thread" },
-      { path: "engines/conformance/threads.ts", reason: "starts that thread" },
+      {
+        path: "engines/conformance/threads.ts",
+        reason: "starts the conformance suite's worker thread",
+      },
       { path: "bench/agents/generators.ts", reason: "sends the load from several threads" },
-      { path: "bench/agents/generator-thread.ts", reason: "one of them" },
+      {
+        path: "bench/agents/generator-thread.ts",
+        reason: "is the entry point of a load generator thread",
+      },
       MICRO_THREADS,
       { path: "test/engines/threads/", reason: "tests engines from several threads" },
       GUARD,
@@ -326,38 +369,38 @@ export const BANS: readonly Ban[] = [
     names: [],
     modules: ["sqlite"],
     members: [],
-    instead: "go through the engine in engines/native/",
+    instead: "use the SQLite engine in engines/native/",
     homes: [
-      { path: "engines/native/sqlite.ts", reason: "the adapter" },
+      { path: "engines/native/sqlite.ts", reason: "is the SQLite adapter" },
       { path: "test/engines/storage/lock-holder.ts", reason: "locks a folder as release 0.1 did" },
       {
         path: "bench/methods/gate/run-history.ts",
-        reason: "the runs of many commits, in one file",
+        reason: "stores the runs of many commits in one SQLite file",
       },
       {
         path: "test/bench/methods/gate/metrics.test.ts",
         reason: "reads a history as earlier releases do",
       },
-      { path: "test/engines/native/", reason: "hears what the adapter asks of it" },
+      { path: "test/engines/native/", reason: "records the adapter's calls to SQLite" },
       GUARD,
       GUARD_TEST,
     ],
   },
   {
-    what: "a way to load modules that cannot be seen",
+    what: "a module load that cannot be analysed statically",
     names: ["import()", "require", "process.getBuiltinModule"],
     modules: [],
     members: ["module.createRequire", "process.getBuiltinModule"],
-    instead: "import it by a literal path, so that these rules can follow",
+    instead: "import the module by a literal path, so that the tidy rules can follow the import",
     homes: [
-      { path: "engines/user-module.ts", reason: "loads engines and stores of the user's own" },
+      { path: "engines/user-module.ts", reason: "loads user-supplied engines and stores" },
       {
         path: "docs/examples/c-engine.ts",
-        reason: "says what to do where node:ffi is absent",
+        reason: "reports a helpful error if node:ffi is unavailable",
       },
       {
         path: "engines/native/package.ts",
-        reason: "loads optional packages, or says they are absent",
+        reason: "loads optional packages, or reports that they are missing",
       },
       { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
       {
@@ -367,51 +410,63 @@ export const BANS: readonly Ban[] = [
       { path: "engines/storage/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },
       {
         path: "test/engines/storage/mapped-tail.test.ts",
-        reason: "lets node:ffi meet a full disk",
+        reason: "uses node:ffi to test a full disk",
       },
       {
         path: "engines/storage/machine.ts",
-        reason: "does without a lock that some machines lack, and says which Node has SQLite",
+        reason: "loads the optional native file lock, or its SQLite fallback",
       },
       {
         path: "engines/storage/mapped-tail.ts",
-        reason: "does without node:ffi where it is absent",
+        reason: "falls back to ordinary writes if node:ffi is unavailable",
       },
     ],
   },
 ];
 
-/** Files whose tool demands a default export. */
+/** Files that a tool requires to have a default export. */
 export const DEFAULT_EXPORT_HOMES = ["vitest.config.ts"];
 
 /**
- * Files of which tests may import what no other file does: those made for tests, and those with a
- * part that is tested by itself.
+ * Files that may have exports which only tests import: they either exist for tests, or contain a
+ * component that is tested in isolation.
  */
 export const FOR_TESTS: readonly Home[] = [
-  { path: "docs/examples/", reason: "examples for the authors of engines, run by tests" },
-  { path: "engines/power-loss/", reason: "what power may take from stores that bypass FileSystem" },
-  { path: "bench/measure/tree-model.ts", reason: "its formulas have a published example" },
+  { path: "docs/examples/", reason: "contains examples for engine authors, which tests run" },
+  { path: "engines/power-loss/", reason: "models power loss for stores that bypass FileSystem" },
+  {
+    path: "bench/measure/tree-model.ts",
+    reason: "its formulas are tested against a published example",
+  },
   { path: "bench/cli/program.ts", reason: "tests run the command line in their own process" },
-  { path: "cluster/repair/hash-trees.ts", reason: "the sums of hashes are tested by their laws" },
+  {
+    path: "cluster/repair/hash-trees.ts",
+    reason: "the algebraic properties of hash sums are tested directly",
+  },
   {
     path: "cluster/replication/coordinator.ts",
-    reason: "reads of many keys are tested without a node",
+    reason: "multi-key reads are tested without a node",
   },
   {
     path: "cluster/versioning/found-values.ts",
-    reason: "the quick reading is compared with the full one",
+    reason: "the fast decoder is compared with the full decoder",
   },
-  { path: "engines/hashlog/merger.ts", reason: "merges of tombstones are run one by one" },
-  { path: "engines/hashlog/segments.ts", reason: "files of segments are damaged by name" },
+  { path: "engines/hashlog/merger.ts", reason: "tests run merges of tombstones one at a time" },
+  {
+    path: "engines/hashlog/segments.ts",
+    reason: "tests damage segment files, and need their names",
+  },
   { path: "engines/lsm/lsm.ts", reason: "back-pressure is tested without a store" },
   { path: "engines/lsm/table-writer.ts", reason: "tables are written without a store" },
-  { path: "engines/lsm/table.ts", reason: "the cache of blocks is tested without tables" },
+  { path: "engines/lsm/table.ts", reason: "the block cache is tested without tables" },
   {
     path: "engines/memory/hot-records.ts",
     reason: "pages of hot values are tested without a store",
   },
-  { path: "engines/native/leveldb.ts", reason: "commits are grouped over a fake binding" },
-  { path: "engines/native/native-engine.ts", reason: "errors of bindings are read without them" },
-  { path: "engines/native/rocksdb.ts", reason: "reads of many keys use a fake binding" },
+  { path: "engines/native/leveldb.ts", reason: "group commit is tested with a fake binding" },
+  {
+    path: "engines/native/native-engine.ts",
+    reason: "the handling of binding errors is tested without the bindings",
+  },
+  { path: "engines/native/rocksdb.ts", reason: "multi-key reads are tested with a fake binding" },
 ];

@@ -19,12 +19,12 @@ test.each([
   "delete process.env.A;",
   "Object.assign(process.env, more);",
   'import { registerHooks } from "node:module";',
-])("%s is found in the library, and passes in the command line", (text) => {
+])("%s is reported in library code, but allowed in the CLI", (text) => {
   expect(check("bench/run/a.ts", text)).toEqual(["bench/run/a.ts:1"]);
   expect(check("bench/cli/a.ts", text)).toEqual([]);
 });
 
-test.each(["reports/a.ts", "workloads/a.ts"])("%s is part of the library", (path) => {
+test.each(["reports/a.ts", "workloads/a.ts"])("the rule treats %s as library code", (path) => {
   expect(check(path, "process.exit(1);")).toEqual([`${path}:1`]);
 });
 
@@ -34,6 +34,6 @@ test.each([
   'const a = process.env.A === "1";',
   "const a = Object.assign({}, process.env);",
   'child.stdout.on("data", read);',
-])("%s passes", (text) => {
+])("%s is allowed in library code", (text) => {
   expect(check("bench/run/a.ts", text)).toEqual([]);
 });

@@ -1,8 +1,8 @@
-// Benchmarks run inside the programs of users, so only the command line may use its process as its
-// own: print, exit, handle signals, or change the environment.
+// The library runs inside users' programs, so only the CLI may print, exit, handle signals, or
+// change the environment of its process.
 
 import type { FileFacts } from "./facts.ts";
-import { checkBans, type Home } from "./name-rules.ts";
+import { type Ban, checkBans, type Home } from "./name-rules.ts";
 import type { Problem } from "./problem.ts";
 
 const LIBRARY = /^(?:bench|reports|workloads)\//;
@@ -12,21 +12,22 @@ const MEMBERS = ["stdout", "stderr", "exit", "exitCode", "abort", "chdir"].map((
   return `process.${name}`;
 });
 
-/** Code that runs only in a child process of ours. */
+/** Code that is exempt because it runs only in child processes that ringbench starts. */
 export const HOST_HOMES: readonly Home[] = [
   { path: "bench/run/worker/serve.ts", reason: "a worker exits when its runner is gone" },
-  { path: "bench/methods/gate/known-engine.ts", reason: "answers with its exit code" },
+  { path: "bench/methods/gate/known-engine.ts", reason: "returns its result as an exit code" },
   { path: "bench/fault-suite/engine-process.ts", reason: "exits without closing its engine" },
 ];
 
 export function checkHost(facts: readonly FileFacts[], homes: readonly Home[]): Problem[] {
   const library = facts.filter(({ path }) => LIBRARY.test(path) && !PROGRAMS.test(path));
-  const ban = {
-    what: "a use of the caller's process",
+  const ban: Ban = {
+    what: "the host process",
     names: ["console", ...MEMBERS, "process.on(signal)", "process.env ="],
     modules: ["console"],
     members: [...MEMBERS, "process.env", "module.register", "module.registerHooks"],
-    instead: "emit an event, throw, or take an AbortSignal; only bench/cli/ owns its process",
+    instead:
+      "emit an event, throw, or take an AbortSignal; only bench/cli/ may control the process",
     homes,
   };
   return checkBans(library, [ban]);

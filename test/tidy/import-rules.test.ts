@@ -25,7 +25,7 @@ describe("checkDirections", () => {
     ["bench/a.ts", 'import { b } from "../test/b.ts";'],
     ["bench/a.ts", 'import "../scripts/b.ts";'],
   ];
-  test.each(bad)("%s: %s is found", (path, line) => {
+  test.each(bad)("in %s, %s is reported", (path, line) => {
     expect(check(path, line)).toEqual([`${path}:1`]);
   });
 
@@ -39,12 +39,12 @@ describe("checkDirections", () => {
     ["test/engines/a.test.ts", 'import { b } from "../../bench/b.ts";'],
     ["engines/a.ts", '// import { b } from "../bench/b.ts";'],
   ];
-  test.each(good)("%s: %s passes", (path, line) => {
+  test.each(good)("in %s, %s is allowed", (path, line) => {
     expect(check(path, line)).toEqual([]);
   });
 });
 
-test("checkApart finds a way over other files, but not over types", () => {
+test("checkUnreachable follows transitive imports, but not type-only imports", () => {
   const files = planted({
     "bench/a.ts": 'const b = await import("./b.ts");\nimport type { D } from "./d.ts";\n',
     "bench/b.ts": 'import "./a.ts";\nimport { c } from "./c.ts";\n',
@@ -55,7 +55,7 @@ test("checkApart finds a way over other files, but not over types", () => {
   expect(checkApart(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
 });
 
-test("checkFolderCircles finds folders of bench/ that import each other by other files", () => {
+test("checkFolderCycles finds a cycle between folders of bench/ whose files form no cycle", () => {
   const files = {
     "bench/run/a.ts": 'import type { B } from "../plan/b.ts";\nimport "../quantity.ts";\n',
     "bench/run/d.ts": "",
@@ -71,7 +71,7 @@ test("checkFolderCircles finds folders of bench/ that import each other by other
 describe("checkCircles", () => {
   const check = (files: Record<string, string>) => checkCircles(planted(files));
 
-  test("files that import each other, over a third and by type alone, are found once", () => {
+  test("reports a cycle of three files once, even if it includes type-only imports", () => {
     const found = check({
       "bench/a.ts": 'import { b } from "./b.ts";\n',
       "bench/b.ts": 'import { d } from "./d.ts";\nimport type { C } from "./c.ts";\n',
@@ -82,7 +82,7 @@ describe("checkCircles", () => {
     expect(found[0]!.message).toContain("bench/a.ts -> bench/b.ts -> bench/c.ts -> bench/a.ts");
   });
 
-  test("a way to the same file by two others, and the path of a worker, are none", () => {
+  test("does not report a diamond of imports, or the URL of a worker, as a cycle", () => {
     const found = check({
       "bench/a.ts": 'import { b } from "./b.ts";\nimport { c } from "./c.ts";\n',
       "bench/b.ts": 'import { d } from "./d.ts";\n',
@@ -111,7 +111,7 @@ describe("checkPackages", () => {
   const check = (more: Record<string, string>, table: object = manifest) =>
     checkPackages(planted({ ...all, ...more }), { ...manifest, ...table }).map((p) => p.message);
 
-  test("all declared and all used passes", () => {
+  test("passes if all packages are declared and used", () => {
     expect(check({ "test/a.test.ts": 'import "vitest";\nimport "me/package.json";\n' })).toEqual(
       [],
     );
@@ -122,26 +122,32 @@ describe("checkPackages", () => {
     expect(check(named)).toEqual([]);
   });
 
-  test("an import that is not declared is found", () => {
-    expect(check({ "test/a.ts": 'import "left-pad";\n' })[0]).toContain("left-pad is not among");
+  test("reports an import of an undeclared package", () => {
+    expect(check({ "test/a.ts": 'import "left-pad";\n' })[0]).toContain(
+      "left-pad is not declared as a dependency",
+    );
   });
 
   test("shipped code may not import a development package", () => {
-    expect(check({ "engines/c.ts": 'import "bench";\n' })[0]).toContain("bench is not among");
+    expect(check({ "engines/c.ts": 'import "bench";\n' })[0]).toContain(
+      "bench is not declared as a dependency",
+    );
     expect(check({ "engines/c.ts": 'import type { B } from "bench";\n' })).toEqual([]);
   });
 
-  test("an unused package is found, also when only tests use it", () => {
+  test("reports an unused dependency, even if tests use it", () => {
     const dependencies = { zod: "1", lodash: "1" };
-    expect(check({}, { dependencies })[0]).toContain("lodash is a dependency that nothing imports");
+    expect(check({}, { dependencies })[0]).toContain("dependency lodash is never imported");
     expect(check({ "test/a.ts": 'import "lodash";\n' }, { dependencies })).toHaveLength(1);
   });
 
-  test("a tool that no script runs is found", () => {
-    expect(check({}, { scripts: { test: "vitest run" } })[0]).toContain("typescript is a dep");
+  test("reports a tool that no script runs", () => {
+    expect(check({}, { scripts: { test: "vitest run" } })[0]).toContain(
+      "dependency typescript is never",
+    );
   });
 
-  test("packageOf", () => {
+  test("parsePackageName returns the package of a bare specifier only", () => {
     expect(packageOf("@a/b/c.js")).toBe("@a/b");
     expect(packageOf("a/b.js")).toBe("a");
     expect(packageOf("node:fs")).toBeUndefined();
@@ -155,12 +161,12 @@ describe("checkOptional", () => {
     places(checkOptional(planted({ [path]: `${line}\n` }), manifest, "engines/native/"));
   const path = "engines/native/a.ts";
 
-  test("a dynamic import at home passes, and so does a type", () => {
+  test("allows dynamic and type-only imports in the designated folder", () => {
     expect(check(path, 'const a = await import("@scope/native");')).toEqual([]);
     expect(check(path, 'import type { A } from "@scope/native";')).toEqual([]);
   });
 
-  test("a static import is found, and so is any import elsewhere", () => {
+  test("reports a static import, and any import outside the designated folder", () => {
     expect(check(path, 'import { A } from "@scope/native";')).toEqual([`${path}:1`]);
     expect(check(path, 'export { A } from "@scope/native/x.js";')).toEqual([`${path}:1`]);
     const elsewhere = "bench/a.ts";

@@ -1,10 +1,12 @@
-// Which way imports may point, and which packages they may name.
+// Rules on the direction of imports, and on the packages that files may import.
 
 import { posix } from "node:path";
 import type { FileFacts, ImportFact } from "./facts.ts";
 import type { Problem } from "./problem.ts";
 
-/** What each top-level folder may import, itself aside. Folders that are not listed: anything. */
+/**
+ * The other top-level folders that each folder may import. Unlisted folders may import anything.
+ */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   engines: [],
   workloads: [],
@@ -13,16 +15,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   bench: ["cluster", "workloads", "reports", "engines"],
 };
 
-/** Folders of which nothing is in the published package. */
+/** Paths that are excluded from the published package. */
 const NOT_SHIPPED = ["test/", "scripts/", "bench/micro/", "vitest.config.ts"];
 
-/** The file that a relative specifier names, from the root of the checkout. */
+/** Resolves a relative specifier to a path from the root of the checkout. */
 export function targetOf(path: string, specifier: string): string | undefined {
   if (!specifier.startsWith(".")) return undefined;
   return posix.join(posix.dirname(path), specifier);
 }
 
-/** The package of a bare specifier: `@scope/name` of `@scope/name/file.js`. */
+/** Returns the package of a bare specifier: `@scope/name` for `@scope/name/file.js`. */
 export function packageOf(specifier: string): string | undefined {
   if (/^(?:[./]|[a-z]+:)/.test(specifier)) return undefined;
   return specifier
@@ -39,32 +41,38 @@ export function checkDirections(facts: readonly FileFacts[]): Problem[] {
     return imports.flatMap(({ specifier, line }) => {
       const to = targetOf(path, specifier)?.split("/")[0];
       if (to === undefined || to === from || allowed.includes(to)) return [];
-      // Not code: for the version.
+      // package.json is not code; it is imported for the version number.
       if (to === "package.json") return [];
       const others = allowed.length === 0 ? "nothing" : allowed.join(", ");
       const message =
-        `${from}/ must not import ${specifier}: it may import ${others} beside itself; ` +
-        "move what is shared down, or hand it in from bench/";
+        `${from}/ must not import ${specifier}: besides its own files, it may import ` +
+        `${others}; move the shared code to a lower layer, or pass it in from bench/`;
       return [{ path, line, message }];
     });
   });
 }
 
 /**
- * Files that import each other, over others or at once, type imports included: nobody can read one
- * of them first. Paths for workers and processes (`new URL`) are no imports.
+ * Finds import cycles between files, whether direct or transitive, including type-only imports. No
+ * file in a cycle can be understood before the others. The URLs of workers and child processes
+ * (`new URL`) do not count as imports.
  */
 export function checkCircles(facts: readonly FileFacts[]): Problem[] {
   return circlesOf(facts, (path) => path);
 }
 
-/** The same for the folders of bench/ and of bench/methods/, and the files beside them. */
+/**
+ * Finds import cycles between the direct children (folders or files) of bench/ and bench/methods/.
+ */
 export function checkFolderCircles(facts: readonly FileFacts[]): Problem[] {
   const inBench = facts.filter(({ path }) => path.startsWith("bench/"));
   return circlesOf(inBench, (path) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0]);
 }
 
-/** Each circle is told once, at an import that is part of it. @param roomOf what is one thing */
+/**
+ * Reports each cycle once, at one of its imports. `toNode` maps a path to its node in the import
+ * graph: the file itself, or its folder.
+ */
 function circlesOf(facts: readonly FileFacts[], roomOf: (path: string) => string): Problem[] {
   const known = new Set(facts.map(({ path }) => path));
   const ways = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
@@ -75,7 +83,7 @@ function circlesOf(facts: readonly FileFacts[], roomOf: (path: string) => string
       const target = kind === "url" ? undefined : targetOf(path, specifier);
       if (target === undefined || !known.has(target)) continue;
       const to = roomOf(target);
-      // A file that imports itself is a circle too.
+      // A file that imports itself is a cycle too.
       if (to !== roomOf(path) || target === path) from.push({ to, at: { path, line } });
     }
   }
@@ -92,7 +100,9 @@ function circlesOf(facts: readonly FileFacts[], roomOf: (path: string) => string
         continue;
       }
       const circle = [...way.slice(start), to].join(" -> ");
-      const message = `a circle of imports: ${circle}: join them, or move what both need`;
+      const message =
+        `import cycle: ${circle}; merge these modules, or move the ` +
+        "shared code to a separate module";
       problems.push({ ...at, message });
     }
     way.pop();
@@ -102,14 +112,15 @@ function circlesOf(facts: readonly FileFacts[], roomOf: (path: string) => string
   return problems;
 }
 
-/** A file may not lead to another one, over any imports that are there at run time. */
+/** Checks that `from` does not import `to` at run time, either directly or transitively. */
 export function checkApart(facts: readonly FileFacts[], from: string, to: string): Problem[] {
   const files = new Map(facts.map((file) => [file.path, file]));
   const reached = new Set([from]);
   for (const path of reached) {
     for (const { specifier, typeOnly, line } of files.get(path)?.imports ?? []) {
       const target = typeOnly ? undefined : targetOf(path, specifier);
-      if (target === to) return [{ path, line, message: `${from} may not lead to ${to}` }];
+      if (target === to)
+        return [{ path, line, message: `${from} must not import ${to}, even transitively` }];
       if (target !== undefined) reached.add(target);
     }
   }
@@ -125,7 +136,7 @@ export interface Manifest {
   readonly scripts?: Readonly<Record<string, string>>;
 }
 
-/** Development packages that are used as commands or by the compiler: package, then command. */
+/** Maps each development package that is run as a command to the name of that command. */
 const COMMANDS: Readonly<Record<string, string>> = {
   "@biomejs/biome": "biome",
   typescript: "tsc",
@@ -133,7 +144,7 @@ const COMMANDS: Readonly<Record<string, string>> = {
   node: "node",
 };
 
-/** Every package is declared where it is used, and used where it is declared. */
+/** Checks that every imported package is declared, and that every declared package is used. */
 export function checkPackages(facts: readonly FileFacts[], manifest: Manifest): Problem[] {
   const { dependencies, optionalDependencies, peerDependencies } = manifest;
   const shippedNames = { ...dependencies, ...optionalDependencies, ...peerDependencies };
@@ -147,7 +158,7 @@ export function checkPackages(facts: readonly FileFacts[], manifest: Manifest): 
       if (name === undefined) continue;
       const declared = shipped && !typeOnly ? { ...shippedNames, [manifest.name]: "" } : allNames;
       if (name in declared) continue;
-      const message = `${name} is not among the dependencies of package.json: declare it there`;
+      const message = `${name} is not declared as a dependency; add it to package.json`;
       problems.push({ path: file.path, line, message });
     }
     for (const name of packagesNamed(file, Object.keys(allNames))) {
@@ -164,19 +175,25 @@ export function checkPackages(facts: readonly FileFacts[], manifest: Manifest): 
       name.startsWith("@types/") ||
       (command !== undefined && new RegExp(`\\b${command}\\b`).test(scripts));
     if (isUsed) continue;
-    const message = `${name} is a dependency that nothing imports: take it out`;
+    const message = `dependency ${name} is never imported; remove it`;
     problems.push({ path: "package.json", line: 1, message });
   }
   return problems;
 }
 
-/** Packages that a file imports, or names in a string (`import.meta.resolve("chart.js/...")`). */
+/**
+ * Returns the packages that a file imports or names in a string, as in
+ * `import.meta.resolve("chart.js/...")`.
+ */
 function packagesNamed(file: FileFacts, names: readonly string[]): string[] {
   const specifiers = [...file.imports.map((i) => i.specifier), ...file.strings];
   return names.filter((name) => specifiers.some((s) => s === name || s.startsWith(`${name}/`)));
 }
 
-/** Optional packages are loaded when asked for, in their home, so that they may be absent. */
+/**
+ * Checks that optional packages are imported only under `allowedPath`, and only dynamically, so
+ * that ringbench works without them.
+ */
 export function checkOptional(
   facts: readonly FileFacts[],
   manifest: Manifest,
@@ -193,9 +210,15 @@ export function checkOptional(
 function optionalProblem(path: string, found: ImportFact, home: string): Problem[] {
   const { specifier, line, kind, typeOnly } = found;
   if (!path.startsWith(home)) {
-    const message = `${specifier} is optional: go through the engine in ${home}`;
+    const message = `${specifier} is optional; use it through the module in ${home}`;
     return [{ path, line, message }];
   }
   if (typeOnly || kind === "dynamic") return [];
-  return [{ path, line, message: `${specifier} is optional: use await import() when it opens` }];
+  return [
+    {
+      path,
+      line,
+      message: `${specifier} is optional; load it with await import() when it is needed`,
+    },
+  ];
 }

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { BANS } from "./homes.ts";
-import { checkBans, checkSyntax, isIn } from "./name-rules.ts";
+import { type Ban, checkBans, checkSyntax, isIn } from "./name-rules.ts";
 import { places, planted } from "./planted.ts";
 
-/** The real bans, everywhere: without homes, which have a test of their own. */
-const bans = BANS.map((ban) => ({ ...ban, homes: [] }));
+/** The real bans without their exemptions, which are tested separately. */
+const bans = BANS.map((ban): Ban => ({ ...ban, homes: [] }));
 const check = (text: string) => places(checkBans(planted({ "engines/a.ts": text }), bans));
 
 describe("checkBans", () => {
@@ -52,7 +52,7 @@ describe("checkBans", () => {
     'import { createRequire } from "node:module";',
     'const a = require("a");',
   ];
-  test.each(bad)("%s is found, with its line", (line) => {
+  test.each(bad)("reports %s with its line number", (line) => {
     expect(check(`let x;\n${line}\n`)).toContain("engines/a.ts:2");
   });
 
@@ -75,11 +75,14 @@ describe("checkBans", () => {
     'const a = await import("./b.ts");',
     "const a = { require: 1 };",
   ];
-  test.each(good)("%s passes", (line) => {
+  test.each(good)("allows %s", (line) => {
     expect(check(`${line}\n`)).toEqual([]);
   });
 
-  const clock = { ...bans[0]!, homes: [{ path: "bench/measure/clock.ts", reason: "the one" }] };
+  const clock: Ban = {
+    ...bans[0]!,
+    homes: [{ path: "bench/measure/clock.ts", reason: "the real clock" }],
+  };
 
   test("the message says what to use instead", () => {
     const facts = planted({
@@ -87,16 +90,16 @@ describe("checkBans", () => {
       "bench/a.ts": "Date.now();\n",
     });
     const [problem, ...others] = checkBans(facts, [clock]);
-    expect(problem?.message).toMatch(/^Date\.now is a clock: take .* from outside/);
+    expect(problem?.message).toMatch(/^Date\.now uses a real clock; take .* as a parameter/);
     expect(others).toEqual([]);
   });
 
-  test("a home that is not used any more is found", () => {
+  test("reports an exemption that is no longer needed", () => {
     const [problem] = checkBans(planted({ "bench/measure/clock.ts": "let a;\n" }), [clock]);
-    expect(problem?.message).toContain('"bench/measure/clock.ts" needs no a clock any more');
+    expect(problem?.message).toContain('"bench/measure/clock.ts" no longer uses a real clock');
   });
 
-  test("a home is a file, or a folder with a slash", () => {
+  test("an exemption matches one file, or a folder if it ends with a slash", () => {
     expect(isIn("engines/storage/", "engines/storage/x.ts")).toBe(true);
     expect(isIn("engines/storage/", "engines/iota.ts")).toBe(false);
     expect(isIn("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
@@ -119,16 +122,16 @@ describe("checkSyntax", () => {
     "const a = 1; export { a as default };",
     'export * from "./b.ts";',
   ];
-  test.each(bad)("%s is found", (line) => {
+  test.each(bad)("reports %s", (line) => {
     expect(check(`let x;\n${line}\n`)).toEqual(["a.ts:2"]);
   });
 
-  test("what only looks like it passes", () => {
+  test("allows the same keywords in strings, comments, switch cases and property names", () => {
     const text = 'const a = "enum A {}"; // namespace B\nswitch (a) { default: }\n';
     expect(check(`${text}export const b = { default: 1, enum: 2 };\n`)).toEqual([]);
   });
 
-  test("a default export passes where the tool demands it", () => {
+  test("allows a default export in a file whose tool requires one", () => {
     expect(checkSyntax(planted({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
   });
 });

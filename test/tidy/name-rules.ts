@@ -1,28 +1,33 @@
-// Globals and modules that reach outside, each allowed in its home only (homes.ts).
+// Checks the bans on globals and modules that access the outside world. Each may be used only in
+// the files that bans.ts exempts.
 
 import type { FileFacts } from "./facts.ts";
 import type { Problem } from "./problem.ts";
 
 export interface Home {
-  /** A file, or a folder with a slash at its end. */
+  /** The path of a file, or of a folder with a trailing slash. */
   readonly path: string;
-  /** Why it may; printed nowhere, read in review. */
+  /** Why the exemption is needed. It is never printed, and exists for code reviewers. */
   readonly reason: string;
 }
 
 export interface Ban {
+  /** Describes the banned resource in messages, such as "a real clock". */
   readonly what: string;
-  /** Globals, and members of globals: `Date.now`. A longer name that begins so is meant too. */
+  /**
+   * Banned globals and members of globals, such as `Date.now`. Their own members are banned too.
+   */
   readonly names: readonly string[];
   /** Modules that may not be imported at all, with or without `node:`. */
   readonly modules: readonly string[];
   /** Names that may not be imported from a module: `crypto.randomUUID`. */
   readonly members: readonly string[];
+  /** The advice in messages. */
   readonly instead: string;
   readonly homes: readonly Home[];
 }
 
-/** Whether a path is the home, or lies in it. */
+/** Returns true if `path` equals `scope`, or is inside it if `scope` ends with a slash. */
 export function isIn(home: string, path: string): boolean {
   return home.endsWith("/") ? path.startsWith(home) : path === home;
 }
@@ -38,13 +43,13 @@ export function checkBans(facts: readonly FileFacts[], bans: readonly Ban[]): Pr
       for (const home of homes) used.add(home.path);
       if (homes.length > 0) continue;
       for (const { name, line } of uses) {
-        const message = `${name} is ${ban.what}: ${ban.instead}`;
+        const message = `${name} uses ${ban.what}; ${ban.instead}`;
         problems.push({ path: file.path, line, message });
       }
     }
     for (const home of ban.homes) {
       if (used.has(home.path)) continue;
-      const message = `"${home.path}" needs no ${ban.what} any more: take it out of the homes`;
+      const message = `"${home.path}" no longer uses ${ban.what}; remove its exemption`;
       problems.push({ path: "test/tidy/homes.ts", line: 1, message });
     }
     return problems;
@@ -71,7 +76,10 @@ function usesOf(file: FileFacts, ban: Ban): Use[] {
   return uses;
 }
 
-/** Constructs that are banned everywhere; `defaultExportHomes` are files whose tool demands one. */
+/**
+ * Checks for constructs that are banned everywhere. `defaultExportFiles` lists the files that a
+ * tool requires to have a default export.
+ */
 export function checkSyntax(
   facts: readonly FileFacts[],
   defaultExportHomes: readonly string[],
@@ -80,11 +88,15 @@ export function checkSyntax(
     enum: "a const object and a union of its values",
     namespace: "a module",
     "default export": "a named export",
-    "export *": "the names that are exported",
+    "export *": "a list of the exported names",
   } as const;
   return facts.flatMap(({ path, syntax }) =>
     syntax
       .filter(({ what }) => what !== "default export" || !defaultExportHomes.includes(path))
-      .map(({ what, line }) => ({ path, line, message: `${what}: use ${instead[what]} instead` })),
+      .map(({ what, line }) => ({
+        path,
+        line,
+        message: `${what} is not allowed; use ${instead[what]} instead`,
+      })),
   );
 }

@@ -1,4 +1,4 @@
-// What a file gives to other modules.
+// Extracts the exports of a file from its syntax tree.
 
 import type { Node, SourceFile, Statement } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
@@ -30,7 +30,7 @@ export function readExports(file: SourceFile): ExportFact[] {
     const mentions = mentionsOf(statement);
     const isType = isTypeStatement(statement);
     for (const name of declaredNames(statement)) {
-      // A constant and a type of one name stand for one export.
+      // A constant and a type with the same name count as one export.
       if (found.some((e) => e.name === name)) continue;
       found.push({ name, line, isType, handedOn: false, mentions });
     }

@@ -1,4 +1,4 @@
-// Reads the facts of TypeScript files from the compiler's tree.
+// Parses TypeScript files, and extracts the information that the tidy rules need.
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
@@ -42,10 +42,12 @@ function readStrings(file: SourceFile): Set<string> {
   return strings;
 }
 
-/** What the compiler sees: the files of the reading under way. */
+/**
+ * The file system that the compiler sees. It contains the files that are currently being parsed.
+ */
 let files = createVirtualFileSystem({});
 
-/** One compiler for all readings, since starting it takes longer than most of them. */
+/** All calls share one compiler, since starting it takes longer than most parses. */
 let compiler: API | undefined;
 let readings = 0;
 
@@ -60,13 +62,13 @@ function startCompiler(): API {
   return new API({ cwd: "/tidy", fs });
 }
 
-/** Reads facts of texts by path (relative, with `/`), in the order given. */
+/** Parses file contents keyed by relative, `/`-separated path. Results are in the given order. */
 export function readFacts(texts: ReadonlyMap<string, string>): FileFacts[] {
   const config = {
     compilerOptions: { noLib: true, noResolve: true, types: [], allowImportingTsExtensions: true },
     include: ["**/*.ts"],
   };
-  // A folder of its own for each reading: the compiler remembers the files that it has seen.
+  // Each call uses a new root folder, because the compiler caches files by path.
   const root = `/tidy/${readings++}`;
   const project = `${root}/tsconfig.json`;
   const contents: Record<string, string> = { [project]: JSON.stringify(config) };

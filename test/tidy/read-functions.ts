@@ -1,5 +1,6 @@
-// How long each function is. A function counts with all that it contains, so that a long one
-// cannot hide in closures; the callbacks of `describe` are chapters, not functions.
+// Measures the length of each function. Nested functions count towards that length, so that a long
+// function cannot evade the limit with closures. `describe` callbacks only group tests, and are not
+// measured.
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
@@ -23,7 +24,7 @@ export function readFunctions(file: SourceFile): FunctionFact[] {
   return found;
 }
 
-/** The name of what a call calls: `describe` for `describe.skipIf(x)("name", f)`. */
+/** Returns the first identifier of a callee: `describe` for `describe.skipIf(x)("name", f)`. */
 function rootCallee(node: Node): string {
   if (is.isCallExpression(node)) return rootCallee(node.expression);
   if (is.isTaggedTemplateExpression(node)) return rootCallee(node.tag);

@@ -1,4 +1,5 @@
-// What a file takes from other modules, and under which of their names.
+// Extracts the imports of a file from its syntax tree: the modules, and the names imported from
+// each.
 
 import type { CallExpression, Node, SourceFile, Statement } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
@@ -53,7 +54,10 @@ function topLevel(file: SourceFile, node: Statement): ImportFact | undefined {
   return undefined;
 }
 
-/** Members of a namespace import that are used; any of them when it is handed on as a whole. */
+/**
+ * Returns the members of a namespace import that the file uses, with "*" if the namespace object
+ * itself is passed on.
+ */
 function membersUsed(file: SourceFile, namespace: string): readonly string[] {
   const names = new Set<string>();
   walk(file, (node) => {
@@ -90,7 +94,10 @@ function dynamicImport(file: SourceFile, node: Node): ImportFact | undefined {
   return { specifier: target.text, kind: "dynamic", typeOnly: false, line, names };
 }
 
-/** The names that a dynamic import is opened for, where the code around it says so. */
+/**
+ * Returns the names that a dynamic import uses, or undefined if the surrounding code does not show
+ * them.
+ */
 function namesTaken(call: CallExpression): string[] | undefined {
   let at: Node = call;
   while (is.isAwaitExpression(at.parent) || is.isParenthesizedExpression(at.parent)) at = at.parent;
@@ -110,7 +117,10 @@ function namesTaken(call: CallExpression): string[] | undefined {
   return patternNames(parameter.name);
 }
 
-/** The property names that `{ a, b: c }` takes; undefined for a plain name or a rest element. */
+/**
+ * Returns the property names in a pattern such as `{ a, b: c }`, or undefined for a plain
+ * identifier or a pattern with a rest element.
+ */
 export function patternNames(pattern: Node): string[] | undefined {
   if (!is.isObjectBindingPattern(pattern)) return undefined;
   const names: string[] = [];
@@ -122,12 +132,13 @@ export function patternNames(pattern: Node): string[] | undefined {
   return names;
 }
 
-/** `new URL("./x.ts", import.meta.url)`: how a worker or an asset is named. */
+/** Reads `new URL("./x.ts", import.meta.url)`, which refers to a worker or an asset. */
 function moduleUrl(file: SourceFile, node: Node): ImportFact | undefined {
   if (!is.isNewExpression(node) || dottedName(node.expression) !== "URL") return undefined;
   let [target, base] = node.arguments ?? [];
   if (target === undefined || base === undefined) return undefined;
-  // A module that picks the extension itself names the source first: `c ? "./x.ts" : "./x.js"`.
+  // A module that chooses the extension at run time lists the source file first: `c ? "./x.ts" :
+  // "./x.js"`.
   if (is.isConditionalExpression(target)) target = target.whenTrue;
   if (!is.isStringLiteral(target) || dottedName(base) !== "import.meta.url") return undefined;
   const line = lineOf(file, node);

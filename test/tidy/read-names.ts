@@ -1,4 +1,5 @@
-// Which globals a file uses, and which of their members. Types are left out: they vanish.
+// Finds the globals that a file uses, and their members. Uses in types are ignored, since they do
+// not exist at run time.
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
@@ -42,7 +43,10 @@ export function readNames(file: SourceFile): NameFact[] {
 const LISTENS = /^process\.(?:on|once|addListener|prependListener|prependOnceListener)$/;
 const MUTATES = /^(?:Object\.(?:assign|defineProperty)|Reflect\.(?:set|deleteProperty))$/;
 
-/** Names two things that a dotted name does not show: `process.on(signal)` and `process.env =`. */
+/**
+ * Detects two effects that a dotted name does not reveal: installing a signal handler (reported as
+ * `process.on(signal)`) and changing the environment (reported as `process.env =`).
+ */
 function readProcessEffects(node: Node): string[] {
   let written: Node | undefined;
   if (is.isCallExpression(node)) {
@@ -67,7 +71,7 @@ function readProcessEffects(node: Node): string[] {
   return /^process\.env(?:\.|$)/.test(name ?? "") ? ["process.env ="] : [];
 }
 
-/** False for a name that is declared, or that belongs to something else. */
+/** Returns false for an identifier that is being declared, or that is the name of a property. */
 function isReference(node: Node): boolean {
   const { parent } = node;
   if (is.isShorthandPropertyAssignment(parent)) return true;

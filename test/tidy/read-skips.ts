@@ -1,8 +1,9 @@
-// Which tests may be skipped, and under which names, whether or not they are skipped here.
+// Finds the tests that can be skipped, and their titles, regardless of whether they are skipped on
+// this machine.
 //
-// A test may be skipped by how it is declared (`test.skipIf(x)`, `describe.runIf(x)`, `it.todo`, an
-// option `skip`), by a variable that stands for such a declaration, or while it runs
-// (`context.skip()`). Its names are its own and those of the `describe`s around it.
+// A test can be skipped by its declaration (`test.skipIf(x)`, `describe.runIf(x)`, `it.todo`, or a
+// `skip` option), by a variable that holds such a modifier, or at run time (`context.skip()`). Its
+// titles are its own and those of the enclosing `describe` blocks.
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
@@ -24,7 +25,10 @@ export function readSkips(file: SourceFile): SkipFact[] {
   return found;
 }
 
-/** The words of a chain of calls: test, skipIf and each for `test.skipIf(x).each(y)("name", f)`. */
+/**
+ * Returns the identifiers in a call chain: test, skipIf and each for
+ * `test.skipIf(x).each(y)("name", f)`.
+ */
 function wordsOf(callee: Node): string[] {
   if (is.isCallExpression(callee)) return wordsOf(callee.expression);
   if (is.isTaggedTemplateExpression(callee)) return wordsOf(callee.tag);
@@ -34,7 +38,7 @@ function wordsOf(callee: Node): string[] {
   return dottedName(callee)?.split(".") ?? [];
 }
 
-/** Names of variables that hold `describe.skipIf(x)` and the like. */
+/** Returns the names of variables that hold `describe.skipIf(x)` or a similar expression. */
 function skippingVariables(file: SourceFile): Set<string> {
   const found = new Set<string>();
   walk(file, (node) => {
@@ -51,7 +55,10 @@ function skippingVariables(file: SourceFile): Set<string> {
   return found;
 }
 
-/** The call that gives a test or a `describe` its name, not one on the way to it. */
+/**
+ * Returns true for the call that declares a test or a `describe` block with its title, and false
+ * for earlier calls in the chain.
+ */
 function isDeclaration(node: Node, skippers: ReadonlySet<string>): boolean {
   if (!is.isCallExpression(node)) return false;
   const [root = ""] = wordsOf(node.expression);
@@ -64,7 +71,10 @@ function isDeclaration(node: Node, skippers: ReadonlySet<string>): boolean {
   return !isCalled && !isHeld(node);
 }
 
-/** `const whenNightly = describe.skipIf(x)` declares nothing yet. */
+/**
+ * Returns true for a call that initialises a variable: `const whenNightly = describe.skipIf(x)`
+ * does not declare a test.
+ */
 function isHeld({ parent }: Node): boolean {
   if (is.isConditionalExpression(parent)) return isHeld(parent);
   return is.isVariableDeclaration(parent);
@@ -82,14 +92,14 @@ function isSkippable(node: Node, skippers: ReadonlySet<string>): boolean {
   });
 }
 
-/** `context.skip()`, or `skip()` of a context that was taken apart. */
+/** Returns true for `context.skip()`, or for `skip()` from a destructured context. */
 function isSkip(node: Node): boolean {
   if (!is.isCallExpression(node)) return false;
   const words = wordsOf(node.expression);
   return words.at(-1) === "skip" && !DECLARERS.has(words[0]!);
 }
 
-/** What is written out of the names, without what is put into them. */
+/** Joins the literal text of all enclosing titles. Interpolated values are omitted. */
 function namesAround(node: Node, skippers: ReadonlySet<string>): string {
   const names: string[] = [];
   for (let at: Node | undefined = node; at !== undefined; at = at.parent) {

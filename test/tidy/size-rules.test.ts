@@ -3,10 +3,10 @@ import { places, planted } from "./planted.ts";
 import { checkSizes } from "./size-rules.ts";
 
 const lines = (count: number) => "// x\n".repeat(count);
-/** A function of `count` lines, its braces included. */
+/** Returns a function body of `count` lines, including its braces. */
 const body = (count: number) => `{\n${"  f();\n".repeat(count - 2)}}`;
 
-test("a file of 600 lines passes, one of 601 does not", () => {
+test("allows a file of 600 lines, and reports one of 601", () => {
   expect(checkSizes(planted({ "a.ts": lines(600) }))).toEqual([]);
   expect(places(checkSizes(planted({ "a.ts": lines(601) })))).toEqual(["a.ts:1"]);
 });
@@ -14,7 +14,7 @@ test("a file of 600 lines passes, one of 601 does not", () => {
 describe("functions", () => {
   const check = (text: string) => checkSizes(planted({ "a.ts": text }));
 
-  test("70 lines pass, 71 do not", () => {
+  test("allows a function of 70 lines, and reports one of 71", () => {
     expect(check(`function f() ${body(70)}\n`)).toEqual([]);
     expect(places(check(`let a;\nfunction f() ${body(71)}\n`))).toEqual(["a.ts:2"]);
   });
@@ -31,17 +31,17 @@ describe("functions", () => {
     "run()": `run(() => ${body(71)});\n`,
     "test(title)": `test("title", () => ${body(71)});\n`,
   };
-  test.each(Object.entries(named))("%s is named so", (name, text) => {
+  test.each(Object.entries(named))("the message names the function as %s", (name, text) => {
     expect(check(text)[0]?.message).toContain(`"${name}"`);
   });
 
-  test("callbacks of describe are chapters", () => {
+  test("describe callbacks have no length limit", () => {
     expect(check(`describe("x", () => ${body(90)});\n`)).toEqual([]);
     expect(check(`describe.skipIf(c)("x", () => ${body(90)});\n`)).toEqual([]);
     expect(check(`describe.each(c)("x", () => ${body(90)});\n`)).toEqual([]);
   });
 
-  test("braces in strings, templates and regular expressions do not mislead", () => {
+  test("braces in strings, templates and regular expressions do not affect the length", () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the template is part of the text.
     const text = 'const a = /[{`"]/;\nconst b = `{${"{"}`;\nconst c = "{";\n';
     expect(check(`${text}function f() ${body(70)}\nfunction g() ${body(70)}\n`)).toEqual([]);

@@ -12,33 +12,33 @@ describe("checkText", () => {
   });
 
   const bad: Record<string, string> = {
-    "an open end": word("// FIX", "ME: later"),
-    "another open end": word("// TO", "DO(me) later"),
-    "a third open end": word("XX", "X"),
+    "a fix-me marker": word("// FIX", "ME: later"),
+    "a to-do marker": word("// TO", "DO(me) later"),
+    "a triple-X marker": word("XX", "X"),
     "a tab": "a\tb",
-    "a space at the end": "a ",
+    "trailing whitespace": "a ",
     "a carriage return": "a\r",
     "a control character": "a\u0007b",
     "a zero-width space": "a\u200bb",
     "a byte order mark": "\ufeffa",
     "a bidirectional override": "a\u202eb",
-    "a path of one machine": word("see /wo", "rk/here"),
+    "a machine-specific path": word("see /wo", "rk/here"),
     "a home folder": word('"/ho', 'me/me/data"'),
-    "the home of root": word("(/ro", "ot/x)"),
-    "a registry": word("https://regis", "try.npmjs.org/x"),
+    "the home folder of root": word("(/ro", "ot/x)"),
+    "a package registry": word("https://regis", "try.npmjs.org/x"),
     "a private registry": word("http://npm.", "corp.example/x"),
-    "an address in the lock file": word('"resol', 'ved": "https://example.org/a.tgz"'),
+    "a URL in the lock file": word('"resol', 'ved": "https://example.org/a.tgz"'),
   };
-  test.each(Object.entries(bad))("%s is found, with its line", (_, line) => {
+  test.each(Object.entries(bad))("reports %s with its line number", (_, line) => {
     expect(check(`fine\n${line}\nfine\n`)).toContain("a.md:2");
   });
 
-  test("Go indents with tabs, and ends no line with one", () => {
+  test("Go files may be indented with tabs, but may not have trailing tabs", () => {
     expect(places(checkText("a/main.go", "\treturn\n"))).toEqual([]);
     expect(places(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);
   });
 
-  test("a missing newline at the end is found", () => {
+  test("reports a missing newline at the end of the file", () => {
     expect(check("one\ntwo")).toEqual(["a.md:2"]);
   });
 });
@@ -46,12 +46,12 @@ describe("checkText", () => {
 describe("checkLineLength", () => {
   const check = (text: string) => places(checkLineLength("a.ts", text));
 
-  test("100 columns pass and 101 do not", () => {
+  test("allows 100 columns, and reports 101", () => {
     expect(check(`${"x".repeat(100)}\n`)).toEqual([]);
     expect(check(`a\n${"x".repeat(101)}\n`)).toEqual(["a.ts:2"]);
   });
 
-  test("columns are characters", () => {
+  test("counts characters, not UTF-16 code units", () => {
     expect(check(`${"\u{1f600}".repeat(100)}\n`)).toEqual([]);
     expect(check(`${"\u{1f600}".repeat(101)}\n`)).toEqual(["a.ts:1"]);
   });

@@ -1,4 +1,4 @@
-// Rules on the characters of a file, whatever language it is in.
+// Rules on the text of a file, in any language.
 
 import type { Problem } from "./problem.ts";
 
@@ -7,45 +7,48 @@ const COLUMNS_MAX = 100;
 interface LineRule {
   readonly pattern: RegExp;
   readonly message: string;
-  /** Files that the rule is not for. */
+  /** Matches the paths of files that are exempt from the rule. */
   readonly except?: RegExp;
 }
 
 // The patterns are written so that they do not match their own source.
 const LINE_RULES: readonly LineRule[] = [
-  { pattern: /\b(?:FIXM[E]|TOD[O]|XX[X])\b/, message: "an open end: finish it, or open an issue" },
+  {
+    pattern: /\b(?:FIXM[E]|TOD[O]|XX[X])\b/,
+    message: "marker of unfinished work; finish the work, or open an issue",
+  },
   {
     pattern: /\t/,
-    message: "a tab: indent with two spaces, write \\t in strings",
+    message: "tab character; indent with two spaces, and write \\t in strings",
     // gofmt indents with tabs.
     except: /\.go$|\/go\.mod$/,
   },
-  { pattern: /[ \t\r]+$/, message: "white space at the end of the line: take it away" },
+  { pattern: /[ \t\r]+$/, message: "trailing whitespace; remove it" },
   {
     // biome-ignore lint/suspicious/noControlCharactersInRegex: it is what the rule looks for.
     pattern: /[\u0000-\u0008\u000b-\u001f\u007f\u0080-\u009f\u200b-\u200f\u2028-\u202e\ufeff]/,
-    message: "a control or invisible character: write it as an escape",
+    message: "control or invisible character; write it as an escape sequence",
   },
   {
     pattern: /(?<![\w.$}])\/(?:work|root|home)\/|\b[A-Z]:\\Users\\/,
-    message: "a path of one machine: take it from an argument, RINGBENCH_VECTORS or os.tmpdir()",
+    message: "machine-specific path; get it from an argument, RINGBENCH_VECTORS or os.tmpdir()",
   },
   {
     pattern: /https?:\/\/(?:[\w-]+\.)*(?:registry|npm|artifactory|nexus|verdaccio)\.[\w.-]+/i,
-    message: "a registry host: npm's configuration names it, the repository does not",
+    message: "package registry host; set it in npm's configuration, not in the repository",
   },
   {
     pattern: /"resolved": "https?:/,
-    message: "an address in the lock file: run npm with omit-lockfile-registry-resolved=true",
+    message: "URL in the lock file; run npm with omit-lockfile-registry-resolved=true",
   },
 ];
 
-/** Line rules, and a newline at the end. */
+/** Applies the line rules, and checks that the file ends with a newline. */
 export function checkText(path: string, text: string): Problem[] {
   const problems: Problem[] = [];
   const lines = text.split("\n");
   if (text !== "" && lines.at(-1) !== "") {
-    problems.push({ path, line: lines.length, message: "no newline at the end: add one" });
+    problems.push({ path, line: lines.length, message: "missing newline at end of file; add one" });
   }
   lines.forEach((line, index) => {
     for (const { pattern, message, except } of LINE_RULES) {
@@ -56,26 +59,32 @@ export function checkText(path: string, text: string): Problem[] {
   return problems;
 }
 
-/** Columns are characters, not UTF-16 units. A line with a URL may be longer. */
+/** Checks line lengths in characters, not UTF-16 code units. A line with a URL may be longer. */
 export function checkLineLength(path: string, text: string): Problem[] {
   const problems: Problem[] = [];
   text.split("\n").forEach((line, index) => {
     const columns = [...line].length;
     if (columns <= COLUMNS_MAX || line.includes("://")) return;
-    const message = `${columns} columns: break the line, ${COLUMNS_MAX} are allowed`;
+    const message = `line has ${columns} columns, but the limit is ${COLUMNS_MAX}; break it`;
     problems.push({ path, line: index + 1, message });
   });
   return problems;
 }
 
 const PROGRESS_DISPLAY = "bench/cli/terminal/progress-display.ts";
-/** An escape sequence other than a colour, or a string that begins by returning the cursor. */
+/**
+ * Matches an escape sequence other than a colour, or a write that begins with a carriage return.
+ */
 const CURSOR_MOVEMENT = /\\(?:x1b|u001b|u\{1b\})\[(?![\d;]*m)|write\(["`]\\r(?!\\n)/i;
 
-/** There is one progress display, so that two can never draw over each other. */
+/**
+ * Checks that only the progress display moves the cursor, so that two displays can never overwrite
+ * each other.
+ */
 export function checkCursorMovements(path: string, text: string): Problem[] {
   if (path === PROGRESS_DISPLAY || path.startsWith("test/")) return [];
-  const message = `a cursor movement: show progress with ${PROGRESS_DISPLAY}`;
+  const message =
+    "cursor movement outside the progress display; use " + `${PROGRESS_DISPLAY} to show progress`;
   return text
     .split("\n")
     .flatMap((line, index) =>

@@ -1,9 +1,12 @@
-// Small helpers over the compiler's tree.
+// Helpers for the TypeScript compiler's syntax tree.
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
 
-/** Calls `visit` for the node and all below it, in order; a visit that returns false stays out. */
+/**
+ * Calls `visit` for the node and its descendants, in source order. If `visit` returns false, the
+ * children of that node are skipped.
+ */
 export function walk(node: Node, visit: (node: Node) => boolean | undefined): void {
   if (visit(node) === false) return;
   node.forEachChild((child) => {
@@ -12,7 +15,7 @@ export function walk(node: Node, visit: (node: Node) => boolean | undefined): vo
   });
 }
 
-/** 1-based line of a position in the text. */
+/** Returns the 1-based line number of a position in the text. */
 export function lineAt(text: string, position: number): number {
   let line = 1;
   for (let at = text.indexOf("\n"); at >= 0 && at < position; at = text.indexOf("\n", at + 1)) {
@@ -21,12 +24,15 @@ export function lineAt(text: string, position: number): number {
   return line;
 }
 
-/** 1-based line on which the node begins, comments before it left out. */
+/** Returns the 1-based line on which the node begins, excluding leading comments. */
 export function lineOf(file: SourceFile, node: Node): number {
   return lineAt(file.text, node.getStart(file));
 }
 
-/** `a.b.c` for a chain of plain names, `a["b"]` included; undefined for anything else. */
+/**
+ * Returns `a.b.c` for a chain of property accesses, including `a["b"]`, and undefined for any other
+ * node.
+ */
 export function dottedName(node: Node): string | undefined {
   if (is.isIdentifier(node)) return node.text;
   if (is.isMetaProperty(node)) return `import.${node.name.text}`;

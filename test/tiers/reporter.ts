@@ -1,5 +1,6 @@
-// Vitest's JSON report, with the added field `fileTimes`. Its own times run from the first test of
-// a file to the last, so they miss the work that a file does in `beforeAll` or when it is imported.
+// Vitest's JSON report, with the added field `fileTimes`. Vitest's own times run from the first
+// test of a file to the last, so they miss the work that a file does in `beforeAll` or when it is
+// imported.
 
 import fs from "node:fs";
 import { JsonReporter, type TestModule } from "vitest/node";

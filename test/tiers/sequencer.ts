@@ -1,5 +1,6 @@
-// Starts the slowest files first, so that no worker is left alone with one at the end of a run.
-// Vitest's own order does that only where it has cached an earlier run, which CI has not.
+// Starts the slowest files first, so that a run does not end with one worker on a slow file while
+// the other workers are idle. Vitest does this only if it has cached an earlier run, which is not
+// the case in CI.
 
 import path from "node:path";
 import { BaseSequencer, type TestSpecification } from "vitest/node";

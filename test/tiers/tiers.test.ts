@@ -9,18 +9,18 @@ const files = fs.globSync("test/**/*.test.ts").toSorted();
 const slow = readSlowFiles();
 
 describe("test/tiers/slow.txt", () => {
-  test("names only test files that exist, each once", () => {
+  test("lists only test files that exist, without duplicates", () => {
     expect(slow.filter((file) => !files.includes(file))).toEqual([]);
     expect(slow).toEqual([...new Set(slow)]);
   });
 
-  test.each(ALWAYS_QUICK)("does not name %s", (file) => {
+  test.each(ALWAYS_QUICK)("does not list %s, which is always in the quick tier", (file) => {
     expect(files).toContain(file);
     expect(slow).not.toContain(file);
   });
 });
 
-/** Asks Vitest for the files that a script of package.json would run. */
+/** Returns the test files that Vitest would run for a script in package.json. */
 async function listFiles(script: string): Promise<string[]> {
   const command: string = JSON.parse(readText("package.json")).scripts[script];
   const flags = command.split(" ").slice("vitest run".split(" ").length);
@@ -35,7 +35,7 @@ test("each test file is in exactly one tier", async () => {
 });
 
 test.each([["test/engines"], ["--maxWorkers=1", slow[0]!], ["-t", "a name"]])(
-  "tiers do not apply to a selection: %s",
+  "tiers do not apply if the arguments select files or tests: %s",
   (...args) => {
     for (const mode of ["quick", "slow"]) {
       expect(selectFiles(mode, ["run", "--mode", mode, ...args])).toEqual(selectFiles("test", []));
@@ -43,7 +43,7 @@ test.each([["test/engines"], ["--maxWorkers=1", slow[0]!], ["-t", "a name"]])(
   },
 );
 
-test("the value of a flag is no selection", () => {
+test("the value of a flag is not treated as a file filter", () => {
   const { exclude } = selectFiles("quick", ["run", "--mode", "quick", "--maxWorkers", "1"]);
   expect(exclude).toEqual(slow);
 });

@@ -1,5 +1,5 @@
-// The two tiers of tests. The slow tier is the files in slow.txt, and the quick tier is all others,
-// so a new file is quick until it has been measured.
+// The two tiers of tests. The slow tier consists of the files in slow.txt, and the quick tier of
+// all other files, so a new file is in the quick tier until it has been measured.
 
 import { readFileSync } from "node:fs";
 import path from "node:path";
@@ -10,7 +10,10 @@ export const SLOW_LIST = path.join(import.meta.dirname, "slow.txt");
 /** These files belong to the quick tier however long they take. */
 export const ALWAYS_QUICK: readonly string[] = ["test/end-to-end.test.ts", "test/tidy.test.ts"];
 
-/** The sum of the times of quick files: 140 s on each of the three workers of two cores. */
+/**
+ * The total run time allowed for the quick tier: 140 s for each of the three workers that run on a
+ * two-core machine.
+ */
 export const QUICK_BUDGET_MS = 3 * 140_000;
 
 export interface FileTime {
@@ -19,7 +22,7 @@ export interface FileTime {
   readonly timeMs: number;
 }
 
-/** Returns paths from the root of the repository, the slowest first. */
+/** Returns the files of the slow tier, slowest first, as paths from the root of the repository. */
 export function readSlowFiles(): string[] {
   const lines = readFileSync(SLOW_LIST, "utf8").split("\n");
   return lines.filter((line) => line !== "");
@@ -43,7 +46,10 @@ export function selectFiles(
   return mode === "slow" ? { include: slow, exclude: [] } : { include: all.include, exclude: slow };
 }
 
-/** Returns the fewest files without which the rest fits the budget, the slowest first. */
+/**
+ * Returns the fewest files that must move to the slow tier for the rest to fit the budget, slowest
+ * first.
+ */
 export function chooseSlowFiles(times: readonly FileTime[], budgetMs: number): string[] {
   let quickMs = times.reduce((sum, { timeMs }) => sum + timeMs, 0);
   const slow: string[] = [];

@@ -1,4 +1,4 @@
-// Tables as spreadsheets and programs save them: one and the same table, written in many ways.
+// Tests readCsv on the same table in the many dialects that spreadsheets and programs write.
 
 import { describe, expect, test } from "vitest";
 import { readCsv } from "../../workloads/csv.ts";
@@ -17,44 +17,47 @@ function rowsOf(text: string, more: Partial<Parameters<typeof readCsv>[1]> = {})
 }
 
 test.for<[string, string]>([
-  ["commas, and quotes where they are needed", 'leg,latencyMs\nW,0.5\nA,"1,5"'],
-  ["quotes everywhere", '"leg","latencyMs"\r\n"W","0.5"\r\n"A","1,5"\r\n'],
+  ["commas, with quotes only where needed", 'leg,latencyMs\nW,0.5\nA,"1,5"'],
+  ["quotes around every cell", '"leg","latencyMs"\r\n"W","0.5"\r\n"A","1,5"\r\n'],
   ["semicolons", "leg;latencyMs\nW;0.5\nA;1,5"],
   ["tabs", "leg\tlatencyMs\nW\t0.5\nA\t1,5\n"],
-  ["quotes around what separates other files", 'leg,latencyMs,"a;b"\nW,0.5,\nA,"1,5",'],
-  ["another order, and more columns", 'latencyMs,note,leg\n0.5,"a\tb",W\n"1,5",,A\n'],
-  ["names as people write them", "Leg;Latency (ms)\nW;0.5\nA;1,5"],
-  ["blanks around the cells", 'leg , latencyMs\n W, 0.5\nA , "1,5" \n'],
-  ["old line ends", "leg;latencyMs\rW;0.5\rA;1,5\r"],
-  ["empty cells behind", 'leg,latencyMs,,\nW,0.5,,\nA,"1,5",,\n,,,\n'],
-])("%s", ([, text]) => {
+  ["a quoted header that contains another delimiter", 'leg,latencyMs,"a;b"\nW,0.5,\nA,"1,5",'],
+  ["reordered and additional columns", 'latencyMs,note,leg\n0.5,"a\tb",W\n"1,5",,A\n'],
+  ["column names with capitals, spaces and units", "Leg;Latency (ms)\nW;0.5\nA;1,5"],
+  ["spaces around cells", 'leg , latencyMs\n W, 0.5\nA , "1,5" \n'],
+  ["CR line endings", "leg;latencyMs\rW;0.5\rA;1,5\r"],
+  ["trailing empty cells", 'leg,latencyMs,,\nW,0.5,,\nA,"1,5",,\n,,,\n'],
+])("reads a table with %s", ([, text]) => {
   expect(rowsOf(text)).toEqual(ROWS);
 });
 
 describe("a table", () => {
-  test("may have lines above its header, and empty ones", () => {
+  test("may have a preamble above its header, and empty lines", () => {
     const text = "sep=;\nLatencies of May;\n;\nleg;latencyMs\n\nW;0.5\n";
     expect(rowsOf(text)).toEqual(["6: W 0.5"]);
   });
 
-  test.each(["\n", "\r", "\r\n"])("counts lines within quotes too, ended by %j", (end) => {
-    const lines = ["leg,note,latencyMs", 'W,"', "two", 'lines",0.5', "", 'A,,"1,5"'];
-    expect(rowsOf(lines.join(end))).toEqual(["4: W 0.5", "6: A 1,5"]);
-  });
+  test.each(["\n", "\r", "\r\n"])(
+    "counts %j line breaks inside quotes in its line numbers",
+    (end) => {
+      const lines = ["leg,note,latencyMs", 'W,"', "two", 'lines",0.5', "", 'A,,"1,5"'];
+      expect(rowsOf(lines.join(end))).toEqual(["4: W 0.5", "6: A 1,5"]);
+    },
+  );
 
-  test("has comments where they are allowed, and else rows that look like them", () => {
+  test("treats # lines as comments only if comments are allowed", () => {
     const text = 'leg,latencyMs\n"# in ms, one way",\nW,1\n';
     expect(rowsOf(text, { allowsComments: true })).toEqual(["3: W 1"]);
     expect(rowsOf(text)).toEqual(["2: # in ms, one way ", "3: W 1"]);
   });
 
-  test("may go without a header where its first row can be told from one", () => {
+  test("may omit the header if its first row is recognisable as data", () => {
     const isFirstRow = ([leg]: readonly string[]) => leg === "W";
     expect(rowsOf("# ms\nW;1;\nA;2", { isFirstRow })).toEqual(["2: W 1", "3: A 2"]);
     expect(rowsOf("latencyMs,leg\n1,W", { isFirstRow })).toEqual(["2: W 1"]);
   });
 
-  test("may call its columns otherwise, but its own names come first", () => {
+  test("may use aliases for columns, but the canonical names take precedence", () => {
     const otherNames = { latencyMs: ["time_ms", "ms"] };
     expect(rowsOf("ms,time_ms,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
     expect(rowsOf("ms,latencyMs,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
@@ -69,26 +72,26 @@ describe("a table", () => {
     expect(rowsOf("leg,latencyMs\nW,1", { optional })).toEqual(["2: W 1 "]);
   });
 
-  test("without rows gives none", () => {
+  test("may be empty", () => {
     expect(rowsOf("")).toEqual([]);
     expect(rowsOf("leg,latencyMs")).toEqual([]);
   });
 
   test.for<[string, string]>([
-    ["W,1\nA,2", 'line 1: "W,1" is not the header: put "leg,latencyMs" above'],
-    ["leg,latency\nW,1", "line 1: column latencyMs is missing in the header"],
+    ["W,1\nA,2", 'line 1: "W,1" is not a valid header; add the header "leg,latencyMs" above'],
+    ["leg,latency\nW,1", "line 1: column latencyMs is missing from the header"],
     ["leg,leg,latencyMs\nW,A,1", "line 1: two columns are named leg"],
-    ["leg,latencyMs\nW,1,5", "line 2: 3 values where 2 belong: put quotes around"],
-    ["leg,latencyMs\n\nW", "line 3: 1 value where 2 belong"],
-    ['leg,latencyMs\nW,1\nA,"2\nR,3', "line 3: a quote is opened and never closed"],
-    ['"leg,latencyMs\nW,1', "line 1: a quote is opened and never closed"],
-    ['leg,latencyMs\nW,"1" ms', "line 2: there is text behind a quote"],
-  ])("%j is refused with its line", ([text, message]) => {
+    ["leg,latencyMs\nW,1,5", "line 2: expected 2 columns, got 3; quote any value"],
+    ["leg,latencyMs\n\nW", "line 3: expected 2 columns, got 1"],
+    ['leg,latencyMs\nW,1\nA,"2\nR,3', "line 3: unterminated quoted value"],
+    ['"leg,latencyMs\nW,1', "line 1: unterminated quoted value"],
+    ['leg,latencyMs\nW,"1" ms', "line 2: unexpected text after a closing quote"],
+  ])("%j is rejected with its line number", ([text, message]) => {
     expect(() => rowsOf(text)).toThrow(message);
   });
 });
 
-test("any text is a table, or refused with a line of it", () => {
+test("fuzzed input is either parsed or rejected with a valid line number", () => {
   class Refusal extends Error {
     readonly code = "REFUSED";
   }
@@ -100,7 +103,7 @@ test("any text is a table, or refused with a line of it", () => {
     samples: samples.map((text) => Buffer.from(text)),
     refusals: ["REFUSED"],
     takes(input) {
-      // The package counts both characters of a line end that is within quotes.
+      // The CSV parser counts a CRLF inside quotes as two lines, so this bound does too.
       const lines = Buffer.from(input)
         .toString("latin1")
         .split(/[\r\n]/).length;

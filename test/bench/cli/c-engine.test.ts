@@ -1,4 +1,5 @@
-// Goal: the engine in C of docs/own-engine.md says how to build it, and then is one like any other.
+// Tests the example C engine of docs/own-engine.md. Until its library is built, it must print the
+// build command; afterwards it must work like any other engine.
 
 import { execSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -30,22 +31,23 @@ function ringbench(words: readonly string[], nodeOptions = "") {
   return spawnSync(process.execPath, [MAIN, ...words], { cwd: dir, env, encoding: "utf8" });
 }
 
-test("without node:ffi it says which Node has it, and how to switch it on", () => {
+test("without node:ffi, the error names the required Node version and flag", () => {
   const { status, stderr } = ringbench(["conform", "./mine.ts"], "--no-experimental-ffi");
   expect(status).toBe(70);
   expect(stderr).toMatch(/^ringbench: ENGINE_UNAVAILABLE: .* runs without node:ffi; use 26\.9 or/);
   expect(stderr).toContain("NODE_OPTIONS=--experimental-ffi");
 });
 
-describe.skipIf(!hasProgram(process.env, ["cc"]))("built (needs cc)", () => {
+describe.skipIf(!hasProgram(process.env, ["cc"]))("the compiled C engine (needs cc)", () => {
   beforeAll(() => {
     const { status, stderr } = ringbench(["conform", "./mine.ts"]);
     expect(status).toBe(70);
-    const [, build] = /ENGINE_UNAVAILABLE: .*mine\.so: .*; build it: (cc .*) \(at /.exec(stderr)!;
+    const [, build] =
+      /ENGINE_UNAVAILABLE: .*mine\.so: .*; build the library with: (cc .*) \(at /.exec(stderr)!;
     execSync(`${build} -Wall -Wextra -Werror`);
   });
 
-  test("conforms", () => {
+  test("passes the conformance suite", () => {
     const { status, stdout } = ringbench(["conform", "./mine.ts", "--no-bench", "--json"]);
     const { cases, passed } = JSON.parse(stdout) as ConformDocument;
     expect(cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
@@ -53,7 +55,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("built (needs cc)", () => {
     expect(status).toBe(0);
   });
 
-  test("reports a changed byte in what was synced", () => {
+  test("detects a corrupted byte in synced data", () => {
     const words = ["--engines", "./mine.ts", "--benchmarks", "changed byte", "--case", "2"];
     const { stdout } = ringbench(["engines", "--suite", "faults", ...words, "--json"]);
     const { rows } = faultResultSchema.parse(JSON.parse(stdout));

@@ -1,5 +1,5 @@
-// `--cache-bytes` is one budget for every engine in every command. It covers the hot values of
-// `memory` too, which has a setting for them.
+// `--cache-bytes` sets the same memory budget for every engine in every command. The budget also
+// limits the values that the `memory` engine holds in RAM, unless its `memoryBytes` setting is set.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,7 +13,7 @@ import { cli, inProcessCli } from "./run-cli.ts";
 
 const KIB = 1024;
 const BUDGET = 512 * KIB;
-/** More than the budget, in values of 1000 bytes. */
+/** With values of 1000 bytes, this many records exceed the budget. */
 const RECORDS = 2000;
 
 let dir = "";
@@ -37,14 +37,14 @@ const engines = (...argv: string[]) =>
     ...["--records", String(RECORDS), "--cache-bytes", "512KiB", "--dir", dir, ...argv],
   );
 
-test("engines: the budget holds, unless the setting is given", async () => {
+test("`engines` stays within the budget, unless memoryBytes overrides it", async () => {
   const kept = await engines();
   expect(kept).toBeLessThan(BUDGET);
   expect(kept).toBeGreaterThan(BUDGET / 4);
   expect(await engines("--setting", "memory.memoryBytes=8MiB")).toBeGreaterThan(RECORDS * 1000);
 });
 
-test("engines with nodes: the budget is that of all nodes together", async () => {
+test("`engines --nodes` applies the budget to all nodes combined", async () => {
   const nodes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--nodes", "2", "--n", "1"];
   const asked = ["--engines", "memory", "--records", String(RECORDS), "--cache-bytes", "512KiB"];
   const { out } = await cli("engines", ...nodes, ...asked, "--dir", dir, "--json");
@@ -54,7 +54,7 @@ test("engines with nodes: the budget is that of all nodes together", async () =>
   for (const each of kept) expect(each).toBeLessThan(BUDGET);
 });
 
-test("ycsb and experiments keep to it too", async () => {
+test("`ycsb` and `run` stay within the budget", async () => {
   const store = ["--engine", "memory", "--dir", path.join(dir, "ycsb"), "--preset", "workloada"];
   const sizes = ["-p", `recordcount=${RECORDS}`, "--cache-bytes", "512KiB"];
   expect(await valueBytes("ycsb", "load", ...store, ...sizes)).toBeLessThan(BUDGET);
@@ -65,7 +65,7 @@ test("ycsb and experiments keep to it too", async () => {
   expect(await valueBytes("run", file, "--out", out)).toBeLessThan(BUDGET);
 });
 
-test("the settings of nodes that are processes say it", async () => {
+test("the node.yaml of a node process derives memoryBytes from the budget", async () => {
   const shape = {
     cluster: "budget",
     engine: "memory",
@@ -83,12 +83,12 @@ test("the settings of nodes that are processes say it", async () => {
   expect(await settingsOf("plain")).toEqual({ memoryBytes: BUDGET - 128 * KIB });
   const given = { memoryBytes: 65_536, snapshotLogBytes: 65_536 };
   expect(await settingsOf("given", given)).toEqual(given);
-  // Nodes may be started again from another folder.
+  // Module paths become absolute, because a node may be restarted from another directory.
   const compaction = path.resolve("mine.ts");
   expect(await settingsOf("module", { compaction: "./mine.ts" })).toMatchObject({ compaction });
 });
 
-test("a program that opens the engine has a gibibyte for them", async () => {
+test("openEngine does not apply cacheBytes to values, which keep their 1 GiB default", async () => {
   const engine = await openEngine("memory", { dir: path.join(dir, "own"), cacheBytes: BUDGET });
   for (let i = 0; i < RECORDS; i++) {
     await engine.put(Buffer.from(`key ${i}`), new Uint8Array(1000));

@@ -1,13 +1,13 @@
-// Checks what a command printed with `--json` against its schema. Unlike a reader of the document,
-// it refuses unknown fields, so that no field is printed without being in the schema.
+// Validates the `--json` output of a command against its schema. Unlike the normal parsers, this
+// check rejects unknown fields, so that every printed field must be declared in the schema.
 
 import { z } from "zod";
 import { DOCUMENTS, type DocumentName } from "../../../reports/model/documents.ts";
 
-/** With these flags a command prints something else than its document. */
+/** With any of these flags, a command prints something other than its usual JSON document. */
 const OTHER_OUTPUT = ["--help", "-h", "--schema", "--list", "--case"];
 
-/** Throws if a line of the output differs from the schema of the command. */
+/** Throws if a line of the output does not match the schema of the command. */
 export function checkOutput(argv: readonly string[], out: string): void {
   const args = argv.includes("--") ? argv.slice(0, argv.indexOf("--")) : argv;
   if (!args.includes("--json") || args.some((arg) => OTHER_OUTPUT.includes(arg))) return;
@@ -17,7 +17,9 @@ export function checkOutput(argv: readonly string[], out: string): void {
     const value: unknown = JSON.parse(line);
     const problems = listDocuments(args).map((name) => findProblem(name, value));
     if (problems.includes(undefined)) continue;
-    throw new Error(`${args.join(" ")} does not follow its schema: ${problems.join("; ")}`);
+    throw new Error(
+      `the output of ${args.join(" ")} does not match its schema: ${problems.join("; ")}`,
+    );
   }
 }
 
@@ -38,7 +40,9 @@ function findProblem(name: DocumentName, value: unknown): string | undefined {
   return unknown.size === 0 ? undefined : `${name}: unknown fields ${[...unknown].join(", ")}`;
 }
 
-/** Returns the paths of the fields that parsing has dropped, since the schema lacks them. */
+/**
+ * Returns the paths of the fields that parsing dropped because the schema does not declare them.
+ */
 function listDropped(value: unknown, parsed: unknown, path: string): string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, child]) => {

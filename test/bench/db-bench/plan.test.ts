@@ -27,7 +27,7 @@ function plan(change: Partial<Parameters<typeof planDbBench>[0]> = {}, cacheByte
   }));
 }
 
-test("what has the same flags runs in one process, and fillsync in its own", () => {
+test("benchmarks with the same flags share a process, and fillsync runs in its own", () => {
   const [synced, rest, ...more] = plan();
   expect(more).toEqual([]);
   expect(synced!.names).toEqual(["fillsync"]);
@@ -58,7 +58,7 @@ test("what has the same flags runs in one process, and fillsync in its own", () 
   }
 });
 
-test("mixgraph has its own flags", () => {
+test("only mixgraph gets the mixgraph flags", () => {
   const [{ flags }] = plan({ benchmarks: ["mixgraph"] }) as [ReturnType<typeof plan>[number]];
   expect(Object.fromEntries(flags)).toMatchObject({
     keyrange_num: "30",
@@ -69,17 +69,17 @@ test("mixgraph has its own flags", () => {
   expect(plan()[0]!.flags.has("keyrange_num")).toBe(false);
 });
 
-test("each process has its own seed, so that reads draw other keys than the fill", () => {
+test("each process has its own seed, so reads do not repeat the keys of the fill", () => {
   const parts = plan({ benchmarks: ["fillrandom", "readseq", "readrandom"], clients: 2 });
   expect(parts.map(({ flags }) => flags.get("seed"))).toEqual(["7", "1000010", "2000013"]);
 });
 
-test("a compaction does not restart the program, which would empty its cache", () => {
+test("compact does not restart db_bench, which would empty its cache", () => {
   const parts = plan({ benchmarks: ["fillseq", "compact", "readrandom"] });
   expect(parts.map(({ names }) => names)).toEqual([["fillseq", "compact", "readrandom"]]);
 });
 
-test("compactions end after writes, but for readafterwrites", () => {
+test("waits for compactions after writes, unless readafterwrites comes next", () => {
   const benchmarks = ["fillseq", "fillrandom", "readafterwrites", "readrandom", "overwrite"];
   const [part, ...more] = plan({ benchmarks });
   expect(more).toEqual([]);
@@ -91,7 +91,7 @@ test("compactions end after writes, but for readafterwrites", () => {
   expect(loaded!.flags.get("benchmarks")).toBe("filluniquerandom,waitforcompaction,stats");
 });
 
-test("a read with no fill before it is filled untimed, also after a fill of a part", () => {
+test("adds an untimed fill before a read that follows no fill, or only a partial one", () => {
   const [fill, reads] = plan({ benchmarks: ["readrandom", "readseq"] });
   expect(fill!.names).toEqual(["filluniquerandom"]);
   expect(fill!.ours).toEqual([undefined]);
@@ -106,7 +106,7 @@ test("a read with no fill before it is filled untimed, also after a fill of a pa
   ]);
 });
 
-test("a fill does not join a process that uses what is there", () => {
+test("a fill does not join a process that reuses an existing database", () => {
   const parts = plan({ benchmarks: ["readrandom", "fillrandom", "readrandom"] });
   expect(parts.map(({ names }) => names.join())).toEqual([
     "filluniquerandom",
@@ -116,7 +116,7 @@ test("a fill does not join a process that uses what is there", () => {
   expect(parts.map(({ flags }) => flags.get("use_existing_db"))).toEqual(["0", "1", "0"]);
 });
 
-test("durability, and a log that is off only where nothing is synced", () => {
+test("maps durability to flags, and disables the WAL only if nothing is synced", () => {
   const flagsOf = (durability: "memory" | "group" | "sync") =>
     plan({ durability, benchmarks: ["fillsync", "fillseq"] }).map(({ flags }) => flags);
   for (const durability of ["group", "sync"] as const) {
@@ -127,7 +127,7 @@ test("durability, and a log that is off only where nothing is synced", () => {
   expect(unsynced!.get("disable_wal")).toBe("1");
 });
 
-test("several clients are threads that share the operations; scans have one", () => {
+test("clients become threads that share the operations; scans use one thread", () => {
   const benchmarks = ["fillrandom", "readseq", "compact", "readrandom"];
   const parts = plan({ benchmarks, clients: 16, workload: { ...WORKLOAD, operations: 1000 } });
   expect(parts.map(({ names }) => names.join())).toEqual([
@@ -140,7 +140,7 @@ test("several clients are threads that share the operations; scans have one", ()
   expect(parts[1]!.flags.get("reads")).toBe("1000");
 });
 
-test("few records, no latencies, a writer's rate", () => {
+test("handles few records, disabled latencies, a writer rate limit and seed 0", () => {
   const workload = { ...WORKLOAD, records: 10, operations: 10 };
   const [synced] = plan({ benchmarks: ["fillsync"], workload });
   expect(synced!.flags.get("num")).toBe("1000");

@@ -1,4 +1,5 @@
-// Rivals beside the engines: programs of the user that take db_bench's flags.
+// Tests rivals: user-supplied programs that accept db_bench's flags and are compared with the
+// built-in engines.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -41,7 +42,7 @@ async function compare(rivals: readonly string[], ...more: string[]): Promise<Re
 
 const READS = ["--benchmarks", "fillrandom,readrandom"];
 
-test("its rows stand beside the engines', with its settings and what it returned", async () => {
+test("a rival gets rows alongside the engines, with its settings and return counts", async () => {
   const result = await compare([`"${program}" plain`], ...READS);
   const own = result.rows.filter(({ engine }) => engine === "mock");
   expect(own.map(({ benchmark }) => benchmark)).toEqual([
@@ -60,12 +61,12 @@ test("its rows stand beside the engines', with its settings and what it returned
   );
 });
 
-test("one that times its wait for compactions has the rate with them", async () => {
+test("a rival that times its compaction wait gets a throughput that includes it", async () => {
   const { rows } = await compare([`"${program}" waits`], "--benchmarks", "fillrandom");
   expect(rows.at(-1)!.settled).toEqual({ ms: 60, opsPerSec: 200_000 });
 });
 
-test("its row has its CPU time and peak memory, where there is /proc", async () => {
+test("a rival's row has its CPU time and peak memory on systems with /proc", async () => {
   const interrupt = new AbortController();
   const store = new DbBenchStore({
     name: "mock",
@@ -92,7 +93,7 @@ test("its row has its CPU time and peak memory, where there is /proc", async () 
   expect([cpuNs > 0, peakAnonymousBytes > 300e6]).toEqual([hasProc(), hasProc()]);
 });
 
-test("a benchmark that it skips is left out; no readafterwrites follows compact", async () => {
+test("omits a benchmark that a rival skips, and readafterwrites after compact", async () => {
   const flags = ["--json", "--benchmarks", "fillrandom,compact,readrandom"];
   const { exit, out, err } = await cli(...argv([`"${program}" plain`], ...flags));
   expect(exit, err).toBe(0);
@@ -100,12 +101,12 @@ test("a benchmark that it skips is left out; no readafterwrites follows compact"
   expect(own.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
 });
 
-test("the same program twice gives two stores", async () => {
+test("the same program given twice yields two stores", async () => {
   const result = await compare([`"${program}" a`, `"${program}" b`], "--benchmarks", "fillseq");
   expect(result.rows.map(({ engine }) => engine)).toEqual(["memory", "mock", "mock#2"]);
 });
 
-test("one that finds other keys is marked, in the table and in the result", async () => {
+test("a rival that finds different keys is marked in the table and in the result", async () => {
   const rivals = [`"${program}" plain`, `"${program}" finds-all`];
   const { out } = await cli(...argv(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
@@ -118,12 +119,12 @@ test("one that finds other keys is marked, in the table and in the result", asyn
   ]);
 });
 
-describe("one that does not work is told in one line, with the cure", () => {
+describe("a broken rival is reported in one line, with advice", () => {
   test.each([
     ["./nowhere", /--rival "\.\/nowhere" cannot be started \(.*not found\); check its path/],
-    ["echo hello", /said "hello --version" when it was asked for its --version; a rival answers/],
-    ["MOCK nameless", /said "" when it was asked for its --version/],
-  ])("before anything runs: %s", async (command, expected) => {
+    ["echo hello", /printed "hello --version" for --version; a rival answers/],
+    ["MOCK nameless", /printed "" for --version/],
+  ])("before any benchmark runs: %s", async (command, expected) => {
     const { exit, out, err } = await cli(...argv([command.replace("MOCK", `"${program}"`)]));
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err.trim().split("\n")).toHaveLength(1);
@@ -134,9 +135,9 @@ describe("one that does not work is told in one line, with the cure", () => {
     ["dies", /ENGINE_IO: mock ended with code 3: the disk is on fire; /],
     [
       "silent",
-      /ENGINE_IO: mock ended without a line of fillrandom; it is to print one as db_bench/,
+      /ENGINE_IO: mock ended without a line of fillrandom; it must print one in db_bench's format/,
     ],
-  ])("while it runs, and the engines go on: %s", async (mode, expected) => {
+  ])("during a run, while the engines continue: %s", async (mode, expected) => {
     const { exit, out, err } = await cli(...argv([`"${program}" ${mode}`], "--json", ...READS));
     expect(exit).toBe(70);
     expect(err.trim().split("\n").at(-1)).toMatch(expected);
@@ -146,23 +147,25 @@ describe("one that does not work is told in one line, with the cure", () => {
     expect(skipped.map(({ engine }) => engine)).toEqual(["mock"]);
   });
 
-  test("it is for suite db_bench, and has no open loop", async () => {
+  test("--rival requires --suite db_bench, and is skipped under open-loop load", async () => {
     const wrong = await cli(...argv([`"${program}" plain`], "--suite", "ycsb"));
     expect(wrong.exit).toBe(64);
-    expect(wrong.err).toContain("--rival is for suite db_bench");
+    expect(wrong.err).toContain("--rival requires --suite db_bench");
     const open = await compare([`"${program}" plain`], ...READS, "--rate", "100000");
-    expect(open.skipped).toEqual([{ engine: "mock", reason: "it has no open loop" }]);
+    expect(open.skipped).toEqual([
+      { engine: "mock", reason: "it does not support open-loop load" },
+    ]);
   });
 });
 
 const built = builtRivals(process.env);
 
-describe.skipIf(built.length === 0)("those of bench/rivals (needs RINGBENCH_RIVALS)", () => {
+describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH_RIVALS)", () => {
   const BENCHMARKS =
     "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
     "readseq,readreverse,seekrandom,deleterandom";
 
-  test("each finds the keys that the engines find, and returns as many bytes", async () => {
+  test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
     const result = await compare(built, "--benchmarks", BENCHMARKS);
     const names = [...new Set(result.rows.map(({ engine }) => engine))];
     expect(names).toHaveLength(1 + built.length);
@@ -175,7 +178,7 @@ describe.skipIf(built.length === 0)("those of bench/rivals (needs RINGBENCH_RIVA
         expect(incomparable, label).toBeUndefined();
         expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
         if (!/^(?:read|seek)/.test(name)) continue;
-        // They print tenths of megabytes per second.
+        // Rivals print their throughput rounded to 0.1 MB/s, hence the tolerance.
         const expected = name === "readmissing" ? 0 : 116 * found(rows, engine);
         expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
           0.05 * expected + 1e5,
@@ -193,7 +196,7 @@ describe.skipIf(built.length === 0)("those of bench/rivals (needs RINGBENCH_RIVA
     expect(Math.max(0, ...sizes)).toBeGreaterThan(20_000 * 50);
   });
 
-  test("a flag, an engine or a benchmark that there is none of is refused by name", () => {
+  test("an unknown flag or benchmark is rejected with an error that names it", () => {
     for (const command of built) {
       const run = (...flags: string[]) => {
         const words = [

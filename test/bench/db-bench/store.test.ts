@@ -1,4 +1,5 @@
-// The native db_bench beside the engines: by a program that stands for it, and by itself.
+// Tests comparing the engines with RocksDB's native db_bench, using both a fake and the real
+// program.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -35,7 +36,7 @@ function namesOf(result: Result): string[] {
   return result.rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`);
 }
 
-describe("a program that stands for db_bench", () => {
+describe("a fake db_bench", () => {
   let fake: FakeDbBench;
 
   beforeEach(() => {
@@ -44,7 +45,7 @@ describe("a program that stands for db_bench", () => {
 
   afterEach(() => fake.remove());
 
-  test("it gets the compression ratio of the engines, and its rows name it", async () => {
+  test("gets the engines' compression ratio, which its rows record", async () => {
     const more = ["--db-bench", "--benchmarks", "fillrandom", "--compression-ratio", "25%"];
     const { result } = await compare(...more);
     expect(fake.calls()).toEqual([expect.arrayContaining(["--compression_ratio=0.25"])]);
@@ -52,7 +53,7 @@ describe("a program that stands for db_bench", () => {
     expect(result.rows).toMatchObject([{ conditions }, { conditions }]);
   });
 
-  test("its rows stand behind those of the engines, with all that it said", async () => {
+  test("has its rows after the engines' rows, with every value that it printed", async () => {
     const more = ["--db-bench", "--benchmarks", "fillrandom,readrandom", "--repeat", "2"];
     const { result, exit } = await compare(...more);
     expect(exit).toBe(0);
@@ -88,7 +89,7 @@ describe("a program that stands for db_bench", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("runs are interleaved: it has its turn among the engines, first in some run", async () => {
+  test("is interleaved with the engines, and runs first in one of the repetitions", async () => {
     const { err } = await compare("--db-bench", "--benchmarks", "fillseq", "--repeat", "2");
     const order = [...err.matchAll(/\] (null|db_bench) fillseq \.\.\./g)].map(([, name]) => name);
     expect(order).toHaveLength(4);
@@ -96,7 +97,7 @@ describe("a program that stands for db_bench", () => {
     expect(err).toContain("[4/4]");
   });
 
-  test("several caches are several engines; its own is what it says of it", async () => {
+  test("appears as one engine per cache size, and is queried for its default size", async () => {
     const caches = ["--db-bench-cache", "same,default,1GiB"];
     const { result } = await compare(...caches, "--benchmarks", "fillseq");
     const shown = result.rows.map(({ engine, cacheBytes }) => [engine, cacheBytes]);
@@ -110,19 +111,19 @@ describe("a program that stands for db_bench", () => {
     expect(flags.sort()).toEqual(sizes.sort());
   });
 
-  test("--db-bench alone runs the whole suite, as --suite does", async () => {
+  test("--db-bench alone runs the full suite, as --suite does", async () => {
     const { result } = await compare("--db-bench");
     const benchmarksOf = (engine: string) =>
       result.rows.filter((row) => row.engine === engine).map(({ benchmark }) => benchmark);
     expect(benchmarksOf("db_bench")).toEqual(DB_BENCHMARK_NAMES);
-    // Engine null has nothing to compact.
+    // The null engine has nothing to compact.
     const compacting = DB_BENCHMARK_NAMES.filter((name) => name !== "compact");
     expect(benchmarksOf("null")).toEqual(compacting);
     const { result: whole } = await compare("--suite", "db_bench");
     expect(whole.rows.map(({ benchmark }) => benchmark)).toEqual(compacting);
   });
 
-  test("a failure of its own keeps the rows before it: its words, exit 70", async () => {
+  test("on failure, keeps earlier rows, shows the program's error and exits with 70", async () => {
     process.env.FAKE_DB_BENCH = "fail";
     const more = ["--db-bench", "--benchmarks", "fillseq,readrandom", "--seed", "0"];
     const { exit, result, err } = await compare(...more);
@@ -133,14 +134,14 @@ describe("a program that stands for db_bench", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("Ctrl-C kills it: the rows that there are, nothing left behind", async () => {
+  test("is killed by Ctrl-C, which keeps the finished rows and leaves no files", async () => {
     const main = path.resolve("bench/cli/main.ts");
     const more = ["--db-bench", "--benchmarks", "fillseq,readrandom", "--seed", "0"];
     const env = { ...process.env, FAKE_DB_BENCH: "hang" };
     const child = spawn(process.execPath, [main, ...argv(...more)], { env });
     let out = "";
     let err = "";
-    // Once: a second Ctrl-C ends the program at once.
+    // Send the signal only once, because a second Ctrl-C exits immediately.
     let isSent = false;
     const interrupt = (): void => {
       if (!isSent) child.kill("SIGINT");
@@ -154,7 +155,8 @@ describe("a program that stands for db_bench", () => {
       const hangs = fs.existsSync(path.join(fake.dir, "pid.txt"));
       if (hangs && err.includes("db_bench readrandom ...")) interrupt();
     });
-    // The line of its start may come before it hangs, and nothing after it: look once more then.
+    // The progress line may be printed before the fake hangs, with no output after it, so also
+    // watch for the pid file.
     const watcher = fs.watch(fake.dir, (_event, name) => {
       if (name === "pid.txt") interrupt();
     });
@@ -169,19 +171,21 @@ describe("a program that stands for db_bench", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("what makes no sense is named; an open loop is left out", async () => {
+  test("rejects invalid flags, and is skipped under open-loop load", async () => {
     const wrong = await cli(...argv("--db-bench", "--suite", "ycsb"));
     expect(wrong).toMatchObject({ exit: 64 });
-    expect(wrong.err).toContain("--db-bench is for suite db_bench");
+    expect(wrong.err).toContain("--db-bench requires --suite db_bench");
     expect((await cli(...argv("--db-bench-cache", "big"))).exit).toBe(64);
     const open = ["--db-bench", "--benchmarks", "fillseq", "--rate", "100000"];
     const { result, exit } = await compare(...open);
     expect(exit).toBe(0);
-    expect(result.skipped).toEqual([{ engine: "db_bench", reason: "it has no open loop" }]);
+    expect(result.skipped).toEqual([
+      { engine: "db_bench", reason: "it does not support open-loop load" },
+    ]);
   });
 });
 
-test("where there is none: one line, no row, exit 0", async () => {
+test("a missing db_bench yields one line of notice, no row and exit code 0", async () => {
   const before = process.env.PATH;
   process.env.PATH = dir;
   try {
@@ -197,50 +201,53 @@ test("where there is none: one line, no row, exit 0", async () => {
   }
 });
 
-describe.skipIf(!hasProgram(process.env, ["db_bench"]))("the real one (needs db_bench)", () => {
-  test("says how large its own cache is", () => {
-    expect(readDbBenchCacheBytes()).toBeGreaterThan(1 << 20);
-    expect(findDbBench()!.version).toMatch(/^RocksDB \d+\.\d+/);
-  });
+describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
+  "the real db_bench (needs db_bench)",
+  () => {
+    test("reports its default cache size and its version", () => {
+      expect(readDbBenchCacheBytes()).toBeGreaterThan(1 << 20);
+      expect(findDbBench()!.version).toMatch(/^RocksDB \d+\.\d+/);
+    });
 
-  test("every benchmark gives a row, on one folder", async () => {
-    const { result, exit } = await compare("--db-bench", "--records", "4000");
-    expect(exit).toBe(0);
-    const rows = result.rows.filter(({ engine }) => engine === "db_bench");
-    expect(rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
-    for (const row of rows) {
-      const { benchmark, latencyNs, operations, opsPerSec } = row;
-      const least = { fillsync: 4, compact: 1, readseq: 2000, readreverse: 2000 }[
-        benchmark as string
-      ];
-      expect(operations, benchmark).toBeGreaterThanOrEqual(least ?? 4000);
-      expect(opsPerSec, benchmark).toBeGreaterThan(0);
-      expect(latencyNs!.p50, benchmark).toBeLessThanOrEqual(latencyNs!.p95);
-      expect(latencyNs!.p95, benchmark).toBeLessThanOrEqual(latencyNs!.p99);
-      expect(latencyNs!.p999, benchmark).toBeLessThanOrEqual(latencyNs!.max);
-      expect(row.stats.stalls, benchmark).toBe(0);
-    }
-    const missing = rows.find(({ benchmark }) => benchmark === "readmissing")!;
-    expect(missing.perOperation[0]!.returns).toEqual({ OK: 0, NOT_FOUND: 4000 });
-    const mixed = rows.find(({ benchmark }) => benchmark === "mixgraph")!;
-    const kinds = mixed.perOperation.map(({ operation }) => operation);
-    expect(kinds.sort()).toEqual(["READ", "SCAN", "UPDATE"]);
-  });
+    test("produces a row for every benchmark, all in one directory", async () => {
+      const { result, exit } = await compare("--db-bench", "--records", "4000");
+      expect(exit).toBe(0);
+      const rows = result.rows.filter(({ engine }) => engine === "db_bench");
+      expect(rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
+      for (const row of rows) {
+        const { benchmark, latencyNs, operations, opsPerSec } = row;
+        const least = { fillsync: 4, compact: 1, readseq: 2000, readreverse: 2000 }[
+          benchmark as string
+        ];
+        expect(operations, benchmark).toBeGreaterThanOrEqual(least ?? 4000);
+        expect(opsPerSec, benchmark).toBeGreaterThan(0);
+        expect(latencyNs!.p50, benchmark).toBeLessThanOrEqual(latencyNs!.p95);
+        expect(latencyNs!.p95, benchmark).toBeLessThanOrEqual(latencyNs!.p99);
+        expect(latencyNs!.p999, benchmark).toBeLessThanOrEqual(latencyNs!.max);
+        expect(row.stats.stalls, benchmark).toBe(0);
+      }
+      const missing = rows.find(({ benchmark }) => benchmark === "readmissing")!;
+      expect(missing.perOperation[0]!.returns).toEqual({ OK: 0, NOT_FOUND: 4000 });
+      const mixed = rows.find(({ benchmark }) => benchmark === "mixgraph")!;
+      const kinds = mixed.perOperation.map(({ operation }) => operation);
+      expect(kinds.sort()).toEqual(["READ", "SCAN", "UPDATE"]);
+    });
 
-  test("a read in another process than the fill does not draw the keys that it wrote", async () => {
-    const benchmarks = ["--benchmarks", "fillrandom,compact,readrandom"];
-    const { result } = await compare("--db-bench", "--records", "20000", ...benchmarks);
-    const row = result.rows.find((each) => {
-      return each.engine === "db_bench" && each.benchmark === "readrandom";
-    })!;
-    expect(row.perOperation[0]!.returns.OK! / 20_000).toBeCloseTo(1 - Math.exp(-1), 1);
-  });
+    test("reads in a later process do not repeat the key sequence of the fill", async () => {
+      const benchmarks = ["--benchmarks", "fillrandom,compact,readrandom"];
+      const { result } = await compare("--db-bench", "--records", "20000", ...benchmarks);
+      const row = result.rows.find((each) => {
+        return each.engine === "db_bench" && each.benchmark === "readrandom";
+      })!;
+      expect(row.perOperation[0]!.returns.OK! / 20_000).toBeCloseTo(1 - Math.exp(-1), 1);
+    });
 
-  test("a read without a fill finds every key, also with threads", async () => {
-    const more = ["--benchmarks", "readrandom", "--concurrency", "2", "--db-bench"];
-    const { result } = await compare(...more);
-    const row = result.rows.find(({ engine }) => engine === "db_bench")!;
-    expect(row).toMatchObject({ concurrency: 2, operations: 1000, records: 1000 });
-    expect(row.notes.join()).toContain("500 of 500 found by one of its threads");
-  });
-});
+    test("a read without a fill finds every key, even with several threads", async () => {
+      const more = ["--benchmarks", "readrandom", "--concurrency", "2", "--db-bench"];
+      const { result } = await compare(...more);
+      const row = result.rows.find(({ engine }) => engine === "db_bench")!;
+      expect(row).toMatchObject({ concurrency: 2, operations: 1000, records: 1000 });
+      expect(row.notes.join()).toContain("500 of 500 found by one of its threads");
+    });
+  },
+);

@@ -1,4 +1,4 @@
-// What is measured, and what comes of it all, in virtual time.
+// Tests the measurements of `doctor` and its overall verdict, in virtual time.
 
 import { describe, expect, test } from "vitest";
 import { formatDoctorReport } from "../../../bench/cli/commands/doctor/text.ts";
@@ -49,7 +49,7 @@ async function examined(given: Given = {}): Promise<DoctorCheck[]> {
 const poorOf = (checks: readonly DoctorCheck[]) =>
   checks.filter(({ state }) => state === "poor").map(({ name }) => name);
 
-test("an even machine is fit, though it hides its settings", async () => {
+test("a steady machine is fit, even if its settings cannot be read", async () => {
   const checks = await examined();
   expect(poorOf(checks)).toEqual([]);
   expect(evaluateFitness(checks)).toBe("fit");
@@ -62,28 +62,36 @@ const every = (n: number, one: number, others: number) => (i: number) =>
 test.each<[CheckName, string, Given]>([
   [
     "CPU noise",
-    "work that now and then takes longer",
+    "work that occasionally takes longer",
     { durations: { work: every(5, 1.2e7, 1e7) } },
   ],
-  ["CPU noise", "work too slow for more than a few", { durations: { work: every(2, 8e9, 4e9) } }],
+  [
+    "CPU noise",
+    "work so slow that only a few samples fit",
+    { durations: { work: every(2, 8e9, 4e9) } },
+  ],
   ["timer", "timers of which 2 % are late", { durations: { lateness: every(50, 3e6, 1e5) } }],
-  ["disk sync", "a disk that does not wait", { durations: { sync: () => 2000 } }],
+  ["disk sync", "a disk that ignores syncs", { durations: { sync: () => 2000 } }],
   ["disk sync", "a disk that stalls", { durations: { sync: every(50, 2e7, 1e6) } }],
   ["free space", "a full disk", { freeBytes: 2 ** 30 }],
-  ["governor", "a governor that saves", { environment: { governor: "powersave" } }],
+  ["governor", "a power-saving governor", { environment: { governor: "powersave" } }],
   ["file system", "data in memory", { environment: { fileSystem: "tmpfs" } }],
-  ["file system", "the root of a container", { environment: { fileSystem: "overlay" } }],
-  ["file system", "that of a user", { environment: { fileSystem: "fuse.fuse-overlayfs" } }],
+  ["file system", "a container's overlay file system", { environment: { fileSystem: "overlay" } }],
+  [
+    "file system",
+    "a rootless container's overlay",
+    { environment: { fileSystem: "fuse.fuse-overlayfs" } },
+  ],
   ["load average", "a busy machine", { environment: { loadAverage: 5 } }],
   ["clock", "a coarse clock", { environment: { clockStepNs: 1e6 } }],
-])("%s: %s is poor, alone, and makes the machine unfit", async (name, _what, given) => {
+])("%s: %s fails only this check, and makes the machine unfit", async (name, _what, given) => {
   const checks = await examined(given);
   expect(poorOf(checks)).toEqual([name]);
   expect(checks.find((check) => check.name === name)?.cure).not.toBe("");
   expect(evaluateFitness(checks)).toBe("unfit");
 });
 
-test("little noise, a rare stall and a quick cache are allowed", async () => {
+test("slight noise, a rare stall and a fast disk cache are allowed", async () => {
   const checks = await examined({
     durations: {
       work: every(5, 1.05e7, 1e7),
@@ -95,14 +103,14 @@ test("little noise, a rare stall and a quick cache are allowed", async () => {
   expect(checks.find(({ name }) => name === "disk sync")?.found).toContain("does not wait");
 });
 
-test("one core and turbo are advice", async () => {
+test("a single core and turbo are rated poor, but do not make the machine unfit", async () => {
   const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
   const checks = await examined({ environment: { cores: 1 }, texts });
   expect(poorOf(checks)).toEqual(["cores", "turbo"]);
   expect(evaluateFitness(checks)).toBe("fit");
 });
 
-test("what was not measured leaves the verdict open, unless something is bad already", async () => {
+test("skipped measurements make the verdict inconclusive, unless a check has failed", async () => {
   const signal = AbortSignal.abort();
   const checks = await examined({ signal });
   expect(evaluateFitness(checks)).toBe("cannot tell");
@@ -111,14 +119,14 @@ test("what was not measured leaves the verdict open, unless something is bad alr
   );
 });
 
-test("the warnings of a result are what doctor finds poor", () => {
+test("the environment checks behind a result's warnings rate three problems as poor", () => {
   const facts = { ...ENVIRONMENT, governor: "powersave", cores: 1, fileSystem: "ramfs" };
   const poor = runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
   expect(poor).toHaveLength(3);
 });
 
-describe("the text", () => {
-  test("has the worst first, and what to do below it", async () => {
+describe("the text report", () => {
+  test("lists the worst check first, with its advice below it", async () => {
     const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
     const checks = sortWorstFirst(await examined({ freeBytes: 0, texts }));
     expect(checks.map(isDisqualifying).lastIndexOf(true)).toBe(0);

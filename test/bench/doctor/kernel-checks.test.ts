@@ -1,4 +1,5 @@
-// What the kernel counted, from texts as it writes them: two moments, a second apart.
+// Tests the checks of kernel counters, using two samples of /proc and /sys files taken one second
+// apart.
 
 import { expect, test } from "vitest";
 import type { CheckName } from "../../../bench/doctor/check.ts";
@@ -30,7 +31,10 @@ const BEFORE: Texts = {
     "some avg10=0.00 avg60=0.00 avg300=0.00 total=5000\nfull avg10=0.00 avg60=0.00 total=9\n",
 };
 
-/** 100 ticks of each core later: this process had one to itself, and nobody else did much. */
+/**
+ * The state 100 ticks per core later: this process used one core fully, and other processes were
+ * nearly idle.
+ */
 const QUIET: Texts = {
   ...BEFORE,
   "/proc/stat": "cpu  2095 100 307 9096 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
@@ -44,14 +48,14 @@ function check(name: CheckName, after: Texts, before: Texts = BEFORE) {
   return runCounterChecks(samples[0]!, samples[1]!, 1e9).find((each) => each.name === name);
 }
 
-test("a quiet machine is good in all of them", () => {
+test("a quiet machine passes every counter check", () => {
   const samples = [BEFORE, QUIET].map((texts) => takeSample(systemFiles(texts)));
   const checks = runCounterChecks(samples[0]!, samples[1]!, 1e9);
   expect(checks.map(({ state }) => state)).toEqual(["good", "good", "good", "good", "good"]);
   expect(checks.map(({ cure }) => cure).join("")).toBe("");
 });
 
-test("others are named, those of one name together, and this process is not among them", () => {
+test("lists busy processes grouped by name, and excludes this process", () => {
   const busy = {
     ...QUIET,
     "/proc/stat": "cpu  2170 100 327 9001 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
@@ -68,7 +72,7 @@ test("others are named, those of one name together, and this process is not amon
   });
 });
 
-test("load that no process here explains comes from outside of the container", () => {
+test("attributes load without a visible process to something outside the container", () => {
   const busy = {
     ...QUIET,
     "/proc/stat": "cpu  2190 100 307 9001 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
@@ -76,23 +80,23 @@ test("load that no process here explains comes from outside of the container", (
   };
   expect(check("other processes", busy)).toMatchObject({
     state: "poor",
-    found: expect.stringMatching(/not to be seen from here$/),
-    cure: expect.stringContaining("outside of the container"),
+    found: expect.stringMatching(/not visible from here$/),
+    cure: expect.stringContaining("outside the container"),
   });
 });
 
-test("stolen time is a share of what this machine wanted", () => {
+test("stolen time is a fraction of the CPU time that this machine requested", () => {
   const stolen = {
     ...QUIET,
     "/proc/stat": "cpu  2075 100 305 9100 50 0 20 90 0 0\ncpu0 0\ncpu1 0",
   };
   expect(check("stolen time", stolen)).toMatchObject({
     state: "poor",
-    found: "20.0 % of the time went to other virtual machines",
+    found: "20.0 % of the requested CPU time went to other virtual machines",
   });
 });
 
-test("a group above may hold this process back", () => {
+test("detects throttling by the CPU quota of a parent cgroup", () => {
   const file = "/sys/fs/cgroup/app.slice/cpu.stat";
   expect(check("CPU quota", QUIET)?.found).toContain("1.50 cores");
   expect(check("CPU quota", { ...QUIET, [file]: "nr_periods 99\nnr_throttled 7\n" })).toEqual({
@@ -103,7 +107,7 @@ test("a group above may hold this process back", () => {
   });
 });
 
-test("the limit of a container is lifted on its host", () => {
+test("advises lifting a container's CPU quota on its host", () => {
   const before = {
     "/proc/self/cgroup": "0::/\n",
     "/sys/fs/cgroup/cpu.max": "50000 100000\n",
@@ -117,7 +121,7 @@ test("the limit of a container is lifted on its host", () => {
   });
 });
 
-test("groups of the first version have files of other names", () => {
+test("reads the CPU quota from the files of cgroup v1", () => {
   const before = {
     "/proc/self/cgroup": "5:devices:/x\n4:cpu,cpuacct:/box\n0::/\n",
     "/sys/fs/cgroup/cpu/box/cpu.cfs_quota_us": "50000\n",
@@ -134,13 +138,13 @@ test("groups of the first version have files of other names", () => {
   });
 });
 
-test("swap disturbs when pages move, not when they lie there", () => {
+test("swap is rated poor when pages move in or out, not when it is merely in use", () => {
   expect(check("swap", QUIET)?.found).toMatch(/^1\.00.MiB in use, nothing moved$/);
   const moving = { ...QUIET, "/proc/vmstat": "pswpin 35\npswpout 41\n" };
   expect(check("swap", moving)).toMatchObject({ state: "poor", cure: "sudo swapoff -a" });
 });
 
-test("waiting for memory counts from a hundredth of the time", () => {
+test("memory pressure is rated poor above 1 % of the time", () => {
   const waited = (total: number) => ({
     ...QUIET,
     "/proc/pressure/memory": `some avg10=9.00 avg60=0.00 avg300=0.00 total=${total}\n`,
@@ -149,14 +153,14 @@ test("waiting for memory counts from a hundredth of the time", () => {
   expect(check("memory pressure", waited(5000 + 10_001))?.state).toBe("poor");
 });
 
-test("where the kernel tells nothing, nothing is known", () => {
+test("every check is unknown if the kernel provides no files", () => {
   const nothing = takeSample(systemFiles({}));
   const checks = [...runCounterChecks(nothing, nothing, 1e9), ...runSettingChecks(systemFiles({}))];
   expect(checks).toHaveLength(7);
   expect(new Set(checks.map(({ state }) => state))).toEqual(new Set(["unknown"]));
 });
 
-test("settings of the CPU, and the commands that change them", () => {
+test("checks turbo and SMT, and gives the commands that disable them", () => {
   const cpu = "/sys/devices/system/cpu";
   const settings = (texts: Texts) =>
     runSettingChecks(systemFiles(texts)).map(({ state, cure }) => [state, cure]);

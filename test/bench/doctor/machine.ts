@@ -1,10 +1,10 @@
-// A machine for `doctor`, of recorded texts and virtual time.
+// A fake machine for `doctor`, built from recorded /proc and /sys files and virtual time.
 
 import type { ExaminedMachine } from "../../../bench/doctor/measured-checks.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
-/** Files of /proc and /sys, by path. */
+/** The contents of files in /proc and /sys, by path. */
 export type Texts = Readonly<Record<string, string>>;
 
 export function systemFiles(texts: Texts) {
@@ -21,11 +21,13 @@ export function systemFiles(texts: Texts) {
   };
 }
 
-/** Nanoseconds that the i-th of each takes. */
+/**
+ * For each kind of operation, a function that returns the duration of its i-th call in nanoseconds.
+ */
 export interface Durations {
   readonly work?: (i: number) => number;
   readonly sync?: (i: number) => number;
-  /** Beyond the time that a timer was asked for. */
+  /** How much later than requested a timer fires. */
   readonly lateness?: (i: number) => number;
 }
 
@@ -33,7 +35,7 @@ export interface FakeMachine extends ExaminedMachine {
   readonly time: VirtualTime;
 }
 
-/** Even and quick, but for what is given. */
+/** Creates a machine that is fast and steady, except for the given durations. */
 export function machineOf(durations: Durations = {}, texts: Texts = {}): FakeMachine {
   const { work = () => 1e7, sync = () => 1e6, lateness = () => 1e5 } = durations;
   const time = new VirtualTime();

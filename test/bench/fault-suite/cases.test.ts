@@ -1,4 +1,5 @@
-// Goal: engines of ours tell of every damage, and a store that lies is found out.
+// Goal: the built-in engines detect or recover from every kind of damage, and the checker catches a
+// store that returns wrong data.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -22,7 +23,7 @@ import { Random } from "../../../workloads/random.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SEED = 7;
-/** A writer is killed from outside the process of the cases (suite.test.ts). */
+/** Every fault except "kill -9", which needs a separate process and is tested in suite.test.ts. */
 const INSIDE = FAULT_NAMES.filter((name) => name !== "kill -9");
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-faults-"));
@@ -30,13 +31,19 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 function prepare(module: EngineModule, durability: Durability, seed: number): Promise<FaultCases> {
   const dir = fs.mkdtempSync(path.join(root, "case-"));
-  const record = () => expect.fail("engines of ours need no recording");
+  const record = () => expect.fail("the built-in engines must not need a system call recording");
   return FaultCases.prepare({ module, durability, settings: {}, dir, record }, seed);
 }
 
-/** At `sync` the files are those of `group`, with more syncs. */
+/**
+ * `sync` writes the same files as `group`, only with more syncs, so it is tested only in the
+ * nightly run.
+ */
 const LEVELS = isNightly ? (["os", "group", "sync"] as const) : (["os", "group"] as const);
-/** The cases of a fault in a night, at two of the levels together; by day a few of each. */
+/**
+ * The number of cases per fault in the nightly run, for two durability levels together. Regular
+ * runs try only a few.
+ */
 const NIGHTLY: Partial<Record<FaultName, number>> = {
   "changed byte": 300_000,
   "crash point": 10_000,
@@ -44,12 +51,12 @@ const NIGHTLY: Partial<Record<FaultName, number>> = {
 };
 
 describe.each(["hashlog", "lsm", "memory"])("%s", (name) => {
-  describe.each(LEVELS)("at %s", (durability) => {
-    test.each(INSIDE)("never lies after: %s", async (fault) => {
+  describe.each(LEVELS)("at durability %s", (durability) => {
+    test.each(INSIDE)("never returns wrong data after: %s", async (fault) => {
       const module = await loadEngine(name);
       const wanted = isNightly ? (NIGHTLY[fault] ?? 10_000) / 2 : 25;
       let tried = 0;
-      // Once all places had their turn, the next seed damages each in another way.
+      // Once every position has been tried, the next seed damages each position in a different way.
       for (let seed = SEED; tried < wanted; seed++) {
         const cases = await prepare(module, durability, seed);
         const { possible } = cases.getScope(fault);
@@ -76,23 +83,26 @@ describe("damage", () => {
     ["LOCK", new Uint8Array(0)],
   ]);
 
-  test.each(Object.keys(DAMAGES) as DamageName[])("%s: every place comes once", (kind) => {
-    const older = new Map([["small", Uint8Array.from([9])]]);
-    const seen = new Set<string>();
-    const count = countDamageCases(kind, files);
-    for (let n = 0; n < count; n++) {
-      const damage = createDamage(kind, n, { files, older, random: new Random(n) });
-      if (damage === undefined) continue;
-      expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
-      seen.add(`${damage.file} ${damage.from}`);
-    }
-    const least = { "changed byte": 3003, "cut file": 3003, "older file": 1, "missing file": 2 };
-    expect(seen.size).toBe((least as Record<string, number>)[kind] ?? seen.size);
-    expect(createDamage(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
-  });
+  test.each(Object.keys(DAMAGES) as DamageName[])(
+    "%s: the cases cover every position once",
+    (kind) => {
+      const older = new Map([["small", Uint8Array.from([9])]]);
+      const seen = new Set<string>();
+      const count = countDamageCases(kind, files);
+      for (let n = 0; n < count; n++) {
+        const damage = createDamage(kind, n, { files, older, random: new Random(n) });
+        if (damage === undefined) continue;
+        expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
+        seen.add(`${damage.file} ${damage.from}`);
+      }
+      const least = { "changed byte": 3003, "cut file": 3003, "older file": 1, "missing file": 2 };
+      expect(seen.size).toBe((least as Record<string, number>)[kind] ?? seen.size);
+      expect(createDamage(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
+    },
+  );
 });
 
-describe("judgement", () => {
+describe("checkStoreState", () => {
   const states = computeExpectedStates(20, true);
   const never = () => false;
 
@@ -104,7 +114,7 @@ describe("judgement", () => {
     return engine;
   }
 
-  test("all writes, or fewer where that is allowed", async () => {
+  test("accepts a store with all writes, or with a prefix where that is allowed", async () => {
     expect(await checkStoreState(await opened(20), states, never)).toEqual({
       outcome: "recovered",
     });
@@ -113,7 +123,7 @@ describe("judgement", () => {
     expect((await checkStoreState(engine, states, never)).outcome).not.toBe("prefix");
   });
 
-  test("a value that nobody wrote, a missing key, and one that is back", async () => {
+  test("detects a value that was never written, a missing key and a resurrected key", async () => {
     const engine = await opened(20);
     const there = states.at(-1)!.findIndex((write) => write > 0);
     const gone = states.at(-1)!.indexOf(0);

@@ -1,4 +1,5 @@
-// Goal: the suite finds the bugs that engines have had: each is planted into one of ours.
+// Goal: the fault suite finds bugs that real engines have had. Each bug is planted in one of the
+// built-in engines.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -17,7 +18,7 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** The first one that finds each is below. */
+/** The number of cases to run per bug. Every bug is first found by a case below this number. */
 const CASES = 80;
 
 interface Planted extends PlantedBug {
@@ -25,7 +26,7 @@ interface Planted extends PlantedBug {
   readonly engine: "hashlog" | "lsm";
   readonly fault: FaultName;
   readonly durability: Durability;
-  /** Whether it is tried by day too. */
+  /** Whether the bug is tested in regular runs too, and not only in the nightly run. */
   readonly byDay?: boolean;
 }
 
@@ -47,7 +48,7 @@ const BUGS: readonly Planted[] = [
     to: "await undefined;",
   },
   {
-    what: "a folder that is not synced",
+    what: "a directory that is not synced",
     engine: "hashlog",
     fault: "power loss",
     durability: "group",
@@ -66,7 +67,7 @@ const BUGS: readonly Planted[] = [
     to: "",
   },
   {
-    what: "a delete that is dropped early",
+    what: "a tombstone that is dropped too early",
     engine: "lsm",
     fault: "power loss",
     durability: "os",
@@ -84,7 +85,7 @@ const BUGS: readonly Planted[] = [
     to: "fileSystem.removeSync(target); fileSystem.renameSync(temporary, target);",
   },
   {
-    what: "a failed sync that is tried again",
+    what: "a failed sync that is retried",
     engine: "lsm",
     fault: "failing disk",
     durability: "group",
@@ -102,7 +103,7 @@ const BUGS: readonly Planted[] = [
     to: "",
   },
   {
-    what: "half of a batch that is visible",
+    what: "a partially visible batch",
     engine: "lsm",
     fault: "crash point",
     durability: "os",
@@ -112,7 +113,7 @@ const BUGS: readonly Planted[] = [
     to: "0 * FLAG_BATCH_CONTINUES,",
   },
   {
-    what: "writing on behind a torn tail",
+    what: "appending after a torn log tail",
     engine: "lsm",
     fault: "crash point",
     durability: "os",
@@ -121,7 +122,7 @@ const BUGS: readonly Planted[] = [
     to: "",
   },
   {
-    what: "a hint that is trusted without its checksum",
+    what: "a hint file that is trusted without its checksum",
     engine: "hashlog",
     fault: "changed byte",
     durability: "os",
@@ -160,7 +161,7 @@ const BUGS: readonly Planted[] = [
 
 const tried = BUGS.filter(({ byDay }) => isNightly || byDay);
 
-test.each(tried)("$what, by $fault on $engine", async ({ what, engine, ...bug }) => {
+test.each(tried)("finds $what, with $fault on $engine", async ({ what, engine, ...bug }) => {
   const { fault, durability } = bug;
   const module = await loadEngine(engine);
   const specifier = plantedEngine(root, engine, what.replaceAll(" ", "-"), bug);

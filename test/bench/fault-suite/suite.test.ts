@@ -1,5 +1,5 @@
-// Goal: the suite finds out who lies, hangs or dies, in its time, and agrees with what engines say
-// of themselves.
+// Goal: the fault suite detects engines that return wrong data, hang or crash. It stays within its
+// time limit, and its findings agree with the capabilities that the engines declare.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -23,7 +23,10 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-fault-suite-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TINY = new URL("../../../docs/examples/tiny-engine.ts", import.meta.url);
-/** The tiny engine of the manual with another line. */
+/**
+ * Writes a copy of the tiny example engine from the docs with `from` replaced by `to`, and returns
+ * its path.
+ */
 function changedEngine(name: string, from: string, to: string): string {
   const text = fs.readFileSync(TINY, "utf8");
   expect(text).toContain(from);
@@ -40,7 +43,7 @@ const OPTIONS = {
   secondsPerFault: 1e6,
   dir: root,
   clock: systemClock,
-  // However slow this machine is: these engines answer.
+  // These engines always respond, so the timeouts are long enough for even the slowest machine.
   limits: { ...FAULT_SUITE_LIMITS, startMs: 600_000, hangMs: 600_000 },
   signal: new AbortController().signal,
   formatReproCommand: (_engine, _fault, n) => `${n}`,
@@ -52,7 +55,7 @@ async function named(specifier: string): Promise<FaultSuiteEngine> {
   return { name: module.name, specifier, module, settings: {} };
 }
 
-/** So many cases of one fault. */
+/** Runs up to `casesMax` cases of one fault. */
 async function hurt(
   specifier: string,
   fault: FaultName,
@@ -63,10 +66,10 @@ async function hurt(
   return runFaultSuiteOnEngine(await named(specifier), options);
 }
 
-describe("an engine that is lost with a store that it did not make", () => {
+describe("an engine that hangs or dies when it opens a store that it did not create", () => {
   const OPENING = "  const { dir, durability, fileSystem, settings } = options;";
 
-  /** @param then what it does with such a store */
+  /** @param action the statement that the engine executes when it opens such a store */
   function lostEngine(name: string, then: string): string {
     const known = "(globalThis.known ??= new WeakSet())";
     const isStrange = `fileSystem.existsSync(dir) && !${known}.has(fileSystem)`;
@@ -82,37 +85,39 @@ describe("an engine that is lost with a store that it did not make", () => {
     );
   }
 
-  test("a process that others tell to end says nothing against its engine", async () => {
+  test("a process terminated from outside does not count against its engine", async () => {
     const then = 'process.kill(process.pid, "SIGTERM")';
     const rows = await hurtFile(lostEngine("interrupted", `{ ${then}; ${HANG}; }`), {});
-    const seen = { cases: 0, crash: 0, note: expect.stringContaining("it was interrupted") };
+    const seen = { cases: 0, crash: 0, note: expect.stringContaining("the run was interrupted") };
     expect(rows).toMatchObject([seen, seen]);
   });
 
-  test("each hang costs its case, and the rest is left out after some", async () => {
+  test("each hang ends its case, and the rest are skipped after several hangs", async () => {
     const limits = { ...OPTIONS.limits, hangMs: 1, failuresMax: 3 };
     const rows = await hurtFile(lostEngine("hanging", HANG), { limits });
     expect(rows).toHaveLength(2);
     for (const row of rows) {
       expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0 });
-      expect(row.note).toBe("the rest was left out after 3 deaths and hangs");
+      expect(row.note).toBe("the remaining cases were skipped after 3 crashes and hangs");
       expect(row.example!.what).toContain("case 0: no answer within 0.001 s");
     }
   });
 
-  test("some deaths are enough", async () => {
+  test("the remaining cases are skipped after several crashes", async () => {
     const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
     const [row] = await hurtFile(lostEngine("dying", "process.exit(7)"), {
       faults: ["cut file"],
       limits: { ...OPTIONS.limits, failuresMax },
     });
     expect(row).toMatchObject({ cases: failuresMax, hang: 0, crash: failuresMax });
-    expect(row!.note).toBe(`the rest was left out after ${failuresMax} deaths and hangs`);
+    expect(row!.note).toBe(
+      `the remaining cases were skipped after ${failuresMax} crashes and hangs`,
+    );
     expect(row!.example!.what).toContain("exit code 7");
   });
 });
 
-test("what the first faults have used up is not there for the others", async () => {
+test("later faults are skipped once the first ones have used up the time limit", async () => {
   let isOver = false;
   const [first, second] = await runFaultSuiteOnEngine(await named("lsm"), {
     ...OPTIONS,
@@ -125,16 +130,16 @@ test("what the first faults have used up is not there for the others", async () 
   });
   expect(first).toMatchObject({ cases: 5 });
   expect(first).not.toHaveProperty("note");
-  const note = "not tried: the time was over; give more with --time";
+  const note = "not tried: the time limit was reached; increase --time";
   expect(second).toMatchObject({ cases: 0, note });
 });
 
-test("faults have the same share of the time that the start of the engine leaves", async () => {
+test("faults get equal shares of the time that remains after the engine has loaded", async () => {
   const mark = path.join(root, "loaded");
   const first = "function apply(";
   const load = `import fs from "node:fs";\nfs.writeFileSync(${JSON.stringify(mark)}, "");\n`;
   const specifier = changedEngine("loading", first, load + first);
-  // To load the engine takes three quarters of the time, and each look at the clock a second.
+  // Loading the engine takes three quarters of the time, and each clock reading takes one second.
   let seconds = 0;
   const clock = { now: () => (++seconds + (fs.existsSync(mark) ? 3000 : 0)) * 1e9 };
   const rows = await runFaultSuiteOnEngine(
@@ -148,14 +153,17 @@ test("faults have the same share of the time that the start of the engine leaves
 
 const NATIVE = ["rocksdb", "leveldb", "lmdb", "sqlite"];
 
-test.each(["hashlog", "lsm", "memory", ...NATIVE])("%s verifies reads as it says", async (name) => {
-  const module = await loadEngine(name);
-  if (module.version().endsWith("not installed")) return;
-  const [bytes] = await hurt(name, "changed byte", 40);
-  expect(bytes!.cases).toBe(40);
-  const isInvented = bytes!.example?.what.includes("that nobody wrote") === true;
-  expect(isInvented, bytes!.example?.what).toBe(!module.supports.verifiesReads);
-});
+test.each(["hashlog", "lsm", "memory", ...NATIVE])(
+  "%s verifies reads as it declares",
+  async (name) => {
+    const module = await loadEngine(name);
+    if (module.version().endsWith("not installed")) return;
+    const [bytes] = await hurt(name, "changed byte", 40);
+    expect(bytes!.cases).toBe(40);
+    const isInvented = bytes!.example?.what.includes("that was never written") === true;
+    expect(isInvented, bytes!.example?.what).toBe(!module.supports.verifiesReads);
+  },
+);
 
 test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
   "%s survives kills of its process",
@@ -168,7 +176,7 @@ test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
 );
 
 describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
-  test("who acknowledges before the sync loses writes with the power", async () => {
+  test("an engine that acknowledges before syncing loses writes on power loss", async () => {
     const hasty = path.join(root, "hasty.mjs");
     const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
     fs.writeFileSync(
@@ -186,10 +194,10 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
     expect(await of(hasty)).toBeGreaterThan(0);
   });
 
-  test("who acknowledges before it writes loses writes with its process or its disk", async () => {
+  test("an engine that acknowledges before writing loses data on crash or disk fault", async () => {
     const late = path.join(root, "late.mjs");
     const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    // Each write waits for the next call, and nobody hears of its error.
+    // Each write is deferred until the next call, and its error is swallowed.
     fs.writeFileSync(
       late,
       `import { sqliteModule } from ${sqlite};
@@ -206,11 +214,11 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
            get(_, name) {
              const value = engine[name];
              if (typeof value !== "function") return value;
-             if (name === "scan") return (...words) => value.apply(engine, words);
-             return async (...words) => {
+             if (name === "scan") return (...args) => value.apply(engine, args);
+             return async (...args) => {
                await settle();
-               if (!isWrite(name)) return value.apply(engine, words);
-               waiting = () => value.apply(engine, words);
+               if (!isWrite(name)) return value.apply(engine, args);
+               waiting = () => value.apply(engine, args);
              };
            },
          });
@@ -234,7 +242,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
     }
   });
 
-  test("who does not open after a crash, dies of it or hangs, is found out", async () => {
+  test("detects an engine that fails to open, dies or hangs after a crash", async () => {
     const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
     for (const [end, counted, hangMs] of [
       ['throw new Error("not closed")', "missingKey", 600_000],
@@ -268,7 +276,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
     }
   });
 
-  test("what cannot be replayed is not tried, with the reason", async () => {
+  test("skips a fault whose recording cannot be replayed, and gives the reason", async () => {
     const linking = path.join(root, "linking.mjs");
     const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
     fs.writeFileSync(
@@ -289,7 +297,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
   });
 });
 
-test("the row of an engine of ours says how its power is lost", async () => {
+test("the row of a built-in engine notes how power loss is simulated", async () => {
   const [row] = await hurt("lsm", "power loss", 1);
-  expect(row).toMatchObject({ cases: 1, note: "the disk of the engine is simulated in memory" });
+  expect(row).toMatchObject({ cases: 1, note: "the engine's disk is simulated in memory" });
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { lockPorts } from "../../../bench/faults/free-ports.ts";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
 
-test("who waits for a cluster that is starting is told so, once", async () => {
+test("a caller that must wait for the port lock is notified once", async () => {
   const first = await lockPorts(systemTimer);
   const timer: Timer = { ...systemTimer, after: (_, look) => systemTimer.after(0, look) };
   let told = 0;

@@ -1,5 +1,5 @@
-// Goal: servers that are cut off reach each other, and nobody else, until the cut is taken back.
-// Who connects through the proxy of a server takes its links.
+// Goal: servers that are partitioned off together can reach each other, but no other server, until
+// the partition heals. A connection through a server's proxy uses that server's links.
 
 import http from "node:http";
 import net from "node:net";
@@ -16,7 +16,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
 });
 
-/** Servers that say back what they hear, with links between them. */
+/** Starts echo servers with links between them. */
 async function open() {
   const ports = new Map<string, number>();
   for (const name of NAMES) {
@@ -54,7 +54,7 @@ class Talk {
   }
 }
 
-test("a group that is cut off stays connected within", async () => {
+test("servers that are partitioned off together stay connected to each other", async () => {
   const { links } = await open();
   const talk = async (from: string, to: string) => {
     return new Talk(net.connect(await links.getLinkPort(from, to), HOST));
@@ -74,7 +74,7 @@ test("a group that is cut off stays connected within", async () => {
   await ca.hears("cut");
 });
 
-test("connections through the proxy of a server take its links", async () => {
+test("connections through a server's proxy use that server's links", async () => {
   const { links, ports } = await open();
   const proxy = await PeerProxy.open((port) => {
     const to = NAMES.find((name) => ports.get(name) === port);

@@ -11,9 +11,10 @@ afterEach(() => {
 
 const cableOf = (network: string) => Object.keys(os.networkInterfaces()).includes(network);
 
-test("where there are no network namespaces, a partition is refused with the cure", async () => {
+test("without network namespaces, a partition is rejected with advice", async () => {
   vi.stubEnv("PATH", "/nowhere");
-  const reason = /takes network namespaces, and so Linux, iproute2 and root: pause them instead/;
+  const reason =
+    /requires network namespaces, and therefore Linux, iproute2 and root: pause them instead/;
   const shape = { nodes: 3, replicas: 0, canCut: true };
   expect(LOCAL_KINDS.redis.findIncompatibility(shape)).toMatch(reason);
   expect(LOCAL_KINDS.cassandra.findIncompatibility(shape)).toMatch(reason);
@@ -22,7 +23,7 @@ test("where there are no network namespaces, a partition is refused with the cur
 });
 
 test.skipIf(findNamespaceProblem() !== undefined)(
-  "with network namespaces: a killed process leaves none behind",
+  "with network namespaces: a killed process leaves no network behind",
   async () => {
     const program = `
     import { ServerNetwork } from "./bench/faults/server-network.ts";

@@ -7,7 +7,7 @@ import { Random } from "../../../workloads/random.ts";
 
 const closing: (() => unknown)[] = [];
 
-/** A server that says back what it hears, behind a proxy, and a connection to it. */
+/** Starts an echo server behind a proxy, and connects to the proxy. */
 async function open() {
   const echo = net.createServer((socket) => socket.pipe(socket).on("error", () => {}));
   await new Promise<void>((resolve) => echo.listen(0, "127.0.0.1", resolve));
@@ -25,7 +25,7 @@ async function open() {
   return { proxy, socket };
 }
 
-/** Everything that came, once it is so many bytes. */
+/** Resolves with all received data once at least `length` bytes have arrived. */
 function hear(socket: net.Socket, length: number): Promise<Buffer> {
   const parts: Buffer[] = [];
   let heard = 0;
@@ -42,8 +42,8 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-describe("a wire with faults", () => {
-  test("keeps every byte in its order, whatever the delays", async () => {
+describe("TcpProxy", () => {
+  test("keeps all bytes in order, whatever the delays", async () => {
     const { proxy, socket } = await open();
     proxy.set({ delayMs: 1, jitterMs: 5 });
     const sent = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 31) & 255));
@@ -52,7 +52,7 @@ describe("a wire with faults", () => {
     expect((await heard).equals(sent)).toBe(true);
   });
 
-  test("lets on what was sent before an end, and then the end", async () => {
+  test("forwards pending data before it forwards the end of the stream", async () => {
     const { proxy, socket } = await open();
     proxy.set({ delayMs: 20 });
     const heard = hear(socket, 3);
@@ -62,7 +62,7 @@ describe("a wire with faults", () => {
     await ended;
   });
 
-  test("is late by its delay, both ways", async () => {
+  test("applies its delay in both directions", async () => {
     const { proxy, socket } = await open();
     proxy.set({ delayMs: 40 });
     const beganNs = systemClock.now();
@@ -72,7 +72,7 @@ describe("a wire with faults", () => {
     expect(systemClock.now() - beganNs).toBeGreaterThanOrEqual(80e6);
   });
 
-  test("that is cut says nothing, and goes on where it was when it is whole", async () => {
+  test("forwards nothing while cut, and resumes without loss once healed", async () => {
     const { proxy, socket } = await open();
     proxy.set({ isCut: true });
     let isHeard = false;
@@ -87,7 +87,7 @@ describe("a wire with faults", () => {
     expect(await heard).toBe("hello");
   });
 
-  test("can be torn", async () => {
+  test("resets its connections on request", async () => {
     const { proxy, socket } = await open();
     const error = new Promise<NodeJS.ErrnoException>((resolve) => socket.once("error", resolve));
     const heard = hear(socket, 1);

@@ -1,4 +1,5 @@
-// What a benchmark does to the program that runs it, and what it leaves when that program dies.
+// Tests how a benchmark affects the program that calls it, and that nothing is left behind when
+// that program dies.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -60,11 +61,11 @@ function startCaller(spec: ExperimentSpec, flags = [fileURLToPath(CALLER)], env:
     if (line === '{"isMeasured":true}') measuring.resolve();
   });
   const ended = once(child, "close").then(([code, signal]) => ({ code, signal, stderr, lines }));
-  const failed = async () => expect.fail(`it ended early: ${(await ended).stderr}`);
+  const failed = async () => expect.fail(`the caller exited early: ${(await ended).stderr}`);
   return { child, ended, untilMeasuring: () => Promise.race([measuring.promise, failed()]) };
 }
 
-/** Folders of the control groups that the caller has put these processes in. */
+/** Lists the directories of the control groups in which the caller has placed these processes. */
 function listGroups(caller: number, pids: readonly number[]): string[] {
   const own = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
   return pids.flatMap((pid) => {
@@ -103,19 +104,19 @@ async function expectNothingLeft(spec: ExperimentSpec, end: End, groupCount = 0)
 
 const ENDS = ["SIGINT", "SIGKILL", "abort"] as const;
 
-describe.runIf(fs.existsSync("/proc/self/stat"))("nothing is left (needs /proc)", () => {
-  test.each(ENDS)("of an engine after %s", async (end) => {
+describe.runIf(fs.existsSync("/proc/self/stat"))("cleanup (needs /proc)", () => {
+  test.each(ENDS)("an engine run leaves nothing behind after %s", async (end) => {
     await expectNothingLeft(createSpec("engine", {}, "1h"), end);
   });
 
   test.runIf(canLimitMemory()).each(ENDS)(
-    "of a memory limit after %s (needs control groups)",
+    "a run with a memory limit leaves nothing behind after %s (needs control groups)",
     async (end) => {
       await expectNothingLeft(createSpec("engine", { memory: "512MiB" }, "1h"), end, 1);
     },
   );
 
-  test("of nodes and local agents after SIGINT", async () => {
+  test("nodes and local agents leave nothing behind after SIGINT", async () => {
     await expectNothingLeft(
       createSpec("processes", { load: { clients: 2, cores: 2 } }, "1h"),
       "SIGINT",
@@ -142,7 +143,7 @@ test.each([
   ["engine", "glibc.malloc.hugetlb=1"],
   ["sim", "no tunables"],
 ] as const)(
-  "a worker of target %s gets no flags, and its output is passed on",
+  "a worker of target %s inherits no Node flags, and its output is forwarded",
   async (target, tunables) => {
     const flags = ["--conditions", "test", "--input-type=module", "-e", `import "${CALLER}"`];
     const env = {

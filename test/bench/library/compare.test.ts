@@ -9,7 +9,7 @@ function createResult(rates: Readonly<Record<string, readonly number[]>>): Resul
   return makeResult(rows);
 }
 
-test("a clear lead is a winner, with its ratio and interval", () => {
+test("a clearly faster engine is the winner, with its ratio and interval", () => {
   const [comparison, ...others] = compare(createResult({ a: [100, 101, 99], b: [200, 203, 198] }));
   expect(others).toEqual([]);
   expect(comparison).toMatchObject({
@@ -34,7 +34,7 @@ test.each([
   expect(comparison!.pairs.map((pair) => pair.verdict)).toEqual([verdict]);
 });
 
-test("two runs rank nothing, however far apart they are", () => {
+test("two runs per engine yield no ranking, however large the difference", () => {
   const [comparison] = compare(createResult({ a: [100, 101], b: [900, 901] }));
   expect(comparison).not.toHaveProperty("winner");
   expect(comparison).toMatchObject({ ranking: [], pairs: [] });
@@ -47,8 +47,10 @@ test("a comparison of two results states that their runs were not interleaved", 
   expect(() => compare(results[0]!, results[1] as never)).toThrow("compare([a, b])");
 });
 
-test("a result of choose keeps its own verdict", () => {
+test("rejects a result of choose, which already has its own verdicts", () => {
   const result = { ...createResult({ a: [1, 1, 1] }), choices: { mix: {} as never } };
-  expect(() => compare(result)).toThrow("read `choices`");
-  expect(() => compare([createResult({ b: [1, 1, 1] }), result])).toThrow("read `choices`");
+  expect(() => compare(result)).toThrow("read its `choices` field");
+  expect(() => compare([createResult({ b: [1, 1, 1] }), result])).toThrow(
+    "read its `choices` field",
+  );
 });

@@ -1,4 +1,4 @@
-// `ringbench/bench` inside a Vitest test, with real processes.
+// Tests the `ringbench/bench` library API from inside a Vitest test, with real processes.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -31,7 +31,7 @@ afterEach(() => {
 
 const WORKLOAD = { name: "workloadb", records: 50, operations: 200 } as const;
 const SPEC = { engine: ["lsm", "hashlog"], workload: WORKLOAD } as const;
-/** Needs no process, and ends at once. */
+/** A spec that needs no child process and finishes immediately. */
 const IN_PROCESS = { target: "process", engine: "memory", workload: WORKLOAD, repeat: 3 } as const;
 
 function describeRow({ engine, benchmark, run, factors, operations, perOperation }: Row) {
@@ -41,14 +41,14 @@ function describeRow({ engine, benchmark, run, factors, operations, perOperation
 
 async function catchError(work: Promise<unknown>): Promise<BenchError> {
   const error = await work.then(
-    () => expect.fail("it has resolved"),
+    () => expect.fail("the promise resolved, but was expected to reject"),
     (reason: unknown) => reason,
   );
   expect(error).toBeInstanceOf(BenchError);
   return error as BenchError;
 }
 
-test("an experiment has the rows of the command, and leaves its caller as it was", async () => {
+test("run() yields the same rows as the CLI, and leaves the caller's state unchanged", async () => {
   const snapshot = () => ({
     env: { ...process.env },
     listeners: ["SIGINT", "SIGTERM", "SIGHUP"].map((name) => process.listenerCount(name)),
@@ -74,14 +74,14 @@ test("an experiment has the rows of the command, and leaves its caller as it was
   expect(result.experiment).toEqual(expected.experiment);
 });
 
-test("a report can be read again, and the command repeats its result", async () => {
+test("a written report can be read back, and the CLI can rerun its experiment", async () => {
   const result = await run({ ...IN_PROCESS, repeat: 1 }, { dir });
   const folder = path.join(dir, "report");
   expect(await writeReport(result, folder)).toBe(path.join(folder, "report.html"));
   expect(await readResult(folder)).toEqual(JSON.parse(JSON.stringify(result)));
   await writeReport(await readResult(folder), folder);
   const refused = await catchError(writeReport({ ...result, title: "another" }, folder));
-  expect(refused.message).toContain("result.json is another result");
+  expect(refused.message).toContain("result.json contains a different result");
   expect((await readResult(folder)).title).toBe(result.title);
   const { out } = await cli("run", folder, "--json", "--out", path.join(dir, "again"));
   expect(JSON.parse(out).rows.map(describeRow)).toEqual(result.rows.map(describeRow));
@@ -90,20 +90,29 @@ test("a report can be read again, and the command repeats its result", async () 
 test.each([
   [
     { workload: "workloada", repaet: 3 },
-    'repaet: unknown setting "repaet"; the nearest is "repeat"',
+    'repaet: unknown setting "repaet"; the nearest match is "repeat"',
   ],
   [{ workload: "workloada", load: { clients: [1, 0] } }, "load.clients[1]: 0 must be at least 1"],
-  [{ workload: { name: "workloada", record: 1 } }, /^workload\.record: .* nearest is "records"/],
-  [{ workload: "workloada", engine: ["lsm", "hashlg"] }, /^engine\[1\]: .* nearest is "hashlog"/],
-  [{ workload: "worklaoda" }, /^workload: .* nearest is "workloada"/],
+  [
+    { workload: { name: "workloada", record: 1 } },
+    /^workload\.record: .* nearest match is "records"/,
+  ],
+  [
+    { workload: "workloada", engine: ["lsm", "hashlg"] },
+    /^engine\[1\]: .* nearest match is "hashlog"/,
+  ],
+  [{ workload: "worklaoda" }, /^workload: .* nearest match is "workloada"/],
   [{ workload: "workloada", parts: { a: { cache: "big" } } }, /^parts\.a\.cache: "big" is not/],
   [{ workload: "workloada", claims: ["lsm p98x < 1 ms"] }, /^claims\[0\]: /],
-  [{ workload: "workloada", repeat: Number.NaN }, "repeat: NaN is not a text, a number"],
+  [
+    { workload: "workloada", repeat: Number.NaN },
+    "repeat: expected a string, a number, a list or a plain object, got NaN",
+  ],
   [{ workload: "workloada", engine: { name: "a", open() {} } }, /^engine\.open: .* by its path$/],
-  [{ workload: "workloada", out: "x" }, "out: it is an option"],
+  [{ workload: "workloada", out: "x" }, "out: this is an option"],
   [{}, 'setting "workload" is missing'],
   ["quorum", "the spec must be an object"],
-])("the wrong spec %j is refused before anything runs", async (spec, message) => {
+])("rejects the invalid spec %j before anything runs", async (spec, message) => {
   const events: BenchEvent[] = [];
   const options = { dir, onEvent: (event: BenchEvent) => void events.push(event) };
   const error = await catchError(run(spec as ExperimentSpec, options));
@@ -113,34 +122,34 @@ test.each([
 });
 
 test.each([
-  [() => run(SPEC, { singal: undefined } as object), 'the nearest is "signal"'],
+  [() => run(SPEC, { singal: undefined } as object), 'the nearest match is "signal"'],
   [() => run(SPEC, { signal: new AbortController() } as object), "must be an AbortSignal"],
-  [() => choose({ enignes: "lsm" } as object), /^enignes: .* the nearest is "engines"/],
+  [() => choose({ enignes: "lsm" } as object), /^enignes: .* the nearest match is "engines"/],
   [() => choose({ scanLength: 0, scans: "5%" }, { dir }), /^`scanLength`/],
   [() => choose({ try: "yes" } as object), "try: expected true or false"],
   [() => run(SPEC, { out: "" }), "the option out is empty"],
   [() => choose({ reads: 1 }), 'write "100%" or "1%"'],
   [() => quorum({ n: 10 }), /^`n`/],
-  [() => readResult(dir), "there is no result.json"],
+  [() => readResult(dir), "cannot find result.json"],
   [() => writeReport(Promise.resolve() as never, dir), "must be a result"],
-])("a wrong argument is refused with its name: %#", async (call, message) => {
+])("rejects an invalid argument with an error that names it: %#", async (call, message) => {
   const error = await catchError(call());
   expect(error.message).toMatch(message);
   expect(error.code).toBe("USAGE");
 });
 
-test("commands as faults need the option, which the error names", async () => {
+test("command faults require allowCommands, and the error names that option", async () => {
   const faults = [{ kind: "command", at: "1ms", run: ["true"] }] as const;
   const error = await catchError(run({ ...IN_PROCESS, target: "processes", faults }, { dir }));
-  expect(error.message).toContain("give `allowCommands`");
+  expect(error.message).toContain("use `allowCommands`");
 });
 
-test("a damaged result has the code of the command line", async () => {
+test("a damaged result fails with the same error code as in the CLI", async () => {
   fs.writeFileSync(path.join(dir, "result.json"), "{");
   expect(await catchError(readResult(dir))).toMatchObject({ code: "REPORT_JSON", exitCode: 70 });
 });
 
-test("a run that fails rejects with the rows of all runs", async () => {
+test("a failed run rejects with an error that holds the rows of all runs", async () => {
   const engine = changedEngine(
     dir,
     "dying",
@@ -156,7 +165,7 @@ test("a run that fails rejects with the rows of all runs", async () => {
   expect(Object.keys(error)).not.toContain("result");
 });
 
-test("an aborted experiment is partial, and continues in the same folder", async () => {
+test("an aborted experiment is partial, and resumes in the same directory", async () => {
   const out = path.join(dir, "out");
   const controller = new AbortController();
   const onEvent = ({ type }: BenchEvent) => type === "row" && controller.abort();
@@ -168,7 +177,7 @@ test("an aborted experiment is partial, and continues in the same folder", async
   expect((await readResult(out)).rows).toHaveLength(3);
 });
 
-test("concurrent calls take turns, and one that is aborted does not wait", async () => {
+test("concurrent calls run one at a time, and an aborted call does not wait", async () => {
   const order: string[] = [];
   const start = async (name: string, signal?: AbortSignal) => {
     const onEvent = ({ type }: BenchEvent) => type === "row" && order.push(name);
@@ -182,7 +191,7 @@ test("concurrent calls take turns, and one that is aborted does not wait", async
   expect(order.at(-1)).toBe("b complete with 3");
 });
 
-test("an error of the listener ends the benchmark, and is the error of the call", async () => {
+test("an error from the listener ends the benchmark and rejects the call", async () => {
   const planted = new Error("planted");
   let rows = 0;
   const onEvent = ({ type }: BenchEvent) => {
@@ -195,14 +204,14 @@ test("an error of the listener ends the benchmark, and is the error of the call"
   );
 });
 
-test("a spec that is changed after the call does not change its benchmark", async () => {
+test("changing a spec after the call does not affect its benchmark", async () => {
   const spec = { engine: "memory", workload: WORKLOAD };
   const planned = plan(spec, { dir });
   spec.engine = "lsm";
   expect((await planned).runs.map(({ engine }) => engine)).toEqual(["memory"]);
 });
 
-test("an engine that was edited since an earlier call is refused", async () => {
+test("rejects an engine whose file was edited after an earlier call", async () => {
   const engine = changedEngine(dir, "mine", "{}");
   const spec = { ...IN_PROCESS, engine, claims: "p50 < 100000 s" };
   expect((await run(spec, { dir })).claims).toMatchObject([{ verdict: "holds" }]);
@@ -210,7 +219,7 @@ test("an engine that was edited since an earlier call is refused", async () => {
   expect((await catchError(run(spec, { dir }))).message).toContain("start a new process");
 });
 
-test("runs are measured again after their file of latencies has changed", async () => {
+test("runs are measured again after their latency file has changed", async () => {
   const latency = path.join(dir, "latency.csv");
   const measure = async (ms: number) => {
     const lines = [..."WARS"].map((leg) => `${leg},0,${ms}\n${leg},1,${ms}\n`);
@@ -222,7 +231,7 @@ test("runs are measured again after their file of latencies has changed", async 
   expect(await measure(100)).toBeGreaterThan(100e6);
 });
 
-test("a trace that only writes has a report and a result that can be read", async () => {
+test("a write-only trace yields a report and a readable result", async () => {
   const trace = path.join(dir, "puts.csv");
   fs.writeFileSync(trace, `operation,key,size\n${"put,a,100\nput,b,100\n".repeat(20)}`);
   const out = path.join(dir, "out");
@@ -233,7 +242,7 @@ test("a trace that only writes has a report and a result that can be read", asyn
   expect((await readResult(out)).rows).toHaveLength(1);
 });
 
-test("a journal does not let its benchmark replace the result of another", async () => {
+test("resuming from a journal does not overwrite another benchmark's result", async () => {
   const out = path.join(dir, "out");
   const spec = { n: 2, operations: 200, records: 100 };
   const controller = new AbortController();
@@ -241,7 +250,7 @@ test("a journal does not let its benchmark replace the result of another", async
   await quorum(spec, { out, onEvent, signal: controller.signal });
   const other = { ...(await readResult(out)), partial: false, experiment: { choose: {} } };
   fs.writeFileSync(path.join(out, "result.json"), JSON.stringify(other));
-  expect((await catchError(quorum(spec, { out }))).message).toContain("holds a result already");
+  expect((await catchError(quorum(spec, { out }))).message).toContain("already contains a result");
 });
 
 test("a plan lists the runs without measuring them", async () => {
@@ -254,7 +263,7 @@ test("a plan lists the runs without measuring them", async () => {
   expect([leftOut, fs.readdirSync(dir)]).toEqual([[], []]);
 });
 
-test("quorum gives the document of the command", async () => {
+test("quorum() returns the same document as the quorum command", async () => {
   const { sweeps, result } = await quorum({ n: 2, operations: 200, records: 100, p99: "1s" });
   const args = ["--n", "2", "--operations", "200", "--records", "100", "--p99", "1s", "--json"];
   const expected = JSON.parse((await cli("quorum", ...args)).out);
@@ -262,7 +271,7 @@ test("quorum gives the document of the command", async () => {
   expect(result.rows).toHaveLength(4);
 });
 
-test("choose answers, and its result records the spec", async () => {
+test("choose() returns a recommendation, and its result records the spec", async () => {
   const spec = { engines: ["memory"], reads: "100%", data: "100KB", seconds: 1 } as const;
   const { choices, tunings, result } = await choose(spec, { dir });
   expect([choices.map(({ answer }) => answer.engines), tunings]).toEqual([[["memory"]], []]);

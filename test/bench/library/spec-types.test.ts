@@ -8,14 +8,14 @@ import type { ExperimentSpec } from "../../../bench/public.ts";
 import { fileSchema } from "../../../bench/spec/file.ts";
 import { generateTypes, type Schema } from "./generate-types.ts";
 
-// tsc checks these.
+// These assertions are checked by tsc, not at run time.
 assertType<ExperimentSpec>({ engine: ["lsm", { name: "lsm", compress: [true, false] }], seed: 1 });
 // @ts-expect-error: there is no such setting.
 assertType<ExperimentSpec>({ workload: { name: "workloada", record: 1 } });
 // @ts-expect-error: there is no such durability.
 assertType<ExperimentSpec>({ durability: "fsync" });
 
-test("the types of specs follow from the declarations that check them", async () => {
+test("the spec types match the declarations that validate specs", async () => {
   const file = path.resolve("bench/library/spec-types.ts");
   const experiment = z.toJSONSchema(fileSchema, { io: "input" }) as Schema;
   const input = generateTypes(experiment, { choose: CHOOSE_FIELDS.all, quorum: QUORUM_FIELDS.all });

@@ -1,4 +1,4 @@
-// The page of an experiment that runs, as a program and as a browser see it.
+// Tests the live page of a running experiment, through its JSON endpoint and in a browser.
 
 import { afterEach, expect, test } from "vitest";
 import { LiveExperiment, type LivePage, openLivePage } from "../../../bench/live/live-page.ts";
@@ -17,7 +17,10 @@ afterEach(() => {
   page = undefined;
 });
 
-/** One run is over, one goes on; the third never begins. */
+/**
+ * Opens the page for three runs: one has finished, one is in progress, and the third never starts.
+ * Returns its URL.
+ */
 async function opened(): Promise<string> {
   const state = new LiveExperiment("quorums", 3);
   page = await openLivePage(state);
@@ -31,7 +34,7 @@ async function opened(): Promise<string> {
   return page.url;
 }
 
-test("it says what runs, how far it is, and what is done", async () => {
+test("state.json has the current run, its progress and the finished rows", async () => {
   const url = await opened();
   const said = (await (await fetch(`${url}state.json`)).json()) as Record<string, unknown[]>;
   expect(said).toMatchObject({
@@ -47,19 +50,22 @@ test("it says what runs, how far it is, and what is done", async () => {
   expect((await fetch(url, { method: "POST" })).status).toBe(404);
 });
 
-test.skipIf(executable === undefined)("a browser draws it (needs chromium)", async () => {
-  const url = await opened();
-  const browser = await openChromium(executable!);
-  try {
-    await browser.context.setOffline(false);
-    const seen = await browser.context.newPage();
-    await seen.goto(url);
-    await seen.locator("#rows tr").waitFor();
-    expect(await seen.locator("#note").textContent()).toBe("1 of 3 runs are over");
-    expect(await seen.locator("#current p").textContent()).toContain("500 of 2,000 operations");
-    expect(await seen.locator("svg.ring path").count()).toBeGreaterThan(10);
-    if (process.env.SHOT !== undefined) await seen.screenshot({ path: process.env.SHOT });
-  } finally {
-    await browser.close();
-  }
-});
+test.skipIf(executable === undefined)(
+  "a browser renders the live page (needs chromium)",
+  async () => {
+    const url = await opened();
+    const browser = await openChromium(executable!);
+    try {
+      await browser.context.setOffline(false);
+      const seen = await browser.context.newPage();
+      await seen.goto(url);
+      await seen.locator("#rows tr").waitFor();
+      expect(await seen.locator("#note").textContent()).toBe("1 of 3 runs are over");
+      expect(await seen.locator("#current p").textContent()).toContain("500 of 2,000 operations");
+      expect(await seen.locator("svg.ring path").count()).toBeGreaterThan(10);
+      if (process.env.SHOT !== undefined) await seen.screenshot({ path: process.env.SHOT });
+    } finally {
+      await browser.close();
+    }
+  },
+);

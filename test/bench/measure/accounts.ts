@@ -1,4 +1,5 @@
-// What a system tells about a process, as Linux writes it, with figures that a test sets.
+// Fake resource counters of a process, in the format of Linux's /proc, with values that the test
+// sets.
 
 import type { ProcessCounters } from "../../../bench/measure/costs.ts";
 
@@ -6,13 +7,16 @@ export class FakeAccounts implements ProcessCounters {
   cpu = { user: 0, system: 0 };
   /** In KiB, as in /proc/self/status. */
   memory = { anon: 0, file: 0, shmem: 0 };
-  /** `passed` went through write calls; the default is what was written. */
+  /**
+   * Bytes of I/O. `passed` is the number passed to write calls (`wchar`), and defaults to
+   * `written`.
+   */
   device: { read: number; written: number; cancelled: number; passed?: number } = {
     read: 0,
     written: 0,
     cancelled: 0,
   };
-  /** Paths that this system does not have. */
+  /** Paths that do not exist on the fake system. */
   readonly absent: string[] = [];
 
   cpuUsage() {

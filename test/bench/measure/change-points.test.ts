@@ -1,5 +1,5 @@
-// Change points against those that Apache Otava finds: the series of its own tests, and what its
-// release 0.8.0 answers to them.
+// Compares our change points with those of Apache Otava. The series come from Otava's own tests,
+// and the expected results from its release 0.8.0.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -44,14 +44,14 @@ function indexes(values: readonly number[], settings: ChangePointSettings): numb
   return findChangePoints(values, settings).map(({ index }) => index);
 }
 
-describe("both modes find what Otava finds in clear series", () => {
+describe("both modes match Otava on series with clear changes", () => {
   test.each<[string, readonly number[], Partial<ChangePointSettings>, readonly number[]]>([
     ["one fall", HALVED, { windowLength: 10, maxP: 0.0001 }, [10]],
     ["two rises, three values apart", TWO_STEPS, {}, [5, 8]],
     ["a large change", LARGE_CHANGE, {}, [6]],
     ["a small change", SMALL_CHANGE, {}, [4]],
-    ["a large change above the floor", LARGE_CHANGE, { minMagnitude: 0.2 }, [6]],
-    ["a small change below the floor", SMALL_CHANGE, { minMagnitude: 0.2 }, []],
+    ["a change above the minimum magnitude", LARGE_CHANGE, { minMagnitude: 0.2 }, [6]],
+    ["a change below the minimum magnitude", SMALL_CHANGE, { minMagnitude: 0.2 }, []],
     ["a level of zero", FROM_ZERO, {}, [3, 6]],
     ["levels without any noise", LEVELS, { maxP: 0.05 }, [5, 13, 21]],
   ])("%s", (_, values, settings, expected) => {
@@ -60,7 +60,7 @@ describe("both modes find what Otava finds in clear series", () => {
   });
 });
 
-describe("Otava's mode, on a long series", () => {
+describe("Otava-compatible mode matches Otava on a long series", () => {
   test.each<[number, number, readonly number[]]>([
     [0.01, 0.05, [15, 71]],
     [0.05, 0.05, [15, 71]],
@@ -76,16 +76,16 @@ describe("Otava's mode, on a long series", () => {
   });
 });
 
-describe("our own mode", () => {
-  test("p is that of a t-test with the standard deviation of a sample", () => {
-    // 0, 1 and 3, 4: t is -4.2426 at two degrees of freedom.
+describe("the default mode", () => {
+  test("computes p with a t-test that uses the sample standard deviation", () => {
+    // For the segments [0, 1] and [3, 4], t is -4.2426 with two degrees of freedom.
     const settings = { ...OURS, maxP: 0.1, minSegment: 2 };
     const [found] = findChangePoints([0, 1, 3, 4], settings);
     expect(found).toMatchObject({ index: 2, meanBefore: 0.5, meanAfter: 3.5 });
     expect(found!.p).toBeCloseTo(0.05131670194948621, 12);
   });
 
-  test("one or two odd values at the end are no new level yet, as they are for Otava", () => {
+  test("unlike Otava, does not treat one or two trailing outliers as a new level", () => {
     const noise = [1, 1.01, 0.99, 1.02, 0.98, 1.01, 1, 0.99, 1.01, 1];
     for (const odd of [[2], [2, 2.01]]) {
       expect(indexes([...noise, ...odd], OTAVA)).toEqual([10]);
@@ -94,12 +94,12 @@ describe("our own mode", () => {
     expect(indexes([...noise, 2, 2.01, 1.99], OURS)).toEqual([10]);
   });
 
-  test("short and even series have no change", () => {
+  test("finds no change in short or constant series", () => {
     for (const values of [[], [1], [1, 2], level(7, 60)]) expect(indexes(values, OURS)).toEqual([]);
   });
 });
 
-describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
+describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviation) => {
   const [LENGTH, STEP_AT] = [36, 24];
 
   function makeSeries(step: number, spikes: readonly number[], factor: number): number[] {
@@ -110,7 +110,7 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     });
   }
 
-  /** One spike at every index, alone and with a second one behind it. */
+  /** A spike at every index, both alone and followed by a second spike. */
   const PLACES = [...Array(LENGTH).keys()].flatMap((i) => [
     [i],
     [i, i + 1],
@@ -118,7 +118,7 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     [i, i + 9],
   ]);
 
-  test.each([10, 2, 0.4, 0])("times %d do not hide or move a step", (factor) => {
+  test.each([10, 2, 0.4, 0])("of factor %d do not hide or move a step", (factor) => {
     for (const step of [1.25, 0.75]) {
       for (const spikes of PLACES) {
         let first = STEP_AT;
@@ -130,7 +130,7 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     }
   });
 
-  test.each([10, 2, 0.4, 0])("times %d are no change", (factor) => {
+  test.each([10, 2, 0.4, 0])("of factor %d are not reported as a change", (factor) => {
     for (const spikes of PLACES) {
       const values = makeSeries(1, spikes, factor);
       expect(indexes(values, CHANGE_POINT_DEFAULTS), `spikes at ${spikes}`).toEqual([]);
@@ -143,13 +143,13 @@ describe.each([0, 0.02])("spikes, at a noise of %d", (deviation) => {
     [[125, 125, 100, 125, 125]],
     [[90, 81, 73, 66, 59, 53, 48, 43]],
     [[75, 50, 25, 10]],
-  ])("an uneven or growing change at the end is not taken for spikes: %j", (last) => {
+  ])("an uneven or growing change at the end is not mistaken for spikes: %j", (last) => {
     const values = [...makeSeries(1, [], 1).slice(0, 20), ...last];
     const [first = Number.NaN] = indexes(values, CHANGE_POINT_DEFAULTS);
     expect(first).toBeGreaterThanOrEqual(20);
   });
 
-  test("three in a row are a level, unless --min-segment asks for more", () => {
+  test("three spikes in a row form a level, unless --min-segment requires more", () => {
     const values = makeSeries(1, [33, 34, 35], 2);
     expect(indexes(values, CHANGE_POINT_DEFAULTS)).toEqual([33]);
     expect(indexes(values, { ...CHANGE_POINT_DEFAULTS, minSegment: 4 })).toEqual([]);
@@ -164,7 +164,7 @@ test("a new level is found although it is much noisier than the old one", () => 
   }
 });
 
-test("a change without noise has one place", () => {
+test("a change without noise is located at exactly one index", () => {
   expect(estimateChangeRange([1, 1, 1, 1, 2, 2, 2], 4)).toEqual([4, 4]);
 });
 
@@ -174,7 +174,7 @@ test("a value between two levels may belong to either", () => {
   expect(estimateChangeRange(values, 5)).toEqual([4, 5]);
 });
 
-test("19 of 20 changes that are found came within their places", () => {
+test("at least 95 % of detected changes lie within their estimated range", () => {
   const settings = { windowLength: 50, maxP: 0.0001, minMagnitude: 0.05, minSegment: 3 };
   const random = new Random(1);
   const level = (mean: number, length: number) =>

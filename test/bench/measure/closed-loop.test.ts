@@ -21,7 +21,7 @@ function setUp(clientCount: number, quota: number, behaviour: (time: VirtualTime
 }
 
 describe("closed loop", () => {
-  test("one client: exact count, service time without generation", async () => {
+  test("one client: the count is exact, and service time excludes generation", async () => {
     const { time, recorder, clients, loop } = setUp(1, 10_000, (clock) => () => {
       clock.spend(1000);
       return Outcome.ok;
@@ -36,7 +36,7 @@ describe("closed loop", () => {
     expect(latencyNs!.max).toBeLessThan(1022);
   });
 
-  test("several clients: each sends its quota, and waits for nobody else's operation", async () => {
+  test("several clients: each sends its quota, and is timed on its own operations", async () => {
     const { time, recorder, clients, loop } = setUp(7, 300, (clock) => () => {
       clock.spend(1000);
       return Outcome.ok;
@@ -49,7 +49,7 @@ describe("closed loop", () => {
     expect(latencyNs!.max).toBeLessThan(1022);
   });
 
-  test("writes of one turn that share a promise finish together, in one group", async () => {
+  test("writes of the same tick that share a promise finish as one group", async () => {
     const groups: number[] = [];
     const { time, recorder, loop } = setUp(8, 50, () => {
       let shared: Promise<void> | undefined;
@@ -69,7 +69,7 @@ describe("closed loop", () => {
     expect(groups).toEqual(new Array(50).fill(8));
   });
 
-  test("clients that are answered at once go on while others wait for the disk", async () => {
+  test("a client with synchronous responses continues while another waits for disk", async () => {
     const { time, recorder, clients, loop } = setUp(2, 100, (clock) => (client) => {
       if (client === 0) return clock.promiseAt(clock.currentNs + 1e6, undefined);
       clock.spend(1000);
@@ -80,11 +80,11 @@ describe("closed loop", () => {
     const { operations, elapsedNs } = recorder.finish(time.now());
     expect(operations).toBe(200);
     expect(clients.map((client) => client.generated)).toEqual([100, 100]);
-    // Client 0 takes 100 ms; client 1 does not stretch it.
+    // Client 0 takes 100 ms, and client 1 must not add to that.
     expect(elapsedNs).toBeLessThan(1.02e8);
   });
 
-  test("an operation that is answered in the event loop is timed to its answer", async () => {
+  test("an asynchronous operation is timed until its response arrives", async () => {
     const { time, recorder, loop } = setUp(
       4,
       25,
@@ -97,13 +97,14 @@ describe("closed loop", () => {
     expect(latencyNs!.p50).toBeLessThan(5.2e5);
   });
 
-  test("what the event loop brings at one moment is gathered into one round", async () => {
+  test("responses that arrive at the same moment are gathered into one round", async () => {
     const before: number[] = [];
     const { time, loop } = setUp(4, 20, (clock) => {
       let outstanding = 0;
       return () => {
         before.push(outstanding++);
-        // Answers of their own, all at the next full 10 ms: long after the slice.
+        // Each operation has its own promise, and all resolve at the next multiple of 10 ms, long
+        // after the loop's time slice has ended.
         const atNs = 1e7 * (1 + Math.floor(clock.currentNs / 1e7));
         return clock.promiseAt(atNs, undefined).then(() => {
           outstanding--;
@@ -114,7 +115,7 @@ describe("closed loop", () => {
     expect(before).toEqual(new Array(20).fill([0, 1, 2, 3]).flat());
   });
 
-  test("a rejected promise is an error of each of its clients", async () => {
+  test("a rejected promise counts as an error for each of its clients", async () => {
     const { time, target, recorder, loop } = setUp(
       3,
       2,
@@ -128,7 +129,7 @@ describe("closed loop", () => {
     expect(perOperation[0]!.returns).toEqual({ ERROR: 6 });
   });
 
-  test("a failed operation is tried again after the pause, with the same key", async () => {
+  test("a failed operation is retried after the delay, with the same key", async () => {
     const keys: number[] = [];
     const { time, target, loop } = setUp(1, 2, () => (_client, operation) => {
       keys.push(operation.keyNumber);
@@ -142,7 +143,7 @@ describe("closed loop", () => {
     expect(time.currentNs).toBeGreaterThan(6e9);
   });
 
-  test("stop ends a loop without a quota, after what is under way", async () => {
+  test("stop ends a loop without a quota once in-flight operations finish", async () => {
     const { time, recorder, loop } = setUp(2, Number.POSITIVE_INFINITY, (clock) => () => {
       clock.spend(1000);
       return Outcome.ok;
@@ -162,7 +163,7 @@ describe("closed loop", () => {
     expect(time.currentNs).toBeLessThan(1.1e9);
   });
 
-  test("a fatal error ends the run with it", async () => {
+  test("a fatal error rejects the run", async () => {
     const { time, target, loop } = setUp(3, 1000, () => () => Outcome.error);
     target.fatal = new Error("closed");
     await expect(time.runUntil(loop.run())).rejects.toThrow("closed");

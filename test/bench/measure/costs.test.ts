@@ -3,7 +3,7 @@ import { CostMeter } from "../../../bench/measure/costs.ts";
 import { hasProc } from "../../skips/skips.ts";
 import { FakeAccounts } from "./accounts.ts";
 
-test("costs are what was added since the begin, and the largest memory seen", () => {
+test("costs are the counters' increases since the start, and the peak memory", () => {
   const accounts = new FakeAccounts();
   accounts.cpu = { user: 1000, system: 500 };
   accounts.memory = { anon: 100, file: 10, shmem: 0 };
@@ -24,7 +24,7 @@ test("costs are what was added since the begin, and the largest memory seen", ()
   });
 });
 
-test("deleting what was written before costs no writes, and gives none back", () => {
+test("deleting previously written data counts as zero bytes written, never fewer", () => {
   const accounts = new FakeAccounts();
   accounts.device = { read: 0, written: 50_000, cancelled: 0 };
   const meter = new CostMeter(accounts);
@@ -32,7 +32,7 @@ test("deleting what was written before costs no writes, and gives none back", ()
   expect(meter.end().deviceBytesWritten).toBe(0);
 });
 
-test("a block of many pages counts for what was written of it", () => {
+test("a partly written multi-page block counts only the bytes actually written", () => {
   const accounts = new FakeAccounts();
   accounts.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
   const meter = new CostMeter(accounts);
@@ -40,7 +40,7 @@ test("a block of many pages counts for what was written of it", () => {
   expect(meter.end().deviceBytesWritten).toBe(4096);
 });
 
-test("figures that the system does not tell are absent", () => {
+test("metrics that the system does not provide are omitted", () => {
   const accounts = new FakeAccounts();
   accounts.absent.push("/proc/self/io");
   accounts.memory = { anon: 1, file: 2, shmem: 3 };
@@ -50,12 +50,12 @@ test("figures that the system does not tell are absent", () => {
   expect(new CostMeter(accounts).end()).toEqual({ cpuNs: 0 });
 });
 
-test("this process has costs", () => {
+test("measures the costs of the real process", () => {
   const meter = new CostMeter();
   const costs = meter.end();
   expect(costs.cpuNs).toBeGreaterThanOrEqual(0);
   if (!hasProc()) return;
-  // Node alone has some tens of megabytes of each.
+  // Node alone uses tens of megabytes of both anonymous and shared memory.
   expect(costs.peakAnonymousBytes).toBeGreaterThan(1e6);
   expect(costs.peakSharedBytes).toBeGreaterThan(1e6);
 });

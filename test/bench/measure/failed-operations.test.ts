@@ -1,4 +1,5 @@
-// Goal: an operation that failed is no speed, however soon or late the store gave it up.
+// Goal: failed operations count towards neither throughput nor latency, however quickly or slowly
+// the store fails them.
 
 import { describe, expect, test } from "vitest";
 import { mergeGenerators } from "../../../bench/agents/merge-generators.ts";
@@ -26,7 +27,10 @@ const OPEN: LoadModel = {
   schedule: "shared",
 };
 
-/** Refuses a share of the reads after `failNs`; others take ANSWER_NS, and a third find nothing. */
+/**
+ * Runs reads of which the fraction `failing` fails after `failNs`. The remaining reads take
+ * RESPONSE_NS, and a third of them find no record.
+ */
 async function measured(given: { offer: LoadModel; failing: number; failNs: number }) {
   const { offer, failing, failNs } = given;
   const random = new Random(SEED);
@@ -77,13 +81,13 @@ function rowOf(outcome: RunOutcome, map: MapEngine): Row {
 }
 
 describe.each([
-  ["refused at once", 100],
-  ["given up late", 2_000_000],
-])("half of the operations %s", (_name, failNs) => {
+  ["fail immediately", 100],
+  ["fail slowly", 2_000_000],
+])("when half of the operations %s", (_name, failNs) => {
   test.each([
     ["closed loop", CLOSED],
     ["open loop", OPEN],
-  ])(`%s (seed ${SEED})`, async (_loop, offer) => {
+  ])(`only successes count in %s (seed ${SEED})`, async (_loop, offer) => {
     const { outcome, row, progress } = await measured({ offer, failing: 0.5, failNs });
     const { operations, errors, succeeded, elapsedNs, latencyNs, intervals } = row;
     expect(operations).toBe(6000);
@@ -91,7 +95,8 @@ describe.each([
     expect(succeeded).toBe(operations - errors);
     expect(row.opsPerSec).toBeCloseTo((succeeded! * 1e9) / elapsedNs, 3);
 
-    // The total has each that succeeded, those that found nothing too, and no other.
+    // The merged histogram holds every successful operation, including reads that found no record,
+    // and no failed ones.
     const all = mergeOperationHistograms(
       [row],
       offer.kind === "open" ? "response" : "service",
@@ -101,10 +106,11 @@ describe.each([
     expect(latencyNs).toEqual(all!.summary());
     if (offer.kind === "closed") {
       expect(latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
-      for (const each of intervals) expect(each.latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
+      for (const { latencyNs } of intervals) expect(latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
     }
 
-    // In closed loop the time counts, in which one client had an answer or none.
+    // In a closed loop, availability is the fraction of the client's time spent on successful
+    // operations.
     const answeredNs = succeeded! * ANSWER_NS;
     const share = answeredNs / (answeredNs + errors * failNs);
     const expected = offer.kind === "open" ? succeeded! / operations : share;
@@ -119,7 +125,7 @@ describe.each([
   });
 });
 
-test("several generators: each and all are counted so", async () => {
+test("with several generators, only successes count, per generator and in total", async () => {
   const given = { offer: CLOSED, failing: 0.5, failNs: 100 };
   const { outcome, map } = await measured(given);
   const { latencies, ...rest } = outcome;
@@ -132,7 +138,7 @@ test("several generators: each and all are counted so", async () => {
   expect(mergeOperationHistograms([row], "service", undefined)!.totalCount).toBe(row.succeeded);
 });
 
-test("when all failed there is no speed and no latency", async () => {
+test("when all operations fail, throughput is zero and there is no latency", async () => {
   const { row, outcome } = await measured({ offer: CLOSED, failing: 1, failNs: 100 });
   expect(computeAvailability(outcome)).toBe(0);
   expect(row).toMatchObject({ operations: 6000, errors: 6000, succeeded: 0, opsPerSec: 0 });

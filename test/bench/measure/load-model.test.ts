@@ -3,14 +3,14 @@ import { createDispatch, type OpenLoadModel } from "../../../bench/measure/load-
 import { ConstantArrivals, PoissonArrivals } from "../../../bench/measure/schedule.ts";
 
 describe("arrivals", () => {
-  test("constant: no rounding adds up", () => {
+  test("constant: rounding errors do not accumulate", () => {
     const arrivals = new ConstantArrivals(5, 3000);
     let last = 0;
     for (let i = 0; i < 3_000_001; i++) last = arrivals.next();
     expect(last).toBeCloseTo(5 + 1000e9, 0);
   });
 
-  test("Poisson: seeded, with exponential gaps", () => {
+  test("Poisson: the times are reproducible, with exponential gaps", () => {
     const seed = 42;
     const draw = () => {
       const arrivals = new PoissonArrivals(0, 1000, seed);
@@ -21,7 +21,8 @@ describe("arrivals", () => {
     const gaps = times.map((time, i) => time - (times[i - 1] ?? 0));
     const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
     const overMean = gaps.filter((gap) => gap > 1e6).length / gaps.length;
-    // Standard errors: 0.3 % of the mean, 0.0015 of the share beyond it, which is 1/e.
+    // The standard errors are 0.3 % for the mean, and 0.0015 for the fraction of gaps above the
+    // mean, which should be 1/e.
     expect(Math.abs(mean / 1e6 - 1), `seed ${seed}`).toBeLessThan(0.015);
     expect(Math.abs(overMean - Math.exp(-1)), `seed ${seed}`).toBeLessThan(0.008);
     expect(Math.min(...gaps)).toBeGreaterThan(0);
@@ -30,7 +31,7 @@ describe("arrivals", () => {
 
 describe("a rate that changes", () => {
   const ramp = { toPerSec: 3000, overMs: 10_000 };
-  /** Operations that are due in each second. */
+  /** Counts the operations that are due in each second. */
   const perSecond = (offer: Partial<OpenLoadModel>, seconds: number) => {
     const open = { kind: "open", arrivals: "constant", schedule: "shared" } as const;
     const options = { startNs: 5e9, quotas: [Number.POSITIVE_INFINITY], seed: 1 };
@@ -44,14 +45,14 @@ describe("a rate that changes", () => {
     }
   };
 
-  test("grows evenly, and then stays", () => {
+  test("rises linearly, and then stays constant", () => {
     const counts = perSecond({ change: ramp }, 13);
     counts.forEach((count, second) => {
       expect(Math.abs(count - Math.min(3000, 1100 + 200 * second))).toBeLessThanOrEqual(1);
     });
   });
 
-  test("falls as well, and climbs in steps", () => {
+  test("can also fall, or rise in steps", () => {
     const falling = perSecond({ ratePerSec: 3000, change: { ...ramp, toPerSec: 1000 } }, 12);
     falling.forEach((count, second) => {
       expect(Math.abs(count - Math.max(1000, 2900 - 200 * second))).toBeLessThanOrEqual(1);
@@ -61,7 +62,7 @@ describe("a rate that changes", () => {
     ]);
   });
 
-  test("Poisson's arrivals follow it", () => {
+  test("is followed by Poisson arrivals", () => {
     const counts = perSecond({ arrivals: "poisson", change: ramp }, 12);
     counts.forEach((count, second) => {
       const expected = Math.min(3000, 1100 + 200 * second);

@@ -9,7 +9,7 @@ function setUp() {
   return { waiting, settled };
 }
 
-test("clients of one promise are one batch, of another promise another", async () => {
+test("clients that wait for the same promise form one batch", async () => {
   const { waiting, settled } = setUp();
   const first = Promise.withResolvers<string>();
   const second = Promise.withResolvers<string>();
@@ -27,7 +27,7 @@ test("clients of one promise are one batch, of another promise another", async (
   expect(waiting.outstanding).toBe(0);
 });
 
-test("a rejection is told to every client of its batch", async () => {
+test("a rejection is delivered to every client in its batch", async () => {
   const { waiting, settled } = setUp();
   const promise = Promise.reject(new Error("no"));
   waiting.add(3, promise);
@@ -36,7 +36,7 @@ test("a rejection is told to every client of its batch", async () => {
   expect(settled).toEqual([[[3, 4], new Error("no"), true]]);
 });
 
-test("batches are used again, with nothing left in them", async () => {
+test("a reused batch contains no clients from its previous use", async () => {
   const { waiting, settled } = setUp();
   for (let round = 0; round < 3; round++) {
     const promise = Promise.resolve(round);

@@ -1,4 +1,5 @@
-// Goal: what our engines write through a mapping counts as written, once, for whoever measures.
+// Goal: bytes that the built-in engines write through a memory mapping count as written exactly
+// once, whether this process or another one measures them.
 
 import { spawn } from "node:child_process";
 import path from "node:path";
@@ -13,11 +14,11 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { inTempDir, seeded } from "../../engines/support/stores.ts";
 import { hasProc } from "../../skips/skips.ts";
 
-/** Other systems than Linux do not tell what a process writes. */
+/** Only Linux reports how many bytes a process writes. */
 const procTest = test.skipIf(!hasProc());
 const SEED = 7;
 
-procTest("bytes count once, mapped or written, with cuts between (needs /proc)", async () => {
+procTest("mapped and written bytes count once, across truncations (needs /proc)", async () => {
   await inTempDir(async (dir) => {
     const random = seeded(SEED);
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
@@ -41,7 +42,7 @@ procTest("bytes count once, mapped or written, with cuts between (needs /proc)",
   });
 });
 
-test.each(["memory", "hashlog", "lsm"])("%s is settled after a few small puts", async (name) => {
+test.each(["memory", "hashlog", "lsm"])("%s settles after a few small puts", async (name) => {
   await inTempDir(async (dir) => {
     const engine = await openEngine(name, { dir, durability: "os" });
     const slicer = new Slicer(dir, AbortSignal.abort());
@@ -55,7 +56,7 @@ test.each(["memory", "hashlog", "lsm"])("%s is settled after a few small puts", 
 const BYTES = 4 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 1024 * 1024;
 
-procTest("another process sees all but the last window (needs /proc)", async () => {
+procTest("another process sees all but the last mapped window (needs /proc)", async () => {
   await inTempDir(async (dir) => {
     const machine = fileURLToPath(new URL("../../../engines/storage/machine.ts", import.meta.url));
     const program = `

@@ -12,7 +12,10 @@ import { type Behaviour, countingClients, FakeTarget } from "../fake-target.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const BASE_NS = 50_000;
-/** A coarse clock: the loop spins on it. */
+/**
+ * The cost of one clock reading. It is high because the loop spins on the clock, and cheaper
+ * readings would slow the test.
+ */
 const READING_NS = 500;
 
 function newRecorder(): Recorder {
@@ -28,7 +31,7 @@ function setUp(dispatch: Dispatch, clientCount: number, behaviour: (t: VirtualTi
   return { time, recorder, loop };
 }
 
-/** A store that answers after BASE_NS, except that nothing is answered while it is stalled. */
+/** Creates a store that responds after BASE_NS, but not while it is stalled. */
 function stalling(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
   return () => {
     const nowNs = time.currentNs;
@@ -37,7 +40,7 @@ function stalling(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
   };
 }
 
-/** A store that holds the thread: for BASE_NS, or until the end of the stall. */
+/** Creates a store that blocks the thread for BASE_NS, after waiting for the end of any stall. */
 function stallingInThread(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
   return () => {
     const nowNs = time.currentNs;
@@ -54,18 +57,17 @@ describe("coordinated omission: a stall of 1.4 s in 30 s at 2000/s", () => {
   const p99S = stallS * (1 - (0.01 * windowS) / stallS);
 
   for (const [name, store] of [
-    ["that answers with promises", stalling],
-    ["that holds the thread", stallingInThread],
+    ["that responds with promises", stalling],
+    ["that blocks the thread", stallingInThread],
   ] as const) {
-    test(`in a store ${name}: it is in the response time, not in the service time`, async () => {
+    test(`in a store ${name}, affects response time but not service time`, async () => {
       const queue = new SharedQueue(new ConstantArrivals(0, rate), 8, rate * windowS);
       const { time, recorder, loop } = setUp(queue, 8, (t) => store(t, 10e9, 10e9 + stallS * 1e9));
       await time.runUntil(loop.run());
       const { operations, perOperation } = recorder.finish(time.now());
       expect(operations).toBe(rate * windowS);
       const { response, service } = perOperation[0]!;
-      // The queue that built up needs a moment to drain, which adds a little to the analytic
-      // figure.
+      // The queue that built up needs a moment to drain, which adds a little to the analytic value.
       expect(response!.p99 / 1e9).toBeGreaterThan(p99S);
       expect(response!.p99 / 1e9).toBeLessThan(p99S + 0.05);
       expect(response!.max / 1e9).toBeGreaterThan(stallS);
@@ -78,7 +80,7 @@ describe("coordinated omission: a stall of 1.4 s in 30 s at 2000/s", () => {
 });
 
 describe("open loop", () => {
-  test("without a stall, response and service agree", async () => {
+  test("without a stall, response time is close to service time", async () => {
     const queue = new SharedQueue(new ConstantArrivals(0, 1000), 4, 5000);
     const { time, recorder, loop } = setUp(queue, 4, (t) => stalling(t, 0, 0));
     await time.runUntil(loop.run());
@@ -90,9 +92,9 @@ describe("open loop", () => {
 
   test.each([
     ["", false],
-    [", and though it may sleep", true],
+    [", and even if it may sleep", true],
   ])(
-    "a generator that cannot keep the rate is found out, however busy its clients%s",
+    "detects a generator that cannot sustain the rate, however busy its clients%s",
     async (_, sleeps) => {
       const queue = new SharedQueue(new ConstantArrivals(0, 1e6), 1, 100_000);
       const time = new VirtualTime(READING_NS);
@@ -123,7 +125,7 @@ describe("open loop", () => {
     },
   );
 
-  test("a timer that goes off late is the generator's lateness", async () => {
+  test("a timer that fires late counts as generator lateness", async () => {
     const time = new VirtualTime(READING_NS);
     const recorder = newRecorder();
     const target = new FakeTarget(() => {
@@ -150,7 +152,7 @@ describe("open loop", () => {
     expect(loop.lateness.valueAtPercentile(50)).toBeLessThan(1.9e6);
   });
 
-  test("beside other processes it sleeps, and sends what fell due together", async () => {
+  test("with a remote target, sleeps and then sends all due operations together", async () => {
     const time = new VirtualTime(READING_NS);
     const sentNs: number[] = [];
     const target = new FakeTarget(() => {
@@ -177,7 +179,7 @@ describe("open loop", () => {
     expect(turns).toBe(0);
     const bundles = sentNs.filter((at, i) => at - (sentNs[i - 1] ?? 0) > 1e5).length;
     expect(bundles).toBeLessThan(1100);
-    // Counted from when it was due: what the timer took is in the response time.
+    // Response time starts when the operation was due, so it includes the timer's delay.
     const { response } = recorder.finish(time.now()).perOperation[0]!;
     expect(response!.p50).toBeGreaterThan(4e5);
     expect(response!.max).toBeLessThan(1.3e6);
@@ -185,7 +187,7 @@ describe("open loop", () => {
     expect(loop.workLateness.valueAtPercentile(99)).toBeLessThan(1e5);
   });
 
-  test("stop counts what was due and never sent", async () => {
+  test("stop counts operations that were due but never sent as backlog", async () => {
     const queue = new SharedQueue(new ConstantArrivals(0, 1000), 1, Number.POSITIVE_INFINITY);
     const { time, recorder, loop } = setUp(
       queue,
@@ -200,12 +202,12 @@ describe("open loop", () => {
     expect(operations + loop.backlog).toBe(1001);
   });
 
-  test("each client keeps a schedule of its own: what is due waits for its client", async () => {
+  test("with per-client schedules, a due operation waits for its own client", async () => {
     const sentBy: number[] = [];
     const schedules = new ClientSchedules([0, 5e5], 1000, [10, 10]);
     const { time, recorder, loop } = setUp(schedules, 2, (t) => (client) => {
       sentBy.push(client);
-      // Client 0 is slow once: its own operations queue up, client 1 is not touched.
+      // Client 0 is slow once, so its own operations queue up, while client 1 is unaffected.
       return t.promiseAt(t.currentNs + (sentBy.length === 1 ? 5e6 : 1000), 0);
     });
     await time.runUntil(loop.run());
@@ -217,8 +219,8 @@ describe("open loop", () => {
   });
 });
 
-describe("schedules of clients", () => {
-  test("what is due first is taken first, whatever the order of release", () => {
+describe("ClientSchedules", () => {
+  test("takes the earliest due operation first, whatever the order of release", () => {
     const starts = [5, 3, 9, 1, 7, 2, 8, 4, 6, 0];
     const schedules = new ClientSchedules(starts, 1e8, new Array(10).fill(3));
     const taken: number[] = [];
@@ -231,7 +233,7 @@ describe("schedules of clients", () => {
     expect(schedules.backlog(1000)).toBe(0);
   });
 
-  test("clients that are busy are left out until they are free", () => {
+  test("skips busy clients until they are released", () => {
     const schedules = new ClientSchedules([0, 1, 2], 1e8, [2, 2, 2]);
     const first = schedules.take();
     expect(first).toBe(0);

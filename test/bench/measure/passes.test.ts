@@ -1,4 +1,5 @@
-// What is measured outside the schedulers: batches, passes, a compaction, a writer beside.
+// Tests the measurements that run outside the closed and open loops: batched writes, scans,
+// compaction, and reads with a concurrent writer.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -15,7 +16,7 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const BATCH_NS = 50_000;
 
-/** An engine that takes so long for a batch, and counts them. */
+/** Creates an engine that takes BATCH_NS per batch, and records the batch sizes and keys. */
 function batchEngine(time: VirtualTime, promises: boolean, failAt = Number.POSITIVE_INFINITY) {
   const sizes: number[] = [];
   const keys = new Set<string>();
@@ -37,17 +38,17 @@ function commonOf(time: VirtualTime, engine: Engine, expected: number) {
   return { engine, clock: time, timer: time, signal, latency: true, expected };
 }
 
-function workload(benchmark: string, records: number) {
+function createWorkload(benchmark: string, records: number) {
   return new DbBenchWorkload({ benchmark, records, operations: records, seed: 1 });
 }
 
 describe("batches", () => {
   test.each([false, true])(
-    "every put once, the last batch short; promises %s",
+    "writes every key once, with a short last batch (promises: %s)",
     async (promises) => {
       const time = new VirtualTime();
       const { sizes, keys, engine } = batchEngine(time, promises);
-      const fill = { workload: workload("fillbatch", 2500), clients: 1, batchSize: 1000 };
+      const fill = { workload: createWorkload("fillbatch", 2500), clients: 1, batchSize: 1000 };
       const run = runBatchPass({ ...commonOf(time, engine, 2500), ...fill });
       const outcome = await time.runUntil(run);
       expect(sizes).toEqual([1000, 1000, 500]);
@@ -60,31 +61,31 @@ describe("batches", () => {
     },
   );
 
-  test("several clients share the puts, each with a batch under way", async () => {
+  test("several clients share the puts, each with one batch in flight", async () => {
     const time = new VirtualTime();
     const { sizes, keys, engine } = batchEngine(time, true);
-    const fill = { workload: workload("fillbatch", 4000), clients: 4, batchSize: 500 };
+    const fill = { workload: createWorkload("fillbatch", 4000), clients: 4, batchSize: 500 };
     const run = runBatchPass({ ...commonOf(time, engine, 4000), ...fill });
     const outcome = await time.runUntil(run);
     expect(sizes).toEqual(new Array(8).fill(500));
     expect(keys.size).toBe(4000);
     expect(outcome.loop).toEqual({ kind: "closed", clients: 4 });
-    // Four at a time, one behind the other: two rounds.
+    // Four batches are in flight at a time, so the eight batches take two rounds.
     expect(outcome.elapsedNs).toBeLessThan(4 * BATCH_NS);
   });
 
   test("a batch that fails ends the run with its error", async () => {
     const time = new VirtualTime();
     const { engine } = batchEngine(time, false, 1);
-    const fill = { workload: workload("fillbatch", 3000), clients: 2, batchSize: 1000 };
+    const fill = { workload: createWorkload("fillbatch", 3000), clients: 2, batchSize: 1000 };
     const run = runBatchPass({ ...commonOf(time, engine, 3000), ...fill });
     await expect(time.runUntil(run)).rejects.toMatchObject({ code: "ENGINE_NO_SPACE" });
   });
 
-  test("a limit of time ends it, and the row says of how many", async () => {
+  test("a time limit ends the pass, and the outcome records the planned count", async () => {
     const time = new VirtualTime();
     const { engine } = batchEngine(time, false);
-    const fill = { workload: workload("fillbatch", 1_000_000), clients: 1, batchSize: 100 };
+    const fill = { workload: createWorkload("fillbatch", 1_000_000), clients: 1, batchSize: 100 };
     const common = { ...commonOf(time, engine, 1_000_000), maxSeconds: 0.2 };
     const outcome = await time.runUntil(runBatchPass({ ...common, ...fill }));
     expect(outcome.cutShortOf).toBe(1_000_000);
@@ -95,7 +96,7 @@ describe("batches", () => {
   });
 });
 
-describe("a pass of a cursor", () => {
+describe("a scan pass", () => {
   const chunk = { count: 10, key: () => new Uint8Array(1), value: () => new Uint8Array(1) };
 
   function scanEngine(time: VirtualTime, chunks: number) {
@@ -109,7 +110,7 @@ describe("a pass of a cursor", () => {
     return { engine: { scan } as unknown as Engine, closed: () => closed };
   }
 
-  test("ends with the records, and lets go of its cursor", async () => {
+  test("ends after the last record, and closes its cursor", async () => {
     const time = new VirtualTime();
     const { engine, closed } = scanEngine(time, 30);
     const pass = { ...commonOf(time, engine, 300), reverse: false, limit: 300 };
@@ -119,7 +120,7 @@ describe("a pass of a cursor", () => {
     expect(closed()).toBe(1);
   });
 
-  test("whoever interrupts gets a partial row, and the cursor is let go of", async () => {
+  test("yields a partial outcome when aborted, and closes its cursor", async () => {
     const time = new VirtualTime();
     const { engine, closed } = scanEngine(time, 1e9);
     const controller = new AbortController();
@@ -132,7 +133,7 @@ describe("a pass of a cursor", () => {
   });
 });
 
-test("a compaction is one operation, and progress goes on meanwhile", async () => {
+test("a compaction counts as one operation, and reports progress while it runs", async () => {
   const time = new VirtualTime();
   const compact = () => time.promiseAt(time.currentNs + 0.55e9, undefined);
   const engine = { compact, stats: () => ({}) } as unknown as Engine;
@@ -147,7 +148,7 @@ test("a compaction is one operation, and progress goes on meanwhile", async () =
   expect(elapsed.length).toBeGreaterThanOrEqual(5);
 });
 
-describe("a writer beside", () => {
+describe("reads with a concurrent writer", () => {
   function setUp(promises: boolean, costNs: number) {
     const time = new VirtualTime();
     const did = { get: 0, put: 0, scan: 0 };
@@ -158,7 +159,7 @@ describe("a writer beside", () => {
     const map = new MapEngine({ promises, before });
     const readers = {
       ...commonOf(time, map.asEngine(), 5000),
-      workload: workload("readwhilewriting", 500),
+      workload: createWorkload("readwhilewriting", 500),
       phase: "run" as const,
       offer: { kind: "closed" as const },
       clients: 1,
@@ -166,10 +167,10 @@ describe("a writer beside", () => {
       warmupOperations: 0,
       notFoundFails: false,
     };
-    return { time, did, readers, writer: workload("overwrite", 500) };
+    return { time, did, readers, writer: createWorkload("overwrite", 500) };
   }
 
-  test.each([false, true])("only the reads count; promises %s", async (promises) => {
+  test.each([false, true])("only the reads are counted (promises: %s)", async (promises) => {
     const { time, did, readers, writer } = setUp(promises, 5000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, undefined));
     expect(did.get).toBe(5000);
@@ -177,14 +178,14 @@ describe("a writer beside", () => {
     expect(outcome.perOperation.map(({ operation }) => operation)).toEqual(["READ"]);
     const [, count] = /overwrote ([\d,]+) keys/.exec(outcome.notes.join())!;
     expect(Number(count!.replaceAll(",", ""))).toBe(did.put);
-    // On a store that answers at once both have half of the time.
+    // On a synchronous store, the reader and the writer each get half of the time.
     if (!promises) {
       expect(did.put).toBeGreaterThan(4000);
       expect(did.put).toBeLessThan(6000);
     }
   });
 
-  test("its rate is kept", async () => {
+  test("the writer keeps to its rate limit", async () => {
     const { time, did, readers, writer } = setUp(false, 20_000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, 1000));
     const expected = (outcome.elapsedNs / 1e9) * 1000;
@@ -193,7 +194,7 @@ describe("a writer beside", () => {
     expect(outcome.notes.join()).toContain("limited to 1000/s");
   });
 
-  test("a writer that cannot go on ends the readers, with its error", async () => {
+  test("a fatal error of the writer stops the readers and rejects the run", async () => {
     const { time, readers, writer } = setUp(false, 1000);
     let gets = 0;
     const map = new MapEngine({
@@ -209,7 +210,7 @@ describe("a writer beside", () => {
     expect(gets).toBeLessThan(2000);
   });
 
-  test("whoever interrupts ends both", async () => {
+  test("an abort stops both the readers and the writer", async () => {
     const { time, readers, writer } = setUp(false, 5000);
     const controller = new AbortController();
     time.at(5e6, () => controller.abort());

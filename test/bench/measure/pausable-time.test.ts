@@ -1,5 +1,5 @@
-// Goal: a measurement that is paused has no request under way meanwhile, and gives the figures that
-// it would have given without the pause.
+// Goal: a paused measurement has no requests in flight, and yields the same metrics as it would
+// without the pause.
 
 import { describe, expect, test } from "vitest";
 import { runBatchPass } from "../../../bench/measure/passes.ts";
@@ -12,7 +12,10 @@ import { VirtualTime } from "../virtual-time.ts";
 const STEP_NS = 200_000;
 const PAUSE_NS = 30e9;
 
-/** An engine that takes STEP_NS for each request, and notes what it is asked and when. */
+/**
+ * Creates an engine that takes STEP_NS per request, and counts the requests that were sent and that
+ * are in flight.
+ */
 function noted(time: VirtualTime, waits: boolean) {
   const state = { underWay: 0, sent: 0 };
   const answer = <T>(value: T): T | Promise<T> => {
@@ -51,8 +54,16 @@ const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
   notFoundFails: false,
 };
 const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
-  ["a closed loop, answered at once", false, (common) => runPhase({ ...common, ...phase })],
-  ["a closed loop that waits", true, (common) => runPhase({ ...common, ...phase })],
+  [
+    "a closed loop with synchronous responses",
+    false,
+    (common) => runPhase({ ...common, ...phase }),
+  ],
+  [
+    "a closed loop with asynchronous responses",
+    true,
+    (common) => runPhase({ ...common, ...phase }),
+  ],
   [
     "an open loop",
     true,
@@ -88,27 +99,27 @@ describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
       await time.runUntil(time.promiseAt(time.currentNs + 5e6, undefined));
       await time.runUntil(pausable.pause());
       const { sent } = state;
-      expect(state.underWay, "requests under way in a pause").toBe(0);
+      expect(state.underWay, "requests in flight during a pause").toBe(0);
       await time.runUntil(time.promiseAt(time.currentNs + PAUSE_NS, undefined));
-      expect(state.sent, "requests sent in a pause").toBe(sent);
+      expect(state.sent, "requests sent during a pause").toBe(sent);
       expect(sent).toBeGreaterThan(0);
       pausable.resume();
     }
     return time.runUntil(outcome);
   }
 
-  test("is not seen to have been paused", async () => {
+  test("yields the same metrics with and without pauses", async () => {
     const [whole, paused] = [await run(0), await run(3)];
     expect(paused.operations).toBe(whole.operations);
     expect(paused.elapsedNs / whole.elapsedNs).toBeCloseTo(1, 1);
-    // What is due while the last requests are answered is late by the rest of their time.
+    // An operation that falls due while the last requests drain is delayed by their remaining time.
     expect(paused.latencyNs!.max - whole.latencyNs!.max).toBeLessThan(2 * STEP_NS);
   });
 });
 
 describe("a pause that is still waiting", () => {
   test.each([
-    ["for the next turn", 0],
+    ["for the next event-loop tick", 0],
     ["for a request", 1],
     ["for a compaction", Number.POSITIVE_INFINITY],
   ])("%s is cancelled by resume, and never stops the clock", async (_, requests) => {
@@ -126,7 +137,7 @@ describe("a pause that is still waiting", () => {
     expect(isPaused).toBe(false);
   });
 
-  test("is replaced by a later one", async () => {
+  test("is superseded by a later pause", async () => {
     const time = new VirtualTime();
     const pausable = new PausableTime(time, time);
     const both = Promise.all([pausable.pause(), pausable.pause()]);

@@ -50,31 +50,34 @@ function countsOf(outcome: { perOperation: readonly { operation: string; count: 
   return Object.fromEntries(outcome.perOperation.map((each) => [each.operation, each.count]));
 }
 
-test.each([1, 2])("%i clients pause between operations, and the row says so", async (clients) => {
-  const time = new VirtualTime();
-  const sentNs: number[] = [];
-  const before = () => {
-    sentNs.push(time.currentNs);
-    time.spend(1e6);
-  };
-  const engine = new MapEngine({ promises: false, before }).asEngine();
-  const offer = { kind: "closed", thinkMs: 5 } as const;
-  const given = { workload: coreWorkload("c"), engine, offer, clients };
-  const running = runPhase(optionsOf(time, { ...given, operations: 3 * clients }));
-  const { loop, elapsedNs } = await time.runUntil(running);
-  expect(loop).toEqual({ ...offer, clients });
-  const gapsNs = sentNs.slice(clients).map((ns, i) => ns - sentNs[i]!);
-  expect(Math.min(...gapsNs)).toBeGreaterThanOrEqual(6e6);
-  // The last answer has no pause after it.
-  expect(elapsedNs).toBeLessThan(17e6);
-});
+test.each([1, 2])(
+  "%i clients pause between operations, and the outcome records the think time",
+  async (clients) => {
+    const time = new VirtualTime();
+    const sentNs: number[] = [];
+    const before = () => {
+      sentNs.push(time.currentNs);
+      time.spend(1e6);
+    };
+    const engine = new MapEngine({ promises: false, before }).asEngine();
+    const offer = { kind: "closed", thinkMs: 5 } as const;
+    const given = { workload: coreWorkload("c"), engine, offer, clients };
+    const running = runPhase(optionsOf(time, { ...given, operations: 3 * clients }));
+    const { loop, elapsedNs } = await time.runUntil(running);
+    expect(loop).toEqual({ ...offer, clients });
+    const gapsNs = sentNs.slice(clients).map((ns, i) => ns - sentNs[i]!);
+    expect(Math.min(...gapsNs)).toBeGreaterThanOrEqual(6e6);
+    // There is no pause after the last response.
+    expect(elapsedNs).toBeLessThan(17e6);
+  },
+);
 
 describe.each([
-  ["that answers at once", false],
-  ["that answers with promises", true],
+  ["that responds synchronously", false],
+  ["that responds with promises", true],
 ])("YCSB on a store %s", (_name, promises) => {
   test.each(["a", "b", "c", "d", "e", "f"])(
-    "workload %s, 3 clients: all is found",
+    "workload %s with 3 clients finds every record",
     async (letter) => {
       const { map, load, run } = await loadThenRun(letter, promises, 3);
       expect(load.operations).toBe(200);
@@ -95,7 +98,7 @@ describe.each([
     expect(counts.UPDATE).toBeGreaterThan(400);
   });
 
-  test("an update of one field leaves the others", async () => {
+  test("an update of one field leaves the other fields unchanged", async () => {
     const size = ["fieldcount=4", "fieldlength=8", "readproportion=0", "updateproportion=1"];
     const time = new VirtualTime();
     const map = new MapEngine({ promises });
@@ -118,7 +121,7 @@ describe.each([
     expect(value).toHaveLength(32);
   });
 
-  test("dataintegrity: values are checked, and a wrong byte is found", async () => {
+  test("dataintegrity verifies values, and detects a wrong byte", async () => {
     const good = await loadThenRun("c", promises, 2, "dataintegrity=true");
     expect(countsOf(good.run).VERIFY).toBe(1000);
     expect(good.run.errors).toBe(0);
@@ -132,7 +135,7 @@ describe.each([
     expect(bad.errors).toBe(1000);
   });
 
-  test("a damaged record is an error with a sample, and the run goes on", async () => {
+  test("a damaged record counts as an error with a sample, and the run continues", async () => {
     let reads = 0;
     const map = new MapEngine({
       promises,
@@ -150,7 +153,7 @@ describe.each([
     expect(run.errorSamples[0]).toContain("ENGINE_CORRUPTION: /d/1.log is damaged at offset 77");
   });
 
-  test("an engine that was closed ends the run", async () => {
+  test("a closed engine ends the run", async () => {
     const map = new MapEngine({
       promises,
       before: () => {
@@ -174,7 +177,7 @@ describe("a load whose inserts fail", () => {
     });
   }
 
-  test("tries again after the pause, as often as it may", async () => {
+  test("retries after the delay, up to the retry limit", async () => {
     const time = new VirtualTime();
     const map = failing(2);
     const insertRetry = { limit: 2, delayNs: () => 3e9, keepGoing: false };
@@ -186,7 +189,7 @@ describe("a load whose inserts fail", () => {
     expect(time.currentNs).toBeGreaterThan(6e9);
   });
 
-  test("ends when the tries are used up", async () => {
+  test("fails once the retries are used up", async () => {
     const time = new VirtualTime();
     const insertRetry = { limit: 1, delayNs: () => 1, keepGoing: false };
     const engine = failing(2).asEngine();
@@ -194,7 +197,7 @@ describe("a load whose inserts fail", () => {
     await expect(time.runUntil(runPhase(optionsOf(time, given)))).rejects.toThrow("no");
   });
 
-  test("goes on with the next record when it is told to", async () => {
+  test("continues with the next record if keepGoing is set", async () => {
     const time = new VirtualTime();
     const map = failing(2);
     const insertRetry = { limit: 0, delayNs: () => 1, keepGoing: true };
@@ -211,7 +214,7 @@ describe("a phase", () => {
     return map.asEngine();
   };
 
-  test("warm-up operations come before the measured ones", async () => {
+  test("runs the warm-up operations before the measured ones", async () => {
     const time = new VirtualTime();
     const given = { workload: coreWorkload("c"), engine: slow(time), warmupOperations: 150 };
     const run = await time.runUntil(runPhase(optionsOf(time, { ...given, operations: 500 })));
@@ -220,18 +223,18 @@ describe("a phase", () => {
     expect(run.elapsedNs / 1e6).toBeCloseTo(500, -1);
   });
 
-  test("ends after its time, and is complete", async () => {
+  test("ends at its time limit, and is not partial", async () => {
     const time = new VirtualTime();
     const given = { workload: coreWorkload("c"), engine: slow(time), maxSeconds: 2, operations: 0 };
     const run = await time.runUntil(runPhase(optionsOf(time, given)));
     expect(run.operations).toBeGreaterThan(1950);
     expect(run.operations).toBeLessThan(2150);
     expect(run.partial).toBe(false);
-    expect(run.cutShortOf, "nothing was asked for but the time").toBeUndefined();
+    expect(run.cutShortOf, "only a duration was requested, not an operation count").toBeUndefined();
     expect(run.intervals.length).toBeGreaterThanOrEqual(2);
   });
 
-  test.each([400, 1900])("its time begins when a warm-up of %i ms is over", async (warmupMs) => {
+  test.each([400, 1900])("starts its time limit after a warm-up of %i ms", async (warmupMs) => {
     const time = new VirtualTime();
     const given = { workload: coreWorkload("c"), engine: slow(time), maxSeconds: 2, operations: 0 };
     const options = { ...given, warmupOperations: warmupMs };
@@ -240,7 +243,7 @@ describe("a phase", () => {
     expect(run.operations).toBeLessThan(2150);
   });
 
-  test("says so when the time was up before all operations were done", async () => {
+  test("reports when the time limit cut its operations short", async () => {
     const time = new VirtualTime();
     const engine = slow(time);
     const given = { workload: coreWorkload("c"), engine, maxSeconds: 2, operations: 5000 };
@@ -251,7 +254,7 @@ describe("a phase", () => {
   });
 
   test.each([true, false])(
-    "open loop with spin %s: timers are set for nothing but the beat",
+    "in an open loop with spin %s, sets timers per operation only if not spinning",
     async (spin) => {
       let timers = 0;
       class Counting extends VirtualTime {
@@ -271,15 +274,15 @@ describe("a phase", () => {
       const given = { workload: coreWorkload("c"), engine, offer, spin, operations: 100 };
       const run = await time.runUntil(runPhase(optionsOf(time, given)));
       expect(run.operations).toBe(100);
-      // The store takes no time at all: what there is to see is the generator's.
+      // The store takes no time at all, so all measured latency comes from the generator.
       expect(run.loop).toMatchObject({ invalid: false });
-      expect(run.notes.join()).toContain("the load generator's own lateness");
+      expect(run.notes.join()).toContain("the load generator's own p99 lateness");
       if (spin) expect(timers).toBeLessThan(15);
       else expect(timers).toBeGreaterThan(90);
     },
   );
 
-  test("interrupted, it keeps what there is and is partial", async () => {
+  test("keeps its measurements when interrupted, and is partial", async () => {
     const time = new VirtualTime();
     const controller = new AbortController();
     time.at(5e8, () => controller.abort());
@@ -290,7 +293,7 @@ describe("a phase", () => {
     expect(run.operations).toBeLessThan(600);
   });
 
-  test("open loop: the warm-up is cut after its operations, lateness is reported", async () => {
+  test("in an open loop, ends the warm-up by count and reports lateness", async () => {
     const time = new VirtualTime();
     const map = new MapEngine({ promises: false, before: () => time.spend(1e5) });
     const offer = {
@@ -311,7 +314,7 @@ describe("a phase", () => {
   });
 });
 
-test("operations are shared out as YCSB does", () => {
+test("operations are divided among clients as in YCSB", () => {
   expect(divideOperations(10, 4)).toEqual([3, 3, 2, 2]);
   expect(divideOperations(2, 4)).toEqual([1, 1, 0, 0]);
 });

@@ -4,7 +4,7 @@ import { Watch } from "../../../bench/measure/watch.ts";
 import { VirtualTime } from "../virtual-time.ts";
 import { FakeAccounts } from "./accounts.ts";
 
-test("processor time is read from the ticks of another process, whatever its name", () => {
+test("CPU time is read from the ticks of another process, whatever its name", () => {
   const text = "40 (a) b (c) S 1 40 1 0 -1 4194304 102 0 0 0 500 20 9 9 20 0 1 0 7\n";
   const read: string[] = [];
   const readFileSync = (path: string) => {
@@ -31,7 +31,7 @@ function twoNodes() {
   return { nodes, spend };
 }
 
-test("the costs of a cluster are the sums of its nodes", () => {
+test("the costs of a cluster are the sums over its nodes", () => {
   const { nodes, spend } = twoNodes();
   const costs = new ProcessCosts(nodes);
   spend();
@@ -46,7 +46,7 @@ test("the costs of a cluster are the sums of its nodes", () => {
   expect(costs.end()).toEqual(expected);
 });
 
-test("what one of them does not tell is absent, and all when one has ended", () => {
+test("omits a metric that one node is missing, and all costs if a node has exited", () => {
   const { nodes, spend } = twoNodes();
   nodes[1].absent.push("/proc/self/io");
   const costs = new ProcessCosts(nodes);
@@ -59,7 +59,7 @@ test("what one of them does not tell is absent, and all when one has ended", () 
   expect(new ProcessCosts(nodes).end()).toBeUndefined();
 });
 
-test("a row has those of the processes that a watch was told of", () => {
+test("a row has the costs of the processes that were assigned to its Watch", () => {
   const { nodes, spend } = twoNodes();
   const watch = new Watch(new VirtualTime(), new FakeAccounts());
   watch.processes = nodes;

@@ -18,7 +18,7 @@ function recorderWith(options: Partial<RecorderOptions>) {
   });
 }
 
-test("the warm-up is in the intervals and not in the figures", () => {
+test("the warm-up appears in the intervals but not in the overall metrics", () => {
   const recorder = recorderWith({ warmup: true });
   for (let i = 0; i < 6; i++) recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   recorder.rotate(4e8);
@@ -48,7 +48,7 @@ test("the warm-up is in the intervals and not in the figures", () => {
   ]);
 });
 
-test("a warm-up that did not end is no measurement", () => {
+test("an unfinished warm-up yields no measured operations", () => {
   const recorder = recorderWith({ warmup: true });
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   const result = recorder.finish(1e9);
@@ -57,18 +57,19 @@ test("a warm-up that did not end is no measurement", () => {
   expect(result.latencyNs).toBeUndefined();
 });
 
-test("intervals are short in the first two seconds, and a second long after that", () => {
+test("intervals are 100 ms long for the first two seconds, then one second", () => {
   const recorder = recorderWith({ warmup: true });
   const beats = 50;
   for (let beat = 1; beat <= beats; beat++) {
     recorder.record(OperationKind.read, Outcome.ok, 0, 0, 1000 * beat);
     if (beat === 3) recorder.beginMeasurement(2.5e8);
-    // Timers are a little late, and the odd one is early.
+    // Timers fire a little late, and occasionally early.
     else recorder.onHeartbeat(beat * 1e8 + (beat % 7 === 0 ? -1 : 3e5));
   }
   const { intervals, operations, perOperation } = recorder.finish(5e9);
   const lengths = intervals.map(({ durationMs }) => Math.round(durationMs / 10) * 10);
-  // The beat at 300 ms was the end of the warm-up at 250, so that the next is at 400.
+  // The warm-up ended at 250 ms in place of the heartbeat at 300 ms, so the next interval ends at
+  // 400 ms.
   expect(lengths.slice(0, 4)).toEqual([100, 100, 50, 150]);
   expect(lengths.slice(4, 20)).toEqual(new Array(16).fill(100));
   expect(lengths.slice(20)).toEqual([1000, 1000, 1000]);
@@ -82,7 +83,7 @@ test("intervals are short in the first two seconds, and a second long after that
   expect(perOperation[0]!.count).toBe(operations);
 });
 
-test("however many intervals there are, each has what was recorded in it", () => {
+test("each of many intervals holds only the latencies that were recorded in it", () => {
   const recorder = recorderWith({ openLoop: true });
   const count = 100;
   for (let i = 1; i <= count; i++) {
@@ -103,7 +104,7 @@ test("however many intervals there are, each has what was recorded in it", () =>
   expect(decodeBase64(perOperation[0]!.responseHistogram!).totalCount).toBe(count);
 });
 
-test("an interval of no time is none", () => {
+test("an interval of zero length is not recorded", () => {
   const recorder = recorderWith({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   recorder.onHeartbeat(1e9);
@@ -111,7 +112,7 @@ test("an interval of no time is none", () => {
   expect(recorder.finish(1e9).intervals).toHaveLength(1);
 });
 
-test("service counts from sent, response from intended; the total is by response", () => {
+test("service time counts from sending; response time and the total from the due time", () => {
   const recorder = recorderWith({ openLoop: true });
   recorder.record(OperationKind.update, Outcome.ok, 1000, 4000, 4500);
   const { perOperation, latencyNs, intervals } = recorder.finish(5000);
@@ -123,7 +124,7 @@ test("service counts from sent, response from intended; the total is by response
   expect(intervals[0]).toMatchObject(maxima);
 });
 
-test("failures have a histogram of their own, and their outcome counts under the operation", () => {
+test("failures get their own histogram, and their status counts under the operation", () => {
   const recorder = recorderWith({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
@@ -139,7 +140,7 @@ test("failures have a histogram of their own, and their outcome counts under the
   expect(perOperation[0]!.service!.max).toBe(100);
 });
 
-test("where a miss is a fact like another, it is timed with the hits", () => {
+test("if a missing key is not a failure, its read is timed with the successful reads", () => {
   const recorder = recorderWith({ notFoundFails: false });
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
   const { perOperation, errors } = recorder.finish(1e6);
@@ -148,7 +149,7 @@ test("where a miss is a fact like another, it is timed with the hits", () => {
   expect(perOperation[0]!.service!.max).toBe(200);
 });
 
-test("the steps of a read-modify-write are operations by name, and not in the total", () => {
+test("read-modify-write steps count under their own names, but not in the total", () => {
   const recorder = recorderWith({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.recordStep(OperationKind.read, Outcome.ok, 0, 1000);
@@ -172,7 +173,7 @@ test("the steps of a read-modify-write are operations by name, and not in the to
   expect(total).toEqual([2, 1, 1, 1]);
 });
 
-test("operations that share a time have an equal part of it each", () => {
+test("operations that are timed together each get an equal part of the time", () => {
   const recorder = recorderWith({});
   recorder.recordShared(OperationKind.scan, 100, 1000, 51_000);
   const { operations, latencyNs, perOperation } = recorder.finish(1e6);
@@ -181,7 +182,7 @@ test("operations that share a time have an equal part of it each", () => {
   expect(perOperation[0]!.returns).toEqual({ OK: 100 });
 });
 
-test("without latencies there are counts, and no histogram anywhere", () => {
+test("with latencies disabled, there are counts but no histograms", () => {
   const recorder = recorderWith({ latency: false });
   recorder.record(OperationKind.insert, Outcome.ok, 0, 0, 100);
   const { operations, latencyNs, perOperation, intervals } = recorder.finish(1e9);
@@ -191,7 +192,7 @@ test("without latencies there are counts, and no histogram anywhere", () => {
   expect(intervals[0]!.latencyNs).toBeUndefined();
 });
 
-test("a status has what was done since the one before", () => {
+test("a status covers the operations since the previous status", () => {
   const options = { latency: true, openLoop: false, startNs: 0, notFoundFails: true, status: true };
   const recorder = new Recorder(options);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);

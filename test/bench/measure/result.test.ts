@@ -35,7 +35,7 @@ async function noteOf(
   return makeRow(await factsOf(name, durability), OUTCOME, platform).durabilityNote;
 }
 
-test("an agent that was lost counts among the load generators", async () => {
+test("a lost agent still counts among the load generators", async () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
   const facts = await factsOf("memory", "os");
   const row = makeRow(facts, { ...OUTCOME, generators, lostAgents: ["b:1"] });
@@ -45,14 +45,14 @@ test("an agent that was lost counts among the load generators", async () => {
   );
 });
 
-test("a row says what was left to compact, before the measurement or after it", async () => {
+test("a row notes compaction that was pending before or after the measurement", async () => {
   const facts = await factsOf("lsm", "os");
   const settling = { syncNs: 0, compactionNs: 0, leftBytes: 3 * 2 ** 20, costs: { cpuNs: 0 } };
   for (const left of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
     const row = makeRow({ ...facts, ...left }, OUTCOME);
     expect(row).toMatchObject({
       compactionLeftBytes: 3 * 2 ** 20,
-      notes: ["3.00\u202fMiB of compaction left"],
+      notes: ["3.00\u202fMiB of compaction pending"],
     });
     expect(formatStatsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }
@@ -61,11 +61,11 @@ test("a row says what was left to compact, before the measurement or after it", 
   expect(none.notes).toEqual([]);
 });
 
-test("a row says where a level is not for this engine what it is for others", async () => {
-  expect(await noteOf("lmdb", "os", "linux")).toContain("syncs like group");
+test("a row notes when a durability level means something else for its engine", async () => {
+  expect(await noteOf("lmdb", "os", "linux")).toContain("syncs as at durability group");
   expect(await noteOf("leveldb", "group", "linux")).toBeUndefined();
   expect(await noteOf("leveldb", "os", "darwin")).toBeUndefined();
-  expect(await noteOf("leveldb", "sync", "darwin")).toContain("cache of the drive");
+  expect(await noteOf("leveldb", "sync", "darwin")).toContain("the drive's cache");
   for (const name of ["hashlog", "sqlite"]) {
     expect(await noteOf(name, "sync", "darwin")).toBeUndefined();
   }

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { computeStatsDelta } from "../../../bench/measure/stats-delta.ts";
 
-test("counters are differences, ratios are of those, states are those of the end", () => {
+test("counters become differences, ratios use them, and gauges keep their last value", () => {
   const before = {
     keys: 5,
     userBytesWritten: 1000,
@@ -43,7 +43,7 @@ test("counters are differences, ratios are of those, states are those of the end
     bytesWritten: { log: 600, merge: 400, hint: 0 },
     bytesRead: { get: 500, scan: 100, merge: 9000 },
     writeAmplification: 2,
-    // A merge reads for the engine's own sake.
+    // Reads by merges are background work, and do not count towards read amplification.
     readAmplification: 3,
     cacheHits: 5,
     cacheMisses: 100,
@@ -58,7 +58,7 @@ test("counters are differences, ratios are of those, states are those of the end
   });
 });
 
-test("what is not known stays absent, and nothing is divided by nothing", () => {
+test("unknown statistics stay absent, and no ratio divides by zero", () => {
   expect(computeStatsDelta({}, {})).toEqual({});
   const idle = { userBytesWritten: 10, userBytesRead: 10, bytesWritten: { log: 20 } };
   expect(computeStatsDelta(idle, { ...idle, writeAmplification: 2 })).toEqual({
@@ -66,12 +66,12 @@ test("what is not known stays absent, and nothing is divided by nothing", () => 
     userBytesRead: 0,
     bytesWritten: { log: 0 },
   });
-  // Bytes that were read, but by nobody knows what purpose.
+  // Bytes were read, but none are attributed to gets or scans.
   const read = computeStatsDelta({}, { userBytesRead: 10, bytesRead: { recovery: 50 } });
   expect(read.readAmplification).toBeUndefined();
 });
 
-test("an engine that was opened for the row counts from nothing", () => {
+test("an engine that was opened for the row counts from zero", () => {
   const stats = { userBytesWritten: 100, bytesWritten: { log: 130 } };
   expect(computeStatsDelta({}, stats)).toEqual({ ...stats, writeAmplification: 1.3 });
 });

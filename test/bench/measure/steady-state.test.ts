@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 import { evaluateSteadiness } from "../../../bench/measure/steady-state.ts";
 
-/** Whole seconds with these numbers of operations, and the size on disk after each. */
+/**
+ * Builds one-second intervals with the given operation counts, and a sample of the disk size for
+ * each.
+ */
 function run(operations: readonly number[], diskBytes: readonly number[] = []) {
   const latencyNs = { mean: 1, p50: 1, p95: 1, p99: 1, p999: 1, max: 1 };
   return {
@@ -19,12 +22,12 @@ function run(operations: readonly number[], diskBytes: readonly number[] = []) {
 
 const LEVEL = [100, 101, 99, 100, 102, 98, 100, 101, 99, 100, 101, 99];
 
-test("a level rate is steady, and one that changes early as well", () => {
+test("a constant rate is steady, and so is a rate that changes only early", () => {
   expect(evaluateSteadiness(run(LEVEL))).toEqual({ steady: true });
   expect(evaluateSteadiness(run([50, 51, 49, ...LEVEL]))).toEqual({ steady: true });
 });
 
-test("a rate that falls late, or a store that grows to the end, is named", () => {
+test("a late drop in the rate, or a late growth on disk, is reported as unsteady", () => {
   const late = [...LEVEL, ...LEVEL.map((count) => count / 2)];
   expect(evaluateSteadiness(run(late))).toEqual({ steady: false, unsteady: ["rate"] });
   const grows = run(
@@ -34,6 +37,6 @@ test("a rate that falls late, or a store that grows to the end, is named", () =>
   expect(evaluateSteadiness(grows)).toEqual({ steady: false, unsteady: ["size on disk"] });
 });
 
-test("a short run cannot tell", () => {
+test("a short run is inconclusive", () => {
   expect(evaluateSteadiness(run([1, 50, 100]))).toEqual({});
 });

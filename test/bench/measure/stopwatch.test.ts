@@ -1,4 +1,4 @@
-// Goal: a row whose clock disagrees with an independent one is invalid, and no other row is.
+// Goal: a row is invalid if, and only if, its clock disagrees with an independent clock.
 
 import { describe, expect, test } from "vitest";
 import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
@@ -26,7 +26,7 @@ const OPEN = { kind: "open", arrivals: "constant", schedule: "shared", ratePerSe
 type Common = Pick<RunOptions, "engine" | "clock" | "timer" | "signal" | "latency">;
 type Measure = (common: Common) => Promise<RunOutcome>;
 
-/** @param readClock turns the true time into that of the measurement's clock. */
+/** @param readClock converts the true time to the time that the measurement's clock shows. */
 function measureWith(measure: Measure, readClock: (trueNs: number) => number): Promise<RunOutcome> {
   const time = new VirtualTime();
   const answer = <T>(value: T): T => {
@@ -84,12 +84,15 @@ test.each([
   expect(invalidReason).toMatch(/while 20\d\sms passed/);
 });
 
-test.each([0, 1, 2, 3, 4, 5])("a preemption before reading %i is no fault", (preempted) => {
-  let readings = 0;
-  let nowNs = 0;
-  const clock = { now: () => (nowNs += readings++ === preempted ? 1e9 : 50) };
-  const stopwatch = new Stopwatch(clock, { lower: clock, upper: clock });
-  const elapsedNs = stopwatch.stop() - stopwatch.startNs;
-  expect(readings).toBe(6);
-  expect(stopwatch.check({ elapsedNs, warmup: { ms: 0 } })).toEqual({});
-});
+test.each([0, 1, 2, 3, 4, 5])(
+  "a preemption before clock reading %i does not invalidate the row",
+  (preempted) => {
+    let readings = 0;
+    let nowNs = 0;
+    const clock = { now: () => (nowNs += readings++ === preempted ? 1e9 : 50) };
+    const stopwatch = new Stopwatch(clock, { lower: clock, upper: clock });
+    const elapsedNs = stopwatch.stop() - stopwatch.startNs;
+    expect(readings).toBe(6);
+    expect(stopwatch.check({ elapsedNs, warmup: { ms: 0 } })).toEqual({});
+  },
+);

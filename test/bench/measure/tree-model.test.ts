@@ -1,5 +1,5 @@
-// Goal: the model gives what its authors' formulas and a simulation give, and says where it does
-// not apply.
+// Goal: the LSM tree cost model agrees with the published formulas and with a simulation, and
+// reports when it does not apply.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -11,21 +11,22 @@ import { falsePositiveRate } from "../../../engines/lsm/filter.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
-// 2^20 entries of 128 bytes in 512 memtables, levels that grow by 8. All sizes are in memtables.
-// Simulated with 65,536 keys that are overwritten at random: writes of an entry for each flush, and
-// mean extra space.
+// The example has 2^20 entries of 128 bytes, which fill 512 memtables, and each level is 8 times as
+// large as the previous one. All sizes are in units of one memtable. The expected values come from
+// a simulation that overwrites 65,536 keys at random, and measures the writes per flushed entry and
+// the mean extra space.
 describe("the worked example", () => {
   const ratio = 8;
   const flush = { flushBytes: 1, trigger: ratio };
 
-  test("leveling: a memtable is merged right into level 1, so that it has no flush", () => {
-    // The mean sizes of levels that are emptied at 8 and 64.
+  test("leveling: a memtable is merged directly into level 1, without a flush", () => {
+    // 3.5 and 28 are the mean sizes of levels that are emptied when they reach 8 and 64.
     const shape = { ...flush, pushedDownBytes: 1, levelBytes: [3.5, 28, 512] };
     expect(predictWriteAmplification(shape) - 1).toBeCloseTo(17.1, 0);
     expect(predictSpaceAmplification(shape)).toBeCloseTo(1.059, 2);
   });
 
-  test("lazy leveling: 8 runs of 8 memtables go to the last level", () => {
+  test("lazy leveling: 8 runs of 8 memtables are merged into the last level", () => {
     const shape = { ...flush, pushedDownBytes: 64, levelBytes: [512] };
     expect(predictWriteAmplification(shape)).toBeCloseTo(10.2, 0);
     expect(predictSpaceAmplification(shape)).toBeCloseTo(1.061, 2);
@@ -44,13 +45,16 @@ test.each([
   [10, 0.00957],
   [12, 0.00407],
   [16, 0.00082],
-])("a Bloom filter in lines of 512 bits, with %d bits per key, lets %d pass", (bits, rate) => {
-  expect(falsePositiveRate("bloom", 1e6, bits) / rate).toBeCloseTo(1, 1);
-});
+])(
+  "a Bloom filter with 512-bit blocks and %d bits per key has a false positive rate of %d",
+  (bits, rate) => {
+    expect(falsePositiveRate("bloom", 1e6, bits) / rate).toBeCloseTo(1, 1);
+  },
+);
 
 const MIB = 2 ** 20;
 
-/** 200 MiB in 800 memtables, overwritten three times. */
+/** Creates a row for 200 MiB of data (800 memtables) that was overwritten three times. */
 function overwritten(settings: Row["engineSettings"], levels: readonly number[], over = {}): Row {
   const stats = {
     levels: levels.map((mib) => ({ files: Math.ceil(mib), bytes: mib * MIB })),
@@ -61,11 +65,12 @@ function overwritten(settings: Row["engineSettings"], levels: readonly number[],
   return makeRow({ operations: ["READ", "UPDATE"], over: { ...row, ...over } });
 }
 
-describe("a run", () => {
-  test("of each policy has its figures from the levels that it left", () => {
+describe("a benchmark run", () => {
+  test("gets predictions from its final level sizes, for each compaction policy", () => {
     const plain = { compress: false };
     const leveled = predictTree(overwritten(plain, [0, 2, 20, 200]), true);
-    // A flush; 1 MiB into 2; then a fifth of level 1, and a 45th of level 2, at a time.
+    // The terms are: the flush; merging 1 MiB into the 2 MiB of level 1; and merging a fifth of
+    // level 1, then a 45th of level 2, into the next level.
     expect(leveled.tableWriteAmplification).toBeCloseTo(1 + 3 + (1 + 20 / 5) + 200 / 45, 5);
     expect(leveled.spaceAmplification).toBeCloseTo(1.1125, 5);
     expect(leveled.falseReads).toBeCloseTo(0.00946, 5);
@@ -77,7 +82,7 @@ describe("a run", () => {
     expect(lazy.spaceAmplification, "compressed").toBeUndefined();
   });
 
-  test("with other filters has their false reads, or none where each run has its own", () => {
+  test("gets its filter's false read rate, or none if filter sizes vary by sorted run", () => {
     const falseReads = (settings: Row["engineSettings"]) => {
       return predictTree(overwritten(settings, [0, 20, 200]), true).falseReads;
     };
@@ -90,10 +95,10 @@ describe("a run", () => {
     ["skewed keys", overwritten({}, [0, 200]), false, "more often than others"],
     ["inserts", { ...overwritten({}, [0, 200]), ...inserts() }, true, "records were added"],
     ["large values", overwritten({}, [0, 200], { valueBytes: 5000 }), true, "large values"],
-    ["few writes", overwritten({}, [0, 400]), true, "less than twice the data"],
-    ["no tables", overwritten({}, [1]), true, "less than twice the data"],
+    ["few writes", overwritten({}, [0, 400]), true, "less than twice the size of the data"],
+    ["no tables", overwritten({}, [1]), true, "less than twice the size of the data"],
     ["another policy", overwritten({ compaction: "/my/policy.ts" }, [9]), true, "/my/policy.ts"],
-  ])("with %s is not one for the model, which says why", (_, row, isUniform, why) => {
+  ])("with %s gets no prediction, but a reason", (_, row, isUniform, why) => {
     expect(predictTree(row, isUniform)).toEqual({ doesNotApply: expect.stringContaining(why) });
   });
 });

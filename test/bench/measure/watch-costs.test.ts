@@ -1,5 +1,5 @@
-// Which part of a row its costs are of, on a store where each operation takes 1 ms of processor
-// time and writes a page.
+// Tests which part of a run a row's costs cover, using a store in which each operation takes 1 ms
+// of CPU time and writes one page.
 
 import { expect, test } from "vitest";
 import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
@@ -61,7 +61,7 @@ function phaseOf(
   return time.runUntil(runPhase(options));
 }
 
-test("the warm-up is left out, in both loops", async () => {
+test("costs exclude the warm-up, in both closed and open loops", async () => {
   const store = costlyStore();
   const cold = await phaseOf({}, store);
   expect(cold.watched!.costs).toMatchObject({ cpuNs: 100 * MS, deviceBytesWritten: 100 * PAGE });
@@ -78,7 +78,7 @@ test("the warm-up is left out, in both loops", async () => {
   expect(open.watched!.costs).toMatchObject({ cpuNs: 100 * MS, deviceBytesWritten: 100 * PAGE });
 });
 
-test("memory is looked at while the row runs", async () => {
+test("memory is sampled throughout the run", async () => {
   const store = costlyStore();
   const accounts = new FakeAccounts();
   accounts.memory = { anon: 1, file: 0, shmem: 0 };
@@ -94,7 +94,7 @@ test("memory is looked at while the row runs", async () => {
   expect(watched!.costs!.peakAnonymousBytes).toBe(7 * 1024);
 });
 
-test("a row that ends within its warm-up costs nothing", async () => {
+test("a run that ends during its warm-up has zero costs", async () => {
   const store = costlyStore();
   const offer = {
     kind: "open",
@@ -127,7 +127,7 @@ test("scans, batches and compactions have costs", async () => {
   expect(await costsOf(runCompaction(common))).toMatchObject({ cpuNs: MS });
 });
 
-test("a store in other processes has none, since this process does not know them", async () => {
+test("a store in other, unknown processes has no costs", async () => {
   const store = costlyStore();
   const engine: Engine & { isElsewhere?: true } = store.engine;
   engine.isElsewhere = true;

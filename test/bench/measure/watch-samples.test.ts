@@ -5,7 +5,7 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;
 
-describe("the samples of a row", () => {
+describe("SampleSeries", () => {
   const stats: EngineStats & { pagesSplit: number } = {
     diskBytes: 100,
     cacheHits: Number.NaN,
@@ -14,11 +14,14 @@ describe("the samples of a row", () => {
     levels: [{ files: 1, bytes: 2 }],
     bytesWritten: { log: 5, table: 6 },
     writeAmplification: 3,
-    // A figure of the user's own engine.
+    // A metric that only a custom engine has.
     pagesSplit: 9,
   };
 
-  /** A row of so many seconds, looked at ten times a second. */
+  /**
+   * Samples a run of the given number of seconds, checking ten times a second whether a sample is
+   * due.
+   */
   function sampled(seconds: number, costNs = 0) {
     const time = new VirtualTime(0);
     const series = new SampleSeries(time);
@@ -36,7 +39,7 @@ describe("the samples of a row", () => {
     return { ...series.end(), reads };
   }
 
-  test("one at the start and one a second: numbers, and sums of parts", () => {
+  test("samples at the start and every second, keeping numbers and the sums of parts", () => {
     const { samples, reads } = sampled(5);
     expect(samples.map(({ atMs }) => atMs)).toEqual([0, 1000, 2000, 3000, 4000, 5000]);
     expect(samples[1]!.stats).toEqual({
@@ -50,7 +53,7 @@ describe("the samples of a row", () => {
     expect(reads).toBe(6);
   });
 
-  test("the longer the row, the fewer a minute; the first and the last stay", () => {
+  test("thins out the samples of a long run, and keeps the first and the last", () => {
     const { samples } = sampled(2 * 3600);
     expect(samples.length).toBeLessThanOrEqual(241);
     expect(samples.length).toBeGreaterThan(100);
@@ -60,21 +63,21 @@ describe("the samples of a row", () => {
     expect(Math.max(...gaps) / Math.min(...gaps)).toBeLessThan(2.1);
   });
 
-  test("an engine that is slow to say it is asked less often, and the cost is stated", () => {
+  test("samples less often if stats() is slow, and reports the cost of sampling", () => {
     const { reads, costMs } = sampled(60, 5 * MS);
     expect(reads).toBeLessThanOrEqual(13);
     expect(costMs).toBe(reads * 5);
     expect(costMs / 60_000).toBeLessThan(0.0015);
   });
 
-  test("however slow it is, figures are never older than ten seconds", () => {
+  test("samples at least every ten seconds, however slow stats() is", () => {
     const { samples } = sampled(60, 900 * MS);
     const gaps = samples.slice(1).map(({ atMs }, i) => atMs - samples[i]!.atMs);
     expect(gaps.length).toBeGreaterThan(4);
     for (const gap of gaps) expect(gap).toBeLessThanOrEqual(10_000);
   });
 
-  test("one sample that was slow for once postpones none", () => {
+  test("a single slow sample does not postpone later samples", () => {
     const time = new VirtualTime(0);
     const series = new SampleSeries(time);
     let costNs = 0;
@@ -92,7 +95,7 @@ describe("the samples of a row", () => {
     expect(gaps.length).toBe(5);
   });
 
-  test("an engine that fails is not asked again, and the row goes on", () => {
+  test("stops sampling after stats() throws, without failing the run", () => {
     const time = new VirtualTime(0);
     const series = new SampleSeries(time);
     let reads = 0;

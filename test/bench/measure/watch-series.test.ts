@@ -14,7 +14,7 @@ function end(id: number, bytes?: number, kind: EngineEvent["kind"] = "flush"): E
   return { kind, phase: "end", id, ...(bytes === undefined ? {} : { bytes }) };
 }
 
-describe("the events of a row", () => {
+describe("EventLog", () => {
   function setUp() {
     const time = new VirtualTime(0);
     const log = new EventLog(time);
@@ -22,7 +22,7 @@ describe("the events of a row", () => {
     return { time, log, say };
   }
 
-  test("begins and ends are put together, from the start of the row", () => {
+  test("pairs begin and end events, with times relative to the start of the row", () => {
     const { time, log, say } = setUp();
     time.spend(500 * MS);
     log.beginRow(time.now());
@@ -44,7 +44,7 @@ describe("the events of a row", () => {
     });
   });
 
-  test("what began before the row, or was not over at its end, is in it", () => {
+  test("includes events that began before the row or were unfinished at its end", () => {
     const { time, log, say } = setUp();
     say(begin(1));
     time.spend(30 * MS);
@@ -65,7 +65,7 @@ describe("the events of a row", () => {
     ]);
   });
 
-  test("between rows nothing is kept", () => {
+  test("keeps no events from between rows", () => {
     const { time, log, say } = setUp();
     log.beginRow(time.now());
     log.endRow();
@@ -75,7 +75,7 @@ describe("the events of a row", () => {
     expect(log.endRow()).toEqual({ events: [], dropped: 0 });
   });
 
-  test("an engine that was closed is not heard any more, and its work is gone", () => {
+  test("ignores a replaced engine's listener, and discards its unfinished events", () => {
     const { time, log, say } = setUp();
     log.beginRow(time.now());
     say(begin(1));
@@ -89,7 +89,7 @@ describe("the events of a row", () => {
     expect(log.endRow()).toEqual({ events, dropped: 0 });
   });
 
-  test("a hundred thousand are merged into a bounded number, and none is lost", () => {
+  test("merges 100,000 events into a bounded number without losing any", () => {
     const { time, log, say } = setUp();
     log.beginRow(time.now());
     for (let id = 0; id < 100_000; id++) {
@@ -110,7 +110,7 @@ describe("the events of a row", () => {
     expect(sum((event) => getEventBusyMs(event)!)).toBeCloseTo(10_000, 0);
   });
 
-  test("events that never end do not fill the memory: they are counted as dropped", () => {
+  test("drops and counts events that never end, so that memory stays bounded", () => {
     const { time, log, say } = setUp();
     log.beginRow(time.now());
     for (let id = 0; id < 5000; id++) say(begin(id));
@@ -119,7 +119,7 @@ describe("the events of a row", () => {
     expect(events.length).toBeLessThanOrEqual(256);
   });
 
-  test("an end without a begin is dropped, and counted", () => {
+  test("drops and counts an end event that has no begin event", () => {
     const { time, log, say } = setUp();
     log.beginRow(time.now());
     say(end(77));

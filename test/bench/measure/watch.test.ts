@@ -10,7 +10,10 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;
 
-/** A store that takes 1 ms an operation, flushes after every 500th, and counts. */
+/**
+ * Creates a store that takes 1 ms per operation, emits a flush event after every 500th, and counts
+ * its operations.
+ */
 function tellingEngine(time: VirtualTime, say: (event: EngineEvent) => void) {
   let operations = 0;
   const map = new MapEngine({
@@ -61,8 +64,8 @@ async function watchedLoad(records: number, onState?: (state: LiveState) => void
   return { outcome, time, watch, options };
 }
 
-describe("a phase that is watched", () => {
-  test("has events and samples by the clock of its intervals", async () => {
+describe("a phase with a Watch", () => {
+  test("has events and samples on the same clock as its intervals", async () => {
     const { outcome } = await watchedLoad(3000);
     const { events, samples, samplingMs, eventsDropped } = outcome.watched!;
     expect(events).toHaveLength(6);
@@ -72,7 +75,7 @@ describe("a phase that is watched", () => {
       expect(event).toMatchObject({ kind: "flush", detail: "memory", bytes: 4096 });
       expect(event.endMs! - event.startMs).toBeCloseTo(20, 1);
       expect(event.startMs).toBeGreaterThan(500 * (i + 1) + 20 * i - 1);
-      // The interval that the event lies in is the one whose operations took so long.
+      // The interval that contains the event must show its 20 ms in the maximum latency.
       const around = outcome.intervals.find(
         ({ startMs, durationMs }) =>
           startMs <= event.startMs && event.startMs < startMs + durationMs,
@@ -85,7 +88,7 @@ describe("a phase that is watched", () => {
     expect(samples!.at(-1)!.atMs).toBeCloseTo(outcome.elapsedNs / MS, 0);
   });
 
-  test("tells who looks on, about once a second, of rates and of what is under way", async () => {
+  test("reports rates and background work to onState about once a second", async () => {
     const states: LiveState[] = [];
     const { outcome } = await watchedLoad(3000, (state) => states.push(state));
     expect(states.length).toBeGreaterThanOrEqual(2);
@@ -104,7 +107,7 @@ describe("a phase that is watched", () => {
     expect(outcome.operations).toBe(3000);
   });
 
-  test("knows how old the figures of the engine are", () => {
+  test("reports the age of the engine's statistics", () => {
     const time = new VirtualTime();
     const watch = new Watch(time);
     const ages: number[] = [];
@@ -129,7 +132,7 @@ describe("a phase that is watched", () => {
     expect(ages.filter((age) => age < 100)).toHaveLength(1);
   });
 
-  test("a scan is watched too", async () => {
+  test("has samples for a scan pass too", async () => {
     const { time, watch, options } = await watchedLoad(600);
     const { signal } = options;
     const common = { engine: options.engine, clock: time, timer: time, signal, watch };
@@ -142,11 +145,11 @@ describe("a phase that is watched", () => {
     expect(outcome.watched!.samples!.length).toBeGreaterThanOrEqual(2);
   });
 
-  test("an engine that says nothing leaves nothing in the row", async () => {
+  test("has no samples or events if the engine reports none", async () => {
     const time = new VirtualTime();
     const watch = new Watch(time);
     watch.begin(new MapEngine({ promises: false }).asEngine());
     expect(watch.end()).toEqual({});
-    expect(watch.end(), "no row").toEqual({});
+    expect(watch.end(), "no row is in progress").toEqual({});
   });
 });

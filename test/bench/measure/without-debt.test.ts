@@ -3,7 +3,7 @@ import { systemTimer } from "../../../bench/measure/timer.ts";
 import { throttleToCompactions } from "../../../bench/measure/without-debt.ts";
 import type { Engine } from "../../../engines/engine.ts";
 
-/** Has debt for so many looks at it. */
+/** Creates an engine that reports compaction debt for the given number of `stats()` calls. */
 function engineWith(looks: number, compactsOnWrites = false) {
   const written: string[] = [];
   let left = looks;
@@ -18,7 +18,7 @@ function engineWith(looks: number, compactsOnWrites = false) {
 
 const clock = { now: () => 0 };
 
-test("a write waits until nothing is due, and has the key of its call", async () => {
+test("a write waits until there is no compaction debt, and copies its key first", async () => {
   const { engine, written } = engineWith(3);
   const waiting = throttleToCompactions(engine, systemTimer, clock);
   const key = Uint8Array.of(97);
@@ -31,7 +31,7 @@ test("a write waits until nothing is due, and has the key of its call", async ()
   expect(written).toEqual(["a", "b"]);
 });
 
-test("an engine that compacts on writes is not waited for", () => {
+test("an engine that compacts during writes is not throttled", () => {
   const { engine } = engineWith(3, true);
   expect(throttleToCompactions(engine, systemTimer, clock)).toBe(engine);
 });

@@ -21,7 +21,7 @@ function questionPages(site: TestSite): string[] {
   return Object.keys(site.files()).filter((name) => name.startsWith("q/"));
 }
 
-test("one more result changes its own pages and the lists, and no address", async () => {
+test("adding a result changes only its pages and the lists, and moves no page", async () => {
   const site = newSite();
   await site.add({ day: 1 });
   const [question] = questionPages(site);
@@ -35,13 +35,13 @@ test("one more result changes its own pages and the lists, and no address", asyn
     ...[question, `r/${address}.html`, "results.html"],
   ]);
   expect(Object.keys(after)).toEqual(expect.arrayContaining(Object.keys(before)));
-  // No release may give a result another address.
+  // The address of a result must stay the same in every release.
   expect(address).toBe("2026-01-04-6c4fc32493");
   await site.run();
   expect(site.files()).toEqual(after);
 });
 
-test("Git keeps the results and the settings only, from which all is built again", async () => {
+test("Git tracks only results and settings, which suffice to rebuild the site", async () => {
   const site = newSite();
   const address = await site.add({ day: 1 });
   const before = site.files();
@@ -56,7 +56,7 @@ test("Git keeps the results and the settings only, from which all is built again
   expect(site.files()).toEqual(before);
 });
 
-test("each machine has its own leader, with how sure it is, and who measured", async () => {
+test("the index shows each machine's leader, the confidence and the publisher", async () => {
   const site = newSite();
   await site.add({ day: 1 }, "--by", "Ada", "--maker-of", "lsm");
   await site.add({ day: 2, cpuModel: "Fast CPU", rates: { lsm: 300, lmdb: 301 } });
@@ -70,7 +70,7 @@ test("each machine has its own leader, with how sure it is, and who measured", a
   expect(index).toContain("2026-01-01 by Ada makers of lsm");
 });
 
-test("other traffic that only the settings name is another question", async () => {
+test("results whose configs differ in traffic get separate question pages", async () => {
   const site = newSite();
   await site.add({ day: 1, over: { config: { traffic: "80 % reads", engines: ["a"] } } });
   await site.add({ day: 2, over: { config: { traffic: "80 % reads", engines: ["b"] } } });
@@ -79,7 +79,7 @@ test("other traffic that only the settings name is another question", async () =
   expect(questionPages(site)).toHaveLength(2);
 });
 
-test("a later result of fewer stores hides no leader, who is grey once it is old", async () => {
+test("a leader stays listed when a later result omits it; old versions are marked", async () => {
   const site = newSite();
   await site.add({ day: 1, version: "1.9.0", rates: { best: 900, lsm: 200, lmdb: 100 } });
   await site.add({ day: 2, version: "1.9.0" });
@@ -90,7 +90,7 @@ test("a later result of fewer stores hides no leader, who is grey once it is old
   expect(site.text("index.html").match(/\w+ old: [\d.]+/g)).toEqual(["best old: 1.9.0"]);
 });
 
-test("our own commits are ordered by their time, not by that of results", async () => {
+test("ringbench versions are ordered by commit time, not by result date", async () => {
   const site = newSite();
   const { environment } = resultOf({ day: 1 });
   for (const [day, month] of [2, 1].entries()) {
@@ -105,7 +105,7 @@ test("our own commits are ordered by their time, not by that of results", async 
   expect(site.text(questionPages(site)[0]!)).toMatch(/abcdef1 to \S+abcdef2/);
 });
 
-test("the lines over versions have the point where a store became slower", async () => {
+test("the version history shows where a store became slower", async () => {
   const site = newSite();
   const results = Array.from({ length: 12 }, (_, i) => {
     const rates = { lsm: (i < 7 ? 200 : 150) + (i % 3), lmdb: 100 + (i % 2) };
@@ -116,7 +116,7 @@ test("the lines over versions have the point where a store became slower", async
   expect(changes).toEqual([expect.stringMatching(/^lsm: -25 %.* between 1\.6\.0 .* and 1\.7\.0$/)]);
 });
 
-test("a withdrawn or corrected result leaves the tables, and its address says why", async () => {
+test("a withdrawn or corrected result is unlisted, and its page gives the reason", async () => {
   const site = newSite();
   const first = await site.add({ day: 1, rates: { wrong: 900, lmdb: 100 } });
   const second = await site.add({ day: 2 }, "--corrects", first, "--reason", "a busy disk");
@@ -137,7 +137,7 @@ test("a withdrawn or corrected result leaves the tables, and its address says wh
   });
 });
 
-test("repeats count once for each other name, and those that disagree are shown", async () => {
+test("repeats count once per other publisher, and disagreements are shown", async () => {
   const site = newSite();
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   const again = (day: number, by: string, verdict: "holds" | "fails") => {
@@ -157,25 +157,28 @@ test("repeats count once for each other name, and those that disagree are shown"
 test.each([
   [{ lsm: 210, lmdb: 101 }, "repeated by 1 other", "agrees"],
   [{ lsm: 50, lmdb: 101 }, "1 repeat disagrees", "disagrees"],
-  [{ lsm: 2000, lmdb: 101 }, "1 repeat finds other ratios", "finds other ratios"],
+  [{ lsm: 2000, lmdb: 101 }, "1 repeat finds different ratios", "finds different ratios"],
   [{ lsm: 201 }, "1 repeat is inconclusive", "is inconclusive"],
-])("a repeat with %j marks both results in lists and on their pages", async (rates, mark, verb) => {
-  const site = newSite();
-  const repeats = await site.add({ day: 1 }, "--by", "Ada");
-  // On another machine, so that the first page has both.
-  const again = { day: 2, rates, cpuModel: "Fast CPU" };
-  const compared = evaluateReproduction(resultOf({ day: 1 }), resultOf(again).rows);
-  const address = await site.add({ ...again, over: { repeats, ...compared } }, "--by", "Bob");
-  for (const page of ["index.html", "results.html", `r/${repeats}.html`]) {
-    expect(site.text(page)).toContain(`Ada ${mark}`);
-  }
-  for (const page of ["index.html", "results.html", `r/${address}.html`]) {
-    expect(site.text(page)).toContain(`Bob a repeat that ${verb}`);
-  }
-  expect(site.text(`r/${address}.html`)).toContain("Compared with the original");
-});
+])(
+  "a repeat with rates %j marks both results in the lists and on their pages",
+  async (rates, mark, verb) => {
+    const site = newSite();
+    const repeats = await site.add({ day: 1 }, "--by", "Ada");
+    // Use another machine, so that the index page lists both results.
+    const again = { day: 2, rates, cpuModel: "Fast CPU" };
+    const compared = evaluateReproduction(resultOf({ day: 1 }), resultOf(again).rows);
+    const address = await site.add({ ...again, over: { repeats, ...compared } }, "--by", "Bob");
+    for (const page of ["index.html", "results.html", `r/${repeats}.html`]) {
+      expect(site.text(page)).toContain(`Ada ${mark}`);
+    }
+    for (const page of ["index.html", "results.html", `r/${address}.html`]) {
+      expect(site.text(page)).toContain(`Bob a repeat that ${verb}`);
+    }
+    expect(site.text(`r/${address}.html`)).toContain("Compared with the original");
+  },
+);
 
-test("an older repeat is compared pair by pair, once the site has its original", async () => {
+test("a repeat in the old format is compared pairwise once its original is added", async () => {
   const site = newSite();
   const original = { day: 1, rates: { a: 900, b: 300, c: 100 } };
   const repeats = getResultAddress(resultOf(original));
@@ -189,7 +192,7 @@ test("an older repeat is compared pair by pair, once the site has its original",
   expect(site.text(`r/${address}.html`)).toContain("a / b in workloada: opsPerSec disagrees 3.00x");
 });
 
-test("a store with unusable runs is marked, and has no place, bar or line", async () => {
+test("a store with unusable runs is marked, and gets no rank, bar or chart line", async () => {
   const site = newSite();
   for (const day of [1, 2]) {
     const measured = { day, rates: { blind: 900, lsm: 200, lmdb: 100 } };
@@ -214,7 +217,7 @@ test("a store with unusable runs is marked, and has no place, bar or line", asyn
   );
 });
 
-test("a result too large for its details still shows that reads found nothing", async () => {
+test("a result stripped of details for size still shows that reads found nothing", async () => {
   const site = newSite();
   const one = resultOf({ day: 1, rates: { blind: 900, lsm: 200, lmdb: 100 } });
   const rows = one.rows.map((row) => {
@@ -227,7 +230,7 @@ test("a result too large for its details still shows that reads found nothing", 
   expect(site.text("index.html")).toContain("not ranked: blind");
 });
 
-test("summaries that an earlier method has cached are made again", async () => {
+test("summaries cached by an earlier method version are rebuilt", async () => {
   const site = newSite();
   await site.add({ day: 1 });
   const built = JSON.parse(site.read(".built.json").replaceAll("2.00 times lmdb", "an old rule"));
@@ -240,7 +243,7 @@ test("summaries that an earlier method has cached are made again", async () => {
 test.each([
   ["all its rows", { lsm: 200, lmdb: 100 }],
   ["some of its rows", { lsm: 201, lmdb: 100 }],
-])("a result that has %s from the original does not count as a repeat", async (_, rates) => {
+])("a result that copies %s from the original does not count as a repeat", async (_, rates) => {
   const site = newSite();
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   const claims = [
@@ -248,27 +251,29 @@ test.each([
   ];
   const copy = await site.add({ day: 2, rates, over: { repeats, claims } }, "--by", "Bob");
   expect(site.text(`r/${repeats}.html`)).not.toMatch(/repeated by|The repeat/);
-  expect(site.text(`r/${copy}.html`)).toContain(`It has rows of ${repeats}, so it does not count`);
+  expect(site.text(`r/${copy}.html`)).toContain(
+    `It copies rows from ${repeats}, so it is not a repeat`,
+  );
   expect(site.text(`r/${copy}.html`)).not.toContain("Compared with the original");
 });
 
-test("a run is the same under another title, and refused with other figures", async () => {
+test("a retitled run is not added again, and one with changed values is rejected", async () => {
   const site = newSite();
   await site.add({ day: 1 });
   const before = site.files();
   const renamed = await site.run(site.save(resultOf({ day: 1, over: { title: "Mine" } })));
-  expect(renamed).toMatchObject({ exit: 0, err: expect.stringContaining("published already") });
+  expect(renamed).toMatchObject({ exit: 0, err: expect.stringContaining("already published") });
   const sound = site.save(resultOf({ day: 2 }));
   const faster = site.save(resultOf({ day: 1, rates: { lsm: 400, lmdb: 100 } }));
   const refused = await site.run(sound, faster);
   expect(refused).toMatchObject({
     exit: 1,
-    err: expect.stringContaining(`${faster}: the site has`),
+    err: expect.stringContaining(`${faster}: the site already has`),
   });
   expect(site.files()).toEqual(before);
 });
 
-test("text of strangers stays text", async () => {
+test("untrusted text is escaped in HTML and CSV", async () => {
   const site = newSite();
   const text = `=<img src=x onerror="alert(1)"></style><script>`;
   const over = {
@@ -294,7 +299,7 @@ test("text of strangers stays text", async () => {
   expect(cells.flat().filter((cell) => cell.startsWith("="))).toEqual([]);
 });
 
-test("the first page of a large site has at most 300 kB, and leads to the rest", async () => {
+test("the index of a large site is at most 300 kB, and links to the full list", async () => {
   const site = newSite();
   await site.add({ day: 1 });
   const one = resultOf({ day: 1 });
@@ -316,7 +321,7 @@ test("the first page of a large site has at most 300 kB, and leads to the rest",
   expect(site.read("answers.html").match(/<tr><td>/g)).toHaveLength(901);
 });
 
-test("a folder with pages of others is left alone", async () => {
+test("a directory with foreign pages is left unchanged", async () => {
   const site = newSite();
   fs.mkdirSync(site.dir);
   fs.writeFileSync(path.join(site.dir, "index.html"), "mine");
@@ -346,13 +351,13 @@ test("a second publisher is refused while one is writing, and changes nothing", 
   );
   expect(ended).toMatchObject({
     exit: 70,
-    err: expect.stringContaining("another process is publ"),
+    err: expect.stringContaining("another process is publishing"),
   });
   expect(site.files()).toEqual(before);
   expect(await site.run(second)).toMatchObject({ exit: 0 });
 });
 
-test("the folder of a first publish that was interrupted is taken", async () => {
+test("publish reuses the directory left by an interrupted first publish", async () => {
   const site = newSite();
   for (const folder of ["data", "r", "q"])
     fs.mkdirSync(path.join(site.dir, folder), { recursive: true });

@@ -28,12 +28,12 @@ function folderIn(parent: string): string {
   return dir;
 }
 
-/** An answer of a program that says this. */
+/** Returns the result of a program that exited with the given status and output. */
 function ended(status: number | null, stdout = "", stderr = ""): SpawnSyncReturns<string> {
   return { status, stdout, stderr, pid: 1, output: [], signal: null };
 }
 
-test("files are synced, then leave the memory, and then what is left is counted", () => {
+test("eviction syncs the files, drops their pages, then counts the pages still cached", () => {
   const dir = folderIn(os.tmpdir());
   for (const name of ["a", "b"]) fs.writeFileSync(path.join(dir, name), name);
   const steps: string[] = [];
@@ -42,45 +42,50 @@ test("files are synced, then leave the memory, and then what is left is counted"
     return ended(0, program === "fincore" ? "    0\n 4096\n" : "");
   };
   const said = evictFromPageCache(dir, run, () => steps.push("sync"));
-  // Folders have no order.
+  // The order of directory entries is unspecified.
   const dropped = steps.splice(1, 2).toSorted();
   expect(dropped).toEqual(["if=a iflag=nocache count=0", "if=b iflag=nocache count=0"]);
   expect(steps).toEqual(["sync", "fincore"]);
-  expect(said).toMatch(/^not quite cold: 4\.00.KiB of its files stayed in memory$/);
+  expect(said).toMatch(/^partly cold: 4\.00.KiB of the store's files stayed in the page cache$/);
 });
 
-test("a system that cannot do it says why, and one that cannot tell says that", () => {
+test("eviction fails without GNU dd, and is reported as unverified without fincore", () => {
   const dir = folderIn(os.tmpdir());
   fs.writeFileSync(path.join(dir, "a"), "a");
   const old = () => ended(1, "", "dd: invalid input flag: 'nocache'\n");
   expect(() => evictFromPageCache(dir, old)).toThrow(
-    "invalid input flag: 'nocache'; install dd of GNU",
+    "invalid input flag: 'nocache'; install GNU coreutils dd",
   );
   const bare = (program: string) => ended(program === "dd" ? 0 : null);
-  expect(evictFromPageCache(dir, bare)).toContain("only fincore of util-linux could tell");
+  expect(evictFromPageCache(dir, bare)).toContain(
+    "cold (unverified): install fincore from util-linux",
+  );
 });
 
-test.skipIf(!hasGnuDd())("a folder in memory is refused (needs GNU dd)", () => {
-  const dir = folderIn(os.tmpdir());
-  const { statfsSync } = fs;
-  const typed = (type: number) => () => ({ ...statfsSync(dir), type });
-  const statfs = vi.spyOn(fs, "statfsSync").mockImplementation(typed(0x0102_1994) as never);
-  expect(() => checkColdCacheSupport(path.join(dir, "new"))).toThrow(
-    "in memory; name one on a disk",
-  );
-  statfs.mockImplementation(typed(0xef53) as never);
-  checkColdCacheSupport(path.join(dir, "new"));
-});
+test.skipIf(!hasGnuDd())(
+  "a directory on an in-memory file system is rejected (needs GNU dd)",
+  () => {
+    const dir = folderIn(os.tmpdir());
+    const { statfsSync } = fs;
+    const typed = (type: number) => () => ({ ...statfsSync(dir), type });
+    const statfs = vi.spyOn(fs, "statfsSync").mockImplementation(typed(0x0102_1994) as never);
+    expect(() => checkColdCacheSupport(path.join(dir, "new"))).toThrow(
+      "in-memory file system; use a directory on a disk",
+    );
+    statfs.mockImplementation(typed(0xef53) as never);
+    checkColdCacheSupport(path.join(dir, "new"));
+  },
+);
 
 const disk = diskFolder(process.env);
-test.skipIf(disk === undefined)("no page of a new file stays in memory (needs a disk)", () => {
+test.skipIf(disk === undefined)("a new file is fully evicted (needs a disk)", () => {
   const dir = folderIn(disk!);
   fs.writeFileSync(path.join(dir, "a"), Buffer.alloc(100_000, 1));
   const withoutDd = (program: string, words: readonly string[]) => {
     return program === "dd" ? ended(0) : spawnSync(program, words, { encoding: "utf8" });
   };
-  expect(evictFromPageCache(dir, withoutDd)).toMatch(/^not quite cold: 1\d\d.KiB/);
-  expect(evictFromPageCache(dir)).toMatch(/^cold: no page/);
+  expect(evictFromPageCache(dir, withoutDd)).toMatch(/^partly cold: 1\d\d.KiB/);
+  expect(evictFromPageCache(dir)).toMatch(/^cold: none of the store's files/);
 });
 
 const coldTest = test.skipIf(!hasGnuDd());
@@ -100,12 +105,12 @@ coldTest("a cold run reopens the store after it has settled (needs GNU dd)", asy
     },
     open: async (durability) => {
       const store = await target.open(durability);
-      steps.push(stores.has(store) ? "the same" : "open");
+      steps.push(stores.has(store) ? "reuse" : "open");
       stores.add(store);
       return store;
     },
     closeTemporarily: () => {
-      steps.push("shut");
+      steps.push("close");
       return target.closeTemporarily!();
     },
   };
@@ -116,9 +121,9 @@ coldTest("a cold run reopens the store after it has settled (needs GNU dd)", asy
   });
   dataDir.close();
   const [load, measured] = ["lsm write-read load", "lsm write-read"];
-  expect(steps).toEqual([...[load, "fill", "open", "settle", "shut", "open", measured, "settle"]]);
+  expect(steps).toEqual([...[load, "fill", "open", "settle", "close", "open", measured, "settle"]]);
   expect(row.notes).toEqual([expect.stringContaining("cold")]);
-  // Nobody compares it with a warm one.
+  // A cold row must not be compared with a warm one.
   expect(listRowConditions(row)).toContain("cold store");
   expect(getConditionsKey(row)).not.toBe(getConditionsKey({ ...row, cold: false }));
 });

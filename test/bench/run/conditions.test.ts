@@ -1,4 +1,5 @@
-// Settings that only this test has, from what was asked to the row.
+// Uses settings that exist only in this test to check that any setting gets from the spec to the
+// row.
 
 import { expect, test } from "vitest";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
@@ -8,7 +9,7 @@ import { partSchema } from "../../../bench/spec/table.ts";
 import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 
-test("rows name settings of workload and load that have no field there", async () => {
+test("workload and load settings without a row field appear in row.conditions", async () => {
   const part = partSchema.parse({
     engine: "memory",
     workload: { name: "workloada", records: 10, operations: 10 },

@@ -1,4 +1,5 @@
-// The suite on an engine that is watched: how it is opened, emptied and filled, and its rows.
+// Runs the db_bench suite on an instrumented engine, and checks how the engine is opened, emptied
+// and filled, and which rows result.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -57,9 +58,9 @@ const SETTINGS: Omit<SuiteSettings, "engine"> = {
 
 interface Ran {
   readonly rows: Row[];
-  /** Levels at which the engine was opened. */
+  /** The durability levels at which the engine was opened, in order. */
   readonly opened: string[];
-  /** What progress was told of. */
+  /** The phase labels and skip messages that were reported as progress. */
   readonly labels: string[];
 }
 
@@ -91,13 +92,15 @@ async function run(
   return { rows, opened: openings.openedLevels.splice(0), labels };
 }
 
-/** The engine may be loaded by other code than this file. */
+/** This state is global because the engine module is loaded separately from this file. */
 const openings = globalThis as unknown as { openedLevels: string[] };
 openings.openedLevels = [];
 
 let models = 0;
 
-/** Writes the module of the model engine that tells at which levels it is opened. */
+/**
+ * Writes a model engine module that records the durability level of each open. Returns its path.
+ */
 function watchedModel(supports: Capabilities): string {
   const file = path.join(modules, `model-${++models}.mjs`);
   const source = JSON.stringify(path.resolve("test/engines/conformance/model-module.ts"));
@@ -114,7 +117,7 @@ function watchedModel(supports: Capabilities): string {
   return file;
 }
 
-describe("the whole suite", () => {
+describe("the full suite", () => {
   let ran: Ran;
   const rowOf = (name: string) => ran.rows.find(({ benchmark }) => benchmark === name)!;
 
@@ -122,7 +125,7 @@ describe("the whole suite", () => {
     ran = await run({});
   });
 
-  test("a row for each, in the order given, without errors", () => {
+  test("produces one row per benchmark, in the given order, without errors", () => {
     expect(ran.rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
     for (const row of ran.rows) {
       expect(row.errors, row.benchmark).toBe(0);
@@ -132,18 +135,20 @@ describe("the whole suite", () => {
     expect(ran.labels.filter((label) => / load$/.test(label))).toEqual([]);
   });
 
-  test("operations: a thousandth, one, as many as there are, or all", () => {
+  test("runs the number of operations that each benchmark defines", () => {
     const operations = Object.fromEntries(ran.rows.map((row) => [row.benchmark, row.operations]));
     expect(operations).toMatchObject({ fillsync: 2, fillbatch: 2000, compact: 1, mixgraph: 2000 });
     expect(operations).toMatchObject({ readwhilewriting: 2000, deleterandom: 2000 });
-    // A pass meets what fillrandom and overwrite left: 1 - e^-2 of the keys.
+    // A full scan sees the keys that fillrandom and overwrite wrote: 1 - e^-2 of the key range.
     expect(operations.readseq! / 2000).toBeCloseTo(1 - Math.exp(-2), 1);
     expect(operations.readreverse).toBe(operations.readseq);
   });
 
-  test("fillsync is at sync and says so, and the rest at the level of the run", () => {
+  test("runs fillsync at durability sync, with a note, and the rest as configured", () => {
     expect(rowOf("fillsync").durability).toBe("sync");
-    expect(rowOf("fillsync").notes.join()).toMatch(/at durability sync; the run is at os/);
+    expect(rowOf("fillsync").notes.join()).toMatch(
+      /uses durability sync, although the run was configured with os/,
+    );
     for (const { benchmark, durability } of ran.rows.slice(1)) {
       expect(durability, benchmark).toBe("os");
     }
@@ -151,13 +156,13 @@ describe("the whole suite", () => {
     expect(ran.opened.slice(1).every((level) => level === "os")).toBe(true);
   });
 
-  test("figures of the engine are those of the row", () => {
+  test("each row's engine statistics cover only its own benchmark", () => {
     const bytes = Object.fromEntries(
       ran.rows.map(({ benchmark, stats }) => [benchmark, stats.userBytesWritten]),
     );
     expect(bytes).toMatchObject({ fillbatch: 2000 * 116, fillrandom: 2000 * 116 });
     expect(bytes).toMatchObject({ overwrite: 2000 * 116, readrandom: 0, readseq: 0, compact: 0 });
-    // What the writer beside the readers wrote, as its note says.
+    // The bytes of the concurrent writer match the count in the row's note.
     const notes = rowOf("readwhilewriting").notes.join();
     const [, count] = /overwrote ([\d,]+) keys/.exec(notes)!;
     expect(bytes.readwhilewriting).toBe(Number(count!.replaceAll(",", "")) * 116);
@@ -173,7 +178,7 @@ describe("the whole suite", () => {
   });
 });
 
-test("what the engine cannot do is left out, with a line that says why", async () => {
+test("benchmarks that the engine does not support are skipped, with the reason", async () => {
   const without = { scan: false, compact: false, durability: ["os"] as const };
   const { rows, labels } = await run({}, without);
   const there = rows.map(({ benchmark }) => benchmark);
@@ -181,19 +186,19 @@ test("what the engine cannot do is left out, with a line that says why", async (
   expect(left).toEqual([
     ...["fillsync", "readseq", "readreverse", "seekrandom", "mixgraph", "compact"],
   ]);
-  expect(labels).toContain("model compact is left out: it has no compaction");
-  expect(labels).toContain("model mixgraph is left out: it has no scans");
-  expect(labels).toContain("model fillsync is left out: it cannot give durability sync, only os");
+  expect(labels).toContain("skipping model compact: it does not support compaction");
+  expect(labels).toContain("skipping model mixgraph: it does not support scans");
+  expect(labels).toContain("skipping model fillsync: it does not support durability sync, only os");
 });
 
-test("after fillsync, which writes a few keys, reads are filled anew", async () => {
+test("the store is reloaded for reads after fillsync, which writes few keys", async () => {
   const { rows, labels } = await run({ benchmarks: ["fillsync", "readrandom", "readseq"] });
   expect(labels).toContain("model readrandom load");
   expect(rows[1]!.perOperation[0]!.returns).toEqual({ OK: 2000 });
   expect(rows[2]!.operations).toBe(2000);
 });
 
-test("a session gives its engine at the level that is asked for, on the same data", async () => {
+test("a session reopens its engine on the same data at the requested durability", async () => {
   const model = modelModule("none");
   const dataDir = new DataDir(parent);
   const watch = new Watch(systemClock);
@@ -217,21 +222,21 @@ test("a session gives its engine at the level that is asked for, on the same dat
   dataDir.close();
 });
 
-test("compactions end before a benchmark and after it, except by readafterwrites", async () => {
+test("benchmarks wait for compactions, except right before and after readafterwrites", async () => {
   const calls: string[] = [];
   const benchmarks = ["fillrandom", "readafterwrites", "readrandom"];
   await run({ benchmarks }, {}, async (_engine, isUnsettled) => {
-    calls.push(isUnsettled === true ? "left" : "settled");
+    calls.push(isUnsettled === true ? "unsettled" : "settled");
     return undefined;
   });
-  expect(calls).toEqual(["settled", "left", "left", "settled", "settled", "settled"]);
+  expect(calls).toEqual(["settled", "unsettled", "unsettled", "settled", "settled", "settled"]);
 });
 
-test("numbers out of range are found before anything runs", () => {
+test("invalid sizes and unknown benchmarks are rejected before anything runs", () => {
   const settings = { ...SETTINGS, engine: "null" };
   const workload = { ...SETTINGS.workload, records: 0 };
   expect(() => planSuite(dbBenchSuite, { ...settings, workload }, 1)).toThrow("records must be");
   expect(() => planSuite(dbBenchSuite, { ...settings, benchmarks: ["readrandm"] }, 1)).toThrow(
-    'the nearest is "readrandom"',
+    'did you mean "readrandom"?',
   );
 });

@@ -13,7 +13,7 @@ const FILE = [
   "workload: {name: workloada, records: 1, operations: 2m}",
 ];
 
-test("an engine that is slow in the trial takes long; one that fails is guessed", async () => {
+test("estimates use each engine's probed rate, or a default if the probe fails", async () => {
   const { runs } = await planned(...FILE);
   const tried: number[] = [];
   const execute: ExecuteRun = async ({ engine, workload }) => {
@@ -31,13 +31,13 @@ test("an engine that is slow in the trial takes long; one that fails is guessed"
   expect(Math.max(...tried)).toBeLessThanOrEqual(200);
 });
 
-test("a short plan has no trial", async () => {
+test("engines are not probed for a short plan", async () => {
   const { runs } = await planned("engine: lsm", "workload: {name: workloada, operations: 1000}");
-  const execute: ExecuteRun = async () => expect.fail("tried");
+  const execute: ExecuteRun = async () => expect.fail("unexpected probe");
   expect((await probeEngineRates(runs, { execute, signal }))(runs[0]!)).toBeUndefined();
 });
 
-test("benchmarks of db_bench share a trial at each durability", async () => {
+test("db_bench benchmarks share one probe per durability level", async () => {
   const workload = { name: ["fillsync", "readrandom", "overwrite"], records: 1e7 };
   const part = partSchema.parse({ engine: "lsm", workload });
   const [asked] = listSuiteRuns(part);

@@ -39,10 +39,10 @@ async function execute(
   return { rows, phases, accounts };
 }
 
-/** These fields hold what the engine says about itself, or depend on how long the run took. */
+/** These fields are reported by the engine itself, or depend on how long the run took. */
 const OF_THE_ENGINE = ["samples", "samplingMs", "events", "logMapped", "steady", "unsteady"];
 
-test("both executors give the fields, phases and operations of a real trial", async () => {
+test("both test executors yield the fields, phases and operations of a real trial", async () => {
   const describeTrial = async (executeTrial: ExecuteTrial | undefined) => {
     const { rows, phases } = await execute(executeTrial, { runs: [RUN] });
     return rows.map((row) => ({
@@ -58,7 +58,7 @@ test("both executors give the fields, phases and operations of a real trial", as
   expect(await describeTrial(executeInProcess)).toEqual(real);
 });
 
-test("a fake sample has the given speed and latency, an account and a folder", async () => {
+test("a fake sample has the given speed and latency, store activity and files", async () => {
   const fake = createFakeExecutor({ opsPerSec: () => 500, latencyNs: () => 1000 });
   const dir = path.join(newDir(), "store");
   const timed = { operations: 0, warmupOperations: 0, seconds: 2, warmupSeconds: 1 };
@@ -72,7 +72,7 @@ test("a fake sample has the given speed and latency, an account and a folder", a
   expect(fake.clock.now()).toBe(2e9);
 });
 
-test("an abort ends a fake trial with a partial row, and a planted error rejects it", async () => {
+test("an abort ends a fake trial with a partial row; an injected error rejects it", async () => {
   const abort = new AbortController();
   const aborting = createFakeExecutor({ onRun: () => abort.abort() });
   const { rows } = await execute(aborting.executeTrial, { runs: [RUN, RUN] }, abort.signal);

@@ -5,25 +5,25 @@ import type { CheckedStore } from "../../../bench/targets/run-target.ts";
 
 const KEY = new TextEncoder().encode("key");
 
-/** One key was written, and a replica of it is back after so many rests. */
+/** Runs the final reads of one key whose replica recovers after the given number of retry waits. */
 async function unreadAfter(restsNeeded: number) {
   const oracle = new StalenessOracle({ now: () => 0 }, false);
   const value = oracle.beginWrite(0, 1, KEY, new Uint8Array(8), undefined)!;
   oracle.endWrite(0);
-  let rests = 0;
+  let waits = 0;
   const getFromAll = async () => {
-    if (rests < restsNeeded) throw new Error("too few are up");
+    if (waits < restsNeeded) throw new Error("too few replicas are up");
     return { values: [value] };
   };
   const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as CheckedStore["client"];
   const unread = await runFinalReads({ client, oracle }, async () => {
-    rests++;
+    waits++;
   });
-  return { unread, rests, lost: oracle.computeStaleness().lostUpdates };
+  return { unread, waits, lost: oracle.computeStaleness().lostUpdates };
 }
 
-test("a key is read again when a replica was not there yet, up to three times", async () => {
-  expect(await unreadAfter(0)).toEqual({ unread: 0, rests: 0, lost: 0 });
-  expect(await unreadAfter(2)).toEqual({ unread: 0, rests: 2, lost: 0 });
-  expect(await unreadAfter(9)).toEqual({ unread: 1, rests: 2, lost: 0 });
+test("an unavailable key is retried, with at most three attempts", async () => {
+  expect(await unreadAfter(0)).toEqual({ unread: 0, waits: 0, lost: 0 });
+  expect(await unreadAfter(2)).toEqual({ unread: 0, waits: 2, lost: 0 });
+  expect(await unreadAfter(9)).toEqual({ unread: 1, waits: 2, lost: 0 });
 });

@@ -11,7 +11,7 @@ interface Found {
   readonly over?: Partial<Row>;
 }
 
-/** Which of the engines are marked, all with the same benchmark. */
+/** Returns the engines whose rows of the given benchmark are marked as incomparable. */
 function marked(benchmark: string, all: readonly Found[]): string[] {
   const rows = all.map(({ engine, hits, over }) => {
     const records = over?.records ?? RECORDS;
@@ -27,7 +27,7 @@ function marked(benchmark: string, all: readonly Found[]): string[] {
   return odd.map(({ engine }) => engine);
 }
 
-test("one that found over 1 % more or fewer keys than the others is marked", () => {
+test("an engine whose hit count differs from the others by over 1 % is marked", () => {
   const usual = [
     { engine: "a", hits: 632_000 },
     { engine: "b", hits: 632_500 },
@@ -43,7 +43,7 @@ test("one that found over 1 % more or fewer keys than the others is marked", () 
   ).toEqual([]);
 });
 
-test("where two differ nobody knows which is right", () => {
+test("if two engines disagree, both are marked, since either may be wrong", () => {
   const two = [
     { engine: "a", hits: 632_000 },
     { engine: "b", hits: 1_000_000 },
@@ -51,7 +51,7 @@ test("where two differ nobody knows which is right", () => {
   expect(marked("readseq", two)).toEqual(["a", "b"]);
 });
 
-test("few keys differ by chance, and some rows have nothing to compare", () => {
+test("chance differences in small runs, and rows that cannot be compared, are not marked", () => {
   const ours = { engine: "a", hits: 620, over: { records: 1000 } };
   expect(marked("readrandom", [ours, { ...ours, engine: "b", hits: 650 }])).toEqual([]);
   const a = { engine: "a", hits: 632_000 };

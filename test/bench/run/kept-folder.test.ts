@@ -14,7 +14,7 @@ function fileOf(...lines: readonly string[]): string {
   return file;
 }
 
-test("run finds the records that engines has loaded", async () => {
+test("`run --keep` reuses the store that `engines --keep` loaded", async () => {
   const words = ["--engines", "hashlog", "--suite", "ycsb", "--benchmarks", "workloadc"];
   const sizes = ["--records", "50", "--operations", "100", "--value", "40"];
   const first = await inProcessCli("engines", ...words, ...sizes, ...keep, "--json");
@@ -22,13 +22,16 @@ test("run finds the records that engines has loaded", async () => {
   const workload = "workload: {name: workloadc, records: 50, operations: 200, value: 40}";
   const file = fileOf("seed: 1", "engine: hashlog", workload);
   const second = await inProcessCli("run", file, "--out", path.join(dir, "out"), ...keep);
-  expect(second).toMatchObject({ exit: 0, err: expect.stringContaining("has its records in") });
+  expect(second).toMatchObject({ exit: 0, err: expect.stringContaining("reuses the store in") });
   expect(second.err).not.toContain("workloadc load");
 });
 
-test("--keep is refused where nothing would be kept", async () => {
+test("--keep is rejected if there is no loaded store to keep", async () => {
   const filling = await cli("engines", "--benchmarks", "fillrandom,readrandom", ...keep);
-  expect(filling).toMatchObject({ exit: 64, err: expect.stringContaining("fillrandom begins") });
+  expect(filling).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("fillrandom starts with an empty store"),
+  });
   const file = fileOf("target: sim", "workload: write-read");
   const clusters = await cli("run", file, "--out", path.join(dir, "sim"), ...keep);
   expect(clusters).toMatchObject({ exit: 64, err: expect.stringContaining("target engine") });

@@ -29,13 +29,15 @@ const READS = mixOf({ readproportion: "1", updateproportion: "0" });
 const UPDATES = mixOf({});
 const INSERTS = mixOf({ insertproportion: "1" });
 
-/** One command with `--keep`: what it says, and which loads and runs there were. */
+/**
+ * Simulates one command with `--keep`. Returns its messages, its rows and its load and run steps.
+ */
 async function command(
   runs: readonly PlannedRun[],
   { seed = 1, at = dir, signal = new AbortController().signal, onBegin = () => {} } = {},
 ) {
-  const said: string[] = [];
-  const tell = (line: string) => void said.push(line.replaceAll(at, "DIR"));
+  const messages: string[] = [];
+  const tell = (line: string) => void messages.push(line.replaceAll(at, "DIR"));
   const steps: string[] = [];
   const rows: Row[] = [];
   const stores = new KeptStores(at);
@@ -53,38 +55,38 @@ async function command(
   } finally {
     tell(stores.close());
   }
-  return { said: said.slice(0, -1), steps, rows, last: said.at(-1) };
+  return { messages: messages.slice(0, -1), steps, rows, last: messages.at(-1) };
 }
 
 const LOADED = ["load", "run"];
 
-test("a store is loaded anew after an edit of a file that its engine imports", async () => {
+test("a store is reloaded after a file that its engine imports has changed", async () => {
   const [engine, knobs] = [path.join(parent, "mine.mjs"), path.join(parent, "knobs.mjs")];
   const hashlog = JSON.stringify(path.resolve("engines/hashlog/hashlog.ts"));
   const text = `import "./knobs.mjs"; export { hashlogModule as engine } from ${hashlog};`;
   fs.writeFileSync(engine, text);
   fs.writeFileSync(knobs, "export const FORMAT = 1;");
-  const said = async () => (await command([{ ...READS, engine }])).said.join();
-  await said();
-  expect(await said()).toContain("has its records in");
+  const runForMessages = async () => (await command([{ ...READS, engine }])).messages.join();
+  await runForMessages();
+  expect(await runForMessages()).toContain("reuses the store in");
   fs.writeFileSync(knobs, "export const FORMAT = 2;");
-  expect(await said()).toMatch(/is loaded anew: .* has code \w+, not \w+$/);
+  expect(await runForMessages()).toMatch(/reloading .*: .* has code \w+, not \w+$/);
 });
 
-test("a store is loaded once, and found by later commands that ask for the same", async () => {
-  expect(await command([READS])).toMatchObject({ steps: LOADED, said: [] });
+test("a store is loaded once, and reused by later commands with the same records", async () => {
+  expect(await command([READS])).toMatchObject({ steps: LOADED, messages: [] });
   const other = { ...UPDATES, clients: 3, workload: { ...UPDATES.workload, operations: 50 } };
   const second = await command([other]);
   expect(second).toMatchObject({
     steps: ["run"],
-    said: ["hashlog has its records in DIR/hashlog-1"],
+    messages: ["hashlog reuses the store in DIR/hashlog-1"],
   });
   const [row] = second.rows;
   expect(row!.errors).toBe(0);
   expect(row!.perOperation.find(({ operation }) => operation === "READ")!.returns).toEqual({
     OK: expect.any(Number),
   });
-  expect(second.last).toMatch(/^DIR keeps 1 store, \S+ KiB$/);
+  expect(second.last).toMatch(/^DIR contains 1 store, \S+ KiB$/);
 });
 
 test("a store is reused only for its own compression ratio", async () => {
@@ -92,25 +94,28 @@ test("a store is reused only for its own compression ratio", async () => {
   await command([READS]);
   expect(await command([dense])).toMatchObject({
     steps: LOADED,
-    said: ["hashlog is loaded anew: DIR/hashlog-1 has compression ratio default, not 1"],
+    messages: ["reloading hashlog: DIR/hashlog-1 has compression ratio default, not 1"],
   });
-  expect((await command([dense])).said).toEqual(["hashlog has its records in DIR/hashlog-2"]);
-  expect((await command([READS])).said).toEqual(["hashlog has its records in DIR/hashlog-1"]);
+  expect((await command([dense])).messages).toEqual(["hashlog reuses the store in DIR/hashlog-2"]);
+  expect((await command([READS])).messages).toEqual(["hashlog reuses the store in DIR/hashlog-1"]);
 });
 
-test("updated records are used with a note, and the store of inserts is loaded anew", async () => {
+test("a store is reused with a note after updates, but reloaded after inserts", async () => {
   await command([UPDATES]);
   const after = await command([READS]);
-  expect(after).toMatchObject({ steps: ["run"], said: [expect.stringContaining("not fresh")] });
+  expect(after).toMatchObject({ steps: ["run"], messages: [expect.stringContaining("not fresh")] });
   expect(after.rows[0]!.notes).toEqual([expect.stringContaining("not fresh")]);
   expect((await command([INSERTS])).steps).toEqual(["run"]);
   const anew = await command([READS]);
-  expect(anew).toMatchObject({ steps: LOADED, said: [expect.stringContaining("has inserts")] });
+  expect(anew).toMatchObject({
+    steps: LOADED,
+    messages: [expect.stringContaining("was changed by a run's inserts")],
+  });
   expect(anew.rows[0]!.notes).toEqual([]);
   expect(fs.readdirSync(dir).toSorted()).toEqual(["LOCK", "hashlog-1", "ringbench-stores"]);
 });
 
-test("the row of a store that was loaded with another cache says so", async () => {
+test("a row notes that its store was loaded with a different cache size", async () => {
   await command([{ ...READS, cacheBytes: 2 ** 20 }]);
   const { rows, steps } = await command([{ ...READS, cacheBytes: 2 ** 21 }]);
   expect(steps).toEqual(["run"]);
@@ -119,12 +124,12 @@ test("the row of a store that was loaded with another cache says so", async () =
   expect(again.rows[0]!.notes).toEqual([]);
 });
 
-test("a run that needs other records than the last one loads them, and leaves those", async () => {
+test("a run that needs fresh records reloads the store, and keeps it for reuse", async () => {
   expect((await command([INSERTS, READS])).steps).toEqual(["load", "run", "load", "run"]);
   expect((await command([READS])).steps).toEqual(["run"]);
 });
 
-test("a run that fills a store by itself has one of its own", async () => {
+test("a run that starts from an empty store does not change the kept store", async () => {
   expect((await command([READS, { ...INSERTS, finds: "empty" }])).rows.length).toBe(2);
   expect((await command([READS])).steps).toEqual(["run"]);
 });
@@ -138,18 +143,18 @@ test.each<[string, PlannedRun, number?]>([
     { ...READS, engineSettings: { spacePercentMax: 300 } },
   ],
   ["seed 1, not 2", READS, 2],
-  ["other keys or values", mixOf({ compressionratio: "0.9" })],
-  ["other keys or values", mixOf({ keysize: "20" })],
-])("a store with %s stays, beside one that fits", async (difference, run, seed = 1) => {
+  ["different keys or values", mixOf({ compressionratio: "0.9" })],
+  ["different keys or values", mixOf({ keysize: "20" })],
+])("a store with %s is kept, and a matching store is added", async (difference, run, seed = 1) => {
   await command([READS]);
-  const said = [`hashlog is loaded anew: DIR/hashlog-1 has ${difference}`];
-  expect(await command([run], { seed })).toMatchObject({ steps: LOADED, said });
+  const messages = [`reloading hashlog: DIR/hashlog-1 has ${difference}`];
+  expect(await command([run], { seed })).toMatchObject({ steps: LOADED, messages });
   expect((await command([run], { seed })).steps).toEqual(["run"]);
   expect((await command([READS])).steps).toEqual(["run"]);
 });
 
 const bootIdTest = test.skipIf(!hasProc());
-bootIdTest("a killed run costs no load, but a loss of power does (needs /proc)", async () => {
+bootIdTest("a store is reused after a kill, but not after power loss (needs /proc)", async () => {
   const copy = path.join(parent, "killed");
   await command([READS]);
   await command([UPDATES], { onBegin: () => fs.cpSync(dir, copy, { recursive: true }) });
@@ -158,70 +163,73 @@ bootIdTest("a killed run costs no load, but a loss of power does (needs /proc)",
   expect(openSince).toBe(nodeFileSystem.bootId!());
   expect((await command([READS], { at: copy })).steps).toEqual(["run"]);
   fs.writeFileSync(file, JSON.stringify({ ...description, openSince: openSince + 1 }));
-  const { steps, said } = await command([READS], { at: copy });
-  expect({ steps, said }).toEqual({ steps: LOADED, said: [expect.stringContaining("lost power")] });
+  const { steps, messages } = await command([READS], { at: copy });
+  expect({ steps, messages }).toEqual({
+    steps: LOADED,
+    messages: [expect.stringContaining("lost power")],
+  });
 });
 
-test("without a boot id, a store that was left open is loaded again, and says why", async () => {
+test("without a boot id, a store that was left open is reloaded, with the reason", async () => {
   await command([READS]);
   const file = path.join(dir, "hashlog-1", "ringbench-store.json");
   const description = JSON.parse(fs.readFileSync(file, "utf8"));
   fs.writeFileSync(file, JSON.stringify({ ...description, openSince: 0 }));
-  const { steps, said } = await command([READS]);
-  expect({ steps, said }).toEqual({
+  const { steps, messages } = await command([READS]);
+  expect({ steps, messages }).toEqual({
     steps: LOADED,
-    said: [expect.stringContaining("was left open, and the machine may have lost power")],
+    messages: [expect.stringContaining("was left open, and the machine may have lost power")],
   });
 });
 
-test("what an engine syncs does not depend on whether its store is kept", async () => {
+test("an engine syncs the same way whether or not its store is kept", async () => {
   const { rows } = await command([{ ...READS, engine: "lmdb" }]);
   expect(rows[0]!.durabilityNote).toContain("measured as a scratch store");
 });
 
-test("another version of the engine loads the records anew", async () => {
+test("a store is reloaded if the engine version has changed", async () => {
   await command([READS]);
   const file = path.join(dir, "hashlog-1", "ringbench-store.json");
   const description = JSON.parse(fs.readFileSync(file, "utf8"));
   description.contents.version = "0.0.1";
   fs.writeFileSync(file, JSON.stringify(description));
-  const { steps, said } = await command([READS]);
-  expect({ steps, said }).toEqual({
+  const { steps, messages } = await command([READS]);
+  expect({ steps, messages }).toEqual({
     steps: LOADED,
-    said: [expect.stringContaining("version 0.0.1, not")],
+    messages: [expect.stringContaining("version 0.0.1, not")],
   });
 });
 
-test("a load that was cut short is never taken for whole", async () => {
+test("an interrupted load is never treated as complete", async () => {
   const interrupt = new AbortController();
   const copy = path.join(parent, "killed");
   const onBegin = () => {
-    // The folder as kill -9 leaves it.
+    // Copy the directory in the state that kill -9 would leave.
     if (!fs.existsSync(copy)) fs.cpSync(dir, copy, { recursive: true });
     interrupt.abort();
   };
   await command([READS], { signal: interrupt.signal, onBegin });
   expect(fs.readdirSync(dir).toSorted()).toEqual(["LOCK", "ringbench-stores"]);
   const after = await command([READS], { at: copy });
-  const said = ["hashlog is loaded anew: DIR/hashlog-1 was not loaded to its end"];
-  expect(after).toMatchObject({ steps: LOADED, said });
+  const messages = ["reloading hashlog: DIR/hashlog-1 was not completely loaded"];
+  expect(after).toMatchObject({ steps: LOADED, messages });
 });
 
-test("what a run will do to the records is written down before it begins", async () => {
+test("a run that will insert records marks the store as changed before it begins", async () => {
   await command([READS]);
   const copy = path.join(parent, "killed");
   await command([INSERTS], { onBegin: () => fs.cpSync(dir, copy, { recursive: true }) });
   expect((await command([READS], { at: copy })).steps).toEqual(LOADED);
 });
 
-test("a folder with files of others is refused, and stays as it is", () => {
+test("a directory with foreign files is rejected and left unchanged", () => {
   fs.mkdirSync(dir);
   fs.writeFileSync(path.join(dir, "thesis.txt"), "mine");
-  expect(() => new KeptStores(dir)).toThrow("name a new folder");
+  expect(() => new KeptStores(dir)).toThrow("use a new or empty directory");
   expect(fs.readdirSync(dir)).toEqual(["thesis.txt"]);
 });
 
-test("files that somebody puts beside the stores stay", async () => {
+test("files that the user adds next to the stores are preserved", async () => {
   await command([INSERTS]);
   fs.mkdirSync(path.join(dir, "hashlog-2"));
   fs.writeFileSync(path.join(dir, "hashlog-2", "thesis.txt"), "mine");
@@ -231,7 +239,7 @@ test("files that somebody puts beside the stores stay", async () => {
   expect(fs.existsSync(path.join(dir, "hashlog-3"))).toBe(true);
 });
 
-test("a second command has to wait, and equal engines have a store each", async () => {
+test("a concurrent command is rejected, and identical engines get a store each", async () => {
   const stores = new KeptStores(dir);
   const one = { seed: 1, notify: () => {} };
   expect(() => new KeptStores(dir)).toThrow("in use by another command");
@@ -242,8 +250,8 @@ test("a second command has to wait, and equal engines have a store each", async 
   stores.close();
 });
 
-test("an engine that keeps nothing is loaded each time, and says so", async () => {
+test("a non-persistent engine is loaded each time, with a message", async () => {
   const run = { ...READS, engine: "null" };
-  const { said } = await command([run]);
-  expect(said).toEqual(["null keeps nothing in files, and is loaded each time"]);
+  const { messages } = await command([run]);
+  expect(messages).toEqual(["null is not persistent, so it is loaded each time"]);
 });

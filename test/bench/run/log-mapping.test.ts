@@ -1,4 +1,4 @@
-// Goal: rows and `doctor` say whether logs are written through a mapping.
+// Goal: result rows and `doctor` report whether logs are written through a memory mapping.
 
 import { spawnSync } from "node:child_process";
 import os from "node:os";
@@ -31,7 +31,7 @@ async function measure(flags: string, nodeOptions?: string): Promise<Result> {
 
 const listMapped = ({ rows }: Result) => rows.map(({ logMapped }) => logMapped);
 
-test("rows say whether the log was mapped, and a report of both kinds warns", async () => {
+test("rows record whether the log was mapped, and a report that mixes both warns", async () => {
   const engines = `${FILL} --engines lsm,memory,hashlog`;
   const [usual, without] = [await measure(engines), await measure(engines, NO_FFI)];
   expect(listMapped(usual)).toEqual([canMap, canMap, canMap]);
@@ -45,7 +45,7 @@ test.each([
   [`${FILL} --durability group`, false],
   ["--nodes 3 --suite ycsb --benchmarks workloada", canMap],
 ])(
-  "with %s it is what happened, not what the machine can do",
+  "with %s, logMapped reflects the actual run, not what the machine supports",
   async (flags, expected) => {
     const args = `${ENGINES} --engines hashlog ${flags} --json --dir`.split(" ");
     const { out } = await inTempDir((dir) => inProcessCli(...args, dir));
@@ -55,13 +55,13 @@ test.each([
   60_000,
 );
 
-test("the table says how the log was written, and what the run cost", async () => {
+test("the table shows how the log was written, and the CPU cost of the run", async () => {
   expect(await run(`${ENGINES} ${FILL} --engines lsm`, NO_FFI)).toMatch(
     /; log: write\(2\); CPU: .+\/op/,
   );
 }, 60_000);
 
-test("doctor says whether logs are mapped, and why not", async () => {
+test("doctor reports whether logs are mapped, and the reason if they are not", async () => {
   expect(await run("doctor")).toMatch(canMap ? /good +mapped log +on:/ : /poor +mapped log +off/);
-  expect(await run("doctor", NO_FFI)).toMatch(/poor +mapped log +off \((node:ffi|it needs Linux)/);
+  expect(await run("doctor", NO_FFI)).toMatch(/poor +mapped log +off \((node:ffi|requires Linux)/);
 }, 60_000);

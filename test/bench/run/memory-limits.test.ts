@@ -9,19 +9,19 @@ import { clusterOf, runOf } from "../run/runs.ts";
 const MIB = 2 ** 20;
 const LIMIT = { harnessBytes: 80 * MIB, isCacheProportional: true, engines: 2 };
 
-test("a limit that is refused says one that is taken", () => {
+test("the error for a limit that is too low suggests a limit that is accepted", () => {
   const limitOf = (megabytes: number) => {
     const memoryBytes = megabytes * MIB;
     return { ...LIMIT, memoryBytes, cacheBytes: Math.floor(memoryBytes / 4) };
   };
   expect(() => checkMemoryLimit(limitOf(90))).toThrow("--memory 90MB is less than an engine needs");
-  const [, enough] = /--memory (\d+)MB would do/.exec(
+  const [, enough] = /use at least --memory (\d+)MB/.exec(
     messageOf(() => checkMemoryLimit(limitOf(90))),
   )!;
   checkMemoryLimit(limitOf(Number(enough)));
 });
 
-test("the harness is measured by itself, whatever the engines are asked", async () => {
+test("the harness's memory is measured on the null engine, without the limit", async () => {
   const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
   const workload = { ...run.workload, name: "fillrandom" };
   const execute = async (alone: PlannedRun) => {
@@ -36,7 +36,7 @@ test("the harness is measured by itself, whatever the engines are asked", async 
   await checked(300 * MIB);
 });
 
-test("all engines together must fit into the machine", () => {
+test("the limits of all engines together must fit in the machine's memory", () => {
   const limit = { ...LIMIT, memoryBytes: 2 ** 50, cacheBytes: 0, isCacheProportional: false };
   expect(() => checkMemoryLimit(limit)).toThrow("2 engines need");
 });

@@ -19,7 +19,7 @@ afterAll(() => fs.rmSync(dataParent, { recursive: true }));
 
 const OBSERVER = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
 
-/** No process of Node has room in it. */
+/** No Node process fits in this much memory. */
 const TOO_LITTLE = 20 * 2 ** 20;
 
 function rowOf(run: PlannedRun) {
@@ -30,24 +30,24 @@ function rowOf(run: PlannedRun) {
 }
 
 test.runIf(canLimitMemory())(
-  "an engine runs within its limit, or its error names that (needs control groups)",
+  "an engine runs within its memory limit, or the error names it (needs control groups)",
   async () => {
     const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
     const row = await rowOf({ ...run, memoryBytes: 2 ** 30 });
     expect(row.memoryBytes).toBe(2 ** 30);
     expect(listRowConditions(row).join()).toMatch(/memory 1\.00.GiB/);
     const failing = rowOf({ ...run, memoryBytes: TOO_LITTLE });
-    await expect(failing).rejects.toThrow("more memory than its limit of 20 MiB: raise the limit");
+    await expect(failing).rejects.toThrow("exceeded its memory limit of 20 MiB; raise the limit");
   },
 );
 
 test.runIf(canLimitMemory())(
-  "a node that its limit has ended is named (needs control groups)",
+  "the error names a node that was killed at its memory limit (needs control groups)",
   async () => {
     const cluster = clusterOf(1, 1, { nodes: { dc1: 1 }, replicas: { dc1: 1 } });
     const run = runOf(cluster, { target: "processes", memoryBytes: TOO_LITTLE });
     const real = { clock: systemClock, timer: systemTimer, dataParent };
     const failing = executeRun(run, OBSERVER, real);
-    await expect(failing).rejects.toThrow("n1 needs more memory than its limit of 20 MiB");
+    await expect(failing).rejects.toThrow("n1 exceeded its memory limit of 20 MiB");
   },
 );

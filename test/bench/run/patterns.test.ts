@@ -1,4 +1,4 @@
-// The suite of patterns on our engines, through the command line.
+// Runs the patterns suite on the built-in engines, through the command line.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -26,7 +26,7 @@ async function patterns(engine: string, ...more: string[]) {
   return { rows, config, err };
 }
 
-test("every pattern finds all that it asks for", async () => {
+test("every operation of every pattern succeeds and finds its key", async () => {
   const { rows } = await patterns("memory", "--concurrency", "4", "--value-size", "100");
   const names = PATTERNS.map(({ name }) => name).filter((name) => name !== "trace");
   expect(rows.map(({ benchmark }) => benchmark)).toEqual(names);
@@ -40,7 +40,7 @@ test("every pattern finds all that it asks for", async () => {
   }
 });
 
-test("a store without scans is left out, unless a property says there are none", async () => {
+test("an engine without scans skips patterns that scan, unless scans are disabled", async () => {
   const scanless = path.join(dir, "scanless.mjs");
   const nullModule = JSON.stringify(path.resolve("engines/null/null.ts"));
   fs.writeFileSync(
@@ -52,12 +52,12 @@ test("a store without scans is left out, unless a property says there are none",
   const benchmarks = ["--benchmarks", "queue,time-series,write-read"];
   const plain = await patterns(scanless, ...benchmarks);
   expect(plain.rows.map(({ benchmark }) => benchmark)).toEqual(["write-read"]);
-  expect(plain.err).toContain("queue is left out: it has no scans");
+  expect(plain.err).toContain("skipping scanless queue: it does not support scans");
   const changed = await patterns(scanless, ...benchmarks, "--property", "queue.peekproportion=0");
   expect(changed.rows.map(({ benchmark }) => benchmark)).toEqual(["queue", "write-read"]);
 });
 
-test("a trace is replayed once, whatever its store has not", async () => {
+test("a trace is replayed once, and a read of a deleted key counts as a miss", async () => {
   const file = path.join(dir, "trace.csv");
   const lines = ["get,apple,100", "delete,apple,0", "get,apple,0", "set,pear,2000", "scan,a,5"];
   fs.writeFileSync(file, lines.join("\n"));
@@ -78,11 +78,11 @@ test.each(["1", "3"])("a cache trace keeps its hit ratio with %s clients", async
   const { exit, out } = await inProcessCli("engines", "--engines", "memory", ...args, "--dir", dir);
   expect(exit).toBe(0);
   expect(out).toContain("keys found: 50.0 %");
-  expect(out).toContain("Note: trace: these columns were ignored: ttl\n");
+  expect(out).toContain("Note: trace: ignored columns: ttl\n");
   expect(out).toContain("Note: trace: gets of size 0 are replayed as misses (100 of them)");
 });
 
-test("a trace that is longer than the run says so", async () => {
+test("a row notes that only part of a long trace was replayed", async () => {
   const file = path.join(dir, "long.csv");
   fs.writeFileSync(file, "get,a,10\n".repeat(30));
   const replay = async (operations: string) => {
@@ -101,7 +101,7 @@ test("the report of a trace has the records and sizes of the trace", async () =>
   expect(config).toMatchObject({ records: 1, valueBytes: 20, trace: file });
 });
 
-test("a property of one workload wins over that of all, in whatever order they come", async () => {
+test("a property for one workload overrides the global one, regardless of order", async () => {
   const properties = ["hotspot-shift.writeproportion=0", "writeproportion=1"];
   const flags = properties.flatMap((property) => ["--property", property]);
   const benchmarks = ["--benchmarks", "hotspot-shift,flash-crowd"];

@@ -11,7 +11,8 @@ import { cli, fakeCli } from "../cli/run-cli.ts";
 const MAIN = path.resolve("bench/cli/main.ts");
 const SLOW_CLOCK =
   "const now = performance.now.bind(performance); performance.now = () => now() * 2 / 3;";
-const REASON = /the row is invalid: its clock counted .+ passed on an independent clock/;
+const REASON =
+  /the row is invalid: the measurement's clock counted .+ passed on an independent clock/;
 const SIZES = "--records 20000 --benchmarks fillrandom,readrandom --repeat 3";
 
 /** Runs a command whose processes all have a clock that loses a third of the time. */
@@ -26,7 +27,7 @@ function readResult(dir: string): Result {
   return resultSchema.parse(JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8")));
 }
 
-test("engines marks each row, ranks none, and fails; gate and publish refuse it", async () => {
+test("with a slow clock, `engines` fails, and gate and publish reject its rows", async () => {
   await inTempDir(async (dir) => {
     const ended = runWithSlowClock(dir, `engines --engines memory,hashlog ${SIZES} --out out`);
     expect(ended.status).toBe(70);
@@ -50,7 +51,7 @@ test.each([
   "quorum --target process --read-level ONE --write-level ONE --operations 2000 --records 64",
   "ycsb load --engine memory --dir data -p recordcount=5000",
 ])(
-  "%s fails, and says why",
+  "%s fails with a slow clock, and reports the reason",
   async (command) => {
     await inTempDir(async (dir) => {
       const { status, stdout, stderr } = runWithSlowClock(dir, command);
@@ -73,9 +74,9 @@ test("a stored row without elapsed time is not ranked, and passes no gate", asyn
     fs.writeFileSync(path.join(out, "result.json"), JSON.stringify(result));
     await cli("report", out, "--out", path.join(dir, "report"));
     const page = fs.readFileSync(path.join(dir, "report", "report.html"), "utf8");
-    expect(page).toContain("memory (invalid: no time was counted for its operations)");
+    expect(page).toContain("memory (invalid: no elapsed time was recorded for the operations)");
     const gate = await cli("gate", "compare", out, "--metrics", "p99<1s");
-    expect(gate.out + gate.err).toContain("no time was counted");
+    expect(gate.out + gate.err).toContain("no elapsed time was recorded");
     expect(gate.exit).not.toBe(0);
   });
 }, 120_000);

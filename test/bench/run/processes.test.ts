@@ -38,7 +38,7 @@ test.each(["engine", "process", "processes"] as const)(
 );
 
 test.each(["engine", "process", "processes"] as const)(
-  "a run whose compactions fail has no row on target %s",
+  "a run on target %s fails if its compactions fail",
   async (target) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-policy-"));
     const compaction = path.join(dir, "late.mjs");
@@ -51,12 +51,14 @@ test.each(["engine", "process", "processes"] as const)(
       "workload: {name: write-read, records: 600, operations: 600, value: 1000}",
     );
     const failing = executeRun(runs[0]!, OBSERVER, real());
-    await expect(failing).rejects.toThrow("compactions failed: compaction policy late breaks P1");
+    await expect(failing).rejects.toThrow(
+      "compactions failed: compaction policy late violates rule P1",
+    );
     fs.rmSync(dir, { recursive: true });
   },
 );
 
-test("a node of a process cluster is killed while measured, and nothing is lost", async () => {
+test("killing a node of a process cluster during measurement loses no writes", async () => {
   const plan = await planned(
     "target: processes",
     "engine: {name: memory, memoryBytes: 1MiB}",
@@ -85,21 +87,21 @@ test("a node of a process cluster is killed while measured, and nothing is lost"
     staleness: { lostUpdates: 0 },
   });
   expect(row.staleness!.reads).toBeGreaterThan(50);
-  expect(row.costs, "n2 took what is known of it along").toBeUndefined();
+  expect(row.costs, "the resource usage of the killed node n2 is lost").toBeUndefined();
   expect(row.notes.join()).not.toContain("could not be read");
   expect(row.events?.some(({ kind, detail }) => kind === "node-away" && /n2/.test(detail!))).toBe(
     true,
   );
-  // What is measured at `os` has no syncs but those that nodes ask for.
+  // At durability `os` the engines are scratch stores, which sync only when a node requests it.
   expect(settings).toContain("\nscratch: true\n");
-  // Who has ended keeps its number until this process has looked.
+  // An exited child keeps its pid until this process has reaped it.
   const haveEnded = (): void => {
     for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow("ESRCH");
   };
   await vi.waitFor(haveEnded, { timeout: 600_000 });
 });
 
-test("a node that is cut off is missed until the end, and nothing is lost", async () => {
+test("partitioning a node for the rest of a run fails requests but loses no data", async () => {
   const plan = await planned(
     "target: processes",
     "engine: memory",
@@ -111,7 +113,7 @@ test("a node that is cut off is missed until the end, and nothing is lost", asyn
   const row = await executeRun(plan.runs[0]!, OBSERVER, real());
   expect(row.errors).toBeGreaterThan(0);
   expect(row.staleness).toMatchObject({ lostUpdates: 0, gone: 0 });
-  expect(row.notes.join()).toContain("slower than without a partition");
+  expect(row.notes.join()).toContain("slower than one without a partition fault");
   expect(row.notes.join()).not.toContain("could not be read");
 });
 
@@ -133,6 +135,6 @@ test("a process cluster over two data centres has clients in both", async () => 
   });
   const { eu, us } = row.staleness!.centres!;
   expect(Math.min(eu!.reads, us!.reads)).toBeGreaterThan(20);
-  // Both nodes have Node in their memory, some tens of megabytes.
+  // Each of the two nodes is a Node.js process, which uses tens of megabytes.
   if (hasProc()) expect(row.costs!.peakAnonymousBytes).toBeGreaterThan(1e6);
 });

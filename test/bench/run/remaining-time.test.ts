@@ -1,4 +1,4 @@
-// The estimate of the remaining time, through the real scheduler, with trials on a fake clock.
+// Tests the estimate of the remaining time, using the real scheduler and trials on a fake clock.
 
 import { describe, expect, test } from "vitest";
 import { ProgressDisplay } from "../../../bench/cli/terminal/progress-display.ts";
@@ -12,7 +12,7 @@ import { clusterOf, runOf } from "./runs.ts";
 const PROGRESS_EVERY_MS = 250;
 const ROW = { operations: 1, errors: 0, opsPerSec: 1 } as Row;
 const BASE = runOf(clusterOf(1, 1));
-/** Its plan has about 2 s to load, and 8 s to measure. */
+/** A run that is planned to take about 2 s to load and 8 s to measure. */
 const REAL: EstimatedRun = {
   ...BASE,
   target: "process",
@@ -20,7 +20,7 @@ const REAL: EstimatedRun = {
 };
 const VIRTUAL: EstimatedRun = { ...BASE, workload: { ...BASE.workload, operations: 40_000 } };
 
-/** Advances to the earliest sleeper when nothing else is left to do. */
+/** A clock that advances to the earliest sleeper whenever the event loop is idle. */
 class FakeClock {
   nowMs = 0;
   #sleepers: { readonly untilMs: number; readonly wake: () => void }[] = [];
@@ -87,7 +87,7 @@ interface Estimate {
 interface Trace {
   readonly estimates: readonly Estimate[];
   readonly totalMs: number;
-  /** The corrections that plain output has printed in lines of their own. */
+  /** The corrected estimates that plain output printed as separate lines. */
   readonly corrections: readonly string[];
 }
 
@@ -110,7 +110,7 @@ async function trace(
     emit,
     clock,
     virtualConcurrency: virtualAtOnce,
-    probe: () => expect.fail("no engine is tried"),
+    probe: () => expect.fail("no engine should be probed"),
     findCapacityBytes: () => 0,
   });
   const schedules = createSchedules((slowness, run = REAL) => {
@@ -141,7 +141,10 @@ function expectSteady(estimates: readonly Estimate[]): void {
   }
 }
 
-/** From this share of the time on, the error is within this share of the truth, plus 5 s. */
+/**
+ * Expects that, after `from` of the total time, each estimate is within `error` of the true
+ * remaining time, plus 5 s.
+ */
 function expectAccurate({ estimates, totalMs }: Trace, from: number, error: number): void {
   const late = estimates.filter(({ atMs }) => atMs >= from * totalMs);
   expect(late.length).toBeGreaterThan(0);
@@ -190,7 +193,7 @@ describe("the estimate is steady, never zero, and converges", () => {
     expectAccurate(found, 0.6, 0.2);
   });
 
-  test("during a search for a rate, whose phases say nothing about its end", async () => {
+  test("during a rate search, whose phases do not indicate when it will end", async () => {
     const search = { ...REAL, search: { tries: 10 } } as EstimatedRun;
     const found = await trace([search], (trial) => [{ planRound: () => [trial(10, search)] }]);
     const early = found.estimates.filter(({ atMs }) => atMs < 0.9 * found.totalMs);
@@ -204,7 +207,7 @@ describe("the estimate is steady, never zero, and converges", () => {
     expectAccurate(found, 0, 0);
   });
 
-  test("if the stopping rule asks for many more rounds, and then for few", async () => {
+  test("if the stopping rule requests many more rounds, and then fewer", async () => {
     const findTotal = (rounds: number) => (rounds < 3 ? 4 : rounds < 8 ? 60 : 14);
     const found = await trace(repeat(4, REAL), (trial) => [
       { planRound: () => [trial(1)], rule: ({ rounds }) => findTotal(rounds) - rounds },
@@ -233,7 +236,7 @@ describe("plain output", () => {
   });
 
   test("corrects a wrong estimate once", async () => {
-    // These runs are too short for lines of progress, which have the estimate too.
+    // These runs are too short to print progress lines, which would also contain the estimate.
     const { corrections } = await traceRounds(10, { load: 4, measure: 1 });
     expect(corrections).toEqual(["about 2 min left"]);
   });

@@ -1,4 +1,4 @@
-// Runs for tests: small, and alike but for what the test says.
+// Small planned runs for tests, with defaults that each test can override.
 
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { awaitSingleRow, executeRealTimeTrial } from "../../../bench/run/execute-run.ts";
@@ -39,7 +39,7 @@ export function runOf(cluster: MeasuredCluster, changes: Partial<PlannedRun> = {
   };
 }
 
-/** Executes a start of one run. */
+/** Executes a trial that consists of a single run. */
 export function executeRun(
   run: PlannedRun,
   ...given: Parameters<typeof executeRealTimeTrial> extends [unknown, ...infer Others]

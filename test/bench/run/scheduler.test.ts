@@ -23,11 +23,11 @@ function setUp(journal?: Journal) {
     signal: controller.signal,
     clock: { now: () => nowNs },
     emit: () => {},
-    probe: () => expect.fail("nothing is estimated"),
+    probe: () => expect.fail("no engine should be probed"),
     virtualConcurrency: 1,
     findCapacityBytes: () => 0,
   });
-  /** Each of its two runs takes a second, and calls `onRun` at its end. */
+  /** Creates a trial of two runs, each of which takes a second and then calls `onRun`. */
   const createTrial = (engine: string, onRun?: (benchmark: string) => unknown): Trial => ({
     runs: [],
     key: engine,
@@ -54,7 +54,7 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
   return journal;
 }
 
-test("the stopping rule gets the rounds and their time, and ends the schedule", async () => {
+test("the stopping rule receives the round count and time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
   const asked: RoundProgress[] = [];
   const { results } = await scheduler.run({
@@ -69,7 +69,7 @@ test("the stopping rule gets the rounds and their time, and ends the schedule", 
   expect(results.map(({ trial }) => trial.key)).toEqual(["round 0", "round 1"]);
 });
 
-test("trials of one group begin each run together, however slow one of them is", async () => {
+test("trials of one group start each run together, even if one trial is slow", async () => {
   const { scheduler, log, createTrial } = setUp();
   const demand = { group: "", bytes: 0 };
   const trials = [createTrial("slow", turn), createTrial("fast")];
@@ -80,7 +80,7 @@ test("trials of one group begin each run together, however slow one of them is",
 test.each([
   [false, ["a fill", "b fill", "b read"]],
   [true, ["a fill"]],
-])("an error keeps the rows before it; with stopsAtError %s", async (stopsAtError, expected) => {
+])("rows produced before an error are kept (stopsAtError: %s)", async (stopsAtError, expected) => {
   const { scheduler, log, createTrial } = setUp();
   const error = new Error("planted");
   const failing = createTrial("a", (benchmark) => benchmark === "read" && Promise.reject(error));
@@ -93,7 +93,7 @@ test.each([
   expect(failure).toBe(stopsAtError ? error : undefined);
 });
 
-test("an interrupted trial runs again from its beginning, and complete ones do not", async () => {
+test("on resume, an interrupted trial restarts and complete trials are skipped", async () => {
   const disk = new MemoryDisk();
   const measure = async (abortIn?: string) => {
     const { scheduler, controller, log, createTrial } = setUp(openJournal(disk));
@@ -113,7 +113,7 @@ test("an interrupted trial runs again from its beginning, and complete ones do n
   });
 });
 
-test("the journal of another spec is refused once it has a row, and replaced before", async () => {
+test("a journal for a different spec is replaced if empty, and rejected otherwise", async () => {
   const disk = new MemoryDisk();
   openJournal(disk, { engines: { repeat: "5" } });
   disk.kill();

@@ -1,4 +1,4 @@
-// Goal: `engines` and `run` measure engines in slices, in turn, and never two at once.
+// Goal: `engines` and `run` measure engines in alternating time slices, never two at once.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -8,7 +8,7 @@ import { resultSchema } from "../../../reports/model/result.ts";
 import { cli } from "../cli/run-cli.ts";
 
 const OPERATIONS = 8000;
-/** What each read takes at least, so that a run has several slices on any machine. */
+/** The minimum duration of a read, so that a run spans several slices on any machine. */
 const READ_MS = 0.1;
 
 let dir: string;
@@ -28,16 +28,16 @@ beforeAll(() => {
            const get = engine.get.bind(engine);
            const close = engine.close.bind(engine);
            const lines = [];
-           engine.get = (...asked) => {
-             // All processes share this clock; timeOrigin follows that on the wall, which is set.
+           engine.get = (...args) => {
+             // All processes share hrtime, whereas timeOrigin follows the adjustable wall clock.
              const now = () => Number(process.hrtime.bigint()) / 1e6;
              const begin = now();
              lines.push("${name} " + begin);
              while (now() < begin + ${READ_MS});
-             return get(...asked);
+             return get(...args);
            };
            engine.close = () => {
-             // Only now, since a slice that writes is long.
+             // Write the log only on close, because writing would lengthen a slice.
              const text = lines.map((line) => line + "\\n").join("");
              if (text !== "") fs.appendFileSync(${JSON.stringify(log)}, text);
              return close();
@@ -50,7 +50,7 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** Expects that reads never overlapped. Returns how often those of another engine followed. */
+/** Expects that reads never overlapped. Returns the number of switches between engines. */
 function changes(): number {
   const lines = fs.readFileSync(log, "utf8").trim().split("\n");
   fs.rmSync(log);
@@ -68,7 +68,7 @@ function changes(): number {
 
 const engines = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
 
-test("in `engines`", async () => {
+test("`engines` alternates between engines, and never runs two at once", async () => {
   const args = ["--engines", engines().join(), "--benchmarks", "readrandom", "--json"];
   const sizes = ["--records", "100", "--operations", String(OPERATIONS), "--dir", dir];
   const { out, exit } = await cli("engines", ...args, ...sizes);
@@ -76,13 +76,13 @@ test("in `engines`", async () => {
   const { rows } = resultSchema.parse(JSON.parse(out));
   for (const { operations, elapsedNs } of rows) {
     expect(operations).toBe(OPERATIONS);
-    // Its own time, without that of the other.
+    // Each engine is timed only during its own slices.
     expect(elapsedNs).toBeGreaterThan(OPERATIONS * READ_MS * 1e6);
   }
   expect(changes()).toBeGreaterThanOrEqual(4);
 });
 
-test("in `run`", async () => {
+test("`run` alternates between engines, and never runs two at once", async () => {
   const file = path.join(dir, "file.yaml");
   const workload = `{name: workloadc, records: 100, operations: ${OPERATIONS}}`;
   fs.writeFileSync(file, `engine: ${JSON.stringify(engines())}\nworkload: ${workload}\n`);
@@ -91,7 +91,7 @@ test("in `run`", async () => {
   expect(changes()).toBeGreaterThanOrEqual(4);
 });
 
-test("an engine that dies is named, and the others go on", async () => {
+test("an engine whose process dies is reported, and the other engines continue", async () => {
   const dies = path.join(dir, "dies.mjs");
   fs.writeFileSync(
     dies,
@@ -115,7 +115,9 @@ test("an engine that dies is named, and the others go on", async () => {
   );
   expect({ exit, err }).toEqual({
     exit: 70,
-    err: expect.stringContaining("dies goes no further: its process ended"),
+    err: expect.stringContaining(
+      "skipping the remaining trials of dies: the worker process exited",
+    ),
   });
   const { rows, skipped } = resultSchema.parse(JSON.parse(out));
   expect(rows.map(({ engine, benchmark }) => `${engine} ${benchmark}`)).toEqual([

@@ -1,7 +1,7 @@
-// A cluster stands still for 1.4 s in a run of 30 s. The service time of what was under way is all
-// that a closed loop would show: few operations, and a 99th percentile as before. Whoever counts
-// from when an operation was due sees it. Source: Gil Tene's wrk2 (README), where a server is
-// stopped for as long.
+// A cluster stalls for 1.4 s in a run of 30 s. A closed loop would record the stall only in the
+// service time of the few operations in flight, leaving the 99th percentile unchanged. Measuring
+// from each operation's scheduled start time reveals the stall. Source: Gil Tene's wrk2 (README),
+// where a server is stopped for the same duration.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -42,7 +42,7 @@ function p99sMs({ perOperation: [read] }: Row): { service: number; response: num
   return { service: p99(read!.serviceHistogram), response: p99(read!.responseHistogram) };
 }
 
-test("a stall of 1.4 s is in the response time, and not in the service time", async () => {
+test("a stall of 1.4 s shows in the p99 response time, not in the service time", async () => {
   const execute = async (run: PlannedRun) => {
     return p99sMs(
       await executeOnTarget(await createVirtualTarget(run, getLatencyModel("lan")), run, OBSERVER),
@@ -54,7 +54,7 @@ test("a stall of 1.4 s is in the response time, and not in the service time", as
   expect(stalled.service).toBeLessThan(1.2 * calm.service);
 });
 
-test.skipIf(!isNightly)("nightly: so it is with processes that are stopped", async () => {
+test.skipIf(!isNightly)("nightly: suspending processes has the same effect", async () => {
   const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-stall-"));
   try {
     const run = stalledRun(STALL_MS, { target: "processes" });

@@ -1,5 +1,5 @@
-// Goal: `engines` combines the lists of its settings as `run` does, and its plans have all that the
-// table of settings knows.
+// Goal: `engines` combines lists of setting values as `run` does, and its plans include every
+// setting in the settings table.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -24,7 +24,7 @@ describe("a plan", () => {
     return listSuiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
   };
 
-  test("has one value of each list with one of every other", () => {
+  test("has every combination of the values in its lists", () => {
     expect(factorsOf({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
       ["lsm", "null", "db_bench"].flatMap((engine) =>
         [2 ** 20, 2 ** 21].flatMap((cacheBytes) =>
@@ -34,7 +34,7 @@ describe("a plan", () => {
     );
   });
 
-  test("gives settings of an engine to this engine alone", () => {
+  test("applies an engine's settings to that engine only", () => {
     const engine = [{ name: "lsm", memtableBytes: ["1MiB", "2MiB"] }, "null"];
     expect(factorsOf({ engine })).toEqual([
       { engine: "lsm", "lsm.memtableBytes": 2 ** 20 },
@@ -43,11 +43,11 @@ describe("a plan", () => {
     ]);
   });
 
-  test("has no factors where only the engines differ", () => {
+  test("has no factors if only the engines differ", () => {
     expect(factorsOf({})).toEqual([undefined, undefined, undefined]);
   });
 
-  test.each(SUITES)("of $name says all that a run of an experiment says", (suite) => {
+  test.each(SUITES)("for suite $name has every field of an experiment's run", (suite) => {
     const [name] = suite.benchmarks;
     const workload = { name, records: 50, operations: 70, time: "2s", value: 30 };
     const load = { clients: 3, rate: 50, arrivals: "poisson" };
@@ -61,7 +61,7 @@ describe("a plan", () => {
   });
 });
 
-test("each repeat begins with another of the settings, and engines share a turn", async () => {
+test("each repeat starts with a different setting, whose engines run together", async () => {
   const fake = createFakeExecutor();
   const { out } = await cliWith(
     fake,
@@ -85,24 +85,24 @@ async function engines(...args: readonly string[]) {
   return { ...ran, rows: ran.exit === 0 ? resultSchema.parse(JSON.parse(ran.out)).rows : [] };
 }
 
-test("a combination that cannot be is left out, and the others run", async () => {
+test("an invalid combination is skipped, and the other combinations run", async () => {
   const { rows, err } = await engines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
   const loads = rows.map(({ cores, concurrency }) => `${cores} for ${concurrency}`);
   expect(loads).toEqual(["1 for 1", "1 for 2", "2 for 2"]);
-  expect(err).toContain("null is left out: 2 load generators need as many clients");
+  expect(err).toContain("skipping null: 2 load generators require at least 2 clients");
   const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
   const tree = await engines("--engines", "lsm", ...memtables);
   expect(tree.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
-  expect(tree.err).toContain("lsm is left out: settings of engine lsm contradict each other");
+  expect(tree.err).toContain("skipping lsm: conflicting settings for engine lsm");
 });
 
 test.each([
-  ["1,000", '"1,000" can mean 1 or 1000: write one of the two'],
+  ["1,000", '"1,000" could mean 1 or 1000; write one of these'],
   [
     "16,32KiB",
-    '"16,32KiB" has a decimal comma: write 16.32KiB, or a space behind it for two values',
+    '"16,32KiB" has a decimal comma: write 16.32KiB, or add a space after the comma for two values',
   ],
-])("a number with a comma is no list: %s", async (value, says) => {
+])("a number that contains a comma is rejected as ambiguous: %s", async (value, says) => {
   const { exit, err } = await engines("--engines", "null", "--value", value);
   expect([exit, err]).toEqual([64, `ringbench: --value ${says}\n`]);
 });

@@ -1,5 +1,7 @@
-// Goal: an engine is waited for until it has nothing left to compact, as long as it gets on.
-// Method: an engine whose debt and signs of work are functions of a virtual time.
+// Goal: the harness waits until an engine has nothing left to compact, as long as the engine makes
+// progress.
+// Method: an engine whose compaction debt, CPU time and written bytes are functions of virtual
+// time.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,7 +20,7 @@ const MB = 1e6;
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-idle-"));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
-/** Each figure by the seconds since the wait began. */
+/** The engine's metrics, as functions of the seconds since the wait began. */
 interface Course {
   readonly debtBytes: (seconds: number) => number | undefined;
   readonly cpuSeconds?: (seconds: number) => number;
@@ -31,7 +33,7 @@ async function waitFor(course: Course) {
   const { overAfter = Number.POSITIVE_INFINITY } = course;
   const time = new VirtualTime(0);
   const seconds = () => time.currentNs / 1e9;
-  const told: number[] = [];
+  const reportedDebts: number[] = [];
   const signs = {
     clock: time,
     timer: time,
@@ -42,34 +44,34 @@ async function waitFor(course: Course) {
     waitUntilIdle(signs, {
       debtBytes: () => debtBytes(seconds()),
       shouldStop: () => seconds() > overAfter,
-      onDebt: (bytes) => told.push(bytes),
+      onDebt: (bytes) => reportedDebts.push(bytes),
     }),
   );
-  return { waited: seconds(), worked: workNs / 1e9, leftBytes, told };
+  return { waited: seconds(), worked: workNs / 1e9, leftBytes, reportedDebts };
 }
 
-describe("an engine that tells its debt", () => {
-  test("is waited for until nothing is due, however long that takes", async () => {
-    // A compaction of five minutes lowers the debt at its end, and writes slowly until then.
-    const { waited, worked, leftBytes, told } = await waitFor({
+describe("with an engine that reports its compaction debt, the wait", () => {
+  test("lasts until the debt is zero, however long that takes", async () => {
+    // A five-minute compaction writes slowly, and lowers the debt only when it finishes.
+    const { waited, worked, leftBytes, reportedDebts } = await waitFor({
       debtBytes: (seconds) => (seconds < 300 ? 1000 * MB : 0),
       writtenBytes: (seconds) => 1000 * Math.min(seconds, 300),
     });
     expect(leftBytes).toBe(0);
     expect(worked).toBeCloseTo(300, 0);
     expect(waited).toBeCloseTo(300, 0);
-    expect(told).toHaveLength(29);
+    expect(reportedDebts).toHaveLength(29);
   });
 
-  test("is waited for through pauses of less than ten seconds", async () => {
+  test("continues through pauses of less than ten seconds", async () => {
     const debtBytes = (seconds: number) => Math.max(0, 40 - 10 * Math.floor(seconds / 9)) * MB;
     expect(await waitFor({ debtBytes })).toMatchObject({
       leftBytes: 0,
-      told: [30 * MB, 20 * MB, 10 * MB],
+      reportedDebts: [30 * MB, 20 * MB, 10 * MB],
     });
   });
 
-  test("is not waited for when it does nothing about it for ten seconds", async () => {
+  test("ends after ten seconds without progress", async () => {
     const { waited, worked, leftBytes } = await waitFor({
       debtBytes: (seconds) => (seconds < 5 ? 9 * MB : 7 * MB),
     });
@@ -78,7 +80,7 @@ describe("an engine that tells its debt", () => {
     expect(waited).toBeCloseTo(15, 0);
   });
 
-  test("may read for two minutes without a result, but not wait in a loop for ever", async () => {
+  test("allows two minutes of CPU use without progress, but no endless loop", async () => {
     const cpuSeconds = (seconds: number) => seconds;
     const reading = (seconds: number) => (seconds < 100 ? 9 * MB : 0);
     const done = await waitFor({ debtBytes: reading, cpuSeconds: (s) => Math.min(s, 100) });
@@ -88,11 +90,11 @@ describe("an engine that tells its debt", () => {
     expect(looping.waited).toBeCloseTo(120, 0);
   });
 
-  test("may write for half an hour without a result, but not for ever", async () => {
+  test("allows half an hour of writing without progress, but no more", async () => {
     const writtenBytes = (seconds: number) => MB * seconds;
     const done = await waitFor({ debtBytes: (s) => (s < 1700 ? 9 * MB : 0), writtenBytes });
     expect(done).toMatchObject({ leftBytes: 0 });
-    // Compactions that make as much work as they do.
+    // These compactions create as much debt as they clear.
     const debtBytes = (seconds: number) => (9 + (Math.floor(seconds) % 3)) * MB;
     const endless = await waitFor({ debtBytes, writtenBytes, overAfter: 7200 });
     expect(endless.leftBytes).toBeGreaterThan(0);
@@ -100,9 +102,9 @@ describe("an engine that tells its debt", () => {
     expect(endless.waited).toBeCloseTo(1800, 0);
   });
 
-  test("has ten seconds from when a debt appears, not from the begin", async () => {
+  test("counts its ten-second timeout from when the debt appears", async () => {
     const { leftBytes, waited } = await waitFor({
-      // It works on something else for a minute, whose result has to be compacted.
+      // The engine does other work for a minute, and the output of that work needs compacting.
       debtBytes: (seconds) => (seconds > 60 && seconds < 68 ? MB : 0),
       cpuSeconds: (seconds) => Math.min(seconds, 61),
     });
@@ -110,7 +112,7 @@ describe("an engine that tells its debt", () => {
     expect(waited).toBeCloseTo(68, 0);
   });
 
-  test("is left when the wait is interrupted", async () => {
+  test("ends when it is interrupted", async () => {
     const course = { debtBytes: () => MB, cpuSeconds: (seconds: number) => seconds };
     const { leftBytes, waited } = await waitFor({ ...course, overAfter: 3 });
     expect(leftBytes).toBe(MB);
@@ -118,29 +120,29 @@ describe("an engine that tells its debt", () => {
   });
 });
 
-describe("an engine that tells no debt", () => {
+describe("with an engine that does not report its compaction debt, the wait", () => {
   const debtBytes = () => undefined;
 
-  test("is waited for until it uses neither the processor nor the disk", async () => {
+  test("lasts until the engine uses neither CPU nor disk", async () => {
     expect((await waitFor({ debtBytes })).waited).toBeCloseTo(0.08);
     const busy = await waitFor({ debtBytes, writtenBytes: (seconds) => Math.min(seconds, 7) });
     expect(busy.worked).toBeCloseTo(7, 1);
     expect(busy.waited).toBeCloseTo(7.08, 1);
   });
 
-  test("is left after two minutes", async () => {
+  test("ends after two minutes", async () => {
     const { waited } = await waitFor({ debtBytes, cpuSeconds: (seconds) => seconds });
     expect(waited).toBeCloseTo(120, 0);
   });
 });
 
-test("a debt that only writes lower is not waited for", () => {
+test("debt that only further writes can reduce is not waited for", () => {
   const stats = () => ({ compactionDebtBytes: 5 });
   expect(getDrainableDebtBytes({ supports: hashlogModule.supports, stats })).toBeUndefined();
   expect(getDrainableDebtBytes({ supports: memoryModule.supports, stats })).toBe(5);
 });
 
-test("settling ends when the engine tells that nothing is due", async () => {
+test("settling ends when the engine reports zero compaction debt", async () => {
   let debtBytes = 20;
   const engine = {
     supports: memoryModule.supports,
@@ -151,7 +153,7 @@ test("settling ends when the engine tells that nothing is due", async () => {
   expect(engine.stats().compactionDebtBytes).toBe(0);
 });
 
-test("no engine is measured while it has to compact what it has loaded or recovered", async () => {
+test("measurement waits for the compactions that follow a load or a recovery", async () => {
   const file = path.join(dir, "lazy.mjs");
   fs.writeFileSync(
     file,
@@ -159,17 +161,17 @@ test("no engine is measured while it has to compact what it has loaded or recove
      export const engine = { ...memoryModule, name: "lazy", version: () => "1",
        open: async (options) => {
          const engine = await memoryModule.open(options);
-         // It compacts a little whenever it is asked how far it is.
+         // Each call of stats() reduces the debt a little.
          let debt = 20;
          const { get, batch, stats } = engine;
-         engine.batch = (...asked) => { debt = 20; return batch.apply(engine, asked); };
+         engine.batch = (...args) => { debt = 20; return batch.apply(engine, args); };
          engine.stats = () => {
            debt = Math.max(0, debt - 1);
            return { ...stats.call(engine), compactionDebtBytes: debt };
          };
-         engine.get = (...asked) => {
+         engine.get = (...args) => {
            if (debt > 0) throw new Error("measured with a debt of " + debt);
-           return get.apply(engine, asked);
+           return get.apply(engine, args);
          };
          return engine;
        } };`,

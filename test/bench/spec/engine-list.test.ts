@@ -1,5 +1,5 @@
-// Which engines and benchmarks take part in `engines`, what is left out, and what is said when
-// nothing is left.
+// Tests which engines and benchmarks `engines` runs, which it skips, and what it reports if nothing
+// is left to run.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -57,14 +57,14 @@ async function rowsOf(...args: string[]) {
     .rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`);
 }
 
-describe("what the engine has not", () => {
-  test("workloade is left out in one line, and the others run", () => {
+describe("an engine without scans", () => {
+  test("skips workloade with a one-line message, and runs the other workloads", () => {
     const args = ["--engines", `null,${TINY}`, "--suite", "ycsb", "--records", "50"];
-    // A program of its own: only there a module finds `ringbench` without a build.
-    const words = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...data(), "--json"];
-    const { status, stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
+    // Use a separate process, because only there can a module import `ringbench` without a build.
+    const argv = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...data(), "--json"];
+    const { status, stdout, stderr } = spawnSync(process.execPath, argv, { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 0 });
-    expect(stderr).toContain("tiny workloade is left out: it has no scans\n");
+    expect(stderr).toContain("skipping tiny workloade: it does not support scans\n");
     const { rows } = resultSchema.parse(JSON.parse(stdout));
     const letters = (engine: string) =>
       rows.filter((row) => row.engine === engine).map(({ benchmark }) => benchmark.slice(-1));
@@ -72,7 +72,7 @@ describe("what the engine has not", () => {
     expect(letters("null").join("")).toBe("abcdef");
   });
 
-  test("ycsb run names the scan, and a cure", async () => {
+  test("makes `ycsb run` fail with an error that names scans and gives advice", async () => {
     const args = ["--engine", file("scanless.mjs"), "--dir", file("data"), "--preset", "workloade"];
     const { exit, err } = await cli("ycsb", "run", ...args);
     expect(exit).toBe(64);
@@ -81,7 +81,7 @@ describe("what the engine has not", () => {
 });
 
 describe("names", () => {
-  test("two modules of one name are two engines", async () => {
+  test("two modules with the same name run as two engines", async () => {
     const args = ["--benchmarks", "fillseq", "--records", "50"];
     const both = `${file("a.mjs")},${file("b.mjs")},null`;
     expect(await rowsOf("--engines", both, ...args)).toEqual([
@@ -96,7 +96,7 @@ describe("names", () => {
     ["null,null", "null twice;"],
     ["{dir}/a.mjs,{dir}/../{name}/a.mjs", "twice (as "],
     ["{dir}/a.mjs,{dir}/link.mjs", "twice (as "],
-  ])("%s is refused: its rows would pass for runs", async (engines, says) => {
+  ])("%s is rejected, because its rows would look like repeats", async (engines, says) => {
     const list = engines.replaceAll("{dir}", dir).replaceAll("{name}", path.basename(dir));
     const { exit, err, out } = await cli("engines", "--engines", list);
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
@@ -104,7 +104,7 @@ describe("names", () => {
     expect(err).toContain("--repeat");
   });
 
-  test("a benchmark that is listed again is another one", async () => {
+  test("a benchmark that is listed twice gets a numbered name", async () => {
     const list = ["--benchmarks", "fillseq,readrandom,readrandom", "--records", "50"];
     expect(await rowsOf("--engines", "null", ...list, "--repeat", "2")).toEqual([
       "null fillseq 1",
@@ -121,13 +121,13 @@ describe("names", () => {
 
 describe("when nothing was run", () => {
   test.each([
-    ["no engine has the level", ["--engines", "D/weak.mjs"], "only memory"],
+    ["no engine supports the durability level", ["--engines", "D/weak.mjs"], "only memory"],
     [
-      "none of the benchmarks",
+      "the engine supports none of the benchmarks",
       ["--engines", "D/scanless.mjs", "--benchmarks", "readseq"],
-      "no scans",
+      "does not support scans",
     ],
-  ])("%s: it cannot tell, exit 2", async (_what, args, says) => {
+  ])("%s: exits with 2 (inconclusive)", async (_what, args, says) => {
     const argv = args.map((word) => word.replace("D/", `${dir}/`));
     const { exit, out, err } = await cli("engines", ...argv, "--records", "10", ...data());
     expect({ exit, out }).toEqual({ exit: 2, out: "" });
@@ -136,8 +136,8 @@ describe("when nothing was run", () => {
   });
 });
 
-describe("a module that does not load", () => {
-  test("by its syntax: what, file and line; by Node itself, which reads it", () => {
+describe("a module that fails to load", () => {
+  test("because of a syntax error is reported with Node's message, file and line", () => {
     const argv = ["engines", "--engines", file("syntax.ts"), ...data()];
     const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 70 });
@@ -146,7 +146,7 @@ describe("a module that does not load", () => {
   });
 
   test.each([["throws.mjs", "broken", "at f (", "/throws.mjs:3:9"]])(
-    "%s: what, file and line, exit 70",
+    "%s is reported with the error, file and line, and exit code 70",
     async (name, ...says) => {
       const { exit, out, err } = await cli("engines", "--engines", `null,${file(name)}`, ...data());
       expect({ exit, out, lines: err.trimEnd().split("\n").length }).toEqual({
@@ -160,7 +160,7 @@ describe("a module that does not load", () => {
     },
   );
 
-  test("a path that is not there: no such file", async () => {
+  test('because it does not exist is reported as "no such file"', async () => {
     for (const verb of [["engines", "--engines"], ["conform"], ["ycsb", "load", "--engine"]]) {
       const rest = verb[0] === "ycsb" ? ["--preset", "workloada", ...data()] : [];
       const { exit, err } = await cli(...verb, "./none.ts", ...rest);
@@ -172,7 +172,7 @@ describe("a module that does not load", () => {
   });
 });
 
-describe("flags that would change nothing are refused", () => {
+describe("flags that would have no effect are rejected", () => {
   test.each([
     ["engines --engines null --histogram --latency off", "--histogram", "--latency off"],
     ["engines --engines null --write-rate 5", "--write-rate", "readwhilewriting"],
@@ -193,7 +193,7 @@ describe("flags that would change nothing are refused", () => {
   });
 });
 
-test("a setting in bytes takes a unit", async () => {
+test("a setting in bytes accepts a unit suffix", async () => {
   const args = ["--engines", "lsm", "--benchmarks", "fillseq", "--records", "50"];
   const setting = ["--setting", "lsm.memtableBytes=1MiB", "--setting", "lsm.blockBytes=8K"];
   const { exit, out, err } = await cli("engines", ...args, ...setting, ...data(), "--json");
@@ -202,24 +202,24 @@ test("a setting in bytes takes a unit", async () => {
   expect(config.engineSettings).toEqual({ lsm: { memtableBytes: 2 ** 20, blockBytes: 8192 } });
 });
 
-test("settings of an engine hold on every node of its cluster too", async () => {
+test("engine settings also apply to every node of the engine's cluster", async () => {
   const args = ["--engines", "lsm", "--nodes", "1", "--suite", "ycsb", "--benchmarks", "workloada"];
   const sizes = ["--records", "500", "--setting", "lsm.memtableBytes=64KiB", ...data(), "--json"];
   const { out } = await cli("engines", ...args, ...sizes);
   const { rows } = resultSchema.parse(JSON.parse(out));
   expect(rows.map(({ engine }) => engine)).toEqual(["lsm", "lsm x1 n1 QUORUM"]);
-  // Memtables of the usual size would not be full yet.
+  // A memtable of the default size would not have been flushed yet.
   for (const { events = [] } of rows) expect(events.map(({ kind }) => kind)).toContain("flush");
 });
 
 test("a row in which everything failed has no rate and no latencies", async () => {
   const args = ["--engines", file("failing.mjs"), "--benchmarks", "fillseq", "--records", "50"];
   const out = file("failed");
-  const { exit, ...said } = await cli("engines", ...args, "--out", out);
+  const { exit, ...output } = await cli("engines", ...args, "--out", out);
   expect(exit).toBe(70);
-  const line = said.out.split("\n").find((each) => each.startsWith("failing"))!;
+  const line = output.out.split("\n").find((each) => each.startsWith("failing"))!;
   expect(line.split(/\s{2,}/)).toEqual(["failing", "1 (errors)", "–", "–", "–", "–", "–", "50"]);
-  expect(said.err).toContain("failing fillseq: all 50 operations failed\n");
+  expect(output.err).toContain("failing fillseq: all 50 operations failed\n");
   const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
   const total = /<tr class="total">.*?<\/tr>/s.exec(page)![0];
   expect([...total.matchAll(/<td>(.*?)<\/td>/gs)].map(([, cell]) => cell).slice(0, 7)).toEqual(

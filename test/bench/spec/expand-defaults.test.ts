@@ -1,4 +1,4 @@
-// What results carry of an experiment, with its defaults.
+// Tests the copy of an experiment that is recorded in results, with its defaults expanded.
 
 import { expect, test } from "vitest";
 import { buildRecordedExperiment } from "../../../bench/plan/recorded-experiment.ts";
@@ -17,9 +17,9 @@ test.each([
   ["a time limit", ["workload: {name: workloada, time: 5s}"]],
   ["a cold store and a warm one", ["workload: {name: workloada, cold: [true, false]}"]],
   ["clusters", ["target: sim", "consistency: [{r: 1, w: 1}, QUORUM]", "workload: workloada"]],
-  ["centres", ["target: sim", "cluster: {nodes: {eu: 3, us: 2}}", "workload: workloada"]],
+  ["data centres", ["target: sim", "cluster: {nodes: {eu: 3, us: 2}}", "workload: workloada"]],
   [
-    "parts with settings that only some of them know",
+    "parts to which different settings apply",
     [
       "consistency: QUORUM",
       "workload: workloada",
@@ -29,12 +29,12 @@ test.each([
       "  ring: {placement: fixed-partitions}",
     ],
   ],
-])("%s: the written experiment has the same runs", async (_, lines) => {
+])("%s: the recorded experiment plans the same runs", async (_, lines) => {
   const { plan, again } = await writtenOf(...lines);
   expect(again).toEqual(plan);
 });
 
-test("defaults that follow from other settings are written too", async () => {
+test("defaults that derive from other settings are recorded too", async () => {
   const { written } = await writtenOf("target: sim", "cluster: {nodes: 2}", "workload: workloada");
   expect(written).toMatchObject({
     keyspace: [{ n: 2 }],

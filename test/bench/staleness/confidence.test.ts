@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { computeWilsonInterval } from "../../../bench/staleness/confidence.ts";
 
-test("is Wilson's", () => {
-  // Of ten, none and three: R. G. Newcombe, "Two-sided confidence intervals for the single
-  // proportion", Statistics in Medicine 17 (1998), gives the score method for 81 of 263 and others.
+test("computeWilsonInterval matches published Wilson score intervals", () => {
+  // Source: R. G. Newcombe, "Two-sided confidence intervals for the single proportion", Statistics
+  // in Medicine 17 (1998), which gives the score method's intervals for these proportions.
   const table: [number, number, number, number][] = [
     [81, 263, 0.2553, 0.3662],
     [15, 148, 0.0624, 0.1605],
@@ -17,7 +17,7 @@ test("is Wilson's", () => {
   }
 });
 
-test("says nothing where nothing was counted, and is whole at the ends", () => {
+test("the interval is [0, 1] without samples, and ends at 1 if all samples count", () => {
   expect(computeWilsonInterval(0, 0)).toEqual([0, 1]);
   expect(computeWilsonInterval(5, 5)[1]).toBe(1);
 });

@@ -1,6 +1,7 @@
-// The oracle against a store whose state at every time is known. So the definitions of Terry et al.
-// (Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994) can be taken literally:
-// DB(t) is the set of all writes that the store had at the time t.
+// Tests the staleness oracle against a simulated store whose state is known at all times. The
+// definitions of Terry et al. (Session Guarantees for Weakly Consistent Replicated Data, PDIS 1994)
+// can therefore be applied literally: DB(t) is the set of all writes that the store had received by
+// time t.
 
 import { describe, expect, test } from "vitest";
 import { StalenessOracle } from "../../../bench/staleness/oracle.ts";
@@ -9,24 +10,31 @@ import { Random } from "../../../workloads/random.ts";
 const KEY = new TextEncoder().encode("key");
 const VALUE = new Uint8Array(20);
 const CLIENTS = 12;
-/** One more client is so slow that the others write many times during each of its operations. */
+/**
+ * One extra client acts only once in this many steps, so the other clients write many times during
+ * each of its operations.
+ */
 const SLOW_STEPS = 300;
 const STEPS = 6000;
 const SEEDS = [1, 2, 3, 4, 5];
 
 interface State {
-  /** Numbers of all writes that the store has got, those that were replaced too. */
+  /** The numbers of all writes that the store has received, including overwritten ones. */
   readonly had: ReadonlySet<number>;
   readonly values: readonly { readonly number: number; readonly value: Uint8Array }[];
 }
 
 interface Session {
-  /** What comes next: an operation begins, the store carries it out, the client gets its answer. */
-  next: "begin" | "happen" | "end";
+  /**
+   * The next step: an operation begins, the store applies it, or the client receives the response.
+   */
+  next: "begin" | "apply" | "end";
   isWrite: boolean;
   value: Uint8Array | undefined;
   number: number;
-  /** What the last read has found, as the context of a write; undefined before one. */
+  /**
+   * The state that the last read returned, used as the context of a write; undefined before a read.
+   */
   context: State | undefined;
   seen: ReturnType<StalenessOracle["endRead"]> | undefined;
   found: State;
@@ -36,12 +44,12 @@ interface Session {
 
 interface Shape {
   readonly keepsSiblings: boolean;
-  /** Share of the reads that are answered by a replica that is behind. */
+  /** The fraction of reads that a stale replica serves. */
   readonly late: number;
   readonly deletes: number;
 }
 
-/** Clients, the store that they ask, and how many of their reads broke which guarantee. */
+/** Simulates clients and a store, and counts the reads that violate each guarantee. */
 class Play {
   readonly #random: Random;
   readonly #shape: Shape;
@@ -76,12 +84,12 @@ class Play {
     const client = step % SLOW_STEPS === 0 ? CLIENTS : this.#random.nextBelow(CLIENTS);
     const session = this.#sessions[client]!;
     if (session.next === "begin") this.#begin(client, session);
-    else if (session.next === "happen") this.#happen(session);
+    else if (session.next === "apply") this.#happen(session);
     else this.#end(client, session);
-    session.next = ({ begin: "happen", happen: "end", end: "begin" } as const)[session.next];
+    session.next = ({ begin: "apply", apply: "end", end: "begin" } as const)[session.next];
   }
 
-  /** Every write follows a read, and replaces what that one has found. */
+  /** Every write follows a read, and replaces the values that the read returned. */
   #begin(client: number, session: Session): void {
     session.isWrite = session.context !== undefined && this.#random.nextDouble() < 0.7;
     if (!session.isWrite) {
@@ -134,7 +142,7 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
     { keepsSiblings: true, deletes: 0.2 },
     { keepsSiblings: false, deletes: 0 },
     { keepsSiblings: false, deletes: 0.2 },
-  ])("a store that is never behind breaks nothing: %o", (shape) => {
+  ])("a store that is never stale has no violations: %o", (shape) => {
     const { oracle, state, writes } = new Play(seed, { ...shape, late: 0 });
     expect(writes).toBeGreaterThan(500);
     for (const each of oracle.listWrittenKeys()) oracle.checkFinalValues(each, valuesOf(state));
@@ -146,14 +154,14 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
     });
   });
 
-  test("exactly those reads are counted that break a guarantee by its definition", () => {
+  test("with siblings, the oracle counts exactly the reads that violate a guarantee", () => {
     const { oracle, broken } = new Play(seed, { keepsSiblings: true, late: 0.1, deletes: 0 });
     expect(broken.ownWritesMissed).toBeGreaterThan(10);
     expect(broken.readsGoneBack).toBeGreaterThan(10);
     expect(oracle.computeStaleness()).toMatchObject(broken);
   });
 
-  test("of a single value none is counted that breaks nothing, and most of the others are", () => {
+  test("without siblings, the oracle counts most violations, and never too many", () => {
     const { oracle, broken } = new Play(seed, { keepsSiblings: false, late: 0.1, deletes: 0 });
     const { ownWritesMissed, readsGoneBack } = oracle.computeStaleness();
     expect(ownWritesMissed).toBeLessThanOrEqual(broken.ownWritesMissed);

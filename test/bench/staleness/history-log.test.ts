@@ -1,4 +1,5 @@
-// Goal: a log that holds only so much has all operations of some keys, and judges them rightly.
+// Goal: a size-limited history log keeps all operations of a subset of the keys, and checks them
+// correctly.
 
 import { expect, test } from "vitest";
 import { HistoryLog } from "../../../bench/staleness/history-log.ts";
@@ -11,7 +12,7 @@ function fill(log: HistoryLog, keys: number, staleKey?: number): void {
   for (let write = 1; write <= 20 * keys; write++) {
     const key = keyOf(write % keys);
     log.write(0, key, write);
-    // Another client reads at the same time, and finds the write or the one before.
+    // Another client reads concurrently, and sees either this write or the previous one.
     log.read(1, key);
     log.recordSuccess(0);
     const before = write <= keys ? [] : [write - keys];
@@ -27,7 +28,7 @@ function newLog(eventsMax?: number): HistoryLog {
   return new HistoryLog({ now: () => (now += 1000) }, eventsMax);
 }
 
-test("below its limit a log has everything", () => {
+test("below its size limit, a log keeps every event", () => {
   const log = newLog();
   fill(log, 10);
   expect(log.events).toHaveLength(10 * 20 * 6);
@@ -35,7 +36,7 @@ test("below its limit a log has everything", () => {
   expect(checkRegisterHistory(log)).toEqual({ verdict: true, operations: 600, keys: 10 });
 });
 
-test("above it whole keys go, and the others stay whole", () => {
+test("above its size limit, a log drops entire keys and keeps the rest complete", () => {
   const log = newLog(2000);
   fill(log, 100);
   expect(log.events.length).toBeGreaterThan(200);
@@ -45,7 +46,7 @@ test("above it whole keys go, and the others stay whole", () => {
   expect(checkLinearizability(log.events, { model: "register" }).linearizable).toBe(true);
 });
 
-test("a single key is judged up to the limit", () => {
+test("the history of a single key is checked up to the size limit", () => {
   const log = newLog(1000);
   fill(log, 1);
   for (let write = 21; write < 1000; write++) {
@@ -58,7 +59,7 @@ test("a single key is judged up to the limit", () => {
   expect(checkRegisterHistory(log)).toMatchObject({ verdict: false, keys: 1 });
 });
 
-test("keys that are no text stay apart", () => {
+test("binary keys remain distinct", () => {
   const log = newLog();
   for (const [i, key] of [[0, 200], [0, 201], [0xef, 0xbb, 0xbf], []].entries()) {
     log.write(0, Uint8Array.from(key), i + 1);
@@ -68,7 +69,7 @@ test("keys that are no text stay apart", () => {
   expect(keys).toEqual(["0x00c8", "0x00c9", "\ufeff", ""]);
 });
 
-test("a stale read is shown with the two writes that make it one", () => {
+test("a stale read is shown with the two writes that prove it stale", () => {
   const log = newLog();
   fill(log, 10, 3);
   const { verdict, example } = checkRegisterHistory(log);
@@ -80,7 +81,7 @@ test("a stale read is shown with the two writes that make it one", () => {
   ]);
 });
 
-test("a client whose request had no answer goes on as another process", () => {
+test("a client whose request had an unknown outcome continues as a new process", () => {
   const log = newLog();
   log.write(0, keyOf(1), 1);
   log.recordUnknownOutcome(0, "no answer");

@@ -1,4 +1,6 @@
-// Files of measured latencies: what is read, and what is refused, with its line.
+// Tests the parser of measured-latency files: what it accepts, and the line that it reports for
+// each error. A leg is one message of the WARS model: write (W), acknowledgement (A), read (R) or
+// response (S).
 
 import { describe, expect, test } from "vitest";
 import { LatencyFileError, readLatencies } from "../../../bench/staleness/latency-file.ts";
@@ -18,11 +20,11 @@ function problemOf(text: string): LatencyFileError {
   throw new Error(`accepted: ${text}`);
 }
 
-/** The good file with another line in the place of one, counted from 1. */
+/** Returns the valid file with one line replaced; lines are numbered from 1. */
 const withLine = (line: number, text: string) => GOOD.with(line - 1, text).join("\n");
 
-describe("a good file", () => {
-  test("gives its legs", () => {
+describe("a valid file", () => {
+  test("yields a latency distribution for each leg", () => {
     const model = readLatencies(GOOD.join("\n"));
     expect(model.description).toBe("measured, one way");
     expect(model.remoteMs).toBe(0);
@@ -30,7 +32,7 @@ describe("a good file", () => {
     expect(model.read.back?.survival(3)).toBeCloseTo(0.25, 12);
   });
 
-  test("may have comments, empty lines, spaces, other line ends and a byte order mark", () => {
+  test("may have comments, blank lines, spaces, CRLF line endings and a byte order mark", () => {
     const lines = ["# measured", "", "leg , quantile, latencyMs", ...GOOD.slice(1), ""];
     const text = `\uFEFF${lines.join("\r\n").replaceAll(",0.5,", " , 5e-1 , ")}`;
     expect(readLatencies(text).write.out.survival(2)).toBeCloseTo(0.5, 12);
@@ -40,7 +42,7 @@ describe("a good file", () => {
     ["semicolons", ";", ",", ""],
     ["tabs", "\t", ",", ""],
     ["commas and quotes", ",", ",", '"'],
-    ["semicolons and points", ";", ".", ""],
+    ["semicolons and decimal points", ";", ".", ""],
   ])("may come from any spreadsheet: %s", ([, delimiter, sign, quote]) => {
     const rows = ["W", "A", "R", "S"].flatMap((name) => {
       return [`${name} 0 0.5`, `${name} 0.5 1.234`, `${name} 1 1.5`];
@@ -52,7 +54,7 @@ describe("a good file", () => {
     expect(readLatencies(cells.join("\r\n")).write.out.survival(1.234)).toBeCloseTo(0.5, 12);
   });
 
-  test("may mix its legs, and repeat a latency", () => {
+  test("may interleave its legs, and repeat a latency", () => {
     const rows = ["W,0,1", "A,0,0", "R,0,0", "S,0,0", "A,1,0", "W,1,1", "S,1,0", "R,1,0"];
     const model = readLatencies([HEAD, ...rows].join("\n"));
     expect(model.write.out.survival(0.999)).toBe(1);
@@ -77,33 +79,58 @@ const BAD: readonly (readonly [string, string, number, RegExp])[] = [
   ["a missing quantile", withLine(6, "A,,2"), 6, /quantile is missing/],
   ["a missing leg", withLine(6, ",0.5,2"), 6, /the leg is missing/],
   ["a missing column", withLine(6, "A,0.5"), 6, /2 values where 3 belong/],
-  ["a column too many", withLine(6, "A,0.5,2,3"), 6, /4 values where 3 belong/],
+  ["an extra column", withLine(6, "A,0.5,2,3"), 6, /4 values where 3 belong/],
   ["NaN", withLine(9, "R,0.5,NaN"), 9, /"NaN" is not a number/],
   ["Infinity", withLine(9, "R,0.5,Infinity"), 9, /"Infinity" is not a number/],
   ["an overflow", withLine(9, "R,0.5,1e999"), 9, /"1e999" is too large/],
-  ["another unit", withLine(9, "R,0.5,2ms"), 9, /"2ms" is not a number/],
-  ["hexadecimals", withLine(9, "R,0.5,0x10"), 9, /"0x10" is not a number/],
+  ["a unit suffix", withLine(9, "R,0.5,2ms"), 9, /"2ms" is not a number/],
+  ["a hexadecimal number", withLine(9, "R,0.5,0x10"), 9, /"0x10" is not a number/],
   ["a quantile in percent", withLine(9, "R,50,2"), 9, /quantile "50" is too large/],
-  ["latencies that fall", withLine(12, "S,0.5,0.5"), 12, /0\.5 of leg S is below the 1 before/],
-  ["quantiles that fall", withLine(4, "W,0.4,9"), 4, /0\.4 of leg W is not above the 0\.5/],
-  ["a quantile twice", withLine(4, "W,0.5,9"), 4, /0\.5 of leg W is not above the 0\.5/],
+  ["a decreasing latency", withLine(12, "S,0.5,0.5"), 12, /0\.5 of leg S is below the 1 before/],
+  ["a decreasing quantile", withLine(4, "W,0.4,9"), 4, /0\.4 of leg W is not above the 0\.5/],
+  ["a duplicate quantile", withLine(4, "W,0.5,9"), 4, /0\.5 of leg W is not above the 0\.5/],
   ["an unknown leg", withLine(4, "Q,1,9"), 4, /unknown leg "Q"/],
-  ["a late beginning", withLine(2, "W,0.1,1"), 2, /leg W begins at quantile 0\.1/],
-  ["an early end", withLine(10, "R,0.99,9"), 10, /leg R ends at quantile 0\.99/],
-  ["a leg without rows", GOOD.slice(0, 10).join("\n"), 10, /ends without a row of leg S/],
-  ["two legs without rows", GOOD.slice(0, 7).join("\n"), 7, /without a row of leg R and S/],
-  ["a header alone", `# nothing\n${HEAD}\n`, 2, /without a row of leg W and A/],
-  ["no header", GOOD.slice(1).join("\n"), 1, /"W,0,1" is not the header/],
-  ["a thousand, or one", "leg;quantile;latencyMs\nW;0;1.234", 2, /"1.234" may be 1.234 or 1234/],
-  ["a point of thousands", "leg;quantile;latencyMs\nW;0;0,5\nW;1;1.234", 3, /write 1.2340 or 1234/],
-  ["a comma of thousands", withLine(4, 'W,1,"1,234"'), 4, /"1,234" may be 1.234 or 1234/],
-  ["both signs", withLine(4, 'W,1,"1,234.5"'), 4, /"1,234.5" is not a number/],
-  ["nothing", "", 1, /the file is empty/],
-  ["a round trip beside its part", `${GOOD.join("\n")}\nWA,0,1\nWA,1,2`, 15, /WA stands beside W/],
-  ["a comment counts as a line", `# a\n\n${withLine(3, "W,0.5,-2")}`, 5, /is negative/],
+  [
+    "a leg that starts above quantile 0",
+    withLine(2, "W,0.1,1"),
+    2,
+    /leg W begins at quantile 0\.1/,
+  ],
+  [
+    "a leg that ends below quantile 1",
+    withLine(10, "R,0.99,9"),
+    10,
+    /leg R ends at quantile 0\.99/,
+  ],
+  ["a leg without rows", GOOD.slice(0, 10).join("\n"), 10, /has no rows for leg S/],
+  ["two legs without rows", GOOD.slice(0, 7).join("\n"), 7, /no rows for leg R and S/],
+  ["a header without rows", `# nothing\n${HEAD}\n`, 2, /no rows for leg W and A/],
+  ["a missing header", GOOD.slice(1).join("\n"), 1, /"W,0,1" is not the header/],
+  ["an ambiguous point", "leg;quantile;latencyMs\nW;0;1.234", 2, /"1.234" may be 1.234 or 1234/],
+  [
+    "an ambiguous point after a decimal comma",
+    "leg;quantile;latencyMs\nW;0;0,5\nW;1;1.234",
+    3,
+    /write 1.2340 or 1234/,
+  ],
+  ["an ambiguous comma", withLine(4, 'W,1,"1,234"'), 4, /"1,234" may be 1.234 or 1234/],
+  ["a number with both separators", withLine(4, 'W,1,"1,234.5"'), 4, /"1,234.5" is not a number/],
+  ["an empty file", "", 1, /the file is empty/],
+  [
+    "a round trip in addition to one of its legs",
+    `${GOOD.join("\n")}\nWA,0,1\nWA,1,2`,
+    15,
+    /WA stands beside W/,
+  ],
+  [
+    "an error after a comment and a blank line",
+    `# a\n\n${withLine(3, "W,0.5,-2")}`,
+    5,
+    /is negative/,
+  ],
 ];
 
-test.each(BAD)("%s is refused by line", (_name, text, line, message) => {
+test.each(BAD)("rejects %s, with the line number", (_name, text, line, message) => {
   const problem = problemOf(text);
   expect(problem.message).toMatch(message);
   expect(problem.line).toBe(line);
@@ -112,7 +139,7 @@ test.each(BAD)("%s is refused by line", (_name, text, line, message) => {
   expect(problem.code).toBe("PBS_LATENCY_FILE");
 });
 
-test("any text gives latencies that can be drawn, or is refused", () => {
+test("arbitrary input either yields valid distributions or is rejected", () => {
   fuzz({
     samples: [GOOD, [HEAD, ...leg("WA"), ...leg("RS")]].map((lines) =>
       Buffer.from(lines.join("\n")),

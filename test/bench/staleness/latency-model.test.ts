@@ -1,4 +1,5 @@
-// One leg: what is drawn follows the law that `survival` and `quantileMs` tell of.
+// Tests the latency distribution of one leg (a one-way message): samples must follow the
+// distribution that `survival` and `quantileMs` describe.
 
 import { describe, expect, test } from "vitest";
 import { type Leg, MixtureLeg, TableLeg } from "../../../bench/staleness/leg.ts";
@@ -13,7 +14,7 @@ const LEGS: readonly (readonly [string, Leg])[] = [
 ];
 
 describe.each(LEGS)("%s", (_name, leg) => {
-  test("draws exceed a latency as often as its survival says", () => {
+  test("samples exceed a latency as often as the survival function predicts", () => {
     const seed = 11;
     const random = new Random(seed);
     const drawn = Float64Array.from({ length: 100_000 }, () => leg.drawMs(random)).sort();
@@ -25,7 +26,7 @@ describe.each(LEGS)("%s", (_name, leg) => {
     }
   });
 
-  test("the quantiles of its parts add up to its survival", () => {
+  test("the quantile functions of its components agree with its survival function", () => {
     const tails = Array.from({ length: 4000 }, (_, i) => (i + 0.5) / 4000);
     for (const ms of [0.5, 1.1, 2.5, 6, 25]) {
       const sum = leg.parts.reduce((above, { share, quantileMs }) => {
@@ -35,7 +36,7 @@ describe.each(LEGS)("%s", (_name, leg) => {
     }
   });
 
-  test("survival falls from 1 and never rises", () => {
+  test("the survival function starts at 1 and never increases", () => {
     let before = 1;
     for (let ms = -1; ms < 60; ms += 0.01) {
       const survival = leg.survival(ms);
@@ -46,7 +47,7 @@ describe.each(LEGS)("%s", (_name, leg) => {
   });
 });
 
-test("a mixture is its two laws, weighed", () => {
+test("a mixture is the weighted sum of its exponential and Pareto distributions", () => {
   const { exponentialShare: share, ratePerMs, scaleMs, shape } = MIXTURE;
   const leg = new MixtureLeg(MIXTURE);
   expect(leg.survival(0.5)).toBeCloseTo(share * Math.exp(-ratePerMs * 0.5) + 1 - share, 12);
@@ -57,7 +58,7 @@ test("a mixture is its two laws, weighed", () => {
   );
 });
 
-test("a table runs straight between its rows, and ends", () => {
+test("a table interpolates linearly between its rows, and is bounded by the last", () => {
   const leg = new TableLeg([0, 0.5, 1], [2, 4, 10]);
   expect(leg.survival(2)).toBe(1);
   expect(leg.survival(3)).toBeCloseTo(0.75, 12);

@@ -1,4 +1,5 @@
-// The oracle against a store that does what the test says: it holds one value, or siblings.
+// Tests the staleness oracle with scripted reads and writes, for stores that hold one value per key
+// and stores that keep siblings.
 
 import { describe, expect, test } from "vitest";
 import { HistoryLog } from "../../../bench/staleness/history-log.ts";
@@ -11,7 +12,10 @@ const [ANN, BOB, CAT] = [0, 1, 2];
 function setUp(keepsSiblings = false, centres?: readonly string[]) {
   const clock = { nowMs: 0, now: () => clock.nowMs * 1e6 };
   const oracle = new StalenessOracle(clock, keepsSiblings, centres);
-  /** Writes after reading these values; blindly when absent. Returns the value as it is stored. */
+  /**
+   * Reads the values `after` and then writes, or writes blindly if `after` is absent. Returns the
+   * stored value.
+   */
   const write = (client: number, after?: readonly Uint8Array[]): Uint8Array => {
     let seen: ReturnType<typeof oracle.endRead> | undefined;
     if (after !== undefined) {
@@ -31,7 +35,7 @@ function setUp(keepsSiblings = false, centres?: readonly string[]) {
   return { clock, oracle, write, read };
 }
 
-test("a sibling that nothing has replaced is known after any number of writes", () => {
+test("a sibling that was never replaced is still expected after many writes", () => {
   const { oracle, write, read } = setUp(true);
   const values = Array.from({ length: 200 }, () => write(ANN));
   read(BOB, ...values);
@@ -40,7 +44,7 @@ test("a sibling that nothing has replaced is known after any number of writes", 
   expect(oracle.computeStaleness()).toMatchObject({ reads: 2, staleReads: 1 });
 });
 
-test("a write that the store has refused never happened, and its client goes on", () => {
+test("a rejected write is not expected, and its client keeps its process number", () => {
   const { clock, oracle, write, read } = setUp();
   oracle.history = new HistoryLog(clock);
   const first = write(ANN);
@@ -57,7 +61,7 @@ test("a write that the store has refused never happened, and its client goes on"
   expect(events.slice(2)).toEqual(["1 invoke put", "1 fail put", "1 invoke get", "1 ok get"]);
 });
 
-test("stale reads are counted where the reader sits, from the end of the warm-up on", () => {
+test("stale reads are counted per reader's data centre, after the warm-up", () => {
   const { oracle, write, read } = setUp(false, ["eu", "us"]);
   const first = write(ANN);
   read(BOB, first);
@@ -74,8 +78,8 @@ test("stale reads are counted where the reader sits, from the end of the warm-up
   expect(setUp().oracle.computeStaleness()).not.toHaveProperty("centres");
 });
 
-describe("of a store that holds one value", () => {
-  test("a read is stale when what it got had been replaced, by how much and for how long", () => {
+describe("with a store that holds one value per key", () => {
+  test("a read of an overwritten value is stale, with its lag in versions and time", () => {
     const { clock, oracle, write, read } = setUp();
     const [first, second] = [write(ANN), write(ANN)];
     write(BOB);
@@ -95,7 +99,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness().behindMs!.max).toBeCloseTo(11, 1);
   });
 
-  test("what was not acknowledged when the read began is not missed", () => {
+  test("a read need not see a write that was unacknowledged when the read began", () => {
     const { oracle, write, read } = setUp();
     const first = write(ANN);
     oracle.beginRead(BOB, 1, KEY);
@@ -108,7 +112,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 0 });
   });
 
-  test("what is from before the run, or gone, misses every write", () => {
+  test("a read that returns a value from before the run, or nothing, is stale", () => {
     const { oracle, write, read } = setUp();
     read(ANN, VALUE);
     write(ANN);
@@ -121,7 +125,7 @@ describe("of a store that holds one value", () => {
     });
   });
 
-  test("a delete is seen by finding nothing", () => {
+  test("an empty read after a delete is fresh, and the deleted value is stale", () => {
     const { oracle, write, read } = setUp();
     const value = write(ANN);
     oracle.beginWrite(BOB, 1, KEY, undefined, undefined);
@@ -132,7 +136,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 1, readsGoneBack: 1 });
   });
 
-  test("of two that change what they read at the same time, one update is lost", () => {
+  test("one of two concurrent read-modify-writes is a lost update", () => {
     const { oracle, write } = setUp();
     const first = write(ANN);
     for (const client of [ANN, BOB]) oracle.beginRead(client, 1, KEY);
@@ -145,7 +149,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness().lostUpdates).toBe(1);
   });
 
-  test("an update that is nowhere at the end is lost", () => {
+  test("an update that no replica has at the end is lost", () => {
     const { oracle, write } = setUp();
     const first = write(ANN);
     write(ANN, [first]);
@@ -157,7 +161,7 @@ describe("of a store that holds one value", () => {
     ]);
   });
 
-  test("a write without an answer is known, however many fail after it", () => {
+  test("a write with an unknown outcome is remembered after many more failed writes", () => {
     const { oracle, write } = setUp();
     write(ANN);
     const unanswered = oracle.beginWrite(BOB, 1, KEY, VALUE, undefined)!;
@@ -170,7 +174,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 0, gone: 0 });
   });
 
-  test("a delete without an answer may be why nothing is there", () => {
+  test("a delete with an unknown outcome can explain a missing value", () => {
     const { oracle, write, read } = setUp();
     const value = write(ANN);
     oracle.beginWrite(BOB, 1, KEY, undefined, undefined);
@@ -182,7 +186,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, readsGoneBack: 1 });
   });
 
-  test("what is under way at the same time is not stale, however many writes pass it", () => {
+  test("a slow operation is not stale, however many writes complete during it", () => {
     const { oracle, write, read } = setUp();
     const first = write(ANN);
     const slow = oracle.beginWrite(BOB, 1, KEY, VALUE, undefined)!;
@@ -196,7 +200,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ reads: 3, staleReads: 1 });
   });
 
-  test("an update that has seen another is not lost when that one is acknowledged later", () => {
+  test("an update is not lost if the update it read is acknowledged after it", () => {
     const { oracle, write } = setUp();
     const first = write(ANN);
     oracle.beginRead(ANN, 1, KEY);
@@ -207,7 +211,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.computeStaleness()).toMatchObject({ lostUpdates: 0, gone: 0 });
   });
 
-  test("values that an earlier run has left are no writes of the history", () => {
+  test("values left by an earlier run are not writes in the history", () => {
     const left = setUp().write(ANN);
     const { clock, oracle, read } = setUp();
     oracle.history = new HistoryLog(clock);
@@ -217,7 +221,7 @@ describe("of a store that holds one value", () => {
     expect(oracle.history.events.at(-1)).toMatchObject({ f: "get", siblings: [] });
   });
 
-  test("records of the load are not among the writes that are gone", () => {
+  test("lost writes from the load phase are counted separately, in goneEarlier", () => {
     const { oracle, write } = setUp();
     write(ANN);
     oracle.reset();
@@ -226,8 +230,8 @@ describe("of a store that holds one value", () => {
   });
 });
 
-describe("of a store that keeps siblings", () => {
-  test("a read needs all that nothing replaced, and what replaced them will do", () => {
+describe("with a store that keeps siblings", () => {
+  test("a read must return every sibling, or a value that replaced it", () => {
     const { oracle, write, read } = setUp(true);
     const [first, second] = [write(ANN), write(BOB)];
     read(ANN, first, second);
@@ -245,7 +249,7 @@ describe("of a store that keeps siblings", () => {
     expect(oracle.computeStaleness().lostUpdates).toBe(0);
   });
 
-  test("who finds what follows from a write misses nothing, however long ago that was", () => {
+  test("reading a descendant of a write counts as seeing it, however old the write", () => {
     const { oracle, write, read } = setUp(true);
     let last = write(ANN);
     read(ANN, last);
@@ -264,7 +268,7 @@ describe("of a store that keeps siblings", () => {
     });
   });
 
-  test("a write that others replaced before its acknowledgement is not expected later", () => {
+  test("a write that was replaced before its acknowledgement is not expected later", () => {
     const { oracle, write, read } = setUp(true);
     const first = write(ANN);
     oracle.beginRead(ANN, 1, KEY);
@@ -277,7 +281,7 @@ describe("of a store that keeps siblings", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, lostUpdates: 0, gone: 0 });
   });
 
-  test("a slow read may find a write that began after it, and that many have followed", () => {
+  test("a slow read may return a later write that has been replaced many times", () => {
     const { oracle, write } = setUp(true);
     const first = write(ANN);
     oracle.beginRead(CAT, 1, KEY);
@@ -288,7 +292,7 @@ describe("of a store that keeps siblings", () => {
     expect(oracle.computeStaleness().staleReads).toBe(0);
   });
 
-  test("who wrote what another client deleted does not miss it beside a new value", () => {
+  test("a client does not miss its own write after another client deleted it", () => {
     const { oracle, write, read } = setUp(true);
     const first = write(ANN);
     oracle.beginRead(BOB, 1, KEY);
@@ -304,7 +308,7 @@ describe("of a store that keeps siblings", () => {
     expect(oracle.computeStaleness().staleReads).toBe(1);
   });
 
-  test("a read may find the first write of its key although that began later", () => {
+  test("a read may return its key's first write, even if the write began later", () => {
     const { oracle, write, read } = setUp(true);
     oracle.beginRead(ANN, 1, KEY);
     const first = write(BOB);
@@ -314,7 +318,7 @@ describe("of a store that keeps siblings", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, ownWritesMissed: 0 });
   });
 
-  test("a delete is missed by who finds what it deleted, and by nobody else", () => {
+  test("only a read that returns the deleted value misses a delete", () => {
     const { oracle, write, read } = setUp(true);
     const first = write(ANN);
     const seen = [ANN, BOB, CAT].map((client) => {
@@ -339,10 +343,11 @@ describe("of a store that keeps siblings", () => {
   });
 });
 
-test("a key that many write at the same time is judged at once", () => {
+test("many concurrent writes to one key are checked quickly", () => {
   const { oracle } = setUp();
   const begin = (client: number) => oracle.beginWrite(client, 1, KEY, VALUE, undefined);
-  // Each of four replaces the four before it, and none of them the first, which is still open.
+  // Each round of four writes replaces the previous round, but not the first write, which is still
+  // in flight.
   begin(ANN);
   for (let round = 0; round < 15; round++) {
     for (let client = 1; client <= 4; client++) begin(client);
@@ -354,7 +359,7 @@ test("a key that many write at the same time is judged at once", () => {
   expect(oracle.computeStaleness().writes).toBe(62);
 });
 
-test("after a warm-up counts begin anew, and writes are still known", () => {
+test("a reset after the warm-up clears the counts but remembers the writes", () => {
   const { oracle, write, read } = setUp();
   const first = write(ANN);
   write(ANN);
@@ -365,7 +370,7 @@ test("after a warm-up counts begin anew, and writes are still known", () => {
   expect(oracle.computeStaleness()).toMatchObject({ reads: 1, staleReads: 1 });
 });
 
-test("a key that is written for long is judged as before, and keeps little", () => {
+test("stale reads are still detected after a key's old writes have been pruned", () => {
   const { oracle, write, read } = setUp();
   const first = write(ANN);
   let last = first;

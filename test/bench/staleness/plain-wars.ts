@@ -1,4 +1,5 @@
-// WARS as it is defined, one whole read after one whole write: slow, and plain enough to believe.
+// A naive simulation of the WARS latency model (write, acknowledgement, read, response), used as a
+// reference. It simulates one complete write and then one complete read: slow, but easy to verify.
 
 import type { LatencyModel } from "../../../bench/staleness/latency-model.ts";
 import type { Random } from "../../../workloads/random.ts";
@@ -6,7 +7,7 @@ import type { Random } from "../../../workloads/random.ts";
 export interface PlainSample {
   /** Time from the write to the W-th acknowledgement, for each W. */
   readonly ackedMs: readonly number[];
-  /** Time from the read to the R-th answer, for each R. */
+  /** Time from the read to the R-th response, for each R. */
   readonly answeredMs: readonly number[];
   /** Whether a read that starts `tMs` after the acknowledgement sees the write. */
   sees(r: number, w: number, tMs: number): boolean;
@@ -29,14 +30,14 @@ export function plainSample(model: LatencyModel, n: number, random: Random): Pla
       arrivedMs: w + writeFarMs,
       ackMs: w + a + 2 * writeFarMs,
       readMs: r + readFarMs,
-      answerMs: r + s + 2 * readFarMs,
+      responseMs: r + s + 2 * readFarMs,
     };
   });
   const ackedMs = replicas.map(({ ackMs }) => ackMs).sort(ascending);
-  const byAnswer = replicas.toSorted((a, b) => a.answerMs - b.answerMs);
+  const byAnswer = replicas.toSorted((a, b) => a.responseMs - b.responseMs);
   return {
     ackedMs,
-    answeredMs: byAnswer.map(({ answerMs }) => answerMs),
+    answeredMs: byAnswer.map(({ responseMs }) => responseMs),
     sees: (r, w, tMs) => {
       for (let i = 0; i < r; i++) {
         const { readMs, arrivedMs } = byAnswer[i]!;

@@ -1,5 +1,7 @@
-// Predictions against the published figures: waits to 1 % (Yammer 2 %), chances to half a point,
-// the time to 99.9 % against exact quantiles, and the paper's against what its procedure gives.
+// Compares predictions with the values in the PBS paper (Bailis et al., "Probabilistically Bounded
+// Staleness for Practical Partial Quorums"). Latencies must match within 1 % (Yammer: 2 %), and
+// probabilities within half a percentage point. The time to 99.9 % consistency is compared with the
+// exact quantiles, and the paper's value for it with a simulation of the paper's procedure.
 
 import { describe, expect, test } from "vitest";
 import { PUBLISHED_MODELS } from "../../../bench/staleness/latency-model.ts";
@@ -14,10 +16,12 @@ import { Random } from "../../../workloads/random.ts";
 import { PUBLISHED_ROWS } from "./published.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
-/** A formula that is wrong is wrong with every seed: two tell it from bad luck. */
+/** A wrong formula fails with every seed, so two seeds distinguish it from bad luck. */
 const SEEDS = NIGHTLY ? [1, 2, 3, 17, 4711, 2 ** 40] : [1, 4711];
 const DAILY_SAMPLES = 150_000;
-/** The exact quantiles were simulated, too: by 4 million samples to about 1 %. */
+/**
+ * The "exact" quantiles were also simulated, with 4 million samples, and are accurate to about 1 %.
+ */
 const T_TOLERANCE = 0.02;
 
 const model = (name: string) => PUBLISHED_MODELS.get(name)!;
@@ -25,7 +29,7 @@ const model = (name: string) => PUBLISHED_MODELS.get(name)!;
 function expectPublished(name: string, rows: readonly PredictionRow[], label: string): void {
   const tolerance = name === "ymmr" ? 0.02 : 0.01;
   const close = (given: number, known: number, text: string) =>
-    expect(Math.abs(given / known - 1), `${text}: ${given}, known ${known}`).toBeLessThan(
+    expect(Math.abs(given / known - 1), `${text}: ${given}, expected ${known}`).toBeLessThan(
       tolerance,
     );
   const known = PUBLISHED_ROWS.filter((row) => row.model === name);
@@ -45,7 +49,7 @@ function expectPublished(name: string, rows: readonly PredictionRow[], label: st
 }
 
 describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
-  test.each(SEEDS)("all rows are as published, seed %i", (seed) => {
+  test.each(SEEDS)("all rows match the published values, seed %i", (seed) => {
     const rows = predictStaleness({
       model: model(name),
       replicas: 3,
@@ -56,7 +60,7 @@ describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
   });
 
   test.skipIf(!NIGHTLY).each(SEEDS)(
-    "nightly: all rows are as published with the default samples, seed %i",
+    "nightly: all rows match the published values at the default sample count, seed %i",
     (seed) => {
       const samples = getDefaultSampleCount(3);
       const rows = predictStaleness({ model: model(name), replicas: 3, samples, seed });
@@ -65,7 +69,7 @@ describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
   );
 });
 
-test("lnkd-disk after 10 ms: 92.6 % see the write", () => {
+test("lnkd-disk: 92.6 % of reads see a write after 10 ms", () => {
   const wars = new WarsSamples({
     model: model("lnkd-disk"),
     replicas: 3,
@@ -77,16 +81,17 @@ test("lnkd-disk after 10 ms: 92.6 % see the write", () => {
   expect(Math.abs(consistent - 0.9263)).toBeLessThan(0.005);
 });
 
-test("wan: seeds agree, and what is 75 ms away shows", () => {
+test("wan: predictions reflect the 75 ms WAN delay, and agree across seeds", () => {
   const rows = SEEDS.map((seed) =>
     predictStaleness({ model: model("wan"), replicas: 3, samples: DAILY_SAMPLES, seed }),
   );
   const [nearest, , , second] = rows[0]!;
-  // The replica beside the reader answers first; the next is two legs of 75 ms away.
+  // The reader's local replica responds first; the next response takes a round trip of 2 x 75 ms.
   expect(nearest!.readP999Ms).toBeLessThan(5);
   expect(second!.readP999Ms).toBeGreaterThan(150);
   expect(second!.readP999Ms).toBeLessThan(153);
-  // Reader and writer are beside the same replica a third of the time; else the write is under way.
+  // The reader and writer share a local replica a third of the time; otherwise the write is still
+  // in flight.
   expect(nearest!.pConsistentAtZero).toBeGreaterThan(1 / 3 - 0.005);
   expect(nearest!.pConsistentAtZero).toBeLessThan(1 / 3 + 0.005);
   expect(nearest!.t999Ms).toBeGreaterThan(75);
@@ -102,14 +107,14 @@ test("wan: seeds agree, and what is 75 ms away shows", () => {
   }
 });
 
-test("the same seed gives the same rows, another seed others", () => {
+test("the same seed gives the same rows, and a different seed different rows", () => {
   const run = (seed: number) =>
     predictStaleness({ model: model("lnkd-disk"), replicas: 3, samples: 2000, seed });
   expect(run(9)).toEqual(run(9));
   expect(run(9)).not.toEqual(run(10));
 });
 
-test("every R and W of N = 15, and of N = 1", () => {
+test("predicts a valid row for every R and W, with N = 15 and N = 1", () => {
   const rows = predictStaleness({
     model: model("lnkd-disk"),
     replicas: 15,
@@ -128,7 +133,9 @@ test("every R and W of N = 15, and of N = 1", () => {
   expect(single).toMatchObject([{ n: 1, r: 1, w: 1, pConsistentAtZero: 1, t999Ms: 0 }]);
 });
 
-/** Model, R, W, the step of the sweep, where 95 of 100 sweeps end, and the paper's figure. */
+/**
+ * Model, R, W, the step of the sweep, the range in which 95 % of sweeps end, and the paper's value.
+ */
 const SWEEPS = [
   ["lnkd-ssd", 1, 1, 0.01, [1.81, 1.99], 1.85],
   ["lnkd-ssd", 1, 2, 0.01, [1.68, 1.86], 1.79],
@@ -152,7 +159,7 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
       onDrawn: () => {},
     });
     const misses = wars.selectMisses(r, w);
-    // Far enough below the band that no sweep ends before it.
+    // Start far enough below the range that no sweep would have ended earlier.
     const firstStep = Math.floor((fromMs * 0.8) / stepMs);
     const chances: number[] = [];
     const random = new Random(7);
@@ -166,18 +173,20 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
     const low = ends[Math.floor(SWEPT * 0.025)]!;
     const high = ends[Math.floor(SWEPT * 0.975)]!;
     const label = `sweeps end from ${low} to ${high}`;
-    // Both bands are simulated, in steps: their ends are known to a share of their width.
+    // Both ranges come from simulations in discrete steps, so their ends are accurate only to a
+    // fraction of their width.
     const slackMs = 0.25 * (toMs - fromMs) + stepMs;
     expect(Math.abs(low - fromMs), label).toBeLessThan(slackMs);
     expect(Math.abs(high - toMs), label).toBeLessThan(slackMs);
     expect(paperMs, label).toBeGreaterThan(low);
-    // Yammer's 2, 1 is just outside, by the other simulation too.
+    // For Yammer with R=2 and W=1, the paper's value is just outside the range, in the reference
+    // simulation too.
     expect(paperMs, label).toBeLessThan(high * 1.015);
   });
 
   /**
-   * How many of many rare events happen, with this mean, at most 700: Poisson, by the gaps between
-   * them. Their sum is the logarithm of a product, which takes less time.
+   * Draws from a Poisson distribution with the given mean (at most 700) by summing exponential gaps
+   * between events. The sum is the logarithm of a product, which is faster to compute.
    */
   function drawCount(mean: number, random: Random): number {
     const end = Math.exp(-mean);
@@ -187,7 +196,8 @@ describe("the paper's t comes of its sweep: the first of many noisy points over 
   }
 });
 
-// Staleness in versions, against the closed form worked out by hand.
+// Staleness in versions (k-staleness), compared with independently computed values of the closed
+// form.
 
 const missProbability = (n: number, r: number, w: number) =>
   computeKStalenessProbability(n, r, w, 1);
@@ -204,21 +214,21 @@ const KNOWN = [
   [5, 3, 2, 0.1, [0.9, 0.99, 0.999, 1, 1]],
 ] as const;
 
-test.each(KNOWN)("N=%i R=%i W=%i misses with %f", (n, r, w, miss, within) => {
+test.each(KNOWN)("N=%i R=%i W=%i misses a write with probability %f", (n, r, w, miss, within) => {
   expect(missProbability(n, r, w)).toBeCloseTo(miss, 6);
   for (const [i, k] of [1, 2, 3, 5, 10].entries()) {
     expect(1 - computeKStalenessProbability(n, r, w, k), `k=${k}`).toBeCloseTo(within[i]!, 4);
   }
 });
 
-test("one of N=5 is asked: every W", () => {
+test("with N=5 and R=1 or W=1, the miss probability is linear in the other quorum", () => {
   for (const [w, miss] of [0.8, 0.6, 0.4, 0.2].entries()) {
     expect(missProbability(5, 1, w + 1)).toBeCloseTo(miss, 12);
     expect(missProbability(5, w + 1, 1)).toBeCloseTo(miss, 12);
   }
 });
 
-test("quorums that overlap miss nothing", () => {
+test("overlapping quorums never miss a write", () => {
   for (let n = 1; n <= 15; n++) {
     for (let r = 1; r <= n; r++) {
       for (let w = 1; w <= n; w++) {
@@ -231,7 +241,7 @@ test("quorums that overlap miss nothing", () => {
   }
 });
 
-test("what is not quite certain is told from what is, however near", () => {
+test("a tiny probability of staleness is distinguished from zero", () => {
   expect(1 - computeKStalenessProbability(11, 5, 6, 10)).toBe(1);
   expect(computeKStalenessProbability(11, 5, 6, 10)).toBeGreaterThan(0);
   expect(computeKStalenessProbability(25, 12, 13, 10)).toBeGreaterThan(0);

@@ -1,5 +1,6 @@
-// The figures of the paper for N = 3, and exact ones: each law simulated with 2 to 4 million
-// samples by a program that is not ours. Times in milliseconds.
+// The values for N = 3 in the PBS paper (Bailis et al., "Probabilistically Bounded Staleness for
+// Practical Partial Quorums"), and "exact" values, for which an independent program simulated each
+// distribution with 2 to 4 million samples. Times are in milliseconds.
 
 export interface PublishedRow {
   readonly model: string;
@@ -7,7 +8,10 @@ export interface PublishedRow {
   readonly w: number;
   readonly readMs: number;
   readonly writeMs: number;
-  /** The exact quantile, from the least to the greatest of several simulations; 0: at once. */
+  /**
+   * The exact time to 99.9 % consistency, as the minimum and maximum of several simulations; 0
+   * means immediately.
+   */
   readonly tMs: readonly [number, number];
   readonly paper: { readonly readMs: number; readonly writeMs: number; readonly tMs: number };
 }
@@ -24,7 +28,10 @@ function rows(model: string, table: readonly (readonly number[])[]): PublishedRo
   }));
 }
 
-/** R, W, read, write, t from, t to; then read, write and t of the paper. */
+/**
+ * Columns: R, W, read latency, write latency, minimum t, maximum t; then the paper's read latency,
+ * write latency and t.
+ */
 export const PUBLISHED_ROWS: readonly PublishedRow[] = [
   ...rows("lnkd-ssd", [
     [1, 1, 0.66, 0.66, 1.97, 1.99, 0.66, 0.66, 1.85],

@@ -1,4 +1,4 @@
-// Staleness and waits as they are predicted, beside a plain simulation that only counts.
+// Compares predicted staleness and latencies with a naive simulation that counts outcomes.
 
 import { describe, expect, test } from "vitest";
 import { readLatencies } from "../../../bench/staleness/latency-file.ts";
@@ -14,9 +14,9 @@ const fromFile = (rows: string) => readLatencies(`leg,quantile,latencyMs\n${rows
 const ONE_WAY = fromFile(`W,0,0.3\nW,0.6,2\nW,0.95,9\nW,1,60\nA,0,0.1\nA,0.9,1\nA,1,12
 R,0,0.1\nR,0.8,0.9\nR,1,7\nS,0,0.2\nS,0.5,0.4\nS,1,3`);
 const HALVED = fromFile("WA,0,1\nWA,0.5,4\nWA,0.9,30\nWA,1,90\nRS,0,0.5\nRS,0.9,2\nRS,1,20");
-/** Most replicas tie. */
+/** A model in which most replicas have equal latencies. */
 const TIES = fromFile("W,0,1\nW,0.7,1\nW,1,6\nA,0,2\nA,1,2\nR,0,0\nR,1,0\nS,0,1\nS,0.5,1\nS,1,2");
-/** Far replicas, and round trips alone: no model has both, so far. */
+/** Remote replicas with round-trip latencies only; no existing model combines the two. */
 const FAR: LatencyModel = { ...HALVED, remoteMs: 20 };
 
 const CASES: readonly (readonly [string, LatencyModel, number, readonly number[]])[] = [
@@ -25,10 +25,10 @@ const CASES: readonly (readonly [string, LatencyModel, number, readonly number[]
   ["ymmr", published("ymmr"), 4, [0, 100]],
   ["wan", published("wan"), 3, [0, 30, 76]],
   ["wan", published("wan"), 5, [0, 80]],
-  ["a file, one way", ONE_WAY, 3, [0, 4, 30]],
+  ["a file of one-way latencies", ONE_WAY, 3, [0, 4, 30]],
   ["a file of round trips", HALVED, 3, [0, 5]],
   ["a file of equal latencies", TIES, 4, [0, 1, 3]],
-  ["far replicas, round trips", FAR, 4, [0, 10]],
+  ["remote replicas with round trips", FAR, 4, [0, 10]],
 ];
 const SEED = 5;
 const PLAIN = 30_000;
@@ -51,7 +51,7 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
     onDrawn: () => {},
   });
 
-  test(`N=${n}: as many reads miss as in a plain simulation, every R and W`, () => {
+  test(`N=${n}: the miss rate matches a naive simulation for every R and W`, () => {
     for (let r = 1; r <= n; r++) {
       for (let w = 1; w <= n; w++) {
         const misses = wars.selectMisses(r, w);
@@ -71,13 +71,14 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
     }
   });
 
-  test(`N=${n}: one wait in a thousand, or in fifty, is longer than predicted`, () => {
+  test(`N=${n}: the predicted p99.9 and p98 latencies match a naive simulation`, () => {
     for (const tail of [0.001, 0.02]) {
       const writes = computeWaitQuantilesMs(model.write, model, n, tail);
       const reads = computeWaitQuantilesMs(model.read, model, n, tail);
       for (let k = 0; k < n; k++) {
         const label = `seed ${SEED}, tail ${tail}, wait for ${k + 1}`;
-        // Where many are equal, none need be longer: then so many are not shorter by a microsecond.
+        // With many equal latencies, possibly none exceeds the quantile, so also count those that
+        // are at most a microsecond below it.
         const over = (of: (sample: PlainSample) => number, ms: number) => [
           plain.filter((sample) => of(sample) > ms + 1e-3).length,
           plain.filter((sample) => of(sample) > ms - 1e-3).length,
@@ -96,7 +97,7 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
   });
 });
 
-test("a miss never becomes likelier with time", () => {
+test("the miss probability never increases with time", () => {
   const wars = new WarsSamples({
     model: ONE_WAY,
     replicas: 5,

@@ -32,7 +32,7 @@ const SETTINGS = [
 
 describe("YCSB on a cluster", () => {
   test.each(SETTINGS.slice(0, isNightly ? 4 : 2))(
-    "%s, %i clients: all is found, and as it was written",
+    "%s, %i clients: every read finds its record, with the data that was written",
     async (conflicts, clients) => {
       await withCluster({ changes: { conflicts } }, async (cluster) => {
         const load = await phase(cluster, ycsb("workloada", CHECKED), "load", clients);
@@ -55,7 +55,7 @@ describe("YCSB on a cluster", () => {
   );
 });
 
-test("a linearizable keyspace: all is found, and as it was written", async () => {
+test("in a linearizable keyspace, every read finds the data that was written", async () => {
   const changes = { conflicts: "linearizable" } as const;
   await withCluster({ changes, durability: "group" }, async (cluster) => {
     const load = await phase(cluster, ycsb("workloada", CHECKED), "load", 16);
@@ -75,14 +75,14 @@ test("a linearizable keyspace: all is found, and as it was written", async () =>
     expect({ values: values.map(text), context }).toEqual({ values: ["two"], context: undefined });
     expect(await drive(target, operationOf(OperationKind.delete))).toBe(Outcome.ok);
     expect(await drive(target, operationOf(OperationKind.read))).toBe(Outcome.notFound);
-    // It is linearizable key by key, and has no scans.
+    // Linearizability is per key, so the keyspace does not support scans.
     const scan = { ...operationOf(OperationKind.scan), scanLength: 3 };
     expect(await drive(target, scan)).toBe(Outcome.error);
     expect(target.fatal).toMatchObject({ code: "CLUSTER_KEYSPACE" });
   });
 });
 
-test("bytes of users count once, those of files on every replica", async () => {
+test("user bytes are counted once, and file bytes once per replica", async () => {
   await withCluster({}, async (cluster) => {
     const target = targetOf(cluster, ycsb("workloada", "fieldcount=1"));
     const filesOf = () => {
@@ -100,7 +100,7 @@ test("bytes of users count once, those of files on every replica", async () => {
       userBytesWritten: 20_000 + keyBytes,
       userBytesRead: 0,
     });
-    // Two or three replicas of each have it by now.
+    // By now, two or three replicas have written each value.
     expect(filesOf() - before).toBeGreaterThan(2 * 20_000);
     expect(cluster.stats().spaceAmplification).toBeUndefined();
     const read = { ...operationOf(OperationKind.read), key: bytes("key7") };
@@ -109,7 +109,7 @@ test("bytes of users count once, those of files on every replica", async () => {
   });
 });
 
-/** One operation from its start to its end. */
+/** Runs one operation to completion. */
 async function drive(target: Target, operation: Operation): Promise<Outcome> {
   let answer = target.start(0, operation);
   while (answer === PENDING) {
@@ -141,7 +141,7 @@ const operationOf = (kind: OperationKind, value = ""): Operation => {
 describe("one operation on a cluster", () => {
   const workload = ycsb("workloada", "fieldcount=1");
 
-  test("writes of siblings see what they replace: none is left behind", async () => {
+  test("an update replaces the previous value, and leaves no siblings", async () => {
     await withCluster({}, async (cluster) => {
       const target = targetOf(cluster, workload);
       expect(await drive(target, operationOf(OperationKind.read))).toBe(Outcome.notFound);
@@ -157,7 +157,7 @@ describe("one operation on a cluster", () => {
     });
   });
 
-  test("siblings are counted, and end with the next update", async () => {
+  test("siblings are counted, and resolved by the next update", async () => {
     await withCluster({}, async (cluster) => {
       const target = targetOf(cluster, workload);
       for (const value of ["b", "c", "a"]) await cluster.client.put("ycsb", KEY, bytes(value));
@@ -171,7 +171,7 @@ describe("one operation on a cluster", () => {
     });
   });
 
-  test("an insert that replaces leaves nothing of what was there", async () => {
+  test("an insert in replace mode removes the existing siblings", async () => {
     await withCluster({}, async (cluster) => {
       for (const value of ["b", "c"]) await cluster.client.put("ycsb", KEY, bytes(value));
       const target = targetOf(cluster, workload, true);
@@ -181,7 +181,7 @@ describe("one operation on a cluster", () => {
     });
   });
 
-  test("of siblings the bytewise greatest is what was read", async () => {
+  test("a read of siblings uses the bytewise greatest value", async () => {
     await withCluster({}, async (cluster) => {
       const target = targetOf(cluster, ycsb("workloada"));
       for (const letter of ["b", "c", "a"]) {
@@ -194,7 +194,7 @@ describe("one operation on a cluster", () => {
     });
   });
 
-  test("an update of a field of nothing finds nothing; a merge keeps the others", async () => {
+  test("a field update misses an absent record, and otherwise keeps other fields", async () => {
     await withCluster({}, async (cluster) => {
       const fields = ycsb("workloada");
       const target = targetOf(cluster, fields);
@@ -208,7 +208,7 @@ describe("one operation on a cluster", () => {
     });
   });
 
-  test("an error of one operation is counted; a client that is closed ends the run", async () => {
+  test("a failed operation counts as an error, but a closed client ends the run", async () => {
     await withCluster({}, async (cluster) => {
       const target = targetOf(cluster, workload);
       const long = { ...operationOf(OperationKind.insert), key: new Uint8Array(70_000) };
@@ -221,7 +221,7 @@ describe("one operation on a cluster", () => {
   });
 });
 
-test("an update by compare-and-set whose reads stay stale is given up", async () => {
+test("a compare-and-set update is abandoned if its reads stay stale", async () => {
   const old = { values: [bytes("a".repeat(60))], attempts: 1 };
   const behind: StoreClient = {
     wantsContext: false,
@@ -254,12 +254,12 @@ test("an update by compare-and-set whose reads stay stale is given up", async ()
   expect(target.notes()).toContain("operations that failed: 1 STORE_OUTRUN");
 });
 
-describe("a store that refuses writes", () => {
+describe("a store that rejects writes", () => {
   const found = { values: [bytes("a".repeat(60))], attempts: 1 };
   const refusing = (code: () => StoreErrorCode | undefined): StoreClient => {
     const write = async () => {
       const now = code();
-      if (now !== undefined) throw new StoreError(now, "here: it says why");
+      if (now !== undefined) throw new StoreError(now, "here: rejected by the test");
       return found;
     };
     return {
@@ -272,8 +272,8 @@ describe("a store that refuses writes", () => {
       scan: async () => ({ entries: [], next: undefined }),
     };
   };
-  /** The outcomes of one write for each answer, until the run ends. */
-  const outcomesOf = async (answers: readonly (StoreErrorCode | "taken")[], isLoaded = false) => {
+  /** Issues one write per scripted response, and returns the outcomes until the run ends. */
+  const outcomesOf = async (answers: readonly (StoreErrorCode | "ok")[], isLoaded = false) => {
     let now: StoreErrorCode | undefined;
     const time = { latency: true, openLoop: false, startNs: 0, notFoundFails: true };
     const recorder = new Recorder(time);
@@ -286,32 +286,35 @@ describe("a store that refuses writes", () => {
     const target = (await module.open(completeOptions({ dir: "." }))).newTarget(parts);
     const outcomes: string[] = [];
     for (const answer of answers) {
-      now = answer === "taken" ? undefined : answer;
+      now = answer === "ok" ? undefined : answer;
       const outcome = await drive(target, operationOf(OperationKind.insert, "one"));
-      outcomes.push(outcome === Outcome.ok ? "taken" : "error");
+      outcomes.push(outcome === Outcome.ok ? "ok" : "error");
       if (target.fatal !== undefined) return [...outcomes, "end"];
     }
     return outcomes;
   };
 
   test.each(["STORE_READ_ONLY", "STORE_FULL"] as const)(
-    "%s: a mistake from the start, and later a store that is away",
+    "%s ends the run on the first write, but later counts as an outage",
     async (code) => {
-      expect(await outcomesOf([code, "taken"])).toEqual(["error", "end"]);
-      const answers = ["taken", code, code, "taken"] as const;
-      expect(await outcomesOf(answers)).toEqual(["taken", "error", "error", "taken"]);
-      expect(await outcomesOf([code, "taken"], true)).toEqual(["error", "taken"]);
+      expect(await outcomesOf([code, "ok"])).toEqual(["error", "end"]);
+      const answers = ["ok", code, code, "ok"] as const;
+      expect(await outcomesOf(answers)).toEqual(["ok", "error", "error", "ok"]);
+      expect(await outcomesOf([code, "ok"], true)).toEqual(["error", "ok"]);
     },
   );
 
-  test.each(["STORE_PASSWORD", "STORE_FOREIGN"] as const)("%s ends any run", async (code) => {
-    expect(await outcomesOf(["taken", code, "taken"])).toEqual(["taken", "error", "end"]);
-  });
+  test.each(["STORE_PASSWORD", "STORE_FOREIGN"] as const)(
+    "%s always ends the run",
+    async (code) => {
+      expect(await outcomesOf(["ok", code, "ok"])).toEqual(["ok", "error", "end"]);
+    },
+  );
 
   test.each(["STORE_LOST", "STORE_TIMEOUT", "STORE_UNREACHABLE", "STORE_REPLICAS"] as const)(
-    "%s ends none",
+    "%s never ends the run",
     async (code) => {
-      expect(await outcomesOf([code, "taken"])).toEqual(["error", "taken"]);
+      expect(await outcomesOf([code, "ok"])).toEqual(["error", "ok"]);
     },
   );
 });

@@ -1,4 +1,4 @@
-// Small clusters in a temporary folder, and YCSB on them.
+// Helpers that open small clusters in a temporary directory, and run YCSB on them.
 
 import { type RunOptions, type RunOutcome, runPhase } from "../../../bench/measure/phase.ts";
 import type { MeasuredStore } from "../../../bench/measure/store.ts";
@@ -48,7 +48,7 @@ export async function openCluster(opening: Opening): Promise<OpenCluster> {
   return module.open(completeOptions({ dir, durability, errorIfMissing, writeGrouping }));
 }
 
-/** Opens one in a folder of its own, and closes it whatever comes. */
+/** Opens a cluster in a temporary directory, calls `use`, and always closes the cluster. */
 export function withCluster<T>(
   opening: Omit<Opening, "dir">,
   use: (cluster: OpenCluster) => Promise<T>,

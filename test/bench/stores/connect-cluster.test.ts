@@ -1,4 +1,4 @@
-// The client that programs use: who may connect, and to what.
+// Tests connectCluster, the client for applications: address validation, TLS and tokens.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -17,17 +17,17 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 test.each(["", "localhost", "http://localhost:7101", "127.0.0.1:7101,"])(
-  "%j is refused before anything is sent",
+  "the address list %j is rejected before anything is sent",
   async (addresses) => {
     const refusal = {
       code: "CLUSTER_SETTINGS",
-      message: expect.stringContaining("give HOST:PORT"),
+      message: expect.stringContaining("use HOST:PORT"),
     };
     await expect(connectCluster(addresses)).rejects.toMatchObject(refusal);
   },
 );
 
-test("with a certificate and a token, which decides what it may do", async () => {
+test("a client connects over TLS, and its token determines its permissions", async () => {
   const tokens = path.join(dir, "tokens");
   fs.writeFileSync(tokens, "token-that-may-write write\ntoken-that-may-read read\n");
   for (const words of [

@@ -1,5 +1,5 @@
-// Counters in a cluster, one for each key and with one writer each, who knows what was acknowledged
-// to it: a read that gives less has lost a write.
+// Counters in a cluster, each under its own key and with a single writer. The writer tracks the
+// last acknowledged value, so a read that returns less reveals a lost write.
 
 import type { ClusterClient } from "../../../cluster/client.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
@@ -8,9 +8,9 @@ const KEYSPACE = "data";
 
 export class Counters {
   readonly lost: string[] = [];
-  /** Acknowledged. */
+  /** The number of acknowledged writes. */
   writes = 0;
-  /** By code of the error. */
+  /** The number of failed operations, by error code. */
   readonly failures: Record<string, number> = {};
   readonly #client: ClusterClient;
   readonly #acknowledged: number[];
@@ -23,8 +23,9 @@ export class Counters {
   }
 
   /**
-   * Nodes that begin together answer once they know that none of them has lost anything. All must:
-   * who does not yet, and one that is dead, are one too many.
+   * Waits for all nodes, then starts the writers. Nodes that start together serve requests only
+   * after establishing that none of them has lost data. All must be ready, because one unready node
+   * plus one killed node would break the quorum.
    */
   async start(): Promise<void> {
     const all = { consistency: { level: "ALL" } } as const;
@@ -38,13 +39,13 @@ export class Counters {
     this.#writers = this.#acknowledged.map((_, i) => this.#count(i));
   }
 
-  /** Resolves when so many more writes were acknowledged. */
+  /** Resolves after the given number of additional writes have been acknowledged. */
   async more(writes: number): Promise<void> {
     const wanted = this.writes + writes;
     while (this.writes < wanted) await this.#read(0).catch(() => {});
   }
 
-  /** Ends the writers, and reads everything once more. */
+  /** Stops the writers, and reads every counter a final time. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     await Promise.all(this.#writers);
@@ -62,7 +63,7 @@ export class Counters {
         this.#acknowledged[i] = value + 1;
         this.writes++;
       } catch (error) {
-        // Nobody said that it was done, and nobody that it was not.
+        // The outcome is unknown: the write may or may not have been applied.
         if (!(error instanceof ClusterError)) throw error;
         this.failures[error.code] = (this.failures[error.code] ?? 0) + 1;
       }
@@ -73,7 +74,7 @@ export class Counters {
     const due = this.#acknowledged[i]!;
     const { values, context } = await this.#client.get(KEYSPACE, this.#key(i));
     const value = Math.max(0, ...values.map((each) => Number(new TextDecoder().decode(each))));
-    if (value < due) this.lost.push(`counter ${i} is ${value}, and ${due} was acknowledged`);
+    if (value < due) this.lost.push(`counter ${i} is ${value}, but ${due} was acknowledged`);
     return { value, ...(context && { context }) };
   }
 

@@ -3,7 +3,7 @@ import { createFineWallClock } from "../../../bench/stores/fine-wall-clock.ts";
 
 const START_MS = 1_800_000_000_000;
 
-test("it finds the microseconds, stays in the millisecond shown, and follows a wall clock", () => {
+test("the fine clock resolves fractions of a millisecond, and follows the wall clock", () => {
   let nowMs = 7.25;
   let setBackMs = 0;
   const realMs = (): number => START_MS + nowMs - setBackMs;
@@ -13,7 +13,8 @@ test("it finds the microseconds, stays in the millisecond shown, and follows a w
     expect(Math.floor(fineMs)).toBe(Math.floor(realMs()));
     return fineMs - realMs();
   };
-  // Each look 0.07 ms further on in its millisecond: soon one is at its very beginning or end.
+  // Each sample falls 0.07 ms later within its millisecond, so one soon lands at a millisecond
+  // boundary.
   for (let i = 0; i < 30; i++, nowMs += 1.07) look();
   for (let i = 0; i < 30; i++, nowMs += 1.07) expect(Math.abs(look())).toBeLessThan(0.07);
   setBackMs = 5000;

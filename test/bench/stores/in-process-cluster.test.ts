@@ -11,8 +11,8 @@ import { CLUSTER, openCluster } from "./clusters.ts";
 
 const KEY = bytes("key");
 
-describe("a cluster in this process", () => {
-  test("keeps what was written over a restart, in a folder of its own", async () => {
+describe("an in-process cluster", () => {
+  test("keeps its data across a restart, in one directory per node", async () => {
     await inTempDir(async (dir) => {
       const first = await openCluster({ dir });
       await first.client.put("ycsb", KEY, bytes("value"));
@@ -31,7 +31,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("a second opening writes under another name than the first", async () => {
+  test("writes under a new writer id after it is reopened", async () => {
     await inTempDir(async (dir) => {
       for (const value of ["one", "two"]) {
         const cluster = await openCluster({ dir });
@@ -45,7 +45,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("leaves no timer, and nothing locked", async () => {
+  test("leaves no timers or locks behind when it is closed", async () => {
     const waiting = new Set<() => void>();
     const timer: Timer = {
       ...systemTimer,
@@ -75,7 +75,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("a folder of another cluster or engine, or of nothing, is refused as it is", async () => {
+  test("rejects a missing directory, or one of another cluster or engine", async () => {
     await inTempDir(async (dir) => {
       const store = path.join(dir, "store");
       await expect(openCluster({ dir: store, errorIfMissing: true })).rejects.toMatchObject({
@@ -100,7 +100,7 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("a node that does not open takes the others with it", async () => {
+  test("closes the other nodes if one node fails to open", async () => {
     await inTempDir(async (dir) => {
       await (await openCluster({ dir })).close();
       const files = fs.readdirSync(path.join(dir, "n2"), { recursive: true, encoding: "utf8" });
@@ -114,9 +114,11 @@ describe("a cluster in this process", () => {
     });
   });
 
-  test("engines on which no node can run are refused", async () => {
+  test("rejects engines that a node cannot run on", async () => {
     const engine = await loadEngine("null");
-    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(/keeps nothing/);
+    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(
+      /does not persist data/,
+    );
     const memory = await loadEngine("memory");
     const { supports, name } = createClusterModule(
       memory,

@@ -1,5 +1,6 @@
-// Nodes of a real cluster are killed at any moment, one at a time, while clients write: nothing
-// that was acknowledged is lost, and requests go on. It takes long, and so is a nightly test.
+// Kills nodes of a real cluster at random moments, one at a time, while clients write. No
+// acknowledged write may be lost, and requests must continue to succeed. The test is slow, so it
+// runs nightly.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,14 +19,14 @@ import { clientWorld } from "../../cluster/server/alone.ts";
 import { Counters } from "./counters.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-/** A thousand in all, in parts that can be run by themselves (`-t "seed 8"`). */
+/** 1,000 kills in total, split by seed so that each part can be run separately (`-t "seed 8"`). */
 const SEEDS = [7, 8, 9, 10];
 const KILLS = 250;
-/** Ten minutes without a word are too long. */
+/** Progress is printed after this many kills, to avoid ten minutes without output. */
 const TOLD_EVERY = 50;
 
 test.skipIf(!isNightly).each(SEEDS)(
-  "nightly: kills of nodes lose no acknowledged write, seed %i",
+  "nightly: killing nodes loses no acknowledged write, seed %i",
   async (seed) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-kills-"));
     await createClusterFolder(dir, {

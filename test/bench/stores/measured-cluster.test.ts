@@ -30,15 +30,15 @@ describe("a measured cluster", () => {
     [{ conflicts: "lww", fanOut: "r" }, "memory x3 n3 r2 w2 lww fan-out r"],
     [{ repair: "blocking" }, "memory x3 n3 r2 w2 repair blocking"],
     [{ conflicts: "linearizable" }, "memory x3 n3 linearizable"],
-  ])("%j is called %s", (parts, label) => {
+  ])("with %j is labelled %s", (parts, label) => {
     expect(formatClusterLabel("memory", { ...CLUSTER, ...parts })).toBe(label);
   });
 
-  test("has all of it in its note", () => {
+  test("has a note that describes its entire configuration", () => {
     expect(formatClusterNote("lsm", CLUSTER)).toBe(
-      "a cluster of 3 nodes in this process, each on lsm: N 3, R 2, W 2, reads sent to all, " +
-        "repair background, conflicts dvv; " +
-        "each replica answers a write at the durability of the row",
+      "a cluster of 3 nodes in this process, each on lsm: N 3, R 2, W 2, reads " +
+        "sent to all, repair background, conflicts dvv; each replica acknowledges " +
+        "a write at the row's durability level",
     );
   });
 
@@ -48,13 +48,13 @@ describe("a measured cluster", () => {
     [{ read: { level: "ANY" } }, /ANY/],
     [{ nodes: { dc1: 2 }, replicas: { dc1: 2 }, write: { level: "THREE" } }, /THREE/],
     [{ conflicts: "linearizable" }, /durability/],
-  ])("%j is refused by name", (parts, message) => {
+  ])("with %j is rejected, and the error names the setting", (parts, message) => {
     const checked = () => check({ ...CLUSTER, ...parts }, "os");
     expect(checked).toThrow(ClusterError);
     expect(checked).toThrow(message);
   });
 
-  test("what can be is taken", () => {
+  test("with valid settings is accepted", () => {
     check(CLUSTER, "memory");
     check({ ...CLUSTER, write: { level: "ANY" } }, "os");
     check({ ...CLUSTER, conflicts: "linearizable" }, "group");
@@ -72,15 +72,15 @@ test.each<[Level, number, number, number]>([
   ["LOCAL_QUORUM", 2, 1, 2],
   ["EACH_QUORUM", 6, 1, 0],
   ["ALL", 9, 0, 0],
-])("%s of three by three waits for %i, and goes on without %i nodes, %i centres", (...given) => {
+])("%s on 3 x 3 replicas awaits %i, and tolerates losing %i nodes or %i centres", (...given) => {
   const [level, count, nodes, centres] = given;
   expect(countAwaitedReplicas(THREE, { level }, "read")).toBe(count);
   expect(countAwaitedReplicas(THREE, { level }, "write")).toBe(count);
   expect(countTolerableLosses(THREE, { level })).toEqual({ nodes, centres });
 });
 
-test("of uneven ones the worst is told, and one without replicas is none to lose", () => {
-  // Without eu there are two of five, and no majority.
+test("uneven data centres give the worst case, and empty ones are not counted", () => {
+  // Without eu, two of five replicas remain, which is not a majority.
   expect(countTolerableLosses({ eu: 3, us: 1, ap: 1 }, { level: "QUORUM" })).toEqual({
     nodes: 2,
     centres: 0,
@@ -91,7 +91,7 @@ test("of uneven ones the worst is told, and one without replicas is none to lose
   });
 });
 
-describe("a read always meets a write", () => {
+describe("read and write quorums always overlap", () => {
   test.each<[Level, Level, boolean]>([
     ["QUORUM", "QUORUM", true],
     ["LOCAL_QUORUM", "EACH_QUORUM", true],
@@ -100,13 +100,13 @@ describe("a read always meets a write", () => {
     ["LOCAL_QUORUM", "QUORUM", false],
     ["LOCAL_QUORUM", "LOCAL_QUORUM", false],
     ["LOCAL_ONE", "EACH_QUORUM", false],
-  ])("%s with %s: %s", (read, write, doesMeet) => {
+  ])("for reads at %s and writes at %s: %s", (read, write, doesMeet) => {
     expect(quorumsAlwaysOverlap(THREE, { read: { level: read }, write: { level: write } })).toBe(
       doesMeet,
     );
   });
 
-  test("exactly if no two sets of replicas that suffice are apart, whoever asks", () => {
+  test("exactly if no read and write quorum are disjoint, from any data centre", () => {
     for (const replicas of [{ a: 3 }, { a: 2, b: 2 }, { a: 3, b: 1 }, { a: 1, b: 1, c: 2 }]) {
       const homes = Object.keys(replicas);
       const places = Object.entries(replicas).flatMap(([dc, n]) => Array<string>(n).fill(dc));
@@ -148,6 +148,9 @@ test.each<[Level, Record<string, number>, number, number]>([
   ["QUORUM", { a: 3, b: 1, c: 1 }, 2, 0],
   ["EACH_QUORUM", { a: 3, b: 3, c: 3 }, 5, 2],
   ["ALL", { a: 3, b: 3 }, 5, 1],
-])("writes at %s to %j outlast %i replicas or %i centres", (level, replicas, nodes, centres) => {
-  expect(countDurableLosses(replicas, { level })).toEqual({ nodes, centres });
-});
+])(
+  "writes at %s to %j survive the loss of %i replicas or %i data centres",
+  (level, replicas, nodes, centres) => {
+    expect(countDurableLosses(replicas, { level })).toEqual({ nodes, centres });
+  },
+);

@@ -1,10 +1,10 @@
-// Machines of their own for nodes, as network namespaces of this one: each has an address and a
-// cable to a switch, which can be pulled.
+// Simulates one machine per node with network namespaces. Each namespace has its own address and a
+// link to a shared bridge, which a test can take down.
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 
 const NETWORK = "10.213.77";
-/** Of this process, on the switch. */
+/** The last octet of this process's address on the bridge. */
 const OWN = 254;
 
 function ip(...words: string[]): void {
@@ -20,7 +20,7 @@ export class Namespaces {
     this.#names = Array.from({ length: count }, (_, i) => `${this.#switch}n${i + 1}`);
   }
 
-  /** Undefined where they are not permitted. */
+  /** Returns undefined if this process may not create namespaces. */
   static open(count: number): Namespaces | undefined {
     const made = new Namespaces(count);
     try {
@@ -41,7 +41,7 @@ export class Namespaces {
     return spawn("ip", inside, { stdio: ["ignore", "pipe", "inherit"] });
   }
 
-  /** Pulls the cable of a machine, or puts it in again. */
+  /** Disconnects a node from the bridge, or reconnects it. */
   setCut(node: number, isCut: boolean): void {
     ip("link", "set", this.#names[node]!, isCut ? "down" : "up");
   }
@@ -51,14 +51,14 @@ export class Namespaces {
       try {
         ip("link", "del", name);
       } catch {
-        // It was never made.
+        // The link was never created.
       }
     }
     for (const name of this.#names) {
       try {
         ip("netns", "del", name);
       } catch {
-        // Nor was this.
+        // The namespace was never created.
       }
     }
   }

@@ -1,4 +1,4 @@
-// Goal: nodes on one machine share its cores with their helper threads.
+// Goal: nodes on one machine size their V8 thread pools so that they share its cores.
 
 import { expect, test } from "vitest";
 import { buildNodeCommand } from "../../../bench/stores/node-command.ts";
@@ -7,6 +7,9 @@ test.each([
   { nodes: 3, cores: 2, helpers: 1 },
   { nodes: 3, cores: 8, helpers: 2 },
   { nodes: 3, cores: 64, helpers: 4 },
-])("$nodes nodes on $cores cores have $helpers each", ({ nodes, cores, helpers }) => {
-  expect(buildNodeCommand("node.yaml", nodes, cores)[1]).toBe(`--v8-pool-size=${helpers}`);
-});
+])(
+  "$nodes nodes on $cores cores get $helpers V8 pool threads each",
+  ({ nodes, cores, helpers }) => {
+    expect(buildNodeCommand("node.yaml", nodes, cores)[1]).toBe(`--v8-pool-size=${helpers}`);
+  },
+);

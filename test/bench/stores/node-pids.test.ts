@@ -1,4 +1,5 @@
-// Which process is a node of a folder: the number in its file may be that of another program now.
+// Tests how the process of a node is identified: the pid in its pid file may since have been reused
+// by another program.
 
 import { type ChildProcess, spawn } from "node:child_process";
 import fs from "node:fs";
@@ -14,7 +15,7 @@ let dir = "";
 let child: ChildProcess;
 
 beforeEach(async () => {
-  // `ps` shows neither as it is.
+  // `ps` does not print non-ASCII letters or spaces unambiguously, so the path has both.
   dir = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-pids-")), "mäßig groß");
   for (const id of ["n1", "n2"]) fs.mkdirSync(path.join(dir, id), { recursive: true });
   const nodes = [{ id: "n1", address: `127.0.0.1:${await freePort()}` }];
@@ -27,7 +28,7 @@ afterEach(() => {
   fs.rmSync(path.dirname(dir), { recursive: true, force: true });
 });
 
-/** Waits for its end, with these words; its number is in the folder. */
+/** Starts an idle process with the given arguments, and writes its pid to the pid file of n1. */
 async function run(...words: string[]): Promise<void> {
   const script = "console.log('runs'); process.stdin.resume()";
   child = spawn(process.execPath, ["-e", script, "--", ...words]);
@@ -40,14 +41,14 @@ function isThere(): boolean {
 }
 
 function judge(): void {
-  test("a stranger with the number of a node is no node, and is let live", async () => {
+  test("a foreign process with a node's pid is not mistaken for it, or killed", async () => {
     await run("node", "--config", "/elsewhere/n1/node.yaml", "--json");
     expect(findNodePid(dir, "n1")).toBeUndefined();
     expect(await cli("cluster", "down", "--dir", dir)).toMatchObject({ exit: 0 });
     expect(isThere()).toBe(true);
   });
 
-  test("a node is known by its settings, by whatever path its folder is named", async () => {
+  test("a node is recognised by its config file, even through a symlink", async () => {
     await run("node", "--config", path.join(fs.realpathSync(dir), "n1", "node.yaml"), "--json");
     const link = path.join(path.dirname(dir), "link");
     fs.symlinkSync(dir, link);
@@ -61,7 +62,7 @@ function judge(): void {
 
 describe("with /proc", judge);
 
-describe("a node that cannot be ended is named, and the others end", () => {
+describe("stopAll names a node that it cannot stop, and stops the other nodes", () => {
   const settings = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
   const noWait = async (): Promise<void> => {};
   let other: ChildProcess;
@@ -77,7 +78,7 @@ describe("a node that cannot be ended is named, and the others end", () => {
   });
   afterEach(() => void other.kill("SIGKILL"));
 
-  /** Signals do this to the first node. */
+  /** Replaces the effect of signals to the first node with `act`. */
   function onSignal(act: () => true): void {
     const { kill } = process;
     vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
@@ -85,20 +86,20 @@ describe("a node that cannot be ended is named, and the others end", () => {
     });
   }
 
-  test("because it is of another user", async () => {
+  test("if the node belongs to another user", async () => {
     onSignal(() => {
       throw Object.assign(new Error("kill EPERM"), { code: "EPERM" });
     });
     const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, is another user's: end it as that user`;
+    const what = `n1, process ${other.pid}, is another user's: stop it as that user`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
     expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
 
-  test("because not even SIGKILL ends it", async () => {
+  test("if the node survives SIGKILL", async () => {
     onSignal(() => true);
     const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, was killed and has not ended`;
+    const what = `n1, process ${other.pid}, was killed but has not exited`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
     expect(findNodePid(dir, "n2")).toBeUndefined();
   });

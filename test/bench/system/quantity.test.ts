@@ -66,7 +66,7 @@ describe("a rate", () => {
       expect(wishes).toEqual({ error: expect.stringContaining(value) });
       return;
     }
-    const [wish] = wishes as Exclude<typeof wishes, { wrong: string }>;
+    const [wish] = wishes as Exclude<typeof wishes, { error: string }>;
     const verdictOn = (opsPerSec: number) => {
       const row = makeRow({ opsPerSec: 1, intervals: 2, over: { opsPerSec } });
       return wish!.evaluate([row, row]).verdict;
@@ -149,7 +149,7 @@ test("shares and latencies keep their digits", () => {
   expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
   const [wish] = parseRequirements("p99 < 5.000 ms") as Exclude<
     ReturnType<typeof parseRequirements>,
-    { wrong: string }
+    { error: string }
   >;
   const rows = [4.9e6, 5.1e6].map((p99) => {
     const row = makeRow({ intervals: 2 });

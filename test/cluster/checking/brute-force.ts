@@ -1,11 +1,12 @@
-// Linearizability by its definition: every order of every choice of operations is tried.
+// Checks linearizability by its definition: it tries every order of the completed operations
+// together with every subset of the operations whose outcome is unknown.
 
 import type { ModelName } from "../../../cluster/checking/models.ts";
 import type { RecordedOperation } from "../../../cluster/checking/operation.ts";
 
 const INITIAL: Partial<Record<ModelName, unknown>> = { "kv-append": "", mutex: false, set: [] };
 
-/** For one key, and few operations. */
+/** Returns true if the operations are linearizable. They must be few, and all on the same key. */
 export function bruteForce(
   operations: readonly RecordedOperation[],
   model: ModelName,
@@ -36,7 +37,7 @@ function agreesWithTime(order: readonly RecordedOperation[]): boolean {
   return order.every((later, i) => order.slice(0, i).every((earlier) => earlier.call < later.end));
 }
 
-/** The elements of a set in one order; other values as they are. */
+/** Converts a set to a canonical string for comparison. Other values are returned unchanged. */
 function sorted(value: unknown): unknown {
   return Array.isArray(value) ? `[${value.toSorted()}]` : value;
 }
@@ -50,7 +51,7 @@ function isLegal(order: readonly RecordedOperation[], initial: unknown): boolean
     if (f === "acquire" && value !== false) return false;
     if (f === "release" && value !== true) return false;
     const wasOther = outcome === "mismatch" || outcome === "absent";
-    // A key that is not there has no value, or the one that all begin with.
+    // An absent key is consistent with an expected value of null or of the initial value.
     const wantsNothing = outcome === "absent" && (expected === null || expected === initial);
     if (f === "cas" && wasOther && expected === value && !wantsNothing) return false;
     if (f === "cas" && !wasOther && expected !== value) return false;

@@ -1,8 +1,13 @@
-// Short histories as one line of text, for tests that are read by people.
+// A compact notation for short histories, which keeps tests readable.
 //
-// Words are events: `a?put:x=1` process a (a letter) asks, `a!` its operation ends well, `a!=1,2` a
-// get ends with values, `a~` ends in info, `a-` fails. A `<c` behind an invocation carries the
-// context c, a `>c` behind an end gives it.
+// Each whitespace-separated token is one event. It begins with a letter that names the process:
+//  - `a?put:x=1`: process a invokes a put of value 1 to key x;
+//  - `a!`: its operation succeeds;
+//  - `a!=1,2`: its get succeeds, and returns the siblings 1 and 2;
+//  - `a~`: its operation ends with an unknown outcome (`info`);
+//  - `a-`: its operation fails.
+//
+// `<c` after an invocation passes the causal context c, and `>c` after a completion returns it.
 
 import type {
   EventType,
@@ -26,7 +31,7 @@ export function historyOf(text: string): HistoryEvent[] {
     .split(/\s+/)
     .map((word, index) => {
       const match = WORD.exec(word);
-      if (match === null) throw new Error(`no event: ${word}`);
+      if (match === null) throw new Error(`invalid event: ${word}`);
       const [, process, mark, name, name2, value, ctxIn, ctxOut] = match;
       const type = TYPES[mark!]!;
       const asked = { f: name as HistoryFunction, key: name2!, value };

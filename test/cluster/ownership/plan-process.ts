@@ -1,4 +1,4 @@
-// A node that does nothing but follow who owns what, and vote on it.
+// A minimal node that only tracks the ring ownership and votes on changes to it.
 
 import { introductionOf } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
@@ -23,7 +23,7 @@ interface PlanProcessParts {
 const PLAN = 1;
 const REGISTER = 2;
 
-/** What it says is marked by a first byte. */
+/** The first byte of each datagram is its kind: PLAN (an ownership message) or REGISTER. */
 export class PlanProcess {
   readonly follower: Follower;
   steward: Steward | undefined;

@@ -1,5 +1,5 @@
-// A simulated cluster of nodes that do nothing but agree on who owns what, while faults befall them
-// and operators ask for changes.
+// A simulated cluster whose nodes only agree on the ring ownership, while faults are injected and
+// simulated operators request ring changes.
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import {
@@ -25,7 +25,7 @@ const KINDS = [
   ...(["kill", "power-loss", "blackout", "full-disk"] as const),
 ];
 const QUIET_MS = 30_000;
-/** Between the faults and the last change, which must be possible. */
+/** The pause between the end of the faults and the final ring change, which must succeed. */
 const CALM_MS = 5000;
 const LAST_TRIES = 12;
 const NODES = 6;
@@ -33,21 +33,21 @@ const RULES = { replicas: { dc: 3 } };
 
 export interface PlanChaosResult {
   readonly violations: readonly string[];
-  /** Changes that were decided. */
+  /** The number of ring changes that were committed. */
   readonly changes: number;
   readonly givenUp: number;
-  /** Askings that were refused, by code. */
+  /** The number of rejected requests, by error code. */
   readonly refused: Readonly<Record<string, number>>;
   readonly marks: Readonly<Record<string, number>>;
 }
 
-/** What is true of all nodes together; `adopted` is told of everything that any node adopts. */
+/** Checks invariants across all nodes. `adopted` is called whenever a node adopts an ownership. */
 class Judge {
   readonly violations: string[] = [];
   readonly #texts = new Map<number, string>();
-  /** By node, the last that it adopted on this disk. */
+  /** The last ownership that each node adopted on its current disk. */
   readonly #last = new Map<NodeId, Ownership>();
-  /** By node, the newest epoch that it ever adopted. */
+  /** The highest epoch that each node has ever adopted, on any disk. */
   readonly #newest = new Map<NodeId, number>();
 
   lostDisk(node: NodeId): void {
@@ -59,10 +59,10 @@ class Judge {
     const text = encodeOwnership(ownership);
     const known = this.#texts.get(epoch);
     if (known === undefined) this.#texts.set(epoch, text);
-    else if (known !== text) this.violations.push(`epoch ${epoch} is two things`);
+    else if (known !== text) this.violations.push(`epoch ${epoch} has two different values`);
     const before = this.#last.get(node);
     if (before !== undefined && before.epoch > epoch) {
-      this.violations.push(`${node} goes back from ${before.epoch} to ${epoch}`);
+      this.violations.push(`${node} regressed from epoch ${before.epoch} to ${epoch}`);
     }
     this.#last.set(node, ownership);
     this.#newest.set(node, Math.max(epoch, this.#newest.get(node) ?? 0));
@@ -74,12 +74,16 @@ class Judge {
     return this.#texts.get(epoch)?.includes('"step":"switch"') === true;
   }
 
-  /** Who is waited for has adopted `switch`: before, it could be read at two epochs before. */
+  /**
+   * Checks that every member adopted the `switch` step before it ended. Otherwise a member could
+   * still serve reads with an ownership that is two epochs old.
+   */
   #allKnew(epoch: number): void {
     const waited = this.#members.get(epoch) ?? [];
     for (const node of waited) {
       const known = this.#newest.get(node) ?? 0;
-      if (known < epoch) this.violations.push(`${node} knows ${known}, not ${epoch}, at its end`);
+      if (known < epoch)
+        this.violations.push(`step ${epoch} ended while ${node} was still at epoch ${known}`);
     }
   }
 
@@ -91,8 +95,8 @@ class Judge {
 }
 
 /**
- * Six nodes, of which the first three found the cluster, and one may lose its disk. Operators swap
- * members, all of which vote: so the voters may all be others after a change.
+ * Runs six nodes, of which the first three found the cluster; one node may lose its disk. Operators
+ * replace members, and every member is a voter, so one change can replace all voters.
  */
 export async function runPlanChaos(
   seed: number,
@@ -149,23 +153,25 @@ export async function runPlanChaos(
     });
   };
   for (const name of ["first", "second"]) begin(0, () => operators.work(name));
-  begin(chaosMs + CALM_MS, () => operators.last());
+  begin(chaosMs + CALM_MS, () => operators.requestFinalChange());
   await world.run(chaosMs, QUIET_MS);
   if (failures.length > 0) throw failures[0];
   const violations = [...judge.violations, ...world.errors.map(({ message }) => message)];
   const ends = ids.map((id) => processes.get(id)!.follower.current);
   const newest = ends.reduce((a, b) => ((b?.epoch ?? 0) > (a?.epoch ?? 0) ? b : a))!;
-  if (!operators.isLastDone) violations.push("no change can be begun any more");
-  if (newest.step !== "stable") violations.push(`the change of epoch ${newest.epoch} has no end`);
+  if (!operators.isLastDone)
+    violations.push("no ring change could be started after the faults ended");
+  if (newest.step !== "stable")
+    violations.push(`the ring change at epoch ${newest.epoch} never finished`);
   for (const node of newest.ring.nodes) {
     const { epoch = 0 } = processes.get(node.id)!.follower.current ?? {};
     if (epoch !== newest.epoch)
-      violations.push(`${node.id} ends with ${epoch}, not ${newest.epoch}`);
+      violations.push(`${node.id} ended at epoch ${epoch}, expected ${newest.epoch}`);
   }
   return { violations, ...operators.counts(), marks: world.probes.marks() };
 }
 
-/** Of a disk, in every other run. */
+/** Returns a disk-loss fault for half of the seeds. */
 function drawLoss(random: Random, ids: readonly NodeId[], chaosMs: number) {
   if (random.nextBelow(2) === 0) return undefined;
   const node = ids[random.nextBelow(ids.length)]!;
@@ -182,7 +188,9 @@ interface OperatorParts {
   readonly chaosMs: number;
 }
 
-/** People who ask any node for a ring of other members, or to give a change up. */
+/**
+ * Simulated operators, who request a new set of members from a random node, or abandon a change.
+ */
 class Operators {
   readonly #parts: OperatorParts;
   readonly #processes: ReadonlyMap<NodeId, PlanProcess>;
@@ -208,13 +216,13 @@ class Operators {
       if (world.nowMs > chaosMs) return;
       const steward = this.#processes.get(ids[chance.nextBelow(ids.length)]!)?.steward;
       if (steward === undefined) continue;
-      // The process may die before it answers; the operator goes on.
+      // The process may die before it responds, so the operator stops waiting after a timeout.
       await Promise.race([this.#ask(steward, chance), sleep(world, 6000)]);
     }
   }
 
-  /** One more change, when nothing is wrong any more: somebody must take it soon. */
-  async last(): Promise<void> {
+  /** Requests one more change after all faults have ended. Some node must accept it soon. */
+  async requestFinalChange(): Promise<void> {
     const { world, ids, random } = this.#parts;
     const chance = random.split("last");
     for (let i = 0; i < LAST_TRIES && !this.isLastDone; i++) {

@@ -1,5 +1,5 @@
-// What Riak's own tests (riak_test, by the names that they have there) ask of a cluster whose nodes
-// come and go, told to whole nodes.
+// Scenarios from Riak's test suite (riak_test) in which nodes join and leave, run on full cluster
+// nodes. Each title begins with the name of the Riak test.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";
@@ -15,7 +15,7 @@ function nodeOf(cluster: SmallCluster, id: string): ClusterNode {
   return cluster.nodes.get(id)!;
 }
 
-/** Asks `by` for the change, and waits until it has ended there. */
+/** Requests the change at node `by`, and waits until it has finished on that node. */
 async function change(cluster: SmallCluster, by: string, request: ChangeRequest): Promise<void> {
   await nodeOf(cluster, by).changeRing(request);
   await settled(cluster, by);
@@ -23,7 +23,7 @@ async function change(cluster: SmallCluster, by: string, request: ChangeRequest)
 
 async function settled(cluster: SmallCluster, by: string): Promise<void> {
   for (let i = 0; nodeOf(cluster, by).ownership.step !== "stable"; i++) {
-    expect(i, "the change comes to its end").toBeLessThan(200);
+    expect(i, "the ring change must finish").toBeLessThan(200);
     await cluster.sleep(100);
   }
 }
@@ -37,12 +37,12 @@ function membersOf(cluster: SmallCluster, by: string): string {
 async function write(cluster: SmallCluster, count: number, at: string): Promise<void> {
   const client = cluster.client({ at, attemptsMax: 4, timeoutMs: 5000 });
   const keys = Array.from({ length: count }, (_, i) => `key ${i}`);
-  // As many copies as there are nodes for.
+  // Require two replicas, or one if the ring has a single node.
   const consistency = { count: Math.min(2, nodeOf(cluster, at).ownership.ring.nodes.length) };
   await Promise.all(keys.map((key) => client.put("data", bytes(key), bytes(key), { consistency })));
 }
 
-/** How many keys cannot be read there as they were written. */
+/** Counts the keys for which a read through node `at` does not return the written value. */
 async function missing(cluster: SmallCluster, count: number, at: string): Promise<number> {
   const client = cluster.client({ at, attemptsMax: 4, timeoutMs: 5000 });
   const keys = Array.from({ length: count }, (_, i) => `key ${i}`);
@@ -61,7 +61,7 @@ async function start(cluster: SmallCluster, id: string): Promise<void> {
   await cluster.sleep(1000);
 }
 
-test("verify_staged_clustering: what was looked at comes, all of it in one change", async () => {
+test("verify_staged_clustering: the previewed plan is applied as one change", async () => {
   await inCluster({ ...OPTIONS, nodes: { dc1: 6 }, members: 4 }, async (cluster) => {
     const [, , , , n5, n6] = cluster.ringNodes;
     const request = { join: [n6!], leave: ["n1"], replace: [{ old: "n2", by: n5! }] };
@@ -69,7 +69,7 @@ test("verify_staged_clustering: what was looked at comes, all of it in one chang
     await cluster.sleep(2000);
     expect([membersOf(cluster, "n3"), nodeOf(cluster, "n3").epoch]).toEqual(["n1 n2 n3 n4", 1]);
     expect(await nodeOf(cluster, "n3").changeRing(request)).toEqual(staged);
-    // What was planned for the ring of before cannot be had any more.
+    // A second change, planned against the previous ring, is rejected.
     const late = nodeOf(cluster, "n4").changeRing({ leave: ["n1"] });
     await expect(late).rejects.toMatchObject({ code: "CLUSTER_CHANGE" });
     await settled(cluster, "n3");
@@ -77,7 +77,7 @@ test("verify_staged_clustering: what was looked at comes, all of it in one chang
   });
 });
 
-test("verify_leave: one node after the other goes, and leaves nothing behind", async () => {
+test("verify_leave: nodes leave one after another without losing data", async () => {
   await inCluster(
     { ...OPTIONS, nodes: { dc1: 5 }, keyspace: { replicas: { dc1: 2 } } },
     async (cluster) => {
@@ -92,7 +92,7 @@ test("verify_leave: one node after the other goes, and leaves nothing behind", a
   );
 });
 
-test("verify_down: the ring goes on without a node that is gone, and may come again", async () => {
+test("verify_down: a dead node can be removed from the ring, and can rejoin later", async () => {
   await inCluster({ ...OPTIONS, nodes: { dc1: 4 } }, async (cluster) => {
     await write(cluster, 40, "n1");
     stop(cluster, "n2");
@@ -100,7 +100,7 @@ test("verify_down: the ring goes on without a node that is gone, and may come ag
     await change(cluster, "n1", { gone: ["n2"] });
     expect(membersOf(cluster, "n1")).toBe("n1 n3 n4");
     await start(cluster, "n2");
-    // It knows what came of it, takes requests, and owns nothing.
+    // The restarted node learns the new ring and coordinates requests, but owns no keys.
     expect(membersOf(cluster, "n2")).toBe("n1 n3 n4");
     expect(await missing(cluster, 40, "n2")).toBe(0);
     await change(cluster, "n2", { join: [cluster.ringNodes[1]!] });
@@ -109,13 +109,13 @@ test("verify_down: the ring goes on without a node that is gone, and may come ag
   });
 });
 
-test("verify_claimant: who sees to a change may die, and another one goes on", async () => {
+test("verify_claimant: another steward continues a change when the steward dies", async () => {
   await inCluster({ ...OPTIONS, nodes: { dc1: 5 }, members: 4 }, async (cluster) => {
     expect(nodeOf(cluster, "n1").ownership.voters).toEqual(["n1", "n2", "n3"]);
     await nodeOf(cluster, "n1").changeRing({ join: [cluster.ringNodes[4]!] });
     stop(cluster, "n1");
     await cluster.sleep(3000);
-    // Its keys are waited for, and nobody else's word is taken for them.
+    // The change waits for the keys of n1; the other replicas cannot substitute for it.
     expect(nodeOf(cluster, "n2").ownership).toMatchObject({ epoch: 2, step: "transfer" });
     await start(cluster, "n1");
     await settled(cluster, "n2");
@@ -127,7 +127,7 @@ test("verify_claimant: who sees to a change may die, and another one goes on", a
 });
 
 describe("gh_riak_core_155", () => {
-  test("a node that is asked before everything is open finds nothing missing", async () => {
+  test("a node that is still starting never reports an existing key as missing", async () => {
     await inCluster({ ...OPTIONS, nodes: { dc1: 3 }, openingMs: 50 }, async (cluster) => {
       await write(cluster, 20, "n1");
       const machine = cluster.world.machines.get("n1")!;
@@ -146,7 +146,7 @@ describe("gh_riak_core_155", () => {
   });
 });
 
-test("verify_handoff: 1000 items reach every node that joins, though sent late", async () => {
+test("verify_handoff: 1000 items reach every joining node over a slow network", async () => {
   await inCluster({ ...OPTIONS, nodes: { dc1: 3 }, members: 1 }, async (cluster) => {
     await write(cluster, 1000, "n1");
     for (const [i, id] of ["n2", "n3"].entries()) {
@@ -166,11 +166,11 @@ test("verify_handoff: 1000 items reach every node that joins, though sent late",
   });
 });
 
-test("partition_repair: a node that lost its data gets it back from its neighbours", async () => {
+test("partition_repair: a node that lost its disk is rebuilt from other replicas", async () => {
   const antiEntropy = { intervalMs: 600_000, confirmMs: 100, longestWriteMs: 1000 };
   await inCluster({ antiEntropy, nodes: { dc1: 4 } }, async (cluster) => {
     await write(cluster, 60, "n1");
-    // When nobody is taken for a founder any more.
+    // Wait until the nodes no longer report that they are founding a new cluster.
     await cluster.sleep(4000);
     const keys = Array.from({ length: 60 }, (_, i) => `key ${i}`);
     const own = keys.filter((key) => cluster.primariesOf(key).includes("n2"));
@@ -183,7 +183,7 @@ test("partition_repair: a node that lost its data gets it back from its neighbou
   });
 });
 
-test("overload: what is too much is refused at once, and the rest is served", async () => {
+test("overload: excess requests are rejected at once, and the rest are served", async () => {
   const partsOf = (): Partial<NodeParts> => ({ requestsMax: 8 });
   await inCluster({ nodes: { dc1: 3 }, partsOf }, async (cluster) => {
     const client = cluster.client({ at: "n1" });
@@ -200,7 +200,7 @@ test("overload: what is too much is refused at once, and the rest is served", as
     expect(counts("done") + counts("CLUSTER_OVERLOADED not-done")).toBe(200);
     expect(nodeOf(cluster, "n1").stats()).toMatchObject({ openRequests: 0 });
     expect(nodeOf(cluster, "n1").stats().shedRequests).toBeGreaterThan(50);
-    // Once it is over all is as before.
+    // After the overload, the node serves requests normally again.
     for (let i = 0; i < 20; i++) await client.put("data", bytes(`late ${i}`), bytes("v"));
   });
 });

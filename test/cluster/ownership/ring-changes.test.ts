@@ -1,4 +1,4 @@
-// Changes of the ring as a person asks for them, on whole nodes.
+// Ring changes as an operator requests them, on full cluster nodes.
 
 import { expect, test } from "vitest";
 import type { ClusterNode } from "../../../cluster/node.ts";
@@ -15,7 +15,7 @@ function refusal(message: string): object {
   return { code: "CLUSTER_CHANGE", message: expect.stringContaining(message) };
 }
 
-test("a dry run says what would move, and decides nothing", async () => {
+test("a dry run reports the data that would move, and changes nothing", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const node = nodeOf(cluster, "n2");
     const request = { join: [cluster.ringNodes[4]!] };
@@ -27,45 +27,49 @@ test("a dry run says what would move, and decides nothing", async () => {
     expect(await node.changeRing(request)).toEqual(preview);
     expect(node.ownership).toMatchObject({ epoch: 2, step: "transfer" });
     const another = node.changeRing({ leave: ["n1"] }, { dryRun: true });
-    await expect(another).rejects.toMatchObject(refusal("under way"));
+    await expect(another).rejects.toMatchObject(refusal("already in progress"));
   });
 });
 
-test("who is to join must answer, and who is said to be gone must not", async () => {
+test("a joining node must respond, and a node declared gone must not", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const node = nodeOf(cluster, "n2");
     cluster.world.machines.get("n5")!.kill();
     const joining = node.changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(joining).rejects.toMatchObject(refusal("n5 does not answer: start it first"));
+    await expect(joining).rejects.toMatchObject(refusal("n5 does not respond; start it first"));
     const losing = node.changeRing({ gone: ["n3"] });
-    await expect(losing).rejects.toMatchObject(refusal("n3 is not gone, it answers"));
+    await expect(losing).rejects.toMatchObject(
+      refusal("cannot declare n3 gone, because it still responds"),
+    );
     expect(node.ownership.epoch).toBe(1);
   });
 });
 
-test("who cannot take keys over is named before a change begins", async () => {
+test("a change is rejected if a node cannot take over keys; the error names it", async () => {
   await inCluster({ ...OPTIONS, withoutAntiEntropy: "n3" }, async (cluster) => {
     const joining = nodeOf(cluster, "n2").changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(joining).rejects.toMatchObject(refusal("n3 holds every change up"));
+    await expect(joining).rejects.toMatchObject(refusal("n3 blocks all ring changes"));
     const own = nodeOf(cluster, "n3").changeRing({ join: [cluster.ringNodes[4]!] });
     await expect(own).rejects.toMatchObject(refusal("set antiEntropy"));
   });
 });
 
-test("a member that dies when it is too late to give a change up is done without", async () => {
+test("a member that dies during the switch step can be declared gone", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const node = nodeOf(cluster, "n2");
     await node.changeRing({ join: [cluster.ringNodes[4]!] });
     const early = node.declareGone(["n4"]);
-    await expect(early).rejects.toMatchObject(refusal("n4 is not gone, it answers"));
+    await expect(early).rejects.toMatchObject(
+      refusal("cannot declare n4 gone, because it still responds"),
+    );
     for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
     for (const dead of ["n4", "n5"]) cluster.kill(dead);
     await cluster.sleep(3000);
     const waitsFor = ["n4", "n5"].map((id) => ({ node: id, why: "silent" }));
     expect(await node.changeStatus()).toMatchObject({ step: "switch", waitsFor });
-    await expect(node.abandonChange()).rejects.toMatchObject(refusal("past the step"));
+    await expect(node.abandonChange()).rejects.toMatchObject(refusal("can no longer be abandoned"));
     await node.declareGone(["n4"]);
-    // One after the other they take as much with them as both at once.
+    // Declaring two nodes gone one at a time risks the same data as declaring both at once.
     const other = node.declareGone(["n5"]);
     await expect(other).rejects.toMatchObject(refusal("with n4, n5 go acknowledged writes"));
     await node.declareGone(["n5"], { force: true });
@@ -76,7 +80,7 @@ test("a member that dies when it is too late to give a change up is done without
   });
 });
 
-test("the status tells whom a change waits for, which is nobody who is gone", async () => {
+test("the status lists the nodes that a change waits for, excluding gone nodes", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const node = nodeOf(cluster, "n2");
     expect(await node.changeStatus()).toMatchObject({ epoch: 1, step: "stable", waitsFor: [] });
@@ -100,7 +104,7 @@ test("the status tells whom a change waits for, which is nobody who is gone", as
   });
 });
 
-test("a data centre that is lost for good goes with force, and the others go on", async () => {
+test("a lost data centre can be removed with force, and the rest keep serving", async () => {
   const options = {
     nodes: { dc1: 3, dc2: 1 },
     keyspace: { replicas: { dc1: 3, dc2: 1 } },
@@ -112,7 +116,7 @@ test("a data centre that is lost for good goes with force, and the others go on"
     cluster.kill("n4");
     const node = nodeOf(cluster, "n1");
     const asked = node.changeRing({ gone: ["n4"] });
-    await expect(asked).rejects.toMatchObject(refusal("wants 1 copies of all keys in dc2"));
+    await expect(asked).rejects.toMatchObject(refusal("requires 1 replicas in dc2"));
     const { losses } = await node.changeRing({ gone: ["n4"], force: true });
     expect(losses).toHaveLength(1);
     for (let i = 0; i < 100 && node.ownership.step !== "stable"; i++) await cluster.sleep(200);

@@ -1,4 +1,4 @@
-// Named checks of what anti-entropy must do, each of which a planted mistake makes fail.
+// Named checks of anti-entropy. For each check, planted.test.ts has a planted bug that fails it.
 
 import { expect } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -22,7 +22,7 @@ async function copy(from: EntropyNode, to: EntropyNode, key: string): Promise<vo
   await to.merge(bytes(key), (await from.read(bytes(key)))!);
 }
 
-/** Writes of some of so many keys, all at once. */
+/** Runs `count` concurrent writes and deletes on random keys, drawn from `keys` different keys. */
 async function writeAtOnce(node: EntropyNode, random: Random, count: number, keys: number) {
   const works = Array.from({ length: count }, () => {
     const key = `k${random.nextBelow(keys)}`;
@@ -33,7 +33,7 @@ async function writeAtOnce(node: EntropyNode, random: Random, count: number, key
 }
 
 export const CHECKS: Readonly<Record<string, Check>> = {
-  "the index follows the data": async (seed, planted) => {
+  "the index matches the data": async (seed, planted) => {
     const { network, a } = await two(seed, planted, { durability: "group" });
     const random = new Random(seed);
     for (let round = 0; round < 8; round++) {
@@ -45,7 +45,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     }
   },
 
-  "trees grow beside writes": async (seed, planted) => {
+  "trees grow correctly during writes": async (seed, planted) => {
     const { network, a } = await two(seed, planted, { tokens: [0] });
     const random = new Random(seed);
     for (let round = 0; round < 30; round++) await writeAtOnce(a, random, 40, 3000);
@@ -55,7 +55,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     await expectTrueIndex(a, `seed ${seed}`);
   },
 
-  "an index is made beside writes": async (seed, planted) => {
+  "an index is built correctly during writes": async (seed, planted) => {
     const given = planted === undefined ? {} : { planted };
     const network = new SmallNetwork({ seed, ...given });
     const disk = new MemoryDisk();
@@ -69,14 +69,14 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     await expectTrueIndex(node, `seed ${seed}`);
   },
 
-  "replicas come together": async (seed, planted) => {
+  "replicas converge": async (seed, planted) => {
     const { network, a, b } = await two(seed, planted, { tokens: [0] });
     const random = new Random(seed);
     for (let i = 0; i < 300; i++) {
       await a.put(`k${i}`, `v${i}`);
       if (random.nextBelow(4) > 0) await copy(a, b, `k${i}`);
     }
-    // Deletes that the other has not heard of, and the only key behind all others.
+    // Deletes that only one replica has, and keys that exist only as tombstones.
     for (let i = 0; i < 300; i += 7) await b.put(`k${i}`);
     for (let i = 0; i < 20; i++) await a.put(`deleted${i}`);
     for (let round = 0; round < 2; round++) await exchangeAll(network, a, "b");
@@ -94,7 +94,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     expect(a.merges + b.merges).toBe(merges);
   },
 
-  "writes on their way are left alone": async (seed, planted) => {
+  "in-flight writes are not repaired": async (seed, planted) => {
     const { network, a, b } = await two(seed, planted);
     for (let i = 0; i < 100; i++) {
       await a.put(`k${i}`, "v");
@@ -105,7 +105,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     expect(b.merges).toBe(100);
   },
 
-  "equal leaves of unequal trees are not listed": async (seed, planted) => {
+  "trees of different depth list only the leaves that differ": async (seed, planted) => {
     const { network, a, b } = await two(seed, planted, { tokens: [0] });
     for (let i = 0; i < 200; i++) {
       await a.put(`k${i}`, "v");
@@ -123,7 +123,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
     expect(await a.contents()).toEqual(await b.contents());
   },
 
-  "a pull brings everything": async (seed, planted) => {
+  "a pull copies every key": async (seed, planted) => {
     const { network, a, b } = await two(seed, planted, { tokens: [0] });
     for (let i = 0; i < 700; i++) await b.put(`k${i}`, i % 9 === 0 ? undefined : "v");
     await network.ready(b);

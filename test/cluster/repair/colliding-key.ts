@@ -1,4 +1,4 @@
-// Keys that are made to have one position, which chance hardly ever gives.
+// Generates keys with the same ring position, which random keys almost never have.
 
 /** The inverse of an odd number modulo 2^32, by Newton's method. */
 function inverseOf(odd: number): number {
@@ -8,8 +8,8 @@ function inverseOf(odd: number): number {
 }
 
 /**
- * Eight bytes with the hash, and so the position, of all others that it makes: the second half
- * undoes the first in the mix of engines/storage/record.ts.
+ * Returns an 8-byte key whose hash, and therefore ring position, is the same for every `i`. The
+ * last four bytes cancel the effect of the first four on the hash of engines/storage/record.ts.
  */
 export function collidingKey(i: number): Uint8Array {
   const [c1, c2] = [0xcc9e2d51 | 0, 0x1b873593 | 0];

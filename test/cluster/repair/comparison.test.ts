@@ -1,4 +1,4 @@
-// Two nodes compare a partition, in each of the three directions.
+// Two nodes compare a partition and repair the differences, by an exchange or by a pull.
 
 import { describe, expect, test } from "vitest";
 import { partitionsOf } from "../../../cluster/repair/key-index.ts";
@@ -31,12 +31,12 @@ async function two(options: NetworkOptions): Promise<[SmallNetwork, EntropyNode,
   return [network, a, b];
 }
 
-/** The same with all keys in one partition. */
+/** Opens two nodes that keep all keys in one partition. */
 function twoOfOnePartition(options: NetworkOptions): ReturnType<typeof two> {
   return two({ tokens: [0], ...options });
 }
 
-/** Writes and deletes at either node, of which the other one hears or not. */
+/** Writes and deletes at either node. A quarter of the writes do not reach the other node. */
 async function writeApart(a: EntropyNode, b: EntropyNode, random: Random, count: number) {
   for (let i = 0; i < count; i++) {
     const key = `k${random.nextBelow(count)}`;
@@ -47,8 +47,8 @@ async function writeApart(a: EntropyNode, b: EntropyNode, random: Random, count:
   }
 }
 
-describe.each(ENGINES)("two replicas over %s", (engine) => {
-  test("come together over a bad network, and then are left alone", async () => {
+describe.each(ENGINES)("two replicas on the %s engine", (engine) => {
+  test("converge over an unreliable network, and then transfer nothing more", async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const bad = { loss: 0.2, doubles: 0.2, delayMaxMs: 1500 };
       const policy = (["dvv", "vector-clock", "lww"] as const)[seed % 3]!;
@@ -66,7 +66,7 @@ describe.each(ENGINES)("two replicas over %s", (engine) => {
       expect(rounds).toBeGreaterThan(0);
       await expectTrueIndex(a, `seed ${seed}, a`);
       await expectTrueIndex(b, `seed ${seed}, b`);
-      // What was doubled may still be on its way.
+      // Duplicated messages may still be in flight.
       await network.until(network.sleep(5000));
       const merges = a.merges + b.merges;
       for (const event of await exchangeAll(network, a, "b")) {
@@ -79,12 +79,12 @@ describe.each(ENGINES)("two replicas over %s", (engine) => {
 });
 
 describe("an exchange", () => {
-  test("leaves writes on their way alone", async () => {
+  test("does not repair writes that are still in flight", async () => {
     const [network, a, b] = await two({ seed: 3 });
     for (let i = 0; i < 400; i++) {
       await a.put(`k${i}`, "v");
       const set = await a.read(bytes(`k${i}`));
-      // The other replica has it a second later.
+      // The other replica receives the write one second later.
       network.scheduler.schedule(1_000_000, () => network.watch(b.merge(bytes(`k${i}`), set!)));
     }
     const events = await exchangeAll(network, a, "b");
@@ -93,13 +93,13 @@ describe("an exchange", () => {
     expect(events[0]!.keysCompared + events[0]!.treeBytes).toBeGreaterThan(300);
   });
 
-  test("of trees of unequal depth lists no more than differs", async () => {
+  test("of trees of different depth lists only the leaves that differ", async () => {
     const [network, a, b] = await two({ seed: 4, tokens: [0] });
     for (let i = 0; i < 2000; i++) {
       await a.put(`k${i}`, "v");
       await b.merge(bytes(`k${i}`), (await a.read(bytes(`k${i}`)))!);
     }
-    // A tree that has grown, and one that is made anew for as many keys.
+    // Deepen a's tree by adding and removing keys, so that the same keys give two depths.
     for (let i = 0; i < 2500; i++) await a.put(`gone${i}`, "v");
     await network.ready(a);
     await network.until(network.sleep(1000));
@@ -119,7 +119,7 @@ describe("an exchange", () => {
     expect(await a.contents()).toEqual(await b.contents());
   });
 
-  test("with another plan, nobody there or an index that is not ready ends quietly", async () => {
+  test("ends cleanly on a timeout, a different plan, an unready index or a stop", async () => {
     const [network, a, b] = await two({ seed: 5, delayMaxMs: 1 });
     const [partition] = network.partitions;
     await a.put("k1", "v");
@@ -134,7 +134,7 @@ describe("an exchange", () => {
     await network.ready(b);
     const get = b.data.get.bind(b.data);
     b.data.get = () => {
-      throw new EngineError("ENGINE_IO", "the disk does not answer");
+      throw new EngineError("ENGINE_IO", "the disk is not responding");
     };
     b.index.doubt(bytes("k1"));
     expect(await network.until(a.entropy.compare("exchange", "b", partition!))).toMatchObject({
@@ -148,7 +148,7 @@ describe("an exchange", () => {
     expect(b.merges).toBe(0);
   });
 
-  test("brings versions of any number and size, and goes on around those that fail", async () => {
+  test("transfers many keys and large values, and continues after a key fails", async () => {
     const [network, a, b] = await two({ seed: 6, tokens: [0] });
     const big = "x".repeat(300_000);
     await a.put("big1", big);
@@ -175,7 +175,7 @@ describe("an exchange", () => {
     expect(await a.contents()).toEqual(await b.contents());
   });
 
-  test("of few keys with many goes through long answers part by part", async () => {
+  test("between a small and a large replica splits long responses into pages", async () => {
     const [network, a, b] = await two({ seed: 9, tokens: [0] });
     const keyOf = (i: number): string => `k${i}${"-".repeat(300)}`;
     for (let i = 0; i < 4500; i++) await b.put(keyOf(i), "v");
@@ -189,7 +189,7 @@ describe("an exchange", () => {
     expect(await a.contents()).toEqual(await b.contents());
   });
 
-  test("never cuts an answer between keys of one position", async () => {
+  test("never splits a response between keys with the same ring position", async () => {
     const [network, a, b] = await two({ seed: 10, tokens: [0] });
     for (let i = 0; i < 4200; i++) {
       const key = Buffer.from(collidingKey(i)).toString("latin1");
@@ -204,7 +204,7 @@ describe("an exchange", () => {
     expect(await a.contents()).toEqual(await b.contents());
   });
 
-  test("believes the node that was asked alone", async () => {
+  test("ignores a response from a node that it did not query", async () => {
     const [network, a, b] = await two({ seed: 11 });
     for (let i = 0; i < 50; i++) await b.put(`k${i}`, "v");
     await network.ready(b);
@@ -213,7 +213,7 @@ describe("an exchange", () => {
     network.send = (from, to, payload) => {
       const asked = decodeRepairMessage(payload);
       if (from === "a" && asked.kind === "sums") {
-        // Somebody else says that there is nothing either.
+        // A third node responds first, claiming that the partition is empty.
         const answer = encodeRepairMessage({
           kind: "sumsAnswer",
           number: asked.number,
@@ -230,31 +230,31 @@ describe("an exchange", () => {
     expect(report.end).toBe("repaired");
   });
 
-  test("waits for a node that has sent as much as it may", async () => {
+  test("waits for a peer that has exhausted its byte budget", async () => {
     const [network, a, b] = await two({ seed: 12, tokens: [0] });
     await b.put("k1", "v");
-    // A debt of five seconds.
+    // Overdraw the budget by five seconds' worth of bytes.
     b.budget.charge(6e9);
     const report = await network.until(a.entropy.compare("exchange", "b", network.partitions[0]!));
     expect(report.end).toBe("repaired");
     expect(report.durationMs).toBeGreaterThan(4900 + 2000);
   });
 
-  test("waits where the budget says so, and still comes to its end", async () => {
+  test("is throttled by the byte budget, and still completes", async () => {
     const [network, a, b] = await two({ seed: 7, tokens: [0], bytesPerSecond: 20_000 });
     for (let i = 0; i < 300; i++) await a.put(`k${i}`, "v".repeat(1000));
     await network.ready(a);
     const [partition] = network.partitions;
     const report = await network.until(a.entropy.compare("exchange", "b", partition!));
     expect(report.end).toBe("repaired");
-    // A burst is free; both nodes count what they send and what they get.
+    // The initial burst is not throttled. Both nodes count the bytes they send and receive.
     const leastMs = ((report.treeBytes + report.dataBytes - 2 * 20_000) / 20_000) * 1000;
     expect(report.durationMs).toBeGreaterThan(Math.max(5000, leastMs * 0.8));
     expect(await a.contents()).toEqual(await b.contents());
   });
 });
 
-test("three replicas come together, whoever asks whom", async () => {
+test("three replicas converge through pairwise exchanges", async () => {
   const network = new SmallNetwork({ seed: 8, loss: 0.1, doubles: 0.1 });
   const nodes = [await network.open("a"), await network.open("b"), await network.open("c")];
   for (const node of nodes) await network.ready(node);
@@ -292,12 +292,12 @@ function recordFor(node: EntropyNode, i: number): Uint8Array {
   return new Uint8Array([0, ...node.policy.encode(written.set)]);
 }
 
-test("keys that are made to collide do", () => {
+test("the generated colliding keys all have the same ring position", () => {
   const positions = new Set(Array.from({ length: 100 }, (_, i) => positionOf(collidingKey(i))));
   expect(positions.size).toBe(1);
 });
 
-test("hashes at one offset are compared in order, and each offset once", () => {
+test("hashes at the same offset are compared in order; each offset is reported once", () => {
   const listed = (offsets: number[], hashes: number[]) =>
     offsets.map((offset, i) => ({ offset, hash: hashes[i]! }));
   const a = listed([1, 1, 4, 6, 6, 9], [5, 6, 7, 8, 9, 1]);
@@ -314,8 +314,8 @@ async function fill(node: EntropyNode, count: number): Promise<void> {
   await node.network.ready(node);
 }
 
-describe.each(["memory", "lsm", "hashlog"])("a pull over %s", (engine) => {
-  test("brings all to a node that has nothing", async () => {
+describe.each(["memory", "lsm", "hashlog"])("a pull on the %s engine", (engine) => {
+  test("copies every key to an empty node", async () => {
     const [network, a, b] = await twoOfOnePartition({ seed: 1, engine, loss: 0.1, doubles: 0.1 });
     await fill(b, 3000);
     const [partition] = network.partitions;
@@ -328,14 +328,14 @@ describe.each(["memory", "lsm", "hashlog"])("a pull over %s", (engine) => {
 });
 
 describe("a pull", () => {
-  test("goes on where it was cut off, by comparing again", async () => {
+  test("that was interrupted resumes by comparing again", async () => {
     const [network, a, b] = await twoOfOnePartition({ seed: 2 });
     await fill(b, 3000);
     const [partition] = network.partitions;
     const send = network.send.bind(network);
     let answers = 0;
     network.send = (from, to, payload) => {
-      // The first answer is about the tree, and the next two are pages.
+      // The first response has the tree sums, and the next two are pages of keys.
       if (from === "b" && ++answers === 4) network.nodes.delete("b");
       else send(from, to, payload);
     };
@@ -351,14 +351,14 @@ describe("a pull", () => {
     expect(await a.contents()).toEqual(await b.contents());
   });
 
-  test("sends nothing, keeps what only this node has, and merges what both have", async () => {
+  test("sends nothing, keeps local-only keys, and merges keys that both nodes have", async () => {
     const [network, a, b] = await twoOfOnePartition({ seed: 3 });
     await fill(b, 100);
     for (let i = 50; i < 150; i++) await a.put(`k${i}`, "ours");
     await network.until(a.entropy.compare("pull", "b", network.partitions[0]!));
     expect(b.merges).toBe(0);
     expect((await a.contents()).size).toBe(150);
-    // Where both wrote, both values are there now; a second pull finds nothing to take.
+    // Keys that both nodes wrote now have both values, so a second pull changes nothing.
     const before = a.merges;
     const merged = await a.contents();
     await network.until(a.entropy.compare("pull", "b", network.partitions[0]!));
@@ -366,7 +366,7 @@ describe("a pull", () => {
     expect(a.merges - before).toBe(50);
   });
 
-  test("has what was there at its beginning, while writes go on", async () => {
+  test("copies every key that existed at its start, despite concurrent writes", async () => {
     const [network, a, b] = await twoOfOnePartition({ seed: 4, delayMaxMs: 30 });
     await fill(b, 1500);
     const before = await b.contents();
@@ -385,7 +385,7 @@ describe("a pull", () => {
     for (const key of before.keys()) expect(pulled.has(key), key).toBe(true);
   });
 
-  test("is not done when a key there cannot be read", async () => {
+  test("is reported as partial if the peer cannot read a key", async () => {
     const [network, a, b] = await twoOfOnePartition({ seed: 5 });
     await fill(b, 200);
     const read = b.read.bind(b);

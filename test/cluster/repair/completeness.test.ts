@@ -1,4 +1,5 @@
-// Every set of replicas that is called enough meets every write that a replica may have lost.
+// Every set of replicas that counts as enough for a rebuild must hold every acknowledged write that
+// the rebuilding replica may have lost.
 
 import { describe, expect, test } from "vitest";
 import { areFounders, isEnough } from "../../../cluster/repair/completeness.ts";
@@ -20,7 +21,7 @@ function subsetsOf<T>(all: readonly T[]): T[][] {
   );
 }
 
-/** So many of the others, each whole, and whether they are enough. */
+/** For 0 to n - 1 complete source replicas, returns whether that many are enough. */
 function counts(n: number): boolean[] {
   const [self, ...others] = replicasOf({ dc1: n });
   return Array.from({ length: n }, (_, met) =>
@@ -28,7 +29,7 @@ function counts(n: number): boolean[] {
   );
 }
 
-test("N - W + 1 of the others are enough, W being a majority", () => {
+test("a rebuild needs N - W + 1 complete replicas, where W is a majority", () => {
   expect(counts(1)).toEqual([true]);
   expect(counts(2)).toEqual([false, true]);
   expect(counts(3)).toEqual([false, false, true]);
@@ -43,8 +44,8 @@ describe.each([
   [{ dc1: 3, dc2: 3 }, "LOCAL_QUORUM"],
   [{ dc1: 3, dc2: 2 }, "EACH_QUORUM"],
   [{ dc1: 4, dc2: 1 }, "LOCAL_QUORUM"],
-] as const)("of %j", (rule, level) => {
-  test(`who is enough has every write at ${level} that was lost here`, () => {
+] as const)("with replicas %j", (rule, level) => {
+  test(`every sufficient set of sources has all writes acknowledged at ${level}`, () => {
     const [self, ...others] = replicasOf(rule);
     const enough = subsetsOf(others).filter((met) =>
       isEnough(self!.dc, others, new Map(met.map(({ node }) => [node, "whole"]))),
@@ -52,7 +53,7 @@ describe.each([
     let judged = 0;
     for (const { total, byDc } of quorumsOf({ level }, rule)) {
       const own = byDc[self!.dc];
-      // What only another data centre had to acknowledge did not rest on this replica.
+      // A write that only another data centre had to acknowledge did not rely on this replica.
       if (level === "LOCAL_QUORUM" && own === undefined) continue;
       for (const holders of subsetsOf(others)) {
         const local = holders.filter(({ dc }) => dc === self!.dc).length;
@@ -65,7 +66,7 @@ describe.each([
   });
 });
 
-test("who lost data itself counts only when all were met with what they still have", () => {
+test("an incomplete source counts only if all sources have salvaged and been pulled", () => {
   const [self, a, b, c, d] = replicasOf({ dc1: 5 });
   const others = [a!, b!, c!, d!];
   const met = new Map<string, Wholeness>([
@@ -78,7 +79,7 @@ test("who lost data itself counts only when all were met with what they still ha
   expect(isEnough(self!.dc, others, met.set(d!.node, "salvaged"))).toBe(true);
 });
 
-test("founders are a majority, and among them is nobody who had anything", () => {
+test("a cluster counts as new only if a majority is founding and no replica had data", () => {
   const [, a, b, c, d] = replicasOf({ dc1: 5 });
   const others = [a!, b!, c!, d!];
   const met = new Map<string, Wholeness>([[a!.node, "founding"]]);

@@ -1,5 +1,5 @@
-// What it costs to find d differences among n keys: bytes of requests and answers, without the
-// versions that are then brought. The table is printed; its growth is asserted.
+// Measures the cost of finding d differences among n keys: the bytes of requests and responses,
+// excluding the versions that are then transferred. The test prints a table and asserts its growth.
 
 import { describe, expect, test } from "vitest";
 import { Random } from "../../../workloads/random.ts";
@@ -9,7 +9,7 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SIZES = isNightly ? [1000, 16_000, 256_000, 1_000_000] : [500, 4000, 32_000];
 const DIFFERENCES = isNightly ? [0, 1, 10, 100, 1000, 10_000] : [0, 1, 10, 100];
 
-/** Straight into the engine and the index: a million writes through a client take too long. */
+/** Writes directly to the engine and the index, because a million client writes take too long. */
 function load(
   node: EntropyNode,
   record: (i: number) => Uint8Array,
@@ -27,7 +27,7 @@ function recordsOf(node: EntropyNode, number: number): (i: number) => Uint8Array
   return (i) => {
     const written = node.policy.update(undefined, {
       request: { client: 2 ** 45 + i, number },
-      // Another event for each number: a sibling of those before.
+      // Each `number` gives a different event, so the new version is a sibling of earlier ones.
       actor: { node: node.id, epoch: 2 ** 44 + number * 2 ** 30 + i },
       nowWallMs: 1,
       value: bytes("value"),
@@ -75,15 +75,16 @@ describe("the cost of finding differences", () => {
     for (const keys of SIZES) {
       expect(of(keys, 0), "equal replicas").toBeLessThan(100);
       for (const differences of DIFFERENCES.filter((it) => it > 0 && it <= keys / 4)) {
-        // One path: 16 sums of 6 bytes for each factor of 16, and the keys of a leaf, 8 bytes each
-        // and then its name once.
+        // Each difference costs one path down the tree: 16 sums of 6 bytes per level (fan-out 16),
+        // 8 bytes for each key of the leaf, and the differing key itself.
         const levels = Math.max(1, Math.ceil(Math.log2(keys / 16) / 4));
         const bound = 100 + differences * (levels * (16 * 6 + 40) + 32 * 9 + 150);
         expect(of(keys, differences), `${differences} of ${keys}`).toBeLessThan(bound);
       }
     }
     const [least, most] = [SIZES[0]!, SIZES.at(-1)!];
-    // A key in 64 times as many, or in a thousand times: one or two levels more.
+    // With 64 times as many keys (1000 times in the nightly run), the tree has only one or two more
+    // levels.
     expect(of(most, 1) / of(least, 1)).toBeLessThan(Math.log(most) / Math.log(least) + 1);
     if (isNightly) expect(of(1_000_000, 10_000)).toBeLessThan(5_000_000);
   });

@@ -1,4 +1,4 @@
-// Bits on the disk of a node that are no longer what was written.
+// Recovery from bit rot on the disk of a node.
 
 import { describe, expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -15,11 +15,11 @@ async function writeAll(cluster: SmallCluster): Promise<void> {
   const client = cluster.client({ timeoutMs: 5000 });
   for (const key of KEYS) await client.put("data", bytes(key), bytes(written(key)));
   client.close();
-  // When nobody is taken for a founder any more.
+  // Wait until the nodes no longer report that they are founding a new cluster.
   await cluster.sleep(4000);
 }
 
-/** Every key, asked of one node, which asks others when it must. */
+/** Reads every key through one node, which queries other replicas when it must. */
 async function expectAll(cluster: SmallCluster, node: string): Promise<void> {
   const client = cluster.client({ at: node, timeoutMs: 5000 });
   for (const key of KEYS) {
@@ -35,9 +35,9 @@ function kindsOf(events: readonly NodeEvent[]): string[] {
 }
 
 describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["lsm"])(
-  "damage of a store on %s",
+  "a corrupt %s store",
   (engine) => {
-    test("is found at the start, and filled again from others", async () => {
+    test("is detected at startup, and rebuilt from other replicas", async () => {
       const events: NodeEvent[] = [];
       const options = { engine, nodes: { dc1: 3 }, antiEntropy };
       await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
@@ -55,7 +55,7 @@ describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["lsm"])(
         const names = [...machine.disk.files().keys()];
         expect(names).toContain("/node/keyspaces/data/DAMAGED");
         expect(names).toContain("/node/keyspaces/data~2/WHOLE");
-        // The next start finds the new store, and nothing wrong with it.
+        // The next restart opens the new store and finds no corruption.
         events.length = 0;
         machine.kill();
         machine.start();
@@ -67,7 +67,10 @@ describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["lsm"])(
   },
 );
 
-/** Each of three nodes loses every third key: no store is sound, and no key lost on all of them. */
+/**
+ * Corrupts a different third of the keys on each of three nodes. Every store is corrupt, but every
+ * key has an intact copy.
+ */
 async function damageAll(cluster: SmallCluster): Promise<void> {
   const nodes = [...cluster.world.machines.values()];
   for (const machine of nodes) machine.kill();
@@ -84,11 +87,11 @@ async function damageAll(cluster: SmallCluster): Promise<void> {
 }
 
 describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["hashlog"])(
-  "all stores on %s",
+  "when all %s stores are corrupt at once",
   (engine) => {
     const options = { engine, nodes: { dc1: 3 }, antiEntropy };
 
-    test("are damaged at once: what is sound on any disk is kept", async () => {
+    test("a key that is intact on any disk is preserved", async () => {
       const events: NodeEvent[] = [];
       await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
         await writeAll(cluster);
@@ -103,7 +106,7 @@ describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["hashlog"])(
       });
     });
 
-    test("lose everything when each gives up what is sound", async () => {
+    test("all keys are lost with a planted bug that skips salvage", async () => {
       const planted = ["sound-keys-given-up"];
       await inCluster({ ...options, planted }, async (cluster) => {
         await writeAll(cluster);
@@ -115,7 +118,7 @@ describe.each(isNightly ? ["hashlog", "lsm", "memory"] : ["hashlog"])(
   },
 );
 
-test("damage that a running node meets gives no wrong answer, and ends the store", async () => {
+test("corruption found at run time causes no wrong read, and the store is replaced", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "hashlog", nodes: { dc1: 3 }, antiEntropy };
   await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
@@ -131,7 +134,7 @@ test("damage that a running node meets gives no wrong answer, and ends the store
   });
 });
 
-test("a damaged index is made anew, and nothing is taken from others", async () => {
+test("a corrupt index is rebuilt locally, without copying from other replicas", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "hashlog", nodes: { dc1: 3 }, antiEntropy };
   await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
@@ -148,7 +151,7 @@ test("a damaged index is made anew, and nothing is taken from others", async () 
   });
 });
 
-test("a node with damaged hints starts, and keeps new ones", async () => {
+test("a node with a corrupt hint store starts, and stores new hints", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "lsm", nodes: { dc1: 3 }, antiEntropy };
   await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
@@ -174,7 +177,7 @@ test("a node with damaged hints starts, and keeps new ones", async () => {
   });
 });
 
-test("what the scrub finds is brought back from others, key by key", async () => {
+test("keys that the scrub finds damaged are restored from other replicas", async () => {
   const events: NodeEvent[] = [];
   const scrubbed = { ...antiEntropy, scrub: { bytesPerSecond: 1e9, restMs: 500 } };
   const options = { nodes: { dc1: 3 }, antiEntropy: scrubbed };

@@ -1,4 +1,4 @@
-// The worked examples of docs/anti-entropy.md, read by the code that they describe.
+// Checks the worked examples of docs/anti-entropy.md against the code that they describe.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -18,7 +18,7 @@ import { bytes } from "./small-network.ts";
 const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const DOCS = fs.readFileSync(path.join(ROOT, "docs", "anti-entropy.md"), "utf8");
 
-/** The bytes of a block: of each line what stands before two spaces. */
+/** Parses the hex bytes of a code block. On each line, text after two spaces is a comment. */
 function block(name: string): Uint8Array {
   const found = DOCS.match(new RegExp(`\`\`\`${name}\n([^\`]*)\`\`\``));
   const lines = found![1]!.split("\n").map((line) => line.split("  ")[0]!);
@@ -26,7 +26,7 @@ function block(name: string): Uint8Array {
 }
 
 describe("the examples of docs/anti-entropy.md", () => {
-  test("an entry of the index", async () => {
+  test("the index entry matches the encoding", async () => {
     const fileSystem = new MemoryDisk().mount();
     const options = completeOptions({ dir: "/index", fileSystem, durability: "memory" });
     const engine = await (await loadEngine("memory")).open(options);
@@ -38,7 +38,7 @@ describe("the examples of docs/anti-entropy.md", () => {
     expect(DOCS).toContain(`\`\`\`entry\n${told.join(" = ")}\n`);
   });
 
-  test("the file of the trees", () => {
+  test("the TREES file decodes and re-encodes to the same bytes", () => {
     const files = new MemoryDisk(new Map([["/index/TREES", block("trees")]])).mount();
     const folder = new IndexFolder(files, "/index");
     const [tree, ...others] = folder.claim()!;
@@ -49,7 +49,7 @@ describe("the examples of docs/anti-entropy.md", () => {
     expect(Buffer.from(files.readFileSync("/index/TREES"))).toEqual(block("trees"));
   });
 
-  test("a request for hashes, and its answer", () => {
+  test("the hash list request and its response decode as documented", () => {
     const ask = decode(block("list"));
     expect(ask).toEqual({
       kind: "list",

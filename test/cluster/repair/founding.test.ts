@@ -10,7 +10,10 @@ import { bytes, inCluster, type SmallOptions, texts } from "../replication/small
 const antiEntropy = { intervalMs: 1e6 };
 const ALL = { consistency: { level: "ALL" } } as const;
 
-/** Nodes in `slow` answer questions, but ask none until they are removed from it. */
+/**
+ * Records finished rebuilds. A node in `slow` responds to requests, but considers all other nodes
+ * down, so it sends no requests until it is removed from the set.
+ */
 function observe(slow = new Set<string>()) {
   const done = new Map<string, RebuildEvent>();
   const partsOf: SmallOptions["partsOf"] = (node) => ({
@@ -25,7 +28,7 @@ function observe(slow = new Set<string>()) {
 test.each([
   { nodes: ["n3"], forMs: 4000 },
   { nodes: ["n2", "n3"], forMs: 11_000 },
-])("$nodes, too busy to ask for $forMs ms, are founders all the same", async ({ nodes, forMs }) => {
+])("$nodes still count as founders after a delay of $forMs ms", async ({ nodes, forMs }) => {
   const slow = new Set(nodes);
   const { done, options } = observe(slow);
   await inCluster(options, async (cluster) => {
@@ -43,7 +46,7 @@ test.each([
   });
 });
 
-test("a slow founder that loses its disk waits for writes in progress like any other", async () => {
+test("a slow founder that loses its disk still waits for in-flight writes", async () => {
   const slow = new Set(["n3"]);
   const { done, options } = observe(slow);
   await inCluster(options, async (cluster) => {
@@ -58,7 +61,7 @@ test("a slow founder that loses its disk waits for writes in progress like any o
   });
 });
 
-test("nodes that start late and find no key report no loss", async () => {
+test("nodes that start late and find no keys report no data loss", async () => {
   const { done, options } = observe();
   const late = { nodes: { dc1: 3, dc2: 3 }, standBy: ["n5", "n6"] };
   await inCluster({ ...options, ...late }, async (cluster) => {
@@ -70,7 +73,7 @@ test("nodes that start late and find no key report no loss", async () => {
   });
 });
 
-test("two lost disks of three are no new cluster, even if the first copy is slow", async () => {
+test("losing two of three disks is not mistaken for a new cluster if copying is slow", async () => {
   const { done, options } = observe();
   await inCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
     const client = cluster.client();
@@ -90,7 +93,7 @@ test("two lost disks of three are no new cluster, even if the first copy is slow
 });
 
 test.each([false, true])(
-  "a node that copied keys is no founder (restart: %s)",
+  "a node that has copied keys does not count as a founder (restart: %s)",
   async (restarts) => {
     const { done, options } = observe();
     await inCluster(options, async (cluster) => {
@@ -111,7 +114,7 @@ test.each([false, true])(
       }
       machines.get("n1")!.start();
       await cluster.sleep(30_000);
-      expect([...done.keys()], "only n2 may have some writes").toEqual([]);
+      expect([...done.keys()], "some writes may exist only on n2").toEqual([]);
       await cluster.restore("n2");
       await cluster.sleep(30_000);
       expect(done.size).toBe(2);
@@ -121,7 +124,7 @@ test.each([false, true])(
   },
 );
 
-test("a node whose data folder was emptied founds no cluster with a new node", async () => {
+test("a node whose data folder was emptied does not found a cluster with a new node", async () => {
   const { done, options } = observe();
   await inCluster(options, async (cluster) => {
     await cluster.sleep(4000);
@@ -141,24 +144,27 @@ test("a node whose data folder was emptied founds no cluster with a new node", a
   });
 });
 
-test.each([2, 3, 4])("a client's timeout after %i attempts names the rebuild", async (attempts) => {
-  await inCluster(observe().options, async (cluster) => {
-    await cluster.sleep(4000);
-    // The others have not noticed yet that n2 is down.
-    cluster.world.machines.get("n2")!.kill();
-    cluster.world.machines.get("n3")!.loseDisk();
-    cluster.world.machines.get("n3")!.start();
-    await cluster.sleep(100);
-    for (const key of ["a", "b", "c", "d"]) {
-      const client = cluster.client({ timeoutMs: 5000, attemptsMax: attempts });
-      await expect(client.get("data", bytes(key))).rejects.toMatchObject({
-        code: "CLUSTER_TIMEOUT",
-        message: expect.stringContaining("n3 is still rebuilding"),
-      });
-      client.close();
-    }
-  });
-});
+test.each([2, 3, 4])(
+  "a client timeout after %i attempts mentions the rebuild",
+  async (attempts) => {
+    await inCluster(observe().options, async (cluster) => {
+      await cluster.sleep(4000);
+      // The other nodes have not yet noticed that n2 is down.
+      cluster.world.machines.get("n2")!.kill();
+      cluster.world.machines.get("n3")!.loseDisk();
+      cluster.world.machines.get("n3")!.start();
+      await cluster.sleep(100);
+      for (const key of ["a", "b", "c", "d"]) {
+        const client = cluster.client({ timeoutMs: 5000, attemptsMax: attempts });
+        await expect(client.get("data", bytes(key))).rejects.toMatchObject({
+          code: "CLUSTER_TIMEOUT",
+          message: expect.stringContaining("n3 is still rebuilding"),
+        });
+        client.close();
+      }
+    });
+  },
+);
 
 test.each(["n1", "n3"])("errors of %s name the replica that is still rebuilding", async (at) => {
   await inCluster(observe().options, async (cluster) => {

@@ -1,4 +1,4 @@
-// A node whose disk is full refuses writes, and the others go on.
+// A node whose disk is full rejects writes, while the other replicas continue to accept them.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -7,13 +7,13 @@ import { bytes, inCluster } from "../replication/small-cluster.ts";
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 3000, confirmMs: 100, longestWriteMs: 1000 };
 
-test("a full disk refuses writes alone, and takes them again when there is room", async () => {
+test("a node with a full disk rejects only writes, and recovers once space is freed", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "hashlog", nodes: { dc1: 3 }, antiEntropy };
   await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
     const machine = cluster.world.machines.get("n2")!;
     machine.limitDisk(100);
-    // Also when it is the one that is asked.
+    // Writes succeed even if the node with the full disk coordinates them.
     const client = cluster.client({ at: "n2", timeoutMs: 5000 });
     for (const key of KEYS) {
       const { answeredBy } = await client.put("data", bytes(key), bytes("v".repeat(500)));

@@ -1,4 +1,4 @@
-// What is not a node's own leaves it, and reaches those whose own it is.
+// A node hands off the keys that it does not own to their owners, and then deletes them.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -10,7 +10,7 @@ import { bytes, inCluster, type SmallCluster } from "../replication/small-cluste
 const KEYS = Array.from({ length: 60 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 3000, confirmMs: 100 };
 
-/** Nodes are far from each other, clients near. */
+/** Adds 50 ms of latency between nodes, but none between clients and nodes. */
 function distanceOf(from: string, to: string): Distance | undefined {
   const isNear = from.startsWith("client") || to.startsWith("client");
   return isNear ? undefined : { oneWayMs: 50, jitterMs: 0 };
@@ -24,7 +24,7 @@ async function holdersOf(cluster: SmallCluster, key: string): Promise<string[]> 
   return holders.sort();
 }
 
-test("after a change of the ring nobody holds what is not its own", async () => {
+test("after a ring change, each key is stored only on its owners", async () => {
   let given = 0;
   const givenMs: number[] = [];
   const onEvent = (event: NodeEvent): void => {
@@ -49,11 +49,14 @@ test("after a change of the ring nobody holds what is not its own", async () => 
   });
   expect(given).toBeGreaterThan(KEYS.length / 4);
   expect(givenMs.length).toBeGreaterThan(12);
-  // One partition after the other takes 1800 ms.
+  // Handing off the partitions sequentially would take 1800 ms.
   expect(Math.max(...givenMs) - Math.min(...givenMs)).toBeLessThan(900);
 });
 
-/** All hints are lost, and the only copy is where nobody looks for it. */
+/**
+ * Writes a key to a fallback node only. With no hints, reads never look there. Returns the nodes
+ * that hold the key five seconds after the primaries are back.
+ */
 async function strayed(planted: readonly string[]): Promise<string[]> {
   let holders: string[] = [];
   const keyspace = { quorum: "sloppy" } as const;
@@ -71,12 +74,15 @@ async function strayed(planted: readonly string[]): Promise<string[]> {
   return holders;
 }
 
-test("what a stand-in holds reaches the replicas, hints or not, before it goes", async () => {
+test("a fallback node hands off a key before deleting it, even without a hint", async () => {
   expect(await strayed(["no-hints"])).toHaveLength(3);
   expect(await strayed(["no-hints", "give-back-unasked"])).toEqual([]);
 });
 
-/** A member misses a delete, is declared gone, and comes back when the delete is forgotten. */
+/**
+ * A member misses a delete, is declared gone, and rejoins after the tombstone was removed. Returns
+ * the nodes that hold the deleted key at the end.
+ */
 async function returned(planted: readonly string[]): Promise<string[]> {
   let held: string[] = [];
   const client = { timeoutMs: 500 };
@@ -106,7 +112,7 @@ async function returned(planted: readonly string[]): Promise<string[]> {
   return held;
 }
 
-test("a member that was off the ring brings back nothing that was forgotten", async () => {
+test("a member that rejoins the ring does not resurrect a deleted key", async () => {
   expect(await returned([])).toEqual([]);
   expect(await returned(["old-members-keep-all"])).not.toEqual([]);
 });

@@ -19,7 +19,7 @@ function randomHash(random: Random): number {
 }
 
 describe("sums modulo 2^48", () => {
-  test("go around, and six bytes hold them", () => {
+  test("wrap around, and fit into six bytes", () => {
     const random = new Random(1);
     const bytes = new Uint8Array(10);
     for (let i = 0; i < 2000; i++) {
@@ -36,7 +36,7 @@ describe("sums modulo 2^48", () => {
 describe.each(PARTITIONS.map((partition) => [String(partition), partition] as const))(
   "the partition %s",
   (_, partition) => {
-    test("has each offset in the node that begins before it, at every level", () => {
+    test("maps each offset to the tree node whose range contains it, at every level", () => {
       const random = new Random(2);
       for (let i = 0; i < 3000; i++) {
         const level = random.nextBelow(LEVEL_MAX + 1);
@@ -53,7 +53,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
       expect(partition.startOf(2 ** LEVEL_MAX, LEVEL_MAX)).toBe(partition.size);
     });
 
-    test("has a tree whose sums are those of its keys, after any changes", () => {
+    test("has a tree whose sums match its keys after random changes", () => {
       const random = new Random(3);
       const keys = new Map<number, number>();
       let tree = new HashTree(partition, 6);
@@ -89,26 +89,26 @@ function restored(tree: HashTree): HashTree {
 }
 
 describe("the leaves of a tree", () => {
-  test("have some sixteen keys", () => {
+  test("hold about sixteen keys each", () => {
     expect([0, 1, 16, 17, 33, 1_000_000, 10 ** 9].map((keys) => HashTree.levelFor(keys))).toEqual([
       ...[0, 0, 0, 1, 2, 16, LEVEL_MAX],
     ]);
   });
 
-  test("are one span where they are neighbours", () => {
+  test("are merged into one span when they are adjacent", () => {
     const partition = new Partition(2 ** 32 - 1, 15);
     expect(partition.spansOf([0, 1, 3, 6, 7], 3)).toEqual([
       { start: 0, end: 4 },
       { start: 6, end: 8 },
       { start: 12, end: 16 },
     ]);
-    // More nodes than positions: some have none.
+    // With more tree nodes than positions, some tree nodes cover no position.
     expect(new Partition(0, 3).spansOf([0, 1, 2, 3], 2)).toEqual([{ start: 0, end: 3 }]);
   });
 });
 
-describe("partitions of rings", () => {
-  test("are cut at the tokens of all", () => {
+describe("the partitions of several rings", () => {
+  test("are split at the tokens of every ring", () => {
     const cut = partitionsOf(
       { tokens: Uint32Array.of(10, 90) },
       { tokens: Uint32Array.of(10, 50) },

@@ -1,4 +1,4 @@
-// When an index that was left is believed, and when it is not.
+// When a node trusts the index that it finds on disk at startup, and when it rebuilds the index.
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
@@ -13,7 +13,7 @@ import { fuzz } from "../../support/fuzz.ts";
 import { expectTrueIndex } from "./index-state.ts";
 import { bytes, SmallNetwork } from "./small-network.ts";
 
-test("an index with a key in doubt is not believed after a stop", async () => {
+test("an index that had a dirty key at shutdown is rebuilt", async () => {
   const network = new SmallNetwork({ seed: 8 });
   const disk = new MemoryDisk();
   let node = await network.open("a", disk);
@@ -22,7 +22,7 @@ test("an index with a key in doubt is not believed after a stop", async () => {
   await node.put("k2", "v");
   const record = (await node.data.get(bytes("k2")))!;
   node.data.get = () => {
-    throw new EngineError("ENGINE_IO", "the disk does not answer");
+    throw new EngineError("ENGINE_IO", "the disk is not responding");
   };
   await node.data.put(bytes("k1"), record);
   node.index.doubt(bytes("k1"));
@@ -30,10 +30,10 @@ test("an index with a key in doubt is not believed after a stop", async () => {
   node = await network.open("a", disk);
   expect(node.index.isReady).toBe(false);
   await network.ready(node);
-  await expectTrueIndex(node, "after a stop in doubt");
+  await expectTrueIndex(node, "after a shutdown with a dirty key");
 });
 
-test("a clean index is not believed when the data are gone, or fewer", async () => {
+test("a cleanly closed index is rebuilt if some or all of the data is missing", async () => {
   for (const removed of [3000, 1]) {
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
@@ -41,7 +41,7 @@ test("a clean index is not believed when the data are gone, or fewer", async () 
     await network.ready(node);
     for (let i = 0; i < 100; i++) await node.put(`k${i}`, "v");
     await network.until(node.stop());
-    // Somebody takes keys away from under it.
+    // Delete keys directly from the data engine, bypassing the index.
     const aside = await network.open("a", new MemoryDisk());
     const files = disk.mount();
     const options = completeOptions({ dir: "/data", fileSystem: files, durability: "os" });
@@ -53,12 +53,12 @@ test("a clean index is not believed when the data are gone, or fewer", async () 
     node = await network.open("a", disk);
     expect(node.index.isReady).toBe(false);
     await network.ready(node);
-    await expectTrueIndex(node, "other data");
+    await expectTrueIndex(node, "after keys were deleted externally");
   }
 });
 
-describe("the folder", () => {
-  test("gives the trees once, and none that are damaged", async () => {
+describe("the index folder", () => {
+  test("returns the saved trees only once, and never returns corrupt trees", async () => {
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
     const node = await network.open("a", disk);
@@ -84,14 +84,14 @@ describe("the folder", () => {
       const damaged = sound.slice();
       damaged[at] = damaged[at]! ^ (1 << (at % 8));
       expect(claim(damaged), `byte ${at}`).toBeUndefined();
-      expect(claim(sound.slice(0, at)), `cut at ${at}`).toBeUndefined();
+      expect(claim(sound.slice(0, at)), `truncated at ${at}`).toBeUndefined();
     }
     expect(files.listSync("/index/data").filter((name) => !name.startsWith("LOCK"))).toEqual([]);
     expect(new IndexFolder(files, "/index").claim()).toBeUndefined();
   });
 });
 
-test("damaged trees are not believed", () => {
+test("a fuzzed TREES file is either rejected or decodes to the original trees", () => {
   const trees = [0, 2].map((level) =>
     HashTree.restore(new Partition(level, 2 ** 31), 40, new Float64Array(2 ** level).fill(2 ** 47)),
   );

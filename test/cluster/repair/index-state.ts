@@ -1,4 +1,4 @@
-// What the index and the trees of a node must be: made anew from what its data engine holds.
+// Checks the index and the hash trees of a node by recomputing them from its data engine.
 
 import { expect } from "vitest";
 import { positionOf } from "../../../cluster/ring/ring.ts";
@@ -9,7 +9,7 @@ const HASH_BOUND = 2 ** 48;
 
 const hex = (key: Uint8Array): string => Buffer.from(key).toString("hex");
 
-/** Throws when an entry, a sum of any node or a count is not what the data engine says. */
+/** Throws if an index entry, a tree sum or a key count does not match the data engine. */
 export async function expectTrueIndex(node: EntropyNode, what: string): Promise<void> {
   const { index, data } = node;
   expect(index.isReady, `${what}: ready`).toBe(true);

@@ -1,5 +1,6 @@
-// Four ways in which Riak lost acknowledged writes (basho/riak_kv issue 679), by the names that
-// they have in riak_test, with whole nodes. Each has one right answer, and mistakes that miss it.
+// Four scenarios in which Riak lost acknowledged writes (basho/riak_kv issue 679), run on full
+// cluster nodes and named as in riak_test. Each has one correct result, and planted bugs that
+// produce a different result.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -21,7 +22,10 @@ const reaping: SmallOptions = {
   antiEntropy: { graceMs: GRACE_MS, intervalMs: 1500, confirmMs: 100 },
 };
 
-/** A write at one node; with what was last read there unless it is blind. Undefined: a delete. */
+/**
+ * Writes through node `at`, with the context of a preceding read unless `isBlind` is set. An
+ * undefined value deletes the key.
+ */
 async function write(
   cluster: SmallCluster,
   at: string,
@@ -30,14 +34,14 @@ async function write(
 ): Promise<void> {
   const client = cluster.client({ at });
   const how = { consistency: { count: 2 } };
-  // A read would repair what was lost.
+  // A blind write skips the read, because read repair would restore the lost data.
   const context = isBlind ? undefined : (await client.get("data", bytes(KEY), how)).context;
   const seen = context === undefined ? how : { ...how, context };
   if (value === undefined) await client.delete("data", bytes(KEY), seen);
   else await client.put("data", bytes(KEY), bytes(value), seen);
 }
 
-/** What all replicas come to. */
+/** Returns the merged values of all replicas. */
 async function answer(cluster: SmallCluster): Promise<string[]> {
   const how = { consistency: { level: "ALL" }, mode: { repair: "blocking" } } as const;
   return texts((await cluster.client().get("data", bytes(KEY), how)).values);
@@ -53,7 +57,7 @@ async function play(script: Script, of: SmallOptions): Promise<string[]> {
   return found;
 }
 
-/** A coordinator loses what it had counted, and numbers the next write as an old one. */
+/** A coordinator loses its version counter, and could reuse an old number for the next write. */
 const dataloss: Script = async (cluster) => {
   const [coordinator] = cluster.primariesOf(KEY);
   await write(cluster, coordinator!, "phil", true);
@@ -65,8 +69,8 @@ const dataloss: Script = async (cluster) => {
 };
 
 /**
- * The same with stand-ins (`fb`): what others hand back to the one that forgot says nothing of how
- * far it had counted.
+ * Like `dataloss`, with fallback nodes (`fb`). The hints delivered to the node that lost the key do
+ * not show how high its counter was.
  */
 const datalossFb2: Script = async (cluster) => {
   const [p1, p2] = cluster.primariesOf(KEY) as [string, string];
@@ -74,7 +78,7 @@ const datalossFb2: Script = async (cluster) => {
   const away = (...nodes: string[]): void => {
     for (const node of [p1, p2, f1, f2, f3]) cluster.believe(node, !nodes.includes(node));
   };
-  // Who is cut off keeps its hints.
+  // A fallback node keeps its hints while it is cut off.
   away(p2, f2, f3);
   await write(cluster, p1, "one");
   cluster.silence(f1, true);
@@ -103,7 +107,7 @@ const datalossFb2: Script = async (cluster) => {
   return answer(cluster);
 };
 
-/** A primary misses a delete, and the stand-in that has it comes back last. */
+/** A primary misses a delete, and the fallback node that has the tombstone restarts last. */
 const tombstone: Script = async (cluster) => {
   const [coordinator, , primary] = cluster.primariesOf(KEY) as [string, string, string];
   for (const value of ["one", "two", "three"]) await write(cluster, coordinator, value);
@@ -120,7 +124,9 @@ const tombstone: Script = async (cluster) => {
   return answer(cluster);
 };
 
-/** A primary has the delete, and is away while the others could forget it. */
+/**
+ * A primary has the tombstone, and is down for long enough that the other replicas could remove it.
+ */
 const tombstone2: Script = async (cluster) => {
   const [coordinator, , primary] = cluster.primariesOf(KEY) as [string, string, string];
   for (const value of ["one", "two", "three"]) await write(cluster, coordinator, value);
@@ -134,13 +140,13 @@ const tombstone2: Script = async (cluster) => {
   return answer(cluster);
 };
 
-/** Who is no replica, and holds the key. */
+/** Returns the node that holds the key without being one of its primaries. */
 async function standInOf(cluster: SmallCluster): Promise<string> {
   for (const node of cluster.othersOf(KEY)) {
     const set = await cluster.nodes.get(node)!.held("data", bytes(KEY));
     if (set !== undefined) return node;
   }
-  throw new Error("nobody stands in");
+  throw new Error("no fallback node holds the key");
 }
 
 const two = { ...options, keyspace: { ...options.keyspace, replicas: { dc1: 2 } } };
@@ -162,7 +168,7 @@ describe.each<[string, Script, SmallOptions, string[], string[][]]>([
   });
 
   test.each(mistakes.map((planted) => [planted.join(" and "), planted] as const))(
-    "does not with %s",
+    "gives a different result with the planted bug %s",
     async (_name, planted) => {
       expect(await play(script, { ...of, planted })).not.toEqual(right);
     },

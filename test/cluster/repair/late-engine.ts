@@ -1,5 +1,5 @@
-// An engine that takes writes in some time after they were asked for, in order, and reads as late:
-// what the contract allows, and a native store or a full memtable does.
+// Wraps an engine so that writes are applied in order after a random delay, and reads are delayed
+// too. The engine contract allows this, and it happens with a native store or a full memtable.
 
 import type { Engine } from "../../../engines/engine.ts";
 import type { Random } from "../../../workloads/random.ts";

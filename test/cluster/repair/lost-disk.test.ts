@@ -1,4 +1,4 @@
-// Nodes that lost their disks, among others that did not.
+// Nodes that have lost their disks rebuild their data from the other replicas.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -15,7 +15,7 @@ function noting(events: RebuildEvent[]): (event: NodeEvent) => void {
   };
 }
 
-/** When nobody is taken for a founder any more. */
+/** After this time, the nodes no longer report that they are founding a new cluster. */
 const OLD_MS = 4000;
 
 async function writeAll(cluster: SmallCluster): Promise<void> {
@@ -29,7 +29,7 @@ function loseDisk(cluster: SmallCluster, node: string): void {
   cluster.world.machines.get(node)!.start();
 }
 
-test("a cluster that is founded is whole in moments", async () => {
+test("the replicas of a new cluster become complete within 500 ms", async () => {
   const events: RebuildEvent[] = [];
   const onEvent = noting(events);
   await inCluster({ nodes: { dc1: 5 }, antiEntropy, onEvent }, async () => {});
@@ -40,7 +40,7 @@ test("a cluster that is founded is whole in moments", async () => {
   }
 });
 
-test("who lost its disk lets others answer until it has everything again", async () => {
+test("a node that lost its disk leaves reads to other replicas until it is rebuilt", async () => {
   const events: RebuildEvent[] = [];
   const onEvent = noting(events);
   await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
@@ -105,7 +105,7 @@ test.each([
   });
 });
 
-test("it is not whole before all who may have what it lost were met", async () => {
+test("a rebuild finishes only after pulling from every replica that it needs", async () => {
   const events: RebuildEvent[] = [];
   const onEvent = noting(events);
   await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
@@ -118,7 +118,7 @@ test("it is not whole before all who may have what it lost were met", async () =
     await cluster.sleep(10_000);
     expect(events).toEqual([]);
     const client = cluster.client({ timeoutMs: 500 });
-    // Two of three are asked, and one alone has everything.
+    // A quorum read needs two of three replicas, but only one is up and complete.
     await expect(client.get("data", bytes(KEYS[0]!))).rejects.toMatchObject({
       code: "CLUSTER_QUORUM",
     });
@@ -131,7 +131,7 @@ test("it is not whole before all who may have what it lost were met", async () =
   });
 });
 
-test("a majority without anything gets going though the others are silent", async () => {
+test("a majority of empty nodes starts serving although the rest do not respond", async () => {
   const events: RebuildEvent[] = [];
   const onEvent = noting(events);
   await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {

@@ -1,4 +1,4 @@
-// Anti-entropy among whole nodes: no reads, no hints, and yet replicas come to hold the same.
+// Anti-entropy on full cluster nodes: replicas converge without read repair or hinted handoff.
 
 import { describe, expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -30,8 +30,8 @@ async function copiesOf(cluster: SmallCluster, node: string): Promise<number> {
   return copies;
 }
 
-describe.each(["memory", "hashlog", "lsm"])("nodes on %s", (engine) => {
-  test("fill a disk that was lost, and then have nothing more to repair", async () => {
+describe.each(["memory", "hashlog", "lsm"])("nodes on the %s engine", (engine) => {
+  test("restore the data of a lost disk, and then have nothing more to repair", async () => {
     const events: AntiEntropyEvent[] = [];
     const onEvent = noting(events);
     await inCluster({ engine, nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
@@ -51,7 +51,7 @@ describe.each(["memory", "hashlog", "lsm"])("nodes on %s", (engine) => {
   });
 });
 
-test("a stop and a start in between keep the index, so that nothing is built anew", async () => {
+test("a clean restart keeps the index, so nothing is rebuilt", async () => {
   const events: AntiEntropyEvent[] = [];
   const onEvent = noting(events);
   await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {

@@ -19,8 +19,8 @@ function world(): { scheduler: Scheduler; budgetOf: (rate: number, burst: number
   return { scheduler, budgetOf };
 }
 
-describe("a budget of bytes", () => {
-  test("lets nobody wait who takes little", async () => {
+describe("a byte budget", () => {
+  test("does not delay callers that stay within the rate", async () => {
     const { scheduler, budgetOf } = world();
     const budget = budgetOf(1000, 500);
     for (let i = 0; i < 20; i++) {
@@ -31,7 +31,7 @@ describe("a budget of bytes", () => {
     expect(budget.debtMs).toBe(0);
   });
 
-  test("lets no more go than its rate and its burst, in the order of asking", async () => {
+  test("admits callers in order, and no faster than its rate and burst allow", async () => {
     const random = new Random(7);
     const { scheduler, budgetOf } = world();
     const budget = budgetOf(10_000, 2000);
@@ -61,11 +61,11 @@ describe("a budget of bytes", () => {
       }
     }
     const total = gone.reduce((sum, { bytes }) => sum + bytes, 0);
-    // It is used up, and not held back.
+    // The full rate is used: callers are not delayed for longer than necessary.
     expect(gone.at(-1)!.at).toBeLessThan((total / 10_000) * 1000 + 100);
   });
 
-  test("lets through what is larger than the burst, and those behind pay", async () => {
+  test("admits a request larger than the burst, and delays later ones instead", async () => {
     const { scheduler, budgetOf } = world();
     const budget = budgetOf(1000, 100);
     expect(budget.take(5000)).toBeUndefined();
@@ -79,7 +79,7 @@ describe("a budget of bytes", () => {
     expect(goneAt).toBeLessThan(4910);
   });
 
-  test("lets nobody overtake those who wait, also when their time has come", async () => {
+  test("does not let a new caller overtake a waiter whose timer is overdue", async () => {
     let nowMs = 0;
     const timers: (() => void)[] = [];
     const budget = new ByteBudget(
@@ -104,7 +104,7 @@ describe("a budget of bytes", () => {
     expect(gone).toEqual([1, 2]);
   });
 
-  test("counts what had to go, and lets all go when it stops", async () => {
+  test("counts bytes charged without waiting, and releases all waiters on stop", async () => {
     const { scheduler, budgetOf } = world();
     const budget = budgetOf(10, 10);
     budget.charge(1000);

@@ -1,22 +1,22 @@
-// Mistakes that are made on purpose, each caught by a check that passes without it.
+// Each planted bug must be caught by a check that passes without the bug.
 
 import { describe, expect, test } from "vitest";
 import { CHECKS } from "./checks.ts";
 
 const SEEDS = 4;
 
-/** The mistake, and the check that must find it. */
+/** Pairs of a planted bug and the check that must catch it. */
 const PLANTED: readonly (readonly [string, string])[] = [
-  ["entropy-omits-deletes", "replicas come together"],
-  ["entropy-adds-only", "the index follows the data"],
-  ["entropy-doubt-ignored", "the index follows the data"],
-  ["entropy-growth-forgets", "trees grow beside writes"],
-  ["entropy-build-forgets", "an index is made beside writes"],
-  ["entropy-unconfirmed", "writes on their way are left alone"],
+  ["entropy-omits-deletes", "replicas converge"],
+  ["entropy-adds-only", "the index matches the data"],
+  ["entropy-doubt-ignored", "the index matches the data"],
+  ["entropy-growth-forgets", "trees grow correctly during writes"],
+  ["entropy-build-forgets", "an index is built correctly during writes"],
+  ["entropy-unconfirmed", "in-flight writes are not repaired"],
   ["entropy-repair-unseen", "a second round transfers nothing"],
-  ["entropy-one-way", "replicas come together"],
-  ["entropy-page-short", "a pull brings everything"],
-  ["entropy-coarse-wrong", "equal leaves of unequal trees are not listed"],
+  ["entropy-one-way", "replicas converge"],
+  ["entropy-page-short", "a pull copies every key"],
+  ["entropy-coarse-wrong", "trees of different depth list only the leaves that differ"],
 ];
 
 async function failure(check: string, seed: number, planted?: string): Promise<string | undefined> {
@@ -28,7 +28,7 @@ async function failure(check: string, seed: number, planted?: string): Promise<s
   }
 }
 
-describe("without a mistake", () => {
+describe("without a planted bug", () => {
   test.each(Object.keys(CHECKS))("%s", async (check) => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       expect(await failure(check, seed), `seed ${seed}`).toBeUndefined();
@@ -36,8 +36,8 @@ describe("without a mistake", () => {
   });
 });
 
-describe("the mistake", () => {
-  test.each(PLANTED)("%s is caught: %s", async (planted, check) => {
+describe("the planted bug", () => {
+  test.each(PLANTED)("%s is caught by the check that %s", async (planted, check) => {
     let seed = 0;
     let found: string | undefined;
     while (found === undefined && seed < SEEDS) found = await failure(check, ++seed, planted);

@@ -1,5 +1,5 @@
-// A queue: every key lives for a moment, and is deleted. What is stored of it stays as little as
-// is deleted within a few times `graceMs`, however long the queue runs.
+// A queue workload, in which every key is deleted shortly after it is written. However long it
+// runs, the stores hold only the keys that were deleted within the last few `graceMs`.
 
 import { expect, test } from "vitest";
 import { bytes, inCluster } from "../replication/small-cluster.ts";
@@ -9,7 +9,7 @@ const EVERY_MS = 100;
 const LENGTH = 3;
 const NODES = 3;
 
-/** The most that all stores held at a time. */
+/** The peak size of all stores together. */
 interface Peak {
   records: number;
   bytes: number;
@@ -34,26 +34,26 @@ async function run(queued: number, graceMs: number, engine = "memory"): Promise<
       peak.bytes = Math.max(peak.bytes, stored.bytes);
       await cluster.sleep(EVERY_MS);
     }
-    // The last write may still have been on its way to a replica.
+    // The last write may still have been in flight to a replica.
     peak.records = Math.max(peak.records, cluster.stored().records);
   });
   return peak;
 }
 
-test("a queue takes no more room the longer it runs", async () => {
+test("the space used by a queue workload does not grow over time", async () => {
   const graceMs = 1000;
   const short = await run(60, graceMs);
   const long = await run(180, graceMs);
   expect(long.records).toBeLessThan(1.3 * short.records);
   expect(long.bytes).toBeLessThan(1.3 * short.bytes);
-  // The first question, the grace, and some looks.
+  // A tombstone stays until the first survey, then for the grace period and a few polls.
   expect(long.records).toBeLessThan((NODES * 3 * graceMs) / EVERY_MS);
   expect((await run(60, 600_000)).records).toBe(60 * NODES);
 });
 
-// The same for five minutes.
+// The same workload, for five minutes of simulated time.
 test.runIf(isNightly).each(["memory", "hashlog"])(
-  "nightly: a queue of 3,000 on %s stays small",
+  "nightly: a queue of 3,000 keys on %s uses bounded space",
   async (engine) => {
     const { records } = await run(3000, 4000, engine);
     expect(records).toBeLessThan((NODES * 3 * 4000) / EVERY_MS);

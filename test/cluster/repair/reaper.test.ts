@@ -1,4 +1,4 @@
-// Deleted keys are forgotten by all nodes, and only when all agree.
+// Tombstones are removed from all nodes, and only when all nodes agree.
 
 import { describe, expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -9,7 +9,7 @@ import { bytes, inCluster, type SmallCluster } from "../replication/small-cluste
 const GRACE_MS = 4000;
 const antiEntropy = { graceMs: GRACE_MS, intervalMs: 3000, confirmMs: 100 };
 
-/** Nodes that hold anything of the key, tombstones included. */
+/** Returns the nodes that hold any version of the key, including a tombstone. */
 async function holdersOf(cluster: SmallCluster, key: string): Promise<string[]> {
   const holders: string[] = [];
   for (const [id, node] of cluster.nodes) {
@@ -18,7 +18,7 @@ async function holdersOf(cluster: SmallCluster, key: string): Promise<string[]> 
   return holders.sort();
 }
 
-test("a deleted key is forgotten after the grace, and not before", async () => {
+test("a tombstone is removed after the grace period, and not before", async () => {
   const events: ReapingEvent[] = [];
   const onEvent = (event: NodeEvent): void => {
     if (event.kind === "tombstones-reaped" || event.kind === "reaping-stopped") events.push(event);
@@ -40,7 +40,7 @@ test("a deleted key is forgotten after the grace, and not before", async () => {
   expect(events.reduce((sum, { keys }) => sum + keys, 0)).toBe(19);
 });
 
-test("a write that may be tried until its delete is forgotten is refused", async () => {
+test("a write is rejected if its retries could outlast a tombstone", async () => {
   const short = { ...antiEntropy, graceMs: 1000 };
   await inCluster({ antiEntropy: short }, async (cluster) => {
     const at = cluster.primariesOf("k")[0]!;
@@ -49,7 +49,8 @@ test("a write that may be tried until its delete is forgotten is refused", async
     const refused = { code: "CLUSTER_SETTINGS", fate: "not-done" };
     await expect(patient.put("data", bytes("k"), bytes("v"))).rejects.toMatchObject(refused);
 
-    // The client does not hear of the first try. Without the refusal the second is a new write.
+    // The response to the first attempt is lost. If the write were accepted, its retry would
+    // resurrect the deleted key.
     const answers = cluster.world.network.link(at, "client1");
     answers.oneWayCuts++;
     const late = ended(patient.put("data", bytes("k"), bytes("late")));
@@ -66,10 +67,11 @@ test("a write that may be tried until its delete is forgotten is refused", async
   });
 });
 
-/** Who was away comes back, and the first replica holds this; at the end nobody holds anything. */
+/** A scenario in which a node is down during a delete, and then restarts. */
 type Story = (cluster: SmallCluster) => Promise<void>;
 type Quorum = "strict" | "sloppy";
 
+/** Returns the first replica's values after the scenario. Without bugs, the key must vanish. */
 async function told(
   [story, quorum]: readonly [Story, Quorum],
   planted: readonly string[],
@@ -121,16 +123,16 @@ const standInAway: Story = async (cluster) => {
 
 describe.each<[string, readonly [Story, Quorum], string[]]>([
   ["replica", [replicaAway, "strict"], ["reap-after-time", "reap-asks-who-is-up"]],
-  ["stand-in", [standInAway, "sloppy"], ["reap-after-time", "reap-asks-replicas-alone"]],
-])("a %s that was away for longer than the grace", (_, story, bugs) => {
-  test("brings nothing back, and the delete is forgotten then", async () => {
+  ["fallback node", [standInAway, "sloppy"], ["reap-after-time", "reap-asks-replicas-alone"]],
+])("a %s that was down for longer than the grace period", (_, story, bugs) => {
+  test("does not resurrect the value, and the tombstone is then removed", async () => {
     const kinds: string[] = [];
     expect(await told(story, [], kinds)).not.toContain("v");
     expect(kinds).toContain("reaping-stopped");
     expect(kinds).toContain("tombstones-reaped");
   });
 
-  test.each(bugs)("brings the value back with %s", async (bug) => {
+  test.each(bugs)("resurrects the value with the planted bug %s", async (bug) => {
     expect(await told(story, [bug], [])).toEqual(["v"]);
   });
 });

@@ -68,8 +68,8 @@ function toBatch(writes: Writes): WriteBatch {
 class RecordingPort extends EventEmitter {
   readonly messages: { time: number; news: unknown }[] = [];
 
-  postMessage({ news }: { news?: unknown }): void {
-    if (news !== undefined) this.messages.push({ time: timestamp(), news });
+  postMessage({ update }: { update?: unknown }): void {
+    if (update !== undefined) this.messages.push({ time: timestamp(), news: update });
   }
 
   unref(): void {}

@@ -16,7 +16,7 @@ const fixedRange: HistogramOptions = {
   autoResize: false,
 };
 
-describe("HistogramDataAccessTest: a second of stall among 10 000 fast samples", () => {
+describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples", () => {
   const raw = new Histogram(fixedRange);
   const corrected = new Histogram(fixedRange);
   for (let i = 0; i < 10_000; i++) {
@@ -26,7 +26,7 @@ describe("HistogramDataAccessTest: a second of stall among 10 000 fast samples",
   raw.record(100_000_000);
   recordCorrected(corrected, 100_000_000, 10_000);
 
-  test("counts", () => {
+  test("counts the raw and the corrected samples", () => {
     expect(raw.totalCount).toBe(10_001);
     expect(corrected.totalCount).toBe(20_000);
     expect(raw.countBetween(1000, 1000)).toBe(10_000);
@@ -35,7 +35,7 @@ describe("HistogramDataAccessTest: a second of stall among 10 000 fast samples",
     expect(corrected.countBetween(5000, 150_000_000)).toBe(10_000);
   });
 
-  test("published percentiles, to a thousandth", () => {
+  test("matches the published percentiles to within 0.1 %", () => {
     const published = [
       [30, 1000],
       [50, 1000],
@@ -56,7 +56,7 @@ describe("HistogramDataAccessTest: a second of stall among 10 000 fast samples",
     expect(corrected.percentileAtOrBelow(100_000_000)).toBe(100);
   });
 
-  test("exact figures of the Java library", () => {
+  test("returns exactly the same statistics as the Java library", () => {
     const figures = corrected.valuesAtPercentiles([50, 75, 90, 99, 99.9]);
     expect(figures).toEqual([1000, 50003967, 80019455, 98041855, 99811327]);
     expect(corrected.max).toBe(100007935);
@@ -77,7 +77,7 @@ describe("HistogramDataAccessTest: a second of stall among 10 000 fast samples",
 });
 
 describe("percentiles", () => {
-  test("one ulp decides: testGetValueAtPercentileExamples", () => {
+  test("are accurate to one ulp of the rank (testGetValueAtPercentileExamples)", () => {
     const two = recordAll([1, 2], fixedRange);
     expect(two.valueAtPercentile(50)).toBe(1);
     expect(two.valueAtPercentile(50.00000000000001)).toBe(1);
@@ -87,7 +87,7 @@ describe("percentiles", () => {
     expect(five.valueAtPercentile(30)).toBe(2);
   });
 
-  test("the ends, and beyond them", () => {
+  test("handle 0, 100 and out-of-range arguments, and reject NaN", () => {
     const histogram = recordAll([5003, 8000]);
     expect(histogram.valueAtPercentile(0)).toBe(5000);
     expect(histogram.valueAtPercentile(-3)).toBe(5003);
@@ -96,13 +96,13 @@ describe("percentiles", () => {
     expect(errorOf(() => histogram.valueAtPercentile(Number.NaN)).code).toBe("HDR_RANGE");
   });
 
-  test("lie within the resolution of a sorted array", () => {
+  test("match those of a sorted array to within the histogram's resolution", () => {
     const values = fc.array(fc.oneof(fc.nat(5000), fc.maxSafeNat()), { minLength: 1 });
     const percentile = fc.double({ min: 0.001, max: 100, noNaN: true });
     const property = fc.property(values, percentile, (values, percentile) => {
       const histogram = recordAll(values);
       const sorted = values.toSorted((a, b) => a - b);
-      // Half an ulp of leeway: where the rank is a whole number both neighbours are right.
+      // Allows for rounding: if the rank is an integer, both neighbouring values are correct.
       const rank = (percentile / 100) * values.length;
       const low = sorted[Math.max(0, Math.ceil(rank - 1e-9) - 1)]!;
       const high = sorted[Math.min(values.length - 1, Math.max(0, Math.ceil(rank + 1e-9) - 1))]!;
@@ -114,8 +114,8 @@ describe("percentiles", () => {
   });
 });
 
-describe("cells", () => {
-  test("layouts of HistogramTest", () => {
+describe("cells (ranges of values that share a counter)", () => {
+  test("have the sizes and bounds that Java's HistogramTest expects", () => {
     const histogram = new Histogram(fixedRange);
     expect(histogram.layout.subBucketCount).toBe(2048);
     expect(histogram.bucketCount).toBe(22);
@@ -132,7 +132,7 @@ describe("cells", () => {
     expect(cellOf(histogram, 4).middle).toBe(4);
   });
 
-  test("every value is in its own cell, whatever the layout", () => {
+  test("contain the recorded value, for every layout", () => {
     const layouts = fc.record({
       lowestDiscernibleValue: fc.integer({ min: 1, max: 2 ** 34 }),
       significantDigits: fc.integer({ min: 0, max: 5 }),
@@ -160,7 +160,7 @@ describe("cells", () => {
     fc.assert(property, { seed: SEED, numRuns: 300 });
   });
 
-  test("both sides of 2^31, 2^32 and of the end of the range", () => {
+  test("are correct around 2^31, 2^32 and 2^52, and at the largest safe integer", () => {
     const edges = [2 ** 31, 2 ** 32, 2 ** 52].flatMap((edge) => [edge - 1, edge, edge + 1]);
     const histogram = recordAll([...edges, Number.MAX_SAFE_INTEGER], { significantDigits: 5 });
     expect(histogram.totalCount).toBe(10);
@@ -172,13 +172,13 @@ describe("cells", () => {
     expect(histogram.highestTrackableValue).toBe(Number.MAX_SAFE_INTEGER);
   });
 
-  test("a fraction is dropped, on either path", () => {
+  test("truncate fractional values, both below and above 2^31", () => {
     expect(recordAll([12.9, 2 ** 40 + 0.5]).equals(recordAll([12, 2 ** 40]))).toBe(true);
   });
 });
 
 describe("range", () => {
-  test("what cannot be recorded is refused, and changes nothing", () => {
+  test("rejects an invalid value or count and leaves the histogram unchanged", () => {
     const histogram = recordAll([7], fixedRange);
     const before = histogram.copy();
     for (const value of [-1, -0.5, Number.NaN, Infinity, 2 ** 53, 2 ** 40]) {
@@ -192,7 +192,7 @@ describe("range", () => {
     expect(histogram.equals(before)).toBe(true);
   });
 
-  test("settings out of range are refused", () => {
+  test("rejects out-of-range options", () => {
     const wrong: HistogramOptions[] = [
       { significantDigits: 6 },
       { significantDigits: -1 },
@@ -211,7 +211,7 @@ describe("range", () => {
     }
   });
 
-  test("the range follows the values: the end of the last bucket, as in Java", () => {
+  test("grows to the end of the last bucket in use, as in Java", () => {
     const histogram = new Histogram({ highestTrackableValue: 2 });
     expect(histogram.bucketCount).toBe(1);
     histogram.record(2047);
@@ -225,16 +225,16 @@ describe("range", () => {
   });
 });
 
-describe("whole histograms", () => {
+describe("operations on histograms", () => {
   const values = fc.array(fc.oneof(fc.nat(3000), fc.nat(), fc.maxSafeNat()), { maxLength: 50 });
 
-  test("adding is recording all, also across layouts", () => {
+  test("add() equals recording the values of both, even with different layouts", () => {
     const coarse: HistogramOptions = { lowestDiscernibleValue: 1000, significantDigits: 2 };
     const property = fc.property(values, values, (first, second) => {
       const sum = recordAll(first);
       sum.add(recordAll(second));
       expect(sum.equals(recordAll([...first, ...second]))).toBe(true);
-      // From fine to coarse a cell lies whole in another one.
+      // Each cell of the fine layout lies entirely within one cell of the coarse layout.
       const coarseSum = recordAll(first, coarse);
       coarseSum.add(recordAll(second));
       expect(coarseSum.equals(recordAll([...first, ...second], coarse))).toBe(true);
@@ -242,7 +242,7 @@ describe("whole histograms", () => {
     fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
-  test("adding makes room, up to the first cell of a bucket", () => {
+  test("add() resizes the histogram, even for a value in the first cell of a bucket", () => {
     for (const value of [2047, 2048, 4096, 2 ** 40]) {
       const histogram = new Histogram();
       histogram.add(recordAll([value]));
@@ -250,13 +250,13 @@ describe("whole histograms", () => {
     }
   });
 
-  test("added to itself, it doubles", () => {
+  test("adding a histogram to itself doubles its counts", () => {
     const histogram = recordAll([1, 5000, 2 ** 40]);
     histogram.add(histogram);
     expect(histogram.equals(recordAll([1, 5000, 2 ** 40, 1, 5000, 2 ** 40]))).toBe(true);
   });
 
-  test("a copy stands alone; a reset leaves nothing behind", () => {
+  test("copy() is independent of the original, and reset() clears all state", () => {
     const property = fc.property(values, values, (first, second) => {
       const histogram = recordAll(first);
       const copy = histogram.copy();
@@ -270,7 +270,7 @@ describe("whole histograms", () => {
     fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
-  test("different counts, precision or lowest value are not equal", () => {
+  test("equals() compares counts and precision, but not the highest trackable value", () => {
     const histogram = recordAll([1, 5, 9]);
     expect(histogram.equals(recordAll([1, 6, 9]))).toBe(false);
     expect(histogram.equals(recordAll([1, 5, 9, 9]))).toBe(false);
@@ -278,7 +278,7 @@ describe("whole histograms", () => {
     expect(histogram.equals(recordAll([1, 5, 9], { highestTrackableValue: 100 }))).toBe(true);
   });
 
-  test("an empty one has zeros for figures", () => {
+  test("an empty histogram reports zero for its statistics", () => {
     const empty = new Histogram();
     expect(empty.summary()).toEqual({ mean: 0, p50: 0, p95: 0, p99: 0, p999: 0, max: 0 });
     expect([empty.min, empty.standardDeviation, empty.totalCount]).toEqual([0, 0, 0]);

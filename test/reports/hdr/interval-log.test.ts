@@ -16,7 +16,7 @@ const START_MS = 1441812279474;
 
 const payload = encodeBase64(recordAll([42]));
 
-/** Offset and start of each interval that the filter keeps. */
+/** Returns the offset and start time of each interval that passes the filter. */
 function times(text: string, filter: LogFilter = {}): [number, number][] {
   const intervals = [...new IntervalLogReader(text).intervals(filter)];
   return intervals.map((interval) => [interval.offsetSeconds, interval.startSeconds]);
@@ -27,7 +27,7 @@ function logErrorOf(text: string): HistogramError {
 }
 
 describe("writing", () => {
-  test("the head of a log", () => {
+  test("formats the log header", () => {
     const header = { comments: ["[made by hand]", "two\nlines"], startTimeMs: START_MS };
     expect(formatLogHeader({ ...header, baseTimeMs: START_MS - 1000 })).toBe(
       `#[made by hand]
@@ -42,7 +42,7 @@ describe("writing", () => {
     expect(formatLogHeader(header)).not.toContain("BaseTime");
   });
 
-  test("a line: times and the maximum with three digits", () => {
+  test("formats an interval with three decimals for its times and its maximum", () => {
     const histogram = recordAll([123_000_000], { significantDigits: 5 });
     const entry = { startSeconds: 1000, endSeconds: 1042, histogram };
     expect(formatLogInterval(entry)).toMatch(/^1000.000,42.000,123.000,HISTFAA[^,]*\n$/);
@@ -56,7 +56,7 @@ describe("writing", () => {
     }
   });
 
-  test("what is written is read", () => {
+  test("a written log reads back unchanged", () => {
     const histograms = [recordAll([1, 2, 3]), recordAll([]), recordAll([2 ** 40])];
     const lines = histograms.map((histogram, i) =>
       formatLogInterval({
@@ -86,7 +86,7 @@ describe("writing", () => {
   });
 });
 
-describe("the clock of a log", () => {
+describe("timestamps", () => {
   const line = (timestamp: string) => `${timestamp},1.000,0.042,${payload}\n`;
   const start = "#[StartTime: 1441812279.474 (seconds since epoch), some date]\n";
 
@@ -97,27 +97,27 @@ describe("the clock of a log", () => {
     ]);
   });
 
-  test("within a year of the start they are absolute", () => {
+  test("timestamps within a year of the start time are absolute", () => {
     expect(times(start + line("1441812280.474"))).toEqual([[1, 1441812280.474]]);
     const year = 365 * 24 * 3600;
-    // A year before the start is still a date; a second more makes it an offset.
+    // Exactly one year before the start is still absolute; anything earlier is an offset.
     expect(times(start + line(String(1441812279.474 - year)))[0]![0]).toBe(-year);
     const offset = 1441812279 - year - 1;
     expect(times(start + line(String(offset)))[0]![0]).toBe(offset);
   });
 
-  test("a base time settles it, small or large", () => {
+  test("a BaseTime comment, even one of zero, is added to every timestamp", () => {
     const base = "#[BaseTime: 1441812279.000 (seconds since epoch)]\n";
     expect(times(base + start + line("1.474"))).toEqual([[1, 1441812280.474]]);
     const zero = "#[BaseTime: 0.000 (seconds since epoch)]\n";
     expect(times(zero + start + line("1441812281.474"))[0]![0]).toBe(2);
   });
 
-  test("blanks at the ends of lines, and empty lines, are none of it", () => {
+  test("trailing white space and empty lines are ignored", () => {
     expect(times(`${start}  \n${line("0.5").replace("\n", "  \r\n")}\n\n`)).toHaveLength(1);
   });
 
-  test("without a start it starts at the first interval", () => {
+  test("a log without a StartTime comment starts at its first interval", () => {
     const text = line("1441812280.5") + line("1441812282.5");
     expect(times(text)).toEqual([
       [0, 1441812280.5],
@@ -132,14 +132,14 @@ describe("the clock of a log", () => {
     expect(times(base + line("3.5"))).toEqual([[0, 1441812282.5]]);
   });
 
-  test("of two logs in one file, the second goes on where its own start says", () => {
+  test("the second of two concatenated logs uses its own start time", () => {
     const later = start.replace("1441812279.474", "1441812379.474");
     expect(times(start + line("0.5") + later + line("0.5")).map(([offset]) => offset)).toEqual([
       0.5, 100.5,
     ]);
   });
 
-  test("a range holds at both of its ends, exactly", () => {
+  test("a time filter includes both of its bounds exactly", () => {
     for (const shift of [0, 1441812279.474]) {
       const text = start + [5, 5.132, 19.131, 20].map((at) => line(String(at + shift))).join("");
       const kept = (filter: LogFilter) => times(text, filter).map(([offset]) => offset);
@@ -150,7 +150,7 @@ describe("the clock of a log", () => {
     }
   });
 
-  test("tags are a filter too; what it drops is not even decoded", () => {
+  test("a filter can select a tag, and excluded intervals are not decoded", () => {
     const text = `${start}Tag=A,${line("1")}${line("2")}Tag=B,3,1,1,damaged\n`;
     const offsets = (filter: LogFilter) => times(text, filter).map(([offset]) => offset);
     expect(offsets({ tag: "A" })).toEqual([1]);
@@ -178,36 +178,36 @@ test.each([
   "StartTimestamp,Interval_Length,Interval_Max,Interval_Compressed_Histogram",
   '"Tag","StartTimestamp","Interval_Length","Interval_Max","Interval_Compressed_Histogram"',
   "time,length,max,histogram",
-])("the names %s are no interval", (names) => {
+])("the column header %s is not read as an interval", (names) => {
   const log = `${names}\n0.1,1.0,2.8,${payload}\n`;
   expect(summarizeLog(log + log).intervals).toBe(2);
   expect(logErrorOf(`${names},more,and more\n`).message).toContain("line 1");
 });
 
-describe("a line that cannot be read is an error that names it", () => {
+describe("an invalid line is reported with its line number", () => {
   test.each([
-    ["no histogram", `1,1,1`],
-    ["a field too many", `1,1,1,${payload},1`],
-    ["a word for a number", `one,1,1,${payload}`],
+    ["a missing histogram", `1,1,1`],
+    ["an extra field", `1,1,1,${payload},1`],
+    ["a word in place of a number", `one,1,1,${payload}`],
     ["an empty number", `1,,1,${payload}`],
     ["a hexadecimal number", `1,0x10,1,${payload}`],
-    ["a number beyond all numbers", `1e999,1,1,${payload}`],
-    ["a cut-off histogram", `1,1,1,${payload.slice(0, -8)}`],
-    ["no base64", `1,1,1,!${payload}`],
-    ["a broken start time", `#[StartTime: yesterday (seconds since epoch)]`],
+    ["a number that overflows a double", `1e999,1,1,${payload}`],
+    ["a truncated histogram", `1,1,1,${payload.slice(0, -8)}`],
+    ["invalid base64", `1,1,1,!${payload}`],
+    ["an invalid start time", `#[StartTime: yesterday (seconds since epoch)]`],
     ["free text", `hello`],
   ])("%s", (_, line) => {
     const error = logErrorOf(`#comment\n\n1,1,1,${payload}\n${line}\n`);
     expect([error.code, error.line]).toEqual(["HDR_LOG", 4]);
   });
 
-  test("the reason within a histogram is kept", () => {
+  test("the histogram's decoding error is kept as the cause", () => {
     const cause = logErrorOf(`1,1,1,${payload.slice(0, 12)}\n`).cause as HistogramError;
     expect([cause.code, cause.position]).toEqual(["HDR_FORMAT", 4]);
   });
 });
 
-test("a damaged log is summed up, or refused with its line", () => {
+test("a corrupt log is either summarised or rejected with HDR_LOG", () => {
   const lines = ["", "Tag=A,", "Tag=B,"].map((tag, i) => `${tag}${i}.5,1.0,42.0,${payload}\n`);
   fuzz({
     samples: [Buffer.from(formatLogHeader({ startTimeMs: START_MS }) + lines.join(""))],

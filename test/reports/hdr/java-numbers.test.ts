@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { formatJavaDouble } from "../../../reports/hdr/java-numbers.ts";
 
-// Expected texts: the documentation of Double.toString, and YCSB's published output.
+// The expected strings come from the documentation of Java's Double.toString and from YCSB's
+// published output.
 test.each([
   [7038.453417169134, "7038.453417169134"],
   [0, "0.0"],
@@ -29,6 +30,6 @@ test.each([
   [Number.NaN, "NaN"],
   [Number.POSITIVE_INFINITY, "Infinity"],
   [Number.NEGATIVE_INFINITY, "-Infinity"],
-])("%d is %s", (value, text) => {
+])("formats %d as %s", (value, text) => {
   expect(formatJavaDouble(value)).toBe(text);
 });

@@ -13,8 +13,8 @@ import { recordAll } from "./support.ts";
 
 const START_MS = 1441812279474;
 
-describe("the summary", () => {
-  test("of an empty log: zeros", () => {
+describe("summarizeLog", () => {
+  test("returns zeros for an empty log", () => {
     expect(summarizeLog("#[StartTime: 5.000 (seconds since epoch)]\n")).toEqual({
       startTimeSeconds: 5,
       unit: null,
@@ -87,7 +87,7 @@ describe.skipIf(!vectors)("published logs of HdrHistogram (needs RINGBENCH_VECTO
     expect(summarizeLog(read(name), filter)).toMatchObject(figures);
   });
 
-  test("the tags of one log hold the same values", () => {
+  test("both tags of the tagged log have the same statistics", () => {
     const text = read("tagged-Log.logV2.hlog");
     const [untagged, tagged, ...rest] = summarizeLog(text).tags;
     expect(rest).toEqual([]);
@@ -109,7 +109,7 @@ describe.skipIf(!vectors)("published logs of HdrHistogram (needs RINGBENCH_VECTO
     expect(first!.histogram.mean).toBe(301998.4669365722);
   });
 
-  test("a log that is read and written again has the same figures", () => {
+  test("a log that is read and written again has the same summary", () => {
     const text = read("tagged-Log.logV2.hlog");
     const lines = [...new IntervalLogReader(text).intervals()].map((interval) =>
       formatLogInterval({

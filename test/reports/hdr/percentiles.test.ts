@@ -11,8 +11,8 @@ function recordAll(values: readonly number[]): Histogram {
   return histogram;
 }
 
-describe("percentile text, as the Java library prints it", () => {
-  test("25, 50 and 75", () => {
+describe("formatPercentileDistribution prints what the Java library prints", () => {
+  test("for the values 25, 50 and 75", () => {
     expect(formatPercentileDistribution(recordAll([25, 50, 75]))).toBe(
       `       Value     Percentile TotalCount 1/(1-Percentile)
 
@@ -53,7 +53,7 @@ describe("percentile text, as the Java library prints it", () => {
     );
   });
 
-  test("a stall of 100 seconds, scaled by a thousand", () => {
+  test("for a stall of 100 seconds, with values divided by 1,000", () => {
     const histogram = new Histogram({ highestTrackableValue: 3.6e9, autoResize: false });
     for (let i = 0; i < 10_000; i++) recordCorrected(histogram, 1000, 10_000);
     recordCorrected(histogram, 100_000_000, 10_000);
@@ -72,7 +72,7 @@ describe("percentile text, as the Java library prints it", () => {
     ).toBe(true);
   });
 
-  test("an empty one has a head and a foot", () => {
+  test("for an empty histogram: only the header and the footer", () => {
     const text = formatPercentileDistribution(new Histogram({ highestTrackableValue: 2 }));
     expect(text.split("\n").slice(1, 4)).toEqual([
       "",
@@ -81,7 +81,7 @@ describe("percentile text, as the Java library prints it", () => {
     ]);
   });
 
-  test("a ratio that is not above 0, or no ticks, is refused", () => {
+  test("and rejects a non-positive unit ratio or an invalid tick count", () => {
     const histogram = recordAll([1]);
     for (const options of [
       { valueUnitRatio: 0 },
@@ -97,7 +97,7 @@ describe("percentile text, as the Java library prints it", () => {
   });
 });
 
-describe("numbers in fixed notation", () => {
+describe("formatFixed", () => {
   test.each([
     [1.005, 2, "1.01"],
     [0.125, 2, "0.13"],
@@ -116,13 +116,13 @@ describe("numbers in fixed notation", () => {
     [1e-7, 7, "0.0000001"],
     [Infinity, 2, "Infinity"],
     [Number.NaN, 2, "NaN"],
-  ])("%f with %i digits: %s", (value, digits, text) => {
+  ])("formats %f with %i decimals as %s", (value, digits, text) => {
     expect(formatFixed(value, digits)).toBe(text);
   });
 });
 
-describe("percentile steps", () => {
-  test("each level at the first cell that reaches it: 0, 50, 75, 87.5, ...", () => {
+describe("iteratePercentiles", () => {
+  test("yields each level (0, 50, 75, 87.5, ...) at the first cell that reaches it", () => {
     const histogram = recordAll(Array.from({ length: 16 }, (_, i) => i + 1));
     const steps = [...iteratePercentiles(histogram, 1)];
     expect(steps.map((step) => step.percentile)).toEqual([0, 50, 75, 87.5, 93.75, 96.875, 100]);
@@ -130,7 +130,7 @@ describe("percentile steps", () => {
     expect(steps.map((step) => step.totalCount)).toEqual([1, 8, 12, 14, 15, 16, 16]);
   });
 
-  test("end, even where a tick is finer than a double", () => {
+  test("terminates even if a tick is smaller than the precision of a double", () => {
     const histogram = recordAll([2]);
     histogram.recordCount(1, Number.MAX_SAFE_INTEGER - 1);
     const steps = [...iteratePercentiles(histogram)];
@@ -138,16 +138,16 @@ describe("percentile steps", () => {
     expect(steps.at(-1)).toEqual({ value: 2, percentile: 100, totalCount: 2 ** 53 - 1 });
   });
 
-  test("none when empty", () => {
+  test("yields nothing for an empty histogram", () => {
     expect([...iteratePercentiles(new Histogram())]).toEqual([]);
   });
 });
 
-describe("quantile curve", () => {
-  test("evenly spaced on the log axis, from the least value to the largest", () => {
+describe("computeQuantileCurve", () => {
+  test("spaces points evenly on a log axis, from the smallest value to the largest", () => {
     const histogram = recordAll(Array.from({ length: 1000 }, (_, i) => i + 1));
     const curve = computeQuantileCurve(histogram, 2);
-    // 1000 values are 9.97 halvings: ticks 0 to 19, and the end.
+    // log2(1000) is 9.97, so two ticks per halving give ticks 0 to 19, plus the end point.
     expect(curve).toHaveLength(21);
     expect(curve[0]).toEqual({ inverseTail: 1, percentile: 0, value: 1 });
     expect(curve[2]).toEqual({ inverseTail: 2, percentile: 50, value: 500 });
@@ -160,7 +160,7 @@ describe("quantile curve", () => {
     }
   });
 
-  test("of one value, and of none", () => {
+  test("returns one point for a single value, and none for an empty histogram", () => {
     expect(computeQuantileCurve(recordAll([7]))).toEqual([
       { inverseTail: 1, percentile: 0, value: 7 },
     ]);

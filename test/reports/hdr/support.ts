@@ -1,4 +1,4 @@
-// What the tests of histograms share: bytes as text, and histograms of given values.
+// Helpers for the histogram tests: hex conversion, and histograms built from given values.
 
 import { inflateSync } from "node:zlib";
 import { decodeBase64, encodeBase64 } from "../../../reports/hdr/codec.ts";
@@ -15,7 +15,7 @@ export function recordAll(values: readonly number[], options: HistogramOptions =
   return histogram;
 }
 
-/** The error that the action throws; anything but a HistogramError goes on. */
+/** Returns the HistogramError that the action throws. Other errors are rethrown. */
 export function errorOf(action: () => unknown): HistogramError {
   try {
     action();
@@ -23,10 +23,10 @@ export function errorOf(action: () => unknown): HistogramError {
     if (error instanceof HistogramError) return error;
     throw error;
   }
-  throw new Error("nothing was thrown");
+  throw new Error("expected a HistogramError, but nothing was thrown");
 }
 
-/** Bytes from hexadecimal digits with any white space. */
+/** Parses hexadecimal digits, ignoring white space. */
 export function hex(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text.replaceAll(/\s/g, ""), "hex"));
 }
@@ -35,12 +35,12 @@ export function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** What stands in the envelope of a compressed histogram. */
+/** Strips the 8-byte envelope of a compressed histogram and inflates its contents. */
 export function inflated(base64: string): Uint8Array {
   return inflateSync(Buffer.from(base64, "base64").subarray(8));
 }
 
-/** The plain V2 payload. */
+/** Returns the uncompressed V2 payload. */
 export function encode(histogram: Histogram): Uint8Array {
   return inflated(encodeBase64(histogram));
 }
@@ -53,24 +53,27 @@ export function decode(bytes: Uint8Array): Histogram {
   return decodeBase64(Buffer.from(bytes).toString("base64"));
 }
 
-/** A compressed histogram of these zlib bytes. */
+/** Builds a compressed histogram: the cookie, the length and the given zlib bytes. */
 export function envelope(cookie: string, contents: Uint8Array): Uint8Array {
   const length = contents.length.toString(16).padStart(8, "0");
   return Uint8Array.from([...hex(cookie), ...hex(length), ...contents]);
 }
 
-/** Digits 3, lowest 1, highest an hour of microseconds. */
+/** Header fields: 3 significant digits, lowest value 1, highest value one hour in microseconds. */
 export const V0_RANGE = "00000003 0000000000000001 00000000d693a400";
 export const V2_HEADER_REST = `00000000 ${V0_RANGE} 3ff0000000000000`;
 
-/** The values that share the cell of this one. */
+/** Returns the cell of `value`: the range of values that share its counter. */
 export function cellOf({ layout }: Histogram, value: number) {
   const index = layout.indexOf(value);
   const [low, high] = [layout.valueAt(index), layout.highestAt(index)];
   return { low, high, size: layout.sizeAt(index), middle: layout.medianAt(index) };
 }
 
-/** Also records what a sampler at this interval would have seen while it waited for the value. */
+/**
+ * Records `value` with correction for coordinated omission: also records the samples that a sampler
+ * with the given interval missed while it waited.
+ */
 export function recordCorrected(histogram: Histogram, value: number, interval: number): void {
   histogram.record(value);
   for (let missed = value - interval; missed >= interval; missed -= interval) {

@@ -10,7 +10,7 @@ function errorOf(text: string): ReportError {
     expect(error).toBeInstanceOf(ReportError);
     return error as ReportError;
   }
-  return expect.fail("it was taken for a result");
+  return expect.fail("expected parseResult to throw");
 }
 
 function changed(change: (result: Record<string, unknown>) => void): string {
@@ -20,13 +20,13 @@ function changed(change: (result: Record<string, unknown>) => void): string {
 }
 
 describe("parseResult", () => {
-  test("gives back what was written, additions included", () => {
+  test("returns what was written, including unknown fields", () => {
     const result = makeResult([makeRow()]);
     const text = JSON.stringify({ ...result, addition: { kept: true } });
     expect(parseResult(text)).toEqual({ ...result, addition: { kept: true } });
   });
 
-  test("a result with events and samples, and one from before there were any", () => {
+  test("accepts rows with and without events and samples, and validates events", () => {
     const events = [{ kind: "flush", startMs: -1, endMs: 2 }];
     const over = { events, samples: [{ atMs: 0, stats: { diskBytes: 1 } }] };
     const result = makeResult([makeRow({ over }), makeRow()]);
@@ -36,7 +36,7 @@ describe("parseResult", () => {
     expect(errorOf(JSON.stringify(wrong)).field).toBe("rows[0].events[0].startMs");
   });
 
-  test("no JSON: REPORT_JSON", () => {
+  test("rejects invalid JSON with REPORT_JSON", () => {
     const error = errorOf("{");
     expect(error.code).toBe("REPORT_JSON");
     expect(error.message).toMatch(/^x\/result\.json is not JSON: [^\n]+$/);
@@ -47,7 +47,7 @@ describe("parseResult", () => {
     ["[]", "no schemaVersion"],
     ['{"schemaVersion":99}', "99"],
     ['{"schemaVersion":"1"}', '"1"'],
-  ])("%s: REPORT_VERSION", (text, named) => {
+  ])("rejects %s with REPORT_VERSION", (text, named) => {
     const error = errorOf(text);
     expect(error.code).toBe("REPORT_VERSION");
     expect(error.message).toContain(named);
@@ -79,7 +79,7 @@ describe("parseResult", () => {
       },
       "rows[0].durability",
     ],
-  ])("a wrong field is named in one line (%#)", (change, field) => {
+  ])("names an invalid field in a one-line message (%#)", (change, field) => {
     const error = errorOf(changed(change));
     expect(error.code).toBe("REPORT_SCHEMA");
     expect(error.field).toBe(field);
@@ -88,7 +88,7 @@ describe("parseResult", () => {
   });
 });
 
-test("the JSON Schema names the required fields and allows additions", () => {
+test("the JSON Schema lists the required fields and allows additional ones", () => {
   const schema = resultJsonSchema() as {
     $schema: string;
     required: string[];

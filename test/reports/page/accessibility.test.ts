@@ -1,4 +1,4 @@
-// The report for everybody: axe-core's rules, the keyboard, a narrow screen.
+// Accessibility of the HTML report: axe-core's rules, keyboard use and narrow screens.
 
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -11,7 +11,7 @@ import { reportPages, unfold } from "./browser-page.ts";
 
 const executable = findChromium();
 
-/** Those of axe-core's rules that look at colours. */
+/** The axe-core rules that depend on colours. */
 const COLOUR_RULES = ["color-contrast", "link-in-text-block"];
 
 /** A report with every kind of panel. */
@@ -29,10 +29,10 @@ function makeFullResult(): Result {
   return makeResult([...makeQuorumResult(1).rows, failed, ...loads, told]);
 }
 
-describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)", () => {
+describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () => {
   const pages = reportPages(executable);
 
-  test("axe-core finds nothing to mend, neither in light colours nor in dark ones", async () => {
+  test("axe-core finds no violations in the light or the dark theme", async () => {
     await pages.open([fullResult], "light");
     await pages.page.evaluate(`document.querySelectorAll("details").forEach((each) => {
       each.open = true;
@@ -46,13 +46,13 @@ describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)"
     const background = "getComputedStyle(document.body).backgroundColor";
     const light = await pages.page.evaluate(background);
     expect(await found({})).toEqual([]);
-    // The elements are the same in the dark.
+    // The dark theme has the same elements, so only the colour rules run again.
     await pages.page.emulateMedia({ colorScheme: "dark" });
     expect(await pages.page.evaluate(background)).not.toBe(light);
     expect(await found({ runOnly: COLOUR_RULES })).toEqual([]);
   });
 
-  test("on a phone and on a screen nothing is cut off, but for tables that scroll", async () => {
+  test("only scrollable tables overflow, at phone and at desktop width", async () => {
     await pages.load([fullResult]);
     const wide = `[...document.querySelectorAll("main *")]
       .filter((each) => each.getBoundingClientRect().right > innerWidth + 1)
@@ -70,7 +70,7 @@ describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)"
     await expectWhole();
   });
 
-  test("the answer and its table fit a screen, and all that is not folded eight more", async () => {
+  test("the summary fits on the first screen, and the folded page on ten screens", async () => {
     await pages.load([makeStartResult()]);
     await pages.page.setViewportSize({ width: 1280, height: 800 });
     const bottom = `document.getElementById("overview").getBoundingClientRect().bottom`;
@@ -78,10 +78,10 @@ describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)"
     const height = "document.documentElement.scrollHeight";
     expect(await pages.page.evaluate(height)).toBeLessThan(8000);
     await unfold(pages.page);
-    expect(await pages.page.evaluate(height), "there is more").toBeGreaterThan(8000);
+    expect(await pages.page.evaluate(height), "the unfolded page is longer").toBeGreaterThan(8000);
   });
 
-  test("choices, tables and themes are reached and used by keyboard", async () => {
+  test("the theme selector and the data tables work with the keyboard", async () => {
     await pages.open([fullResult]);
     const { keyboard } = pages.page;
     const focused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
@@ -95,12 +95,12 @@ describe.skipIf(!executable)("everybody can read it (Chromium; skipped without)"
     await keyboard.press("Enter");
     await expect.poll(() => pages.page.locator("#quorum-staleness-table tr").count()).toBe(10);
     await keyboard.press("Tab");
-    expect(await focused("id"), "a table that scrolls takes the arrows").toBe(
+    expect(await focused("id"), "a scrollable table receives the focus").toBe(
       "quorum-staleness-table",
     );
   });
 
-  test("each store has a shape of its own on its lines", async () => {
+  test("each store's line has a distinct point shape", async () => {
     const rows = ["hashlog", "lmdb", "lsm"].map((engine) => makeRow({ engine, intervals: 3 }));
     await pages.open([makeResult(rows)]);
     const shapes = await pages.page.evaluate(`

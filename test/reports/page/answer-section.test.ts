@@ -1,4 +1,5 @@
-// The top of the page: the answer and one table, with choices or without.
+// Tests the top of the report: the answer and its table, for results with and without `choices`
+// (the recommendations of `ringbench choose`).
 
 import { expect, test } from "vitest";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -7,10 +8,10 @@ import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 
-/** hashlog is the best and memory equal to it, lsm is undecided, lmdb loses. */
+/** Returns a choice in which hashlog leads, memory ties, lsm is inconclusive and lmdb loses. */
 function choice(over: Partial<Choice> = {}): Choice {
   return {
-    answer: { engines: ["hashlog", "memory"], text: "Take hashlog or memory." },
+    answer: { engines: ["hashlog", "memory"], text: "Recommended: hashlog or memory." },
     rows: [
       { engine: "hashlog", opsPerSec: 90_000, readP99Ns: 4000, reopenMs: 12 },
       { engine: "memory", opsPerSec: 89_000 },
@@ -35,11 +36,14 @@ function chosen(choices: Readonly<Record<string, Choice>>): Result {
   return makeResult(rows, { choices });
 }
 
-/** The texts of the first table, by row, and all that stands before the first heading below it. */
+/** Returns the text of the answer (everything above the first section) and its table's cells. */
 function topOf(result: Result) {
   const page = reportHtml([result]).replaceAll("\u202f", " ");
   const top = page.slice(page.indexOf('<div class="verdict"'), page.indexOf("<section"));
-  expect(/<\/header>\s*<div class="verdict"/.test(page), "nothing is above it").toBe(true);
+  expect(
+    /<\/header>\s*<div class="verdict"/.test(page),
+    "the answer directly follows the header",
+  ).toBe(true);
   const textOf = (markup: string) =>
     markup
       .replace(/<[^>]*>/g, " ")
@@ -51,19 +55,19 @@ function topOf(result: Result) {
   return { text: textOf(top), rows: rows.map((row) => row.split(/<\/t[dh]>/).map(textOf)) };
 }
 
-test("of several workloads: a row for each engine with its rates, and marks in words", () => {
+test("with several workloads, each engine has a row of throughputs and labels", () => {
   const scans = choice({
-    answer: { engines: ["lsm"], text: "Take lsm." },
+    answer: { engines: ["lsm"], text: "Recommended: lsm." },
     undecided: [],
     rows: [
       { engine: "lsm", opsPerSec: 900 },
-      { engine: "lmdb", failure: "no room" },
+      { engine: "lmdb", failure: "disk full" },
       { engine: "memory", opsPerSec: 20, misses: ["memory < 1 GB"] },
     ],
   });
   const { text, rows } = topOf(chosen({ workloada: choice(), workloade: scans }));
   expect(text).toMatch(
-    /^The lead changed with the traffic: hashlog or memory for workloada; lsm for workloade\. /,
+    /^The leader varied with the workload: hashlog or memory for workloada; lsm for workloade\. /,
   );
   expect(text).toContain("Others may be as fast in workloada: more starts are needed.");
   expect(rows.map((cells) => cells.slice(0, 3))).toEqual([
@@ -76,17 +80,17 @@ test("of several workloads: a row for each engine with its rates, and marks in w
   ]);
 });
 
-test("an engine that nowhere loses is the answer, if no other may be as fast", () => {
+test("recommends an engine that never loses, unless a comparison is inconclusive", () => {
   const sure = choice({ undecided: [] });
   const open = topOf(chosen({ workloada: choice(), workloadb: choice() }));
   expect(open.text).toMatch(
     /^hashlog led in each of the 2 workloads, but others may be as fast: more starts/,
   );
   const { text } = topOf(chosen({ workloada: sure, workloadb: sure }));
-  expect(text).toMatch(/^Take hashlog: none was faster in any of the 2 workloads\. /);
+  expect(text).toMatch(/^Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
 });
 
-test("an engine at another durability is named with it", () => {
+test("shows the durability of an engine that ran at a different level", () => {
   const rows = [
     { engine: "hashlog", opsPerSec: 90 },
     { engine: "lmdb", opsPerSec: 45, durability: "group" },
@@ -98,14 +102,16 @@ test("an engine at another durability is named with it", () => {
   expect(two.rows.map(([name]) => name)).toContain("lmdb (group)");
 });
 
-test("of one workload: the figures in question, the others below, why others lose", () => {
+test("with one workload, shows the relevant metrics first and why each engine lost", () => {
   const { text, rows } = topOf(chosen({ mix: choice() }));
-  expect(text).toMatch(/^Take hashlog or memory\. memory keeps its data on disk too; /);
+  expect(text).toMatch(
+    /^Recommended: hashlog or memory\. The memory engine also persists its data to disk; /,
+  );
   expect(rows[0]).toEqual(["Engine", "Operations/s", ""]);
   expect(rows[1]).toEqual(["hashlog led", "90.0 k", ""]);
   expect(text).toContain("Engine Reads, p99 Time to reopen hashlog led 4.00 µs 12.0 ms");
-  const wishes = [{ wish: "read p99 < 1 ms", verdict: "kept" as const }];
-  const asked = choice({ rows: choice().rows.map((row) => ({ ...row, wishes })) });
+  const requirements = [{ wish: "read p99 < 1 ms", verdict: "kept" as const }];
+  const asked = choice({ rows: choice().rows.map((row) => ({ ...row, wishes: requirements })) });
   expect(topOf(chosen({ mix: asked })).rows[0]).toEqual([
     ...["Engine", "Operations/s", "Reads, p99", ""],
   ]);
@@ -113,17 +119,17 @@ test("of one workload: the figures in question, the others below, why others los
   expect(text).toContain("lmdb: hashlog was 2.00 times as fast (1.80 to 2.20)");
 });
 
-test("where every engine failed, the table says so", () => {
+test("lists the failures if every engine failed", () => {
   const failed = choice({
     answer: { engines: [], text: "No engine could be measured." },
-    rows: [{ engine: "lsm", failure: "no room" }],
+    rows: [{ engine: "lsm", failure: "disk full" }],
   });
   const { text, rows } = topOf(makeResult([], { choices: { mix: failed } }));
-  expect(text).toMatch(/^No engine could be measured\. .* lsm: left out: no room$/);
+  expect(text).toMatch(/^No engine could be measured\. .* lsm: left out: disk full$/);
   expect(rows[1]![0]).toBe("lsm");
 });
 
-test("without choices: the verdict over the runs, and the same table", () => {
+test("without choices, shows the verdict computed from the runs in the same table", () => {
   const several = topOf(makeComparison(2, ["workloada", "workloadb"], 3));
   expect(several.text).toMatch(/^hashlog led in both ranked comparisons/);
   expect(several.rows[1]!.slice(0, 3)).toEqual(["hashlog", "best 1.23 M", "best 1.23 M"]);
@@ -132,7 +138,7 @@ test("without choices: the verdict over the runs, and the same table", () => {
   expect(one.rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
 });
 
-test("engines and simulated clusters are in no common table and no common chart", () => {
+test("engines and simulated clusters never share a table or a chart", () => {
   const page = reportHtml([makeStartResult()]);
   const tables = page.match(/<table[\s\S]*?<\/table>/g)!;
   const has = (text: string, names: readonly string[]) => names.some((name) => text.includes(name));
@@ -149,7 +155,7 @@ test("engines and simulated clusters are in no common table and no common chart"
   }
 });
 
-test("settings are those of the command, in its words", () => {
+test("the settings table lists the flags of the command line", () => {
   const command = ["ringbench", "choose", "--reads", "80%", "--value-size=1KB", "--out", "there"];
   const page = reportHtml([makeResult([makeRow()], { command: [...command, "--json"] })]);
   const table = /<table class="settings"[\s\S]*?<\/table>/.exec(page)![0];
@@ -160,7 +166,7 @@ test("settings are those of the command, in its words", () => {
   ]);
 });
 
-test("without choices the rate is that of the bars, and the other one is named", () => {
+test("without choices, the table has the throughput that includes pending compactions", () => {
   const rows = ["lsm", "lmdb"].map((engine) => {
     return makeRow({ engine, opsPerSec: 6540, over: { settled: { ms: 90, opsPerSec: 6000 } } });
   });

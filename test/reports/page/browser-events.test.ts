@@ -1,4 +1,4 @@
-// The events of engines in a real browser: marks under the lines, by shape, lane and colour.
+// Checks in a real browser how engine events are drawn below the lines: shape, lane and colour.
 
 import { describe, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
@@ -9,10 +9,10 @@ import { colours, expectDrawn, reportPages } from "./browser-page.ts";
 
 const executable = findChromium();
 
-describe.skipIf(!executable)("events in Chromium (skipped where it is not installed)", () => {
+describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
   const pages = reportPages(executable);
 
-  /** Two stores, of which one tells of each kind of event, one of them unknown. */
+  /** Returns two stores. The first reports every kind of event, and some unknown kinds. */
   function toldResult(): Result {
     const at = (kind: string, startMs: number, lastMs: number) => {
       return { kind, startMs, endMs: startMs + lastMs, detail: `the ${kind}`, bytes: 2048 };
@@ -53,12 +53,12 @@ describe.skipIf(!executable)("events in Chromium (skipped where it is not instal
     const legend = await pages.page.evaluate(
       `Chart.getChart("set-1-throughput").legend.legendItems.map((item) => item.text)`,
     );
-    expect(legend, "lanes have their names beside them").toEqual(["lsm", "lmdb"]);
+    expect(legend, "lanes are labelled on their axis, not in the legend").toEqual(["lsm", "lmdb"]);
   });
 
-  test("an event is a band from begin to end; a stall is shaded through the plot", async () => {
+  test("an event is a band from start to end, and a stall also shades the plot", async () => {
     await pages.open([toldResult()]);
-    // How opaque the canvas is, at seconds along x and pixels down from a place.
+    // Returns the alpha of the pixel at time `seconds` and at the y given by the expression `from`.
     const opacityAt = (seconds: number, from: string) =>
       pages.page.evaluate(`(() => {
         const chart = Chart.getChart("set-1-throughput");
@@ -81,7 +81,7 @@ describe.skipIf(!executable)("events in Chromium (skipped where it is not instal
     expect(await opacityAt(3.7, plot)).toBe(0);
   });
 
-  test("the pointer finds the event that it is on, and in the plot the lines", async () => {
+  test("the tooltip shows the event under the pointer, or the lines' values", async () => {
     await pages.open([toldResult()]);
     await pages.page.locator("#set-1-throughput").scrollIntoViewIfNeeded();
     const tooltipAt = async (seconds: number, scale: string, value: number) => {
@@ -99,14 +99,14 @@ describe.skipIf(!executable)("events in Chromium (skipped where it is not instal
         .toBe(1);
       return pages.page.evaluate(read);
     };
-    // The band of the compaction, far from its begin; then the one that was not over.
+    // First the compaction's band, far from its start; then the unfinished compaction.
     const took = ["took 2000 ms", "from 1.500 s to 3.500 s"];
     const size = "2 KiB read and written";
     expect(await tooltipAt(3.3, "lanes", 1)).toEqual([
       ...["lsm compaction", "the compaction", size],
       ...took,
     ]);
-    expect(await tooltipAt(5.7, "lanes", 1)).toContain("was not over at the end");
+    expect(await tooltipAt(5.7, "lanes", 1)).toContain("still running at the end");
     expect(await tooltipAt(5.3, "lanes", 0)).toEqual([
       ...["fault: kill", "n2", "took 200 ms", "from 5.200 s to 5.400 s"],
     ]);
@@ -114,7 +114,7 @@ describe.skipIf(!executable)("events in Chromium (skipped where it is not instal
     expect(lines.map((line) => line.split(":")[0])).toEqual(["lsm", "lmdb"]);
   });
 
-  test("events in print: light colours, the lanes of the choice, the summary", async () => {
+  test("a printed page shows events in light colours, and hides their table", async () => {
     await pages.open([toldResult()], "dark");
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const canvas = async () =>
@@ -124,7 +124,7 @@ describe.skipIf(!executable)("events in Chromium (skipped where it is not instal
     for (const { pixels, colour } of (await canvas()).datasets) {
       expect(pixels, colour).toBeGreaterThan(20);
     }
-    const heading = pages.page.getByRole("heading", { name: "What the engines did by themselves" });
+    const heading = pages.page.getByRole("heading", { name: "Background events of the engines" });
     expect(await heading.isVisible()).toBe(true);
     expect(await pages.page.getByText("Events as a table").isVisible()).toBe(false);
   });

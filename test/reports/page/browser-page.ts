@@ -1,5 +1,5 @@
-// A report in a real browser, for the tests that look at it: opened without a network, and closed
-// with a look at whether the page complained or asked for anything.
+// Opens reports in a real browser for tests. Pages load offline, and a test fails if its page logs
+// an error or a warning, or requests another resource while loading.
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,23 +11,26 @@ import type { Result } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { type CanvasPixels, type OpenBrowser, openChromium } from "./browser.ts";
 
-/** What `reportPages` gives to the tests of a `describe`. */
+/** The fixture that `reportPages` provides to the tests of a `describe`. */
 export interface ReportPages {
-  /** The page that was opened last. */
+  /** The most recently opened page. */
   readonly page: Page;
-  /** What it asked for so far. */
+  /** The URLs that the page has requested so far. */
   readonly requests: readonly string[];
   /**
-   * The page as a reader finds it, with its details folded.
+   * Loads the page in its initial state, with the panels folded.
    *
-   * @param shown results, or a whole page that was made of something else.
+   * @param shown the results to render as a report, or a complete HTML page.
    */
   load(shown: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
-  /** The same with everything unfolded, and all charts drawn. */
+  /** Like `load`, but also unfolds every panel and waits until all charts are drawn. */
   open(shown: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
 }
 
-/** Hooks for a `describe`: one browser, a page a test, which must not complain. */
+/**
+ * Registers the hooks of a `describe`: one shared browser, and one page per test. A test fails if
+ * its page logs an error or a warning, or opens a dialog.
+ */
 export function reportPages(executable: string | undefined): ReportPages {
   let dir: string;
   let browser: OpenBrowser;
@@ -95,15 +98,15 @@ export async function unfold(page: Page): Promise<void> {
   await expect.poll(() => page.evaluate(waiting)).toEqual([]);
 }
 
-/** Colours of the datasets of charts, in their order. */
+/** Returns the colours of all datasets of the given charts, in order. */
 export function colours(canvases: readonly CanvasPixels[]): string[] {
   return canvases.flatMap((canvas) => canvas.datasets.map((dataset) => dataset.colour));
 }
 
 /**
- * Every chart is drawn in the colour of each of its datasets.
+ * Asserts that every chart has pixels in the colour of each of its datasets.
  *
- * @param count charts of comparison sets; those of other panels come on top.
+ * @param count the expected number of charts in comparison sets, not counting other panels.
  */
 export function expectDrawn(canvases: readonly CanvasPixels[], count: number): void {
   expect(canvases.filter(({ id }) => id.startsWith("set-"))).toHaveLength(count);

@@ -1,4 +1,5 @@
-// The report in a real browser: every chart draws, no network is asked, nothing complains.
+// Checks the report in a real browser: every chart is drawn, with no network requests and no
+// console errors.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -18,15 +19,15 @@ const OPEN: Loop = {
   invalid: false,
 };
 
-/** The colour of the offered load on paper, which is no store's. */
+/** The printed colour of the offered-load line. It is not in the palette for stores. */
 const MUTED = "#59626c";
 
-/** Two stores with three runs each, for the tests that look at one part of a page. */
+/** Two stores with three runs each, for tests of a single part of the page. */
 const TWO_STORES = makeComparison(2, ["workloada"], 3);
 
 const executable = findChromium();
 
-describe.skipIf(!executable)("the report in Chromium (skipped where it is not installed)", () => {
+describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
   const pages = reportPages(executable);
 
   test.each(["light", "dark"] as const)("every chart draws all its colours, %s", async (theme) => {
@@ -35,7 +36,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expectDrawn(canvases, 2 * 5);
     const palette = PALETTE.map((colour) => colour[theme]);
     for (const colour of colours(canvases)) expect(palette).toContain(colour);
-    // A heat map is of one store at a time.
+    // A heat map shows one store at a time.
     const ofSets = canvases.filter(({ id }) => id.startsWith("set-"));
     const counts = ofSets.map(({ id, datasets }) => [id.endsWith("-heat"), datasets.length]);
     const lines = Array.from({ length: 4 }, () => [false, 4]);
@@ -43,7 +44,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(counts).toEqual([...ofSet, ...ofSet]);
   });
 
-  test("open loop: solid and dashed lines, the offered load, errors, one interval", async () => {
+  test("draws open-loop runs, a run with errors and a run of a single interval", async () => {
     const rows = [
       makeRow({ loop: OPEN, opsPerSec: 50_000 }),
       makeRow({ engine: "lmdb", medianNs: 40_000, loop: OPEN, opsPerSec: 30_000 }),
@@ -52,7 +53,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     rows[0]!.intervals[2]!.errors = 1;
     await pages.open([makeResult(rows)]);
     const canvases = await pages.page.evaluate(readCanvases);
-    // A lone interval is a lone dot, with few pixels: enough that it is there.
+    // A single interval is drawn as one dot, so only a few pixels are expected.
     const lone = canvases.filter((each) => /^set-2-(throughput|latency)$/.test(each.id));
     expect(lone).toHaveLength(2);
     for (const canvas of lone) {
@@ -64,7 +65,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     );
   });
 
-  test("a button saves a chart as SVG, in which text stays text", async () => {
+  test("a button saves a chart as SVG, with labels as text elements", async () => {
     await pages.open([TWO_STORES]);
     const { page } = pages;
     const before = await page.evaluate(readCanvases);
@@ -75,10 +76,10 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     const svg = fs.readFileSync(await saved.path(), "utf8");
     expect(svg).toMatch(/^<svg/);
     expect(svg).toMatch(/<text[^>]*>hashlog<\/text>/);
-    expect(await page.evaluate(readCanvases), "the page keeps its charts").toEqual(before);
+    expect(await page.evaluate(readCanvases), "saving leaves the charts unchanged").toEqual(before);
   });
 
-  test("a bar for each quorum, with its range and a diamond for the prediction", async () => {
+  test("draws a staleness bar for each quorum, and a diamond for the prediction", async () => {
     const rows = [makeQuorumRow({ r: 1, w: 1, staleReads: 5000, predicted: 0.1 })];
     await pages.open([makeResult([...rows, makeQuorumRow({ r: 1, w: 2, staleReads: 3000 })])]);
     const canvases = await pages.page.evaluate(readCanvases);
@@ -86,7 +87,8 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
       canvases.filter(({ id }) => id === "quorum-staleness"),
       0,
     );
-    // The edge of the diamond is drawn in the colour of the text, twice as far out as the bar.
+    // The diamond (10 %) is twice as far from the axis as the end of the bar (5 %). Its outline is
+    // drawn, and the space between the two is empty.
     const drawn = await pages.page.evaluate(`(() => {
       const { ctx, scales, currentDevicePixelRatio: ratio } = Chart.getChart("quorum-staleness");
       const y = scales.y.getPixelForValue(0) * ratio;
@@ -100,7 +102,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect((drawn as number[])[0]).toBeGreaterThan(60);
   });
 
-  test("the theme can be chosen, and the charts follow", async () => {
+  test("switching the theme recolours the page and its charts", async () => {
     await pages.open([TWO_STORES], "light");
     const background = () =>
       pages.page.evaluate("getComputedStyle(document.body).backgroundColor") as Promise<string>;
@@ -115,7 +117,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(colours(await pages.page.evaluate(readCanvases))).toContain(PALETTE[0]!.light);
   });
 
-  test("the choices redraw", async () => {
+  test("changing a chart's controls redraws it", async () => {
     await pages.open([TWO_STORES]);
     const chart = (id: string, read: string) =>
       pages.page.evaluate(`Chart.getChart(document.getElementById("${id}")).${read}`);
@@ -140,10 +142,10 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expectDrawn(await pages.page.evaluate(readCanvases), 5);
   });
 
-  test("figures as a table: what the chart shows, also after a choice", async () => {
+  test("a chart's data table shows the plotted values and follows its controls", async () => {
     await pages.open([TWO_STORES]);
     const table = pages.page.locator("#set-1-throughput-table");
-    expect(await table.locator("table").count(), "made when it is opened").toBe(0);
+    expect(await table.locator("table").count(), "the table is built only when opened").toBe(0);
     await pages.page.locator("details.figures:has(#set-1-throughput-table) summary").click();
     await expect.poll(() => table.locator("tr").count()).toBe(11);
     const heads = () => table.locator("tr").first().locator("th").allTextContents();
@@ -161,7 +163,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(await rows.nth(1).textContent()).toMatch(/^50 %[\d.]+ (ns|µs)/);
   });
 
-  test("charts of a folded part are drawn when it is opened, by hand or by a link", async () => {
+  test("charts in a folded panel are drawn when a click or a link opens it", async () => {
     await pages.load([makeComparison(2, ["workloada", "workloadb"], 3)]);
     const drawn = async () => {
       const canvases = await pages.page.evaluate(readCanvases);
@@ -182,14 +184,14 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     await expect.poll(() => pages.page.evaluate(widths)).toEqual([expected, expected]);
   });
 
-  test("a phone shows what engines do, and what they take of memory and disk", async () => {
+  test("throughput, peak memory and disk size are visible at phone width", async () => {
     const figures = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
     const sizes = { peakMemoryBytes: 123 * 2 ** 20, diskBytes: 123 * 2 ** 20, reopenMs: 123 };
     const names = [{ engine: "hashlog" }, { engine: "lmdb", durability: "group" }];
     const rows = names.map((name) => ({ ...name, ...figures, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
     const mix = {
-      answer: { engines: ["hashlog"], text: "Take hashlog." },
+      answer: { engines: ["hashlog"], text: "Recommended: hashlog." },
       rows,
       starts: 4,
       pairs: [],
@@ -225,14 +227,14 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
       expect(seen[0]).toMatch(/^The cluster of lsm was slower than redis \(4\.00 times/);
       const heads = ["Store", "Operations/s", "p99", "Loses acknowledged writes if"];
       expect(seen.slice(1, 5)).toEqual(heads);
-      // Each with its range, and what it may lose.
+      // Three rows of four cells: store, throughput and p99 with their ranges, and data loss.
       expect(seen.slice(5)).toHaveLength(12);
       expect(seen.at(-1)).toBe("2 machines fail at once");
       expect(seen.at(-3)).toMatch(/^2\.00 k 1\.96 k–2\.04 k$/);
     },
   );
 
-  test("a phone shows the whole name of each bar, on several lines", async () => {
+  test("long bar labels wrap at phone width and are not cut off", async () => {
     const names = ["here", "there"].map((place) => `a cluster with a long name that ran ${place}`);
     const rows = names.flatMap((engine) => makeRow({ engine, intervals: 2 }));
     await pages.load([makeResult(rows)]);
@@ -252,7 +254,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(shown).toEqual({ names, cut: [] });
   });
 
-  test("the percentile axis has the field's ticks", async () => {
+  test("the percentile axis has the conventional ticks", async () => {
     await pages.open([TWO_STORES]);
     const ticks = await pages.page.evaluate(
       `Chart.getChart(document.getElementById("set-1-percentiles"))
@@ -261,7 +263,7 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(ticks).toEqual(["50 %", "90 %", "99 %", "99.9 %", "99.99 %"]);
   });
 
-  test("on paper: light colours, no controls, no table cut off", async () => {
+  test("a printed page has light colours, no controls and no clipped tables", async () => {
     const names = ["READ", "UPDATE", "READ-MODIFY-WRITE"];
     const wide = [1, 2, 3].map((run) =>
       makeRow({ run, loop: OPEN, operations: names, benchmark: "workloadf", opsPerSec: 55_000 }),
@@ -288,12 +290,12 @@ describe.skipIf(!executable)("the report in Chromium (skipped where it is not in
     expect(await pages.page.getByText("Figures as a table").first().isVisible()).toBe(false);
     expect((await pages.page.pdf({ preferCSSPageSize: true })).length).toBeGreaterThan(20_000);
     await pages.page.emulateMedia({ media: "screen", colorScheme: "dark" });
-    // The page hears of the change in a task of its own.
+    // The page receives the media change asynchronously.
     const back = async () => colours(await pages.page.evaluate(readCanvases));
     await expect.poll(back).toContain(PALETTE[0]!.dark);
   });
 
-  test("hostile names run nothing and ask for nothing", async () => {
+  test("names that contain HTML run no scripts and cause no requests", async () => {
     const bad = '</script><script>alert("ran")</script><img src="https://example.com/x">';
     const same = { engine: bad, benchmark: bad, operations: [bad] };
     const row = makeRow({ ...same, over: { notes: [bad] } });

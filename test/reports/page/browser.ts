@@ -1,4 +1,4 @@
-// The system's Chromium, for tests that look at a report as a reader would.
+// Finds and launches the system's Chromium, for tests that render a report.
 
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -7,7 +7,7 @@ import { type BrowserContext, chromium } from "playwright-core";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 
-/** Path of the browser: CHROMIUM_PATH, else the first on PATH; undefined when there is none. */
+/** Returns CHROMIUM_PATH if it exists, else the first browser on PATH, else undefined. */
 export function findChromium(env: NodeJS.ProcessEnv = process.env): string | undefined {
   const folders = (env.PATH ?? "").split(delimiter);
   const onPath = folders.flatMap((folder) => NAMES.map((name) => join(folder, name)));
@@ -19,13 +19,13 @@ export interface OpenBrowser {
   close(): Promise<void>;
 }
 
-/** Starts it with a profile of its own, which `close` removes, and without a network. */
+/** Launches Chromium offline, with a temporary profile that `close` removes. */
 export async function openChromium(executablePath: string): Promise<OpenBrowser> {
   const profile = mkdtempSync(join(tmpdir(), "ringbench-chromium-"));
   const context = await chromium.launchPersistentContext(profile, {
     executablePath,
     headless: true,
-    // As for tests: a slow page is not a wrong one.
+    // Generous, like the test timeout, so that a slow machine does not fail a test.
     timeout: 600_000,
     offline: true,
     viewport: { width: 1300, height: 900 },
@@ -48,14 +48,14 @@ export async function openChromium(executablePath: string): Promise<OpenBrowser>
   };
 }
 
-/** What a canvas shows. */
+/** Pixel counts of one canvas. */
 export interface CanvasPixels {
   readonly id: string;
   readonly width: number;
   readonly height: number;
-  /** Pixels that were drawn at all: a chart has no background of its own. */
+  /** The number of non-transparent pixels. Charts have a transparent background. */
   readonly drawn: number;
-  /** Of each dataset (of each bar, in a bar chart) its colour, and its pixels within the plot. */
+  /** For each dataset (or bar): its colour, and the pixels of that colour in the plot area. */
   readonly datasets: readonly { readonly colour: string; readonly pixels: number }[];
 }
 
@@ -64,13 +64,13 @@ export function readCanvases(): CanvasPixels[] {
   const page = globalThis as unknown as Page;
   return [...page.document.querySelectorAll("canvas")].map((canvas) => {
     const { width, height } = canvas;
-    // A copy is read: reading the canvas itself more than once makes the browser complain.
+    // Read from a copy, because Chromium logs a warning if the canvas is read repeatedly.
     const copy = new page.OffscreenCanvas(width, height);
     const context = copy.getContext("2d", { willReadFrequently: true });
     context.drawImage(canvas, 0, 0);
     const { data } = context.getImageData(0, 0, width, height);
     const chart = page.Chart.getChart(canvas);
-    // The plot alone: a legend has the colours also of lines that were not drawn.
+    // Count only the plot area: the legend shows a colour even if its line was not drawn.
     const ratio = chart?.currentDevicePixelRatio ?? 1;
     const { left = 0, right = 0, top = 0, bottom = 0 } = chart?.chartArea ?? {};
     const lists = (chart?.data.datasets ?? []).map((set) => set.borderColor ?? set.backgroundColor);
@@ -81,7 +81,7 @@ export function readCanvases(): CanvasPixels[] {
       for (let y = Math.ceil(top * ratio); y < bottom * ratio; y++) {
         for (let x = Math.ceil(left * ratio); x < right * ratio; x++) {
           const at = 4 * (y * width + x);
-          // Where lines cross and at their edges colours mix; their middle is pure.
+          // Colours blend at the edges and crossings of lines, so count only near-exact matches.
           const near = wanted.every((part, k) => Math.abs(data[at + k]! - part) <= 4);
           if (near && data[at + 3]! > 240) pixels++;
         }

@@ -24,7 +24,10 @@ function shown(chart: LineChart, view: string) {
   return chart.views[view]!.map((index) => chart.series[index]!);
 }
 
-/** The curve of a store whose one operation has this histogram; empty when it has none. */
+/**
+ * Returns the percentile curve of a store whose only operation has this histogram, or an empty
+ * array if there is no curve.
+ */
 function percentilePoints(histogram: Histogram, floorNs: number): readonly number[] {
   const count = histogram.totalCount;
   const serviceHistogram = encodeBase64(histogram);
@@ -44,7 +47,7 @@ describe("the percentile curve", () => {
   const histogram = new Histogram();
   for (let value = 1; value <= 1000; value++) histogram.record(value);
 
-  test("has the ticks among its points, and ends at the largest value and the total count", () => {
+  test("includes the axis ticks, and ends at the total count and the largest value", () => {
     const points = pairs(percentilePoints(histogram, 1));
     const at = new Map(points);
     expect(at.get(2)).toBe(500);
@@ -56,7 +59,7 @@ describe("the percentile curve", () => {
     expect(points.at(-1)).toEqual([1000, 1000]);
   });
 
-  test("rises in both directions", () => {
+  test("is monotonic in x and y", () => {
     const points = pairs(percentilePoints(histogram, 1));
     for (let i = 1; i < points.length; i++) {
       expect(points[i]![0]).toBeGreaterThan(points[i - 1]![0]);
@@ -64,7 +67,7 @@ describe("the percentile curve", () => {
     }
   });
 
-  test("lifts what is below the floor, 0 above all: a log axis has no place for it", () => {
+  test("raises values below the floor, because a log axis cannot show 0", () => {
     const zeros = new Histogram();
     zeros.recordCount(0, 10);
     zeros.record(50);
@@ -85,7 +88,7 @@ describe("the percentile curve", () => {
     [99.9, 1000],
     [99.99, 10_000],
     [99.999, 100_000],
-  ])("%d %% stands exactly at its place", (percentile, x) => {
+  ])("plots percentile %d at exactly x = %d", (percentile, x) => {
     const many = new Histogram();
     for (let value = 1; value <= 1000; value++) many.recordCount(value, 1000);
     const at = new Map(pairs(percentilePoints(many, 1)));
@@ -93,8 +96,8 @@ describe("the percentile curve", () => {
   });
 });
 
-describe("percentiles of a set", () => {
-  test("closed loop: one solid line a store, a view for all and for each operation", () => {
+describe("the percentile chart of a comparison set", () => {
+  test("has a solid line per store in closed loop, for each operation and for all", () => {
     const chart = createPercentileChart(setOf([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
     expect(chart.choices).toEqual([
       { name: "Operation", options: ["All operations", "READ", "UPDATE"], initial: 0 },
@@ -110,7 +113,7 @@ describe("percentiles of a set", () => {
     expect(lastOf("1")).toBe(3750);
   });
 
-  test("open loop: response solid, service dashed", () => {
+  test("draws response time solid and service time dashed in open loop", () => {
     const chart = createPercentileChart(setOf([makeRow({ loop: OPEN })]), 1)!;
     expect(shown(chart, "0").map((line) => [line.label, line.dash])).toEqual([
       ["hashlog, response", "solid"],
@@ -118,18 +121,18 @@ describe("percentiles of a set", () => {
     ]);
   });
 
-  test("repeats are merged", () => {
+  test("merges the repeats of a store", () => {
     const rows = [1, 2, 3].map((run) => makeRow({ run, operations: ["READ"] }));
     const chart = createPercentileChart(setOf(rows), 1)!;
     expect(chart.choices).toEqual([]);
     expect(shown(chart, "")[0]!.points.at(-2)).toBe(3 * 7500);
   });
 
-  test("the whole of a read-modify-write is not counted beside its parts", () => {
+  test("does not count a read-modify-write in addition to its read and its update", () => {
     const names = ["READ", "UPDATE", "READ-MODIFY-WRITE"];
     const row = makeRow({ operations: names });
     const counted = row.perOperation.map((operation) => operation.count);
-    // Two thirds of what the histograms hold were operations of clients.
+    // Set the duration so that the throughput accounts only for the READ and UPDATE counts.
     const rows = [{ ...row, elapsedNs: ((counted[0]! + counted[1]!) / row.opsPerSec) * 1e9 }];
     const chart = createPercentileChart(setOf(rows), 1)!;
     expect(shown(chart, "0")[0]!.points.at(-2)).toBe(counted[0]! + counted[1]!);
@@ -137,7 +140,7 @@ describe("percentiles of a set", () => {
     expect(shown(plain, "0")[0]!.points.at(-2)).toBe(7500);
   });
 
-  test("absent without histograms; a damaged one is named", () => {
+  test("is absent without histograms, and names a corrupt histogram in its error", () => {
     expect(
       createPercentileChart(setOf([makeRow({ over: { perOperation: [] } })]), 1),
     ).toBeUndefined();
@@ -150,15 +153,15 @@ describe("percentiles of a set", () => {
   });
 });
 
-describe("bars", () => {
-  test("median, lowest and highest run", () => {
+describe("the ranking bar chart", () => {
+  test("shows the median, lowest and highest run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
     expect(createRankingBarChart(setOf(rows))!.bars).toEqual([
       { label: "hashlog", slot: 0, value: 20, low: 10, high: 30, runs: 3 },
     ]);
   });
 
-  test("the harness has a bar only when it is alone", () => {
+  test("shows the null engine only if no other engine was measured", () => {
     const alone = makeRow({ engine: "null" });
     expect(createRankingBarChart(setOf([alone]))!.bars).toHaveLength(1);
     const bars = createRankingBarChart(setOf([alone, makeRow({ engine: "lmdb" })]))!.bars;

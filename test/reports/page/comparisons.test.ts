@@ -10,7 +10,7 @@ import { reportPages } from "./browser-page.ts";
 
 const few = { intervals: 2, operations: ["READ"] };
 
-/** Runs of a store at these rates. */
+/** Returns one run of the engine for each of the given throughputs. */
 function runs(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
   return rates.map((opsPerSec, i) => makeRow({ ...few, engine, opsPerSec, run: i + 1, over }));
 }
@@ -21,8 +21,8 @@ function chartOf(rows: readonly Row[], everyRun = true) {
   return createCompareChart(sets.map(computeSetVerdict), 1, everyRun, "engines");
 }
 
-describe("any two of what was measured", () => {
-  test("stores with all their runs, and each run; at first two stores", () => {
+describe("the chart that compares any two entries", () => {
+  test("offers each store and each single run, and initially selects two stores", () => {
     const chart = chartOf([...runs("lmdb", [10, 30, 20]), ...runs("lsm", [7])])!;
     expect(chart.choices.map(({ initial }) => initial)).toEqual([0, 4]);
     const names = ["lmdb", "lmdb, run 1", "lmdb, run 2", "lmdb, run 3", "lsm"];
@@ -34,11 +34,14 @@ describe("any two of what was measured", () => {
       [3, 20],
       [1, 7],
     ]);
-    expect(chartOf(runs("lmdb", [10, 30]), false), "one store alone").toBeUndefined();
+    expect(
+      chartOf(runs("lmdb", [10, 30]), false),
+      "a single store has no comparison",
+    ).toBeUndefined();
   });
 
   const executable = findChromium();
-  describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", () => {
+  describe.skipIf(!executable)("in a browser (needs Chromium)", () => {
     const pages = reportPages(executable);
 
     const cells = async (line: number) => {
@@ -46,7 +49,7 @@ describe("any two of what was measured", () => {
       return (await row.locator("th, td").allTextContents()).join(" | ");
     };
 
-    test("values, ratio and verdict", async () => {
+    test("the table shows both values, their ratio and the verdict", async () => {
       const elsewhere = runs("lsm", [50, 60, 70], { records: 5 });
       const rows = [...runs("lmdb", [100, 110, 120]), ...runs("lsm", [50, 55, 60]), ...elsewhere];
       await pages.open([makeResult(rows)]);
@@ -55,7 +58,7 @@ describe("any two of what was measured", () => {
           "0.50 (0.50 to 0.50) | worse",
       );
       expect(await pages.page.locator("#engines-compare-table").textContent()).not.toContain(
-        "same",
+        "conditions differ",
       );
       const choose = (choice: number, option: number) =>
         pages.page
@@ -64,19 +67,19 @@ describe("any two of what was measured", () => {
       await choose(0, 5);
       expect(await cells(1)).toBe(
         "Operations per second | 50.0 | 55.0 (50.0 to 60.0) | 1.10 | " +
-          "a verdict needs 3 runs of each",
+          "a verdict needs 3 runs of each entry",
       );
       await choose(1, 8);
       const last = pages.page.locator("#engines-compare-table tr").last();
       expect((await last.locator("th, td").allTextContents()).join(" | ")).toBe(
-        "Measured under | 100,000 records | 5 records | – | not the same",
+        "Measured under | 100,000 records | 5 records | – | conditions differ",
       );
       const datasets = `Chart.getChart("engines-compare").data.datasets`;
       const dashes = `${datasets}.map((line) => line.borderDash)`;
       expect(await pages.page.evaluate(dashes)).toEqual([[], [7, 4]]);
     });
 
-    test("the comparison is that of the ranking, whose pairs share the error rate", async () => {
+    test("shows the ranking's interval, which is corrected for multiple comparisons", async () => {
       const rates = { a: [100, 110, 104], b: [88, 92, 93], c: [50, 52, 49], d: [20, 22, 21] };
       const result = makeResult(Object.entries(rates).flatMap(([name, own]) => runs(name, own)));
       const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
@@ -87,7 +90,7 @@ describe("any two of what was measured", () => {
       );
     });
 
-    test("unusable rows and the rows of a stored choice get no verdict", async () => {
+    test("shows no verdict for incomparable rows or for a stored recommendation", async () => {
       const fast = runs("lmdb", [100, 101, 102]);
       await pages.open([makeResult([...fast, ...runs("lsm", [5, 6, 7], { incomparable: "x" })])]);
       expect(await cells(1)).toMatch(/\| – \| not comparable: x$/);

@@ -1,4 +1,4 @@
-// What tests of line charts read: the set of some rows, and the lines of a view.
+// Helpers for the tests of line charts.
 
 import { buildComparisonSets, listReportSubjects } from "../../../reports/analysis/groups.ts";
 import type { Row } from "../../../reports/model/result.ts";

@@ -19,13 +19,11 @@ const point = (
   return { engine, memoryBytes: 1e9 / dataPerMemory, dataPerMemory, opsPerSec, deviceBytesRead };
 };
 
-test("throughput and what was read from the device stand beside each other", () => {
+test("the memory-limit chart offers throughput and device reads as views", () => {
   const curve = [point("lsm", 2, 10, 4096), point("lsm", 0.5, 100, 0), point("lmdb", 2, 20, 8192)];
   const { markup, charts } = renderMemorySections([], { mix: { ...CHOICE, curve } });
   const [{ choices, series }] = charts as [(typeof charts)[number]];
-  expect(choices[0]!.options).toEqual([
-    ...["Operations per second", "Read from the device per operation"],
-  ]);
+  expect(choices[0]!.options).toEqual([...["Operations per second", "Device reads per operation"]]);
   expect(series.map(({ label, points }) => [label, points])).toEqual([
     ...[["lsm", [5e8, 10, 2e9, 100]] as const, ["lmdb", [5e8, 20]] as const],
     ...[["lsm", [5e8, 4096, 2e9, 0]] as const, ["lmdb", [5e8, 8192]] as const],
@@ -33,7 +31,7 @@ test("throughput and what was read from the device stand beside each other", () 
   for (const { id } of charts) expect(markup.text).toContain(`id="${id}"`);
 });
 
-test("there is nothing to draw for a single bound", () => {
+test("there is no chart without a sweep over memory limits", () => {
   expect(renderMemorySections([], { mix: CHOICE }).charts).toEqual([]);
   expect(renderMemorySections([]).charts).toEqual([]);
 });

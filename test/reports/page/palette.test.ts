@@ -7,7 +7,7 @@ import {
   UNKNOWN_EVENT,
 } from "../../../reports/page/palette.ts";
 
-/** Relative luminance by WCAG 2.2. */
+/** Returns the relative luminance as defined by WCAG 2.2. */
 function luminance(hex: string): number {
   const parts = [1, 3, 5].map((at) => Number.parseInt(hex.slice(at, at + 2), 16) / 255);
   const [r, g, b] = parts.map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4));
@@ -20,26 +20,26 @@ function contrast(a: string, b: string): number {
 }
 
 describe.each(["light", "dark"] as const)("the %s palette", (theme) => {
-  test("stands out from its background", () => {
+  test("has a contrast ratio of at least 3 against its background", () => {
     for (const colour of [...PALETTE, ...Object.values(EVENT_COLOURS), UNKNOWN_EVENT]) {
       const found = contrast(colour[theme], CHART_BACKGROUND[theme]);
       expect(found, colour[theme]).toBeGreaterThanOrEqual(3);
     }
   });
 
-  test("has no colour twice", () => {
+  test("has no duplicate colours", () => {
     expect(new Set(PALETTE.map((colour) => colour[theme])).size).toBe(PALETTE.length);
   });
 });
 
-describe("slots", () => {
-  test("an engine keeps its own, whatever stands beside it", () => {
+describe("assignSlots", () => {
+  test("gives a built-in engine the same colour, whichever stores are shown with it", () => {
     const [first] = assignSlots(["lmdb"]);
     expect(assignSlots(["mine", "hashlog", "lmdb"])[2]).toBe(first);
     expect(assignSlots(["hashlog"])).toEqual([0]);
   });
 
-  test("no two of twelve share one, and a stranger never takes an engine's", () => {
+  test("gives distinct colours, and prefers unreserved ones for unknown stores", () => {
     const names = ["a", "b", "hashlog", "memory", "hashlog", "memory", "toString"];
     const slots = assignSlots(names);
     expect(new Set(slots).size).toBe(names.length);
@@ -47,7 +47,7 @@ describe("slots", () => {
     expect(assignSlots(["a", "b", "c", "d"]).every((slot) => slot >= 8)).toBe(true);
   });
 
-  test("beyond the last they start again", () => {
+  test("reuses colours once the palette is exhausted", () => {
     const slots = assignSlots(Array.from({ length: 30 }, (_, i) => `engine-${i}`));
     expect(new Set(slots.slice(0, PALETTE.length)).size).toBe(PALETTE.length);
     for (const slot of slots) expect(PALETTE[slot]).toBeDefined();

@@ -8,7 +8,7 @@ import { allFailed, ENVIRONMENT, makeComparison, makeResult, makeRow } from "../
 const HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)>\"'&\u2028";
 
 describe("markup", () => {
-  test("whatever is put in is text, unless it is markup", () => {
+  test("interpolated values are escaped unless they are already markup", () => {
     const list = ["<a>", html`<b>${"&"}</b>`];
     expect(html`<p title="${'"'}">${list}${undefined}${3}${raw("<i>")}</p>`.text).toBe(
       '<p title="&quot;">&lt;a&gt;<b>&amp;</b>3<i></p>',
@@ -16,14 +16,14 @@ describe("markup", () => {
     expect(html`${`<>&"'`}`.text).toBe("&lt;&gt;&amp;&quot;&#39;");
   });
 
-  test("JSON in a script cannot end it, and reads back the same", () => {
+  test("embedded JSON cannot close its script element, and parses to the same value", () => {
     const text = toScriptJson({ name: HOSTILE, comment: "<!-- -->" }).text;
     expect(/[<>&\u2028\u2029]/.exec(text)?.[0]).toBeUndefined();
     expect(JSON.parse(text)).toEqual({ name: HOSTILE, comment: "<!-- -->" });
   });
 });
 
-// Of a page of half a megabyte a failure should show what was looked for, not the page.
+// A page is half a megabyte long, so on failure these helpers print only the expected text.
 function expectIn(text: string, wanted: string): void {
   expect(text.includes(wanted), wanted).toBe(true);
 }
@@ -32,7 +32,7 @@ function expectNot(text: string, unwanted: string): void {
   expect(text.includes(unwanted), unwanted).toBe(false);
 }
 
-/** The result with hostile text in every string that a run, an engine or a user may fill. */
+/** Returns a result with HTML in every string that a run, an engine or a user can set. */
 function hostileResult(): Result {
   const loop = {
     kind: "open",
@@ -64,27 +64,27 @@ function hostileResult(): Result {
 describe("the report", () => {
   const page = reportHtml([makeComparison(3, ["workloada", "workloadb"], 3)]);
 
-  test("no string of a result becomes markup", () => {
+  test("escapes every string of a result", () => {
     for (const results of [[hostileResult()], [hostileResult(), hostileResult()]]) {
       const text = reportHtml(results, { labels: [HOSTILE] });
       expectNot(text, "alert(1)</script>");
       expectNot(text, "<img");
-      // The data, two libraries and the page's own script: nothing else opens or closes one.
+      // Exactly four script elements: the data, two libraries and the page's own script.
       expect(text.match(/<script/g)).toHaveLength(4);
       expect(text.match(/<\/script/g)).toHaveLength(4);
     }
   });
 
-  test("nothing is loaded from anywhere", () => {
+  test("loads no external resources", () => {
     expect(/<(link|script|img|iframe)[^>]*(src|href)="(?!data:)/.exec(page)?.[0]).toBeUndefined();
     expectNot(page, "sourceMappingURL");
-    // A library compares texts with url(.
+    // Scripts are excluded, because one library contains the literal string "url(".
     const markup = page.replace(/<script>[\s\S]*?<\/script>/g, "");
     expect(/@import|url\(/.exec(markup)?.[0]).toBeUndefined();
     expectIn(page, "default-src &#39;none&#39;");
   });
 
-  test("the policy admits three scripts by their hashes, and libraries keep their licence", () => {
+  test("allows its three scripts by CSP hash, and keeps the libraries' licences", () => {
     const scripts = [...page.matchAll(/<script>([\s\S]*?)<\/script>/g)].map((m) => m[1]!);
     expect(scripts).toHaveLength(3);
     for (const script of scripts) {
@@ -95,14 +95,14 @@ describe("the report", () => {
     for (const library of scripts.slice(0, 2)) expect(library).toContain("MIT License");
   });
 
-  test("no function of the page's own script takes the name of another", () => {
+  test("has no duplicate function names in its own script", () => {
     const own = [...page.matchAll(/<script>([\s\S]*?)<\/script>/g)][2]![1]!;
     const names = [...own.matchAll(/^function (\w+)/gm)].map((match) => match[1]);
     expect(names.length).toBeGreaterThan(40);
     expect(names.filter((name, index) => names.indexOf(name) !== index)).toEqual([]);
   });
 
-  test("says first what it found, then how to make it again", () => {
+  test("shows the findings first, then how to reproduce them", () => {
     const order = [
       "hashlog led in both ranked comparisons: workloada, workloadb.",
       '<table class="overview"',
@@ -110,19 +110,19 @@ describe("the report", () => {
       "field updates read, merge and write",
       "<h3>Latency by percentile</h3>",
       "<h3>workloadb</h3>",
-      "<h3>Engine figures</h3>",
+      "<h3>Engine statistics</h3>",
       "<h2>How it was measured</h2>",
       "ringbench engines --engines hashlog,lmdb --suite ycsb",
       "Seed 42",
       "recordcount",
-      "Smallest step of the clock",
+      "Clock resolution",
     ];
     const places = order.map((text) => page.indexOf(text));
     expect(places.every((place) => place > 0)).toBe(true);
     expect(places).toEqual([...places].sort((a, b) => a - b));
   });
 
-  test("the first table has only benchmarks with a store in common with another", () => {
+  test("lists only benchmarks that share a store in the overview table", () => {
     const { rows } = makeComparison(2, ["workloada", "workloadb"], 3);
     const alone = makeRow({ engine: "sqlite", benchmark: "write-read" });
     const firstTable = (text: string) => /<table[\s\S]*?<\/table>/.exec(text)![0];
@@ -138,16 +138,16 @@ describe("the report", () => {
     expectNot(one, "lmdb");
   });
 
-  test("with one run there is no ranking, and it says so", () => {
+  test("explains that a single run is not ranked", () => {
     const text = reportHtml([makeComparison(2, ["workloada"], 1)]);
-    expectIn(text, "Figures from 1 run of each, and no ranking");
+    expectIn(text, "Results from 1 run of each store, not ranked");
     const verdict = text.slice(text.indexOf('id="verdict"'), text.indexOf('id="command"'));
     expectNot(verdict, "fastest");
     expectNot(verdict, "led");
     expectNot(text, 'class="mark');
   });
 
-  test("doubts stand near the top: partial, invalid, left out, the machine", () => {
+  test("warns at the top of partial and invalid runs, skipped engines and the machine", () => {
     const loop = {
       kind: "open",
       arrivals: "poisson",
@@ -166,11 +166,11 @@ describe("the report", () => {
     expectIn(warnings, "Partial result");
     expectIn(warnings, "hashlog workloada run 1");
     expectIn(warnings, "the generator was 3 ms late at p99");
-    expectIn(warnings, "rocksdb was left out: its package is not installed");
+    expectIn(warnings, "rocksdb was skipped: its package is not installed");
     expectIn(warnings, "governor is powersave");
   });
 
-  test("without doubts there is no such box; runs that are too short are one", () => {
+  test("has no warnings box by default, and warns of runs that are too short", () => {
     const result = makeComparison(3, ["workloada"], 3);
     const long = result.rows.map((row) => ({ ...row, elapsedNs: 2e9 }));
     expectNot(reportHtml([{ ...result, rows: long }]), 'id="warnings"');
@@ -181,7 +181,7 @@ describe("the report", () => {
     );
   });
 
-  test("a cluster that ran already has a cache of its own, and none in the report", () => {
+  test("shows the cache size for a launched cluster, but not for a remote one", () => {
     const pageOf = (target: string) => {
       const row = makeRow({ over: { target } });
       return reportHtml([makeResult([row], { command: ["ringbench", "run", "mine.yaml"] })]);
@@ -190,15 +190,15 @@ describe("the report", () => {
     expectNot(pageOf("remote"), "64.0\u202fMiB");
   });
 
-  test("results of different machines are said to be", () => {
+  test("warns if the results come from different machines", () => {
     const there = makeResult([makeRow()], { environment: { ...ENVIRONMENT, cores: 64 } });
     const text = reportHtml([makeResult([makeRow()]), there], { labels: ["here", "there"] });
-    expectIn(text, "The results are of different machines (number of cores)");
+    expectIn(text, "The results come from different machines (differences: number of cores)");
     expectIn(text, "hashlog · there");
     expectIn(text, '<tr class="differs"><th scope="row">Cores</th>');
   });
 
-  test("figures of the table are those of the rows", () => {
+  test("shows the values of the result's rows in the table", () => {
     const row = makeRow({ opsPerSec: 123_400, operations: ["READ"] });
     row.latencyNs = { mean: 1500, p50: 1000, p95: 2000, p99: 3000, p999: 45_600, max: 7_890_000 };
     const text = reportHtml([makeResult([row])]);
@@ -212,12 +212,12 @@ describe("the report", () => {
     expectIn(text, "Latency, µs");
   });
 
-  test("one folded table says what each store cost", () => {
+  test("has a folded table of each store's resource usage", () => {
     const stores = [makeRow(), makeRow({ engine: "null", over: { costs: { cpuNs: 7.5e6 } } })];
-    // Virtual time costs nothing, and so has no line.
+    // A simulated run has no resource usage, so the table omits it.
     const virtual = makeRow({ engine: "lsm", over: { target: "sim", costs: undefined } });
     const text = reportHtml([makeResult([...stores, virtual])]);
-    const table = text.slice(text.indexOf("<h3>What it costs</h3>")).split("</details>")[0]!;
+    const table = text.slice(text.indexOf("<h3>Resource usage</h3>")).split("</details>")[0]!;
     const cells = table.split("<tr>").map((row) => [...row.matchAll(/<td>(.*?)<\/td>/g)]);
     expect(cells.slice(2).map((row) => row.map((cell) => cell[1]!.replace("\u202f", " ")))).toEqual(
       [
@@ -226,10 +226,10 @@ describe("the report", () => {
       ],
     );
     const { costs: _, ...old } = makeRow();
-    expectNot(reportHtml([makeResult([old])]), "What it costs");
+    expectNot(reportHtml([makeResult([old])]), "Resource usage");
   });
 
-  test("the events of the engines: a summary, and every one as a table", () => {
+  test("summarises the engines' events and lists each of them in a table", () => {
     const events = [
       { kind: "compaction", startMs: 0, endMs: 250, bytes: 1024, detail: "4 files into level 1" },
       { kind: "compaction", startMs: 500, endMs: 1000, bytes: 1024 },
@@ -238,7 +238,7 @@ describe("the report", () => {
     ];
     const over = { events, eventsDropped: 3, elapsedNs: 2e9, warmup: { operations: 0, ms: 500 } };
     const text = reportHtml([makeResult([makeRow({ over })])]);
-    const section = text.slice(text.indexOf("What the engines did by themselves"));
+    const section = text.slice(text.indexOf("Background events of the engines"));
     const cells = [...section.matchAll(/<td[^>]*>(?:<svg[\s\S]*?<\/svg>)?([^<]*)</g)];
     const figures = cells.map((match) => match[1]!.replaceAll("\u202f", " "));
     expect(figures.slice(0, 18)).toEqual([
@@ -248,13 +248,13 @@ describe("the report", () => {
     ]);
     expectIn(section, "3 more were dropped");
     expectIn(section, "4 files into level 1");
-    expectIn(section, "<td>not over</td>");
+    expectIn(section, "<td>unfinished</td>");
     expectIn(text, 'class="kind k-stall"');
     expectIn(text, 'class="kind k-unknown"');
-    expectNot(reportHtml([makeResult([makeRow()])]), "What the engines did by themselves");
+    expectNot(reportHtml([makeResult([makeRow()])]), "Background events of the engines");
   });
 
-  test("engine figures: hits and misses, filters, levels, where they are known", () => {
+  test("shows hit and miss latency, filter statistics and levels where available", () => {
     const stats = {
       filterChecks: 1000,
       filterFalsePositives: 9,
@@ -263,13 +263,18 @@ describe("the report", () => {
       levels: [{ files: 4, bytes: 8192 }, { files: 0 }, { files: 9, bytes: 1024 }],
     };
     const text = reportHtml([makeResult([makeRow({ over: { stats } })])]).replaceAll("\u202f", " ");
-    for (const wanted of ["0.90 %", "340 ns", "5.20 µs", "0: 4 of 8.00 KiB, 2: 9 of 1.00 KiB"]) {
+    for (const wanted of [
+      "0.90 %",
+      "340 ns",
+      "5.20 µs",
+      "0: 4 files, 8.00 KiB, 2: 9 files, 1.00 KiB",
+    ]) {
       expectIn(text, `>${wanted}</td>`);
     }
     expectNot(reportHtml([makeResult([makeRow()])]), "Filter false pos.");
   });
 
-  test("a store that keeps up with its compactions has its model beside it, or why not", () => {
+  test("shows the compaction cost model's predictions, or why it does not apply", () => {
     const stats = {
       bytesWritten: { table: 100, compaction: 1130 },
       filterNegatives: 990,
@@ -279,20 +284,20 @@ describe("the report", () => {
     const model = { tableWriteAmplification: 12.4, spaceAmplification: 1.1, falseReads: 0.0096 };
     const figuresOf = (row: Row) => {
       const text = reportHtml([makeResult([row])]);
-      const section = text.slice(text.indexOf("Compactions and their model"));
+      const section = text.slice(text.indexOf("Compaction cost model"));
       const cells = [...section.matchAll(/<td>([^<]*)</g)].slice(0, 6).map(([, cell]) => cell!);
       return { section, cells: cells.map((cell) => cell.replace("\u202f", " ")) };
     };
     const { cells } = figuresOf(makeRow({ over: { stats, model } }));
     expect(cells).toEqual(["12.3", "12.4", "1.12", "1.10", "1.00 %", "0.96 %"]);
-    const doesNotApply = "the policy ./mine.ts is not known to it";
+    const doesNotApply = "the model does not cover compaction policy ./mine.ts";
     const own = figuresOf(makeRow({ over: { stats, model: { doesNotApply } } }));
     expect(own.cells).toEqual(["12.3", "–", "1.12", "–", "1.00 %", "–"]);
     expectIn(own.section, `: the model does not apply: ${doesNotApply}</li>`);
-    expectNot(reportHtml([makeResult([makeRow()])]), "Compactions and their model");
+    expectNot(reportHtml([makeResult([makeRow()])]), "Compaction cost model");
   });
 
-  test("what was not found is an answer, no error", () => {
+  test("counts NOT_FOUND as a successful read, not as an error", () => {
     const row = makeRow({ operations: ["READ"] });
     row.perOperation[0]!.returns = { OK: 7000, NOT_FOUND: 500, ERROR: 2 };
     const text = reportHtml([makeResult([row])]);
@@ -302,21 +307,27 @@ describe("the report", () => {
     expectNot(text, "NOT_FOUND");
   });
 
-  test("a run in which all operations failed is named, beside the charts and without any", () => {
+  test("names a run in which all operations failed, whether or not charts remain", () => {
     const rows = [makeRow({ engine: "a" }), allFailed(makeRow({ engine: "b" }))];
     const some = reportHtml([makeResult(rows)]);
     expect(
-      some.match(/<figcaption[^>]*>[^<]*No line, as all operations failed: b\.</g),
+      some.match(/<figcaption[^>]*>[^<]*Not plotted because all operations failed: b\.</g),
     ).toHaveLength(2);
-    expectIn(some, "<li><b>b</b>: all operations failed; no figures, and no lines over time</li>");
+    expectIn(
+      some,
+      "<li><b>b</b>: all operations failed, so there are no results to show or plot</li>",
+    );
     expectNot(some, "Crosses: intervals with errors");
     const none = reportHtml([makeResult(rows.slice(1))]);
     expectNot(none, "Throughput over time");
-    expectIn(none, "<li><b>b</b>: all operations failed; no figures, and no lines over time</li>");
+    expectIn(
+      none,
+      "<li><b>b</b>: all operations failed, so there are no results to show or plot</li>",
+    );
     expectNot(reportHtml([makeResult(rows.slice(0, 1))]), "all operations failed");
   });
 
-  test("one engine in two results: side by side with the ratio, its interval and a caveat", () => {
+  test("compares an engine across two results, with ratio, interval and a caveat", () => {
     const result = (factor: number, runs: number) =>
       makeResult(
         [1, 2, 3].slice(0, runs).flatMap((run) =>
@@ -329,19 +340,19 @@ describe("the report", () => {
     const labels = ["before", "after"];
     const text = reportHtml([result(1, 3), result(2, 3)], { labels });
     const section = text.slice(text.indexOf('id="engines-changes"'), text.indexOf('id="set-1"'));
-    expectIn(section, "Runs of different results were not interleaved");
+    expectIn(section, "Runs from different results were not interleaved");
     expect(section.match(/<td class="t">(hashlog|null)<\/td>/g)).toHaveLength(2);
     expectIn(section, '<td>2.00<small class="range">2.00 to 2.00</small>');
     expectIn(section, '<small class="range">better</small>');
     expectIn(section, '<small class="range">equivalent (within 5 %)</small>');
     const few = reportHtml([result(1, 3), result(2, 1)], { labels });
-    expectIn(few, '<td>2.00<small class="range">a verdict needs 3 runs of each</small></td>');
+    expectIn(few, '<td>2.00<small class="range">a verdict needs 3 runs of each entry</small></td>');
     expectNot(page, 'id="engines-changes"');
     const elsewhere = { ...result(1, 3), environment: { ...ENVIRONMENT, cores: 64 } };
     expectNot(reportHtml([result(1, 3), elsewhere], { labels }), 'id="engines-changes"');
   });
 
-  test("a result without rows is a page too", () => {
+  test("renders a result without rows", () => {
     const text = reportHtml([makeResult([])]);
     expectIn(text, "Nothing was measured");
     expectNot(text, "<canvas");

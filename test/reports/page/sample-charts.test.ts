@@ -11,13 +11,13 @@ import {
 import { makeRow } from "../fixture.ts";
 import { pairs, setOf, shown } from "./drawn-lines.ts";
 
-describe("what engines say of themselves", () => {
+describe("charts of sampled engine statistics", () => {
   const samples = [0, 1000, 2000].map((atMs, i) => ({
     atMs,
     stats: { diskBytes: 100 * i, memoryBytes: 7, stalls: 3 },
   }));
 
-  test("bytes alone, a line for each figure that there is", () => {
+  test("the size chart has one line for each statistic measured in bytes", () => {
     const chart = createSizeChart(
       setOf([makeRow({ over: { samples } }), makeRow({ engine: "b" })]),
     )!;
@@ -34,7 +34,7 @@ describe("what engines say of themselves", () => {
     expect(shown(chart, "2")).toEqual([memory]);
   });
 
-  test("absent where nobody said anything of bytes", () => {
+  test("the size chart is absent if no engine reports a size", () => {
     const mute = makeRow({ over: { samples: [{ atMs: 0, stats: { stalls: 1 } }] } });
     expect(createSizeChart(setOf([mute]))).toBeUndefined();
     expect(createSizeChart(setOf([makeRow()]))).toBeUndefined();
@@ -48,7 +48,7 @@ describe("what engines say of themselves", () => {
     return chart?.series.map(({ label, points }) => [label.split(", ")[1] ?? label, ...points]);
   };
 
-  test("amplification is that of each interval, by purpose; no writes, no figure", () => {
+  test("write amplification is plotted per interval with writes, by purpose", () => {
     const row = rowWith(
       { userBytesWritten: 10, bytesWritten: 10, "bytesWritten.log": 10 },
       { userBytesWritten: 20, bytesWritten: 60, "bytesWritten.log": 20 },
@@ -60,7 +60,7 @@ describe("what engines say of themselves", () => {
     ]);
   });
 
-  test("read and space amplification, processors and the device", () => {
+  test("read and space amplification, CPU use and device I/O are plotted", () => {
     const row = rowWith(
       { userBytesRead: 0, bytesRead: 0, diskBytes: 150 },
       { userBytesRead: 4, bytesRead: 8, diskBytes: 200, cpuNs: 1e9, deviceBytesWritten: 0 },
@@ -74,7 +74,7 @@ describe("what engines say of themselves", () => {
     expect(linesOf(createDeviceIoChart(setOf([row])))).toEqual([["hashlog", 4, 2048]]);
   });
 
-  test("a figure that only one engine has is drawn too", () => {
+  test("a statistic specific to one engine is plotted too", () => {
     const row = rowWith({ keys: 1, pagesSplit: 3 }, { keys: 2, pagesSplit: 5 });
     expect(linesOf(createEngineStatsChart(setOf([row])))).toEqual([["hashlog", 0, 3, 2, 5]]);
     expect(createEngineStatsChart(setOf([rowWith({ keys: 1 })]))).toBeUndefined();

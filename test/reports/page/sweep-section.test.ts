@@ -12,7 +12,7 @@ const sized = (valueBytes: number, run: number, opsPerSec: number, over: Partial
   return makeRow({ run, opsPerSec, intervals: 2, over: { factors: { valueBytes }, ...over } });
 };
 
-test("medians are points, with the range of the repeats, and gaps say why", () => {
+test("a sweep plots medians with their ranges, and explains missing points", () => {
   const failure = "ENGINE_NO_SPACE: the disk is full";
   const rows = [
     ...[sized(64, 1, 30), sized(64, 2, 10), sized(64, 3, 20)],
@@ -30,10 +30,10 @@ test("medians are points, with the range of the repeats, and gaps say why", () =
     }),
   ]);
   expect(chart!.xScale).toMatchObject({ isLog: true, ticks: [64, 256, 4096] });
-  expect(markup!.text).toContain(`Without a point: hashlog at 256\u202fB (${failure}).`);
+  expect(markup!.text).toContain(`No data point for: hashlog at 256\u202fB (${failure}).`);
 });
 
-test("at given rates latency comes first, and evenly spaced values have an even axis", () => {
+test("a sweep over evenly spaced offered loads shows latency on a linear x axis", () => {
   const rows = [100, 200, 300].map((ratePerSec) => {
     const loop: Loop = {
       kind: "open",
@@ -51,7 +51,7 @@ test("at given rates latency comes first, and evenly spaced values have an even 
   ]);
 });
 
-test("at given rates without latencies, the rate is shown", () => {
+test("a sweep over offered loads without latencies shows throughput", () => {
   const rows = [1, 2, 4].map((ratePerSec) => {
     const loop: Loop = {
       kind: "open",
@@ -65,9 +65,9 @@ test("at given rates without latencies, the rate is shown", () => {
   });
   const { choices, xScale } = sectionOf(rows).charts[0]!;
   expect(choices[0]!.options[choices[0]!.initial]).toBe("Operations per second");
-  expect(xScale!.isLog, "1, 2 and 4 are steps of the same factor").toBe(true);
+  expect(xScale!.isLog, "1, 2 and 4 form a geometric series").toBe(true);
 });
 
-test("nothing is drawn for results without a sweep", () => {
+test("results without a sweep have no sweep section", () => {
   expect(sectionOf([sized(64, 1, 1), sized(256, 1, 1)])).toEqual({ markup: undefined, charts: [] });
 });

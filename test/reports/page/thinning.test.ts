@@ -16,7 +16,7 @@ function setsOf(rows: readonly Row[]) {
   return buildComparisonSets(results, listReportSubjects(results, [""]));
 }
 
-describe("how much of its results a page holds", () => {
+describe("reducing the detail of a large report", () => {
   const detail: Detail = {
     everyRun: false,
     pointsMax: 2,
@@ -25,7 +25,7 @@ describe("how much of its results a page holds", () => {
     charts: "all",
   };
 
-  test("a small result has all of it, and nothing is said", () => {
+  test("a small result keeps full detail, without a note", () => {
     const sets = setsOf([makeRow(), makeRow({ run: 2 })]);
     const full = chooseDetailLevel(sets);
     expect(full).toMatchObject({ everyRun: true, charts: "all" });
@@ -33,7 +33,7 @@ describe("how much of its results a page holds", () => {
     expect(thinSet(sets[0]!, full)).toEqual(sets[0]);
   });
 
-  test("of repeats the median run stays", () => {
+  test("only the median run of the repeats is kept", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
     const [group] = thinSet(setsOf(rows)[0]!, detail).groups;
     expect(group!.rows.map(({ run }) => run)).toEqual([3]);
@@ -56,7 +56,7 @@ describe("how much of its results a page holds", () => {
     expect(thin!.samples!.map(({ atMs }) => atMs)).toEqual([1000, 2000]);
   });
 
-  test("a page of a hundred runs is below 1 MB, and says what it lacks", () => {
+  test("a page of 100 runs stays below 1 MB and notes what it omits", () => {
     const result = makeHundredRuns();
     expect(result.rows).toHaveLength(100);
     const page = reportHtml([result]);
@@ -64,10 +64,10 @@ describe("how much of its results a page holds", () => {
     expect(page).toContain("To keep this page small");
   });
 
-  test("so is one of a hundred runs of which none may be compared with another", () => {
+  test("a page of 100 mutually incomparable runs stays below 1 MB too", () => {
     const rows = makeHundredRuns().rows.map((row, i) => ({ ...row, records: 1000 + i, run: 1 }));
     const page = reportHtml([makeResult(rows)]);
     expect(Buffer.byteLength(page)).toBeLessThan(1_000_000);
-    expect(page).toContain("the sections below have tables alone");
+    expect(page).toContain("the sections below contain only tables");
   });
 });

@@ -22,7 +22,7 @@ const OPEN: Loop = {
 };
 
 describe("charts over time", () => {
-  test("points stand at the ends of intervals; the warm-up is part of the line, and marked", () => {
+  test("plot each interval at its end time, including the marked warm-up", () => {
     const row = makeRow({ intervals: 4, warmupIntervals: 2 });
     const chart = createThroughputChart(setOf([row]))!;
     const line = shown(chart, "")[0]!;
@@ -33,29 +33,29 @@ describe("charts over time", () => {
     expect(line.errorsAt).toBeUndefined();
   });
 
-  test("a short interval counts by its length, an empty one is left out, errors are marked", () => {
+  test("scale a short interval, skip an empty one and mark errors", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0 });
     row.intervals[1] = { ...row.intervals[1]!, durationMs: 500, operations: 10, errors: 3 };
     row.intervals[2] = { ...row.intervals[2]!, durationMs: 0 };
     const line = shown(createThroughputChart(setOf([row]))!, "")[0]!;
-    // Seven of ten succeeded in half a second.
+    // Seven of the ten operations succeeded in half a second.
     expect(pairs(line.points)[1]).toEqual([1.5, 14]);
     expect(line.points).toHaveLength(4);
     expect(line.errorsAt).toEqual([1]);
     expect(line.warmupEnd).toBeUndefined();
   });
 
-  test("with repeats the median run of each store is shown at first, then run by run", () => {
+  test("show each store's median run by default, and offer each single run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
     const chart = createThroughputChart(setOf(rows))!;
     expect(chart.choices).toEqual([
-      { name: "Run", options: ["median run of each", "run 1", "run 2", "run 3"], initial: 0 },
+      { name: "Run", options: ["median run of each store", "run 1", "run 2", "run 3"], initial: 0 },
     ]);
     expect(shown(chart, "0")).toEqual(shown(chart, "3"));
     expect(shown(chart, "0")).not.toEqual(shown(chart, "1"));
   });
 
-  test("the offered rate of an open loop is a line of its own", () => {
+  test("draw the offered load of an open loop as a separate line", () => {
     const chart = createThroughputChart(setOf([makeRow({ loop: OPEN })]))!;
     const offered = shown(chart, "").find((line) => line.label === "offered")!;
     expect(pairs(offered.points)).toEqual([
@@ -65,16 +65,16 @@ describe("charts over time", () => {
   });
 
   test.each([
-    ["evenly", { overMs: 4000 }, [0, 5000, 4, 9000, 6, 9000]],
-    ["beyond the end", { overMs: 12_000 }, [0, 5000, 6, 7000]],
+    ["linearly", { overMs: 4000 }, [0, 5000, 4, 9000, 6, 9000]],
+    ["until after the run ends", { overMs: 12_000 }, [0, 5000, 6, 7000]],
     ["in steps", { overMs: 4000, steps: 2 }, [0, 5000, 2, 5000, 2, 9000, 6, 9000]],
-  ])("an offered rate that changes %s is drawn so", (_, change, points) => {
+  ])("draw an offered load that changes %s", (_, change, points) => {
     const loop = { ...OPEN, change: { toPerSec: 9000, ...change } };
     const chart = createThroughputChart(setOf([makeRow({ loop })]))!;
     expect(shown(chart, "").find((line) => line.label === "offered")!.points).toEqual(points);
   });
 
-  test("latency: all figures for one store, p99 alone for many; every view has its series", () => {
+  test("show p50, p99 and max for one store, but only p99 for many stores", () => {
     const one = createLatencyChart(setOf([makeRow()]), 1)!;
     expect(one.choices[0]!.initial).toBe(0);
     expect(shown(one, "0").map((line) => line.label)).toEqual([
@@ -90,15 +90,15 @@ describe("charts over time", () => {
     for (const view of Object.values(many.views)) expect(view.length).toBeGreaterThan(0);
   });
 
-  test("rows in which all operations failed have no lines, and are named", () => {
+  test("omit runs in which all operations failed, and list them by name", () => {
     const failing = (engine: string, run: number) =>
       allFailed(makeRow({ engine, run, opsPerSec: 0 }));
     const rows = [makeRow({ engine: "a", run: 1 }), failing("a", 2), failing("a", 3)];
     const set = setOf([...rows, ...[1, 2, 3].map((run) => failing("b", run))]);
     for (const chart of [createThroughputChart(set)!, createLatencyChart(set, 1)!]) {
-      expect(new Set(chart.series.map((line) => line.slot)).size, "only a is drawn").toBe(1);
+      expect(new Set(chart.series.map((line) => line.slot)).size, "only store a is drawn").toBe(1);
       const views = Object.keys(chart.views).filter((key) => chart.views[key]!.length > 0);
-      expect(new Set(views.map((key) => key.split(",")[0])), "the median run, run 1").toEqual(
+      expect(new Set(views.map((key) => key.split(",")[0])), "only the median and run 1").toEqual(
         new Set(["0", "1"]),
       );
     }
@@ -108,26 +108,26 @@ describe("charts over time", () => {
     expect(createLatencyChart(nothing, 1)).toBeUndefined();
   });
 
-  test("absent without intervals", () => {
+  test("are absent without intervals", () => {
     const set = setOf([makeRow({ over: { intervals: [] } })]);
     expect(createThroughputChart(set)).toBeUndefined();
     expect(createLatencyChart(set, 1)).toBeUndefined();
   });
 });
 
-describe("events under the charts over time", () => {
+describe("event lanes below the charts over time", () => {
   const events = [
     { kind: "flush", startMs: -500, endMs: 1500, bytes: 64, detail: "memory" },
     { kind: "compaction", startMs: 2000 },
     { kind: "flush", startMs: 3000, endMs: 3250 },
   ];
 
-  test("a lane for each store and kind, cut to the row", () => {
+  test("there is one lane per store and kind, clipped to the run", () => {
     const rows = [makeRow({ over: { events } }), makeRow({ engine: "lmdb" })];
     const { lanes } = createThroughputChart(setOf(rows))!;
     expect(lanes).toEqual({
       list: [
-        // Start, end, number, milliseconds within, bytes; six intervals of a second are the row.
+        // A mark is start (s), end (s), count, busy time (ms) and bytes. The run lasts 6 s.
         {
           label: "hashlog compaction",
           kind: "compaction",
@@ -146,7 +146,7 @@ describe("events under the charts over time", () => {
     expect(createLatencyChart(setOf(rows), 1)!.lanes!.list).toEqual(lanes!.list);
   });
 
-  test("each view has those of its runs", () => {
+  test("each view shows only the events of its own runs", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => {
       const told = [{ kind: "merge", startMs: 100 * i, endMs: 100 * i + 50 }];
       return makeRow({ run: i + 1, opsPerSec, over: { events: told } });
@@ -161,7 +161,7 @@ describe("events under the charts over time", () => {
     ]);
   });
 
-  test("are few enough to be told apart, and still all of them", () => {
+  test("many events are merged into at most 120 marks that keep the total count", () => {
     const many = Array.from({ length: 4000 }, (_, i) => {
       return { kind: "stall", startMs: i, endMs: i + 0.5 };
     });
@@ -172,7 +172,7 @@ describe("events under the charts over time", () => {
     expect(count).toBe(4000);
   });
 
-  test("faults have lanes of their own, once for all stores, in every view", () => {
+  test("faults have their own lanes, shared by all stores and views", () => {
     const faults = [
       { kind: "kill", atMs: 1000, forMs: 500, of: ["n1", "n2"] },
       { kind: "dc-loss", atMs: 4000, of: ["dc1"] },
@@ -188,13 +188,13 @@ describe("events under the charts over time", () => {
     expect(lanes!.views).toEqual({ "0": [0, 1], "1": [0, 1], "2": [0, 1] });
   });
 
-  test("absent without events", () => {
+  test("there are no lanes without events", () => {
     expect(createThroughputChart(setOf([makeRow()]))!.lanes).toBeUndefined();
   });
 });
 
-describe("what was answered over time", () => {
-  test("the part without errors of each interval; nothing where nobody operated", () => {
+describe("the success rate chart", () => {
+  test("plots each interval's percentage of successes, and skips idle intervals", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0, over: { errors: 1 } });
     row.intervals[1] = { ...row.intervals[1]!, operations: 40, errors: 10 };
     row.intervals[2] = { ...row.intervals[2]!, operations: 0 };
@@ -205,12 +205,12 @@ describe("what was answered over time", () => {
     ]);
   });
 
-  test("of a row in which all failed it is nothing, which is a figure too", () => {
+  test("plots 0 % for a run in which all operations failed", () => {
     const chart = createSuccessRateChart(setOf([allFailed(makeRow({ intervals: 2 }))]))!;
     expect(shown(chart, "")[0]!.points).toEqual([1, 0, 2, 0]);
   });
 
-  test("only where something failed, or was done to the store", () => {
+  test("appears only if there were errors or injected faults", () => {
     expect(createSuccessRateChart(setOf([makeRow()]))).toBeUndefined();
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
     expect(createSuccessRateChart(setOf([makeRow({ over: { faults } })]))).toBeDefined();
@@ -219,7 +219,7 @@ describe("what was answered over time", () => {
 
 const base = makeRow({ intervals: 1, operations: ["READ"] });
 
-/** An interval of a second for each list of latencies. */
+/** Returns a row with a one-second interval for each list of latencies. */
 function rowOf(latencies: readonly (readonly number[])[], over: Partial<Row> = {}): Row {
   const intervals = latencies.map((values, index): Interval => {
     const histogram = new Histogram();
@@ -240,10 +240,10 @@ function chartOf(rows: readonly Row[], floorNs = 1) {
 }
 
 describe("the heat map of latencies", () => {
-  test("a column for each interval, a digit for each band by the logarithm of its count", () => {
+  test("has a column per interval, and a log-scaled count digit per latency band", () => {
     const thousand = Array.from({ length: 999 }, () => 1000);
     const chart = chartOf([rowOf([[100, 1000], thousand, [10_000]])])!;
-    // Eight bands a decade: 100 ns is the 16th, 1 us the 24th, 10 us the 32nd.
+    // With eight bands per decade, 100 ns is band 16, 1 µs is band 24 and 10 µs is band 32.
     expect([chart.firstBand, chart.lastBand, chart.bandsPerDecade]).toEqual([16, 32, 8]);
     expect(chart.maps).toEqual([
       {
@@ -255,7 +255,7 @@ describe("the heat map of latencies", () => {
     expect(chart.choices).toEqual([]);
   });
 
-  test("many intervals are merged, and none of their operations is lost", () => {
+  test("merges many intervals without losing operations", () => {
     const chart = chartOf([rowOf(Array.from({ length: 150 }, () => [500]))])!;
     const [map] = chart.maps;
     expect(map!.columns).toHaveLength(50);
@@ -263,13 +263,13 @@ describe("the heat map of latencies", () => {
     expect(new Set(map!.columns)).toEqual(new Set(["9"]));
   });
 
-  test("a choice of stores; what the clock cannot tell lies at its step", () => {
+  test("offers each store, and raises latencies to the clock resolution", () => {
     const chart = chartOf([rowOf([[1], [2]]), rowOf([[50], [50]], { engine: "lmdb" })], 10)!;
     expect(chart.choices[0]!.options).toEqual(["hashlog", "lmdb"]);
     expect(chart.firstBand).toBe(8);
   });
 
-  test("absent without histograms of intervals", () => {
+  test("is absent with a single interval or without interval histograms", () => {
     expect(chartOf([rowOf([[5]])])).toBeUndefined();
     const row = rowOf([[5], [5]]);
     for (const interval of row.intervals) delete interval.serviceHistograms;

@@ -15,7 +15,7 @@ const SLOWER: MetricTrend = {
   ],
 };
 
-test("no name of a metric or a commit becomes markup", () => {
+test("the trend page escapes metric and commit names", () => {
   const points = [{ commit: HOSTILE, value: 1 }];
   const hostile = { ...SLOWER, name: HOSTILE, caption: HOSTILE, points };
   const page = renderTrendPage(HOSTILE, [hostile]);
@@ -25,18 +25,18 @@ test("no name of a metric or a commit becomes markup", () => {
 
 const executable = findChromium();
 
-describe.skipIf(!executable)("trends in Chromium (skipped where it is not installed)", () => {
+describe.skipIf(!executable)("the trend page in a browser (needs Chromium)", () => {
   const pages = reportPages(executable);
 
-  test("the values and their levels are drawn, and the table names the commits", async () => {
+  test("draws the values and the segment means, and lists commits in a table", async () => {
     await pages.open(renderTrendPage("regressed", [SLOWER]));
     const [canvas] = await pages.page.evaluate(readCanvases);
     expect(canvas!.datasets).toHaveLength(2);
     for (const { pixels } of canvas!.datasets) expect(pixels).toBeGreaterThan(100);
     await pages.page.click("details.figures summary");
-    // The browser tells the page some time after the click that the table is open.
+    // The table is built on the toggle event, which fires some time after the click.
     const table = await pages.page.locator("#trend-1-table:has(td)").textContent();
     expect(table).toContain("101 at commit1");
-    expect(table).toContain("80.0 at commit3, new level");
+    expect(table).toContain("80.0 at commit3, change point");
   });
 });

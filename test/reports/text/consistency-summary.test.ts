@@ -1,4 +1,5 @@
-// Goal: what a store promised stands beside what was seen, and only a broken promise is called so.
+// Goal: the summary shows a store's promised consistency next to what was observed, and reports a
+// violation only if a promise was broken.
 
 import { expect, test } from "vitest";
 import type { Staleness } from "../../../reports/model/result.ts";
@@ -26,68 +27,70 @@ function judged(staleness: Partial<Staleness>) {
   return one;
 }
 
-test("a promise that was kept is not called broken", () => {
+test("a promise that was kept is not reported as violated", () => {
   const linearizable = { verdict: true, operations: 3000, keys: 10 };
   expect(judged({ promise: "linearizable", linearizable })?.text).toBe(
-    "Promised: reads and writes are linearizable, whatever fails. Seen: none of 1,000 " +
-      "acknowledged writes gone at the end, none of 2,000 reads stale; the 3,000 operations on " +
-      "10 records are linearizable.",
+    "Promised: reads and writes are linearizable under any failure. Observed: " +
+      "none of 1,000 acknowledged writes lost, none of 2,000 reads stale; the 3,000 " +
+      "operations on 10 records are linearizable.",
   );
 });
 
-test("one that was broken is, with the operations that show it", () => {
+test("a violated promise is reported with the operations that show it", () => {
   const linearizable = { verdict: false, operations: 3, keys: 1, example: ["a", "b"] };
   const one = judged({ promise: "linearizable", linearizable, staleReads: 7 });
-  expect(one?.text).toMatch(/Broken: .*7 of 2,000 reads stale; .* are not linearizable\.$/);
+  expect(one?.text).toMatch(/Violated: .*7 of 2,000 reads stale; .* are not linearizable\.$/);
   expect(one?.example).toEqual(["a", "b"]);
-  expect(judged({ promise: "fresh", staleReads: 1 })?.text).toMatch("Broken: ");
+  expect(judged({ promise: "fresh", staleReads: 1 })?.text).toMatch("Violated: ");
 });
 
-test("a stale read breaks a promise too when the judged records have none", () => {
+test("a stale read or lost write is a violation even if the checked keys linearize", () => {
   const linearizable = { verdict: true, operations: 3000, keys: 10 };
   for (const seen of [{ staleReads: 1 }, { gone: 1 }]) {
     const one = judged({ promise: "linearizable", linearizable, ...seen });
-    expect(one?.text).toMatch("Broken: ");
+    expect(one?.text).toMatch("Violated: ");
   }
 });
 
-test("records that could not be read are told beside what is gone", () => {
+test("records that could not be read at the end are reported", () => {
   expect(judged({ promise: "fresh until failover", unread: 20 })?.text).toMatch(
     "none of 2,000 reads stale, 20 records that could not be read at the end.",
   );
 });
 
-test("records of the load that are gone were not undone by clients", () => {
+test("lost records of the load phase are not reported as overwritten updates", () => {
   const one = judged({ promise: "fresh", lostUpdates: 9, goneEarlier: 9 });
-  expect(one?.text).toMatch(/Broken: .* reads stale, 9 writes from before .* gone too\.$/);
+  expect(one?.text).toMatch(/Violated: .* reads stale, 9 writes from before .* also lost\.$/);
 });
 
-test("nobody breaks what was never promised", () => {
-  // Two reads beside a write may come in either order, and both are fresh.
+test("an anomaly that the store's promise allows is not a violation", () => {
+  // Two reads concurrent with a write may see it in either order, and neither is stale.
   const linearizable = { verdict: false, operations: 3, keys: 1 };
-  expect(judged({ promise: "fresh", linearizable })?.text).toMatch("Seen: ");
-  expect(judged({ promise: "eventual", staleReads: 7, gone: 2 })?.text).toMatch("Seen: 2 of ");
-  expect(judged({ promise: "fresh until failover", gone: 2 })?.text).toMatch("Seen: 2 of ");
+  expect(judged({ promise: "fresh", linearizable })?.text).toMatch("Observed: ");
+  expect(judged({ promise: "eventual", staleReads: 7, gone: 2 })?.text).toMatch("Observed: 2 of ");
+  expect(judged({ promise: "fresh until failover", gone: 2 })?.text).toMatch("Observed: 2 of ");
 });
 
-test("who reads may be promised less than who writes", () => {
+test("a promise to keep writes is checked separately from the promise about reads", () => {
   const old = judged({ promise: "eventual", keepsWrites: true, staleReads: 7 });
-  expect(old?.text).toMatch(/^Promised: no acknowledged write is lost, but reads may be .* Seen: /);
+  expect(old?.text).toMatch(
+    /^Promised: no acknowledged write is lost, but reads may be .* Observed: /,
+  );
   for (const lost of [{ gone: 1 }, { goneEarlier: 1 }]) {
     const one = judged({ promise: "fresh until failover", keepsWrites: true, ...lost });
-    expect(one?.text).toMatch(/^Promised: no acknowledged write is lost, and reads .* Broken: /);
+    expect(one?.text).toMatch(/^Promised: no acknowledged write is lost, and reads .* Violated: /);
   }
 });
 
-test("a cluster whose quorums decide is there only if a write is gone", () => {
+test("a cluster without a promise is listed only if it lost a write", () => {
   expect(judged({ staleReads: 7 })).toBeUndefined();
   expect(judged({ gone: 1, goneExample: ["it was there"] })).toMatchObject({
-    text: expect.stringMatching(/^Seen: 1 of /),
+    text: expect.stringMatching(/^Observed: 1 of /),
     example: ["it was there"],
   });
 });
 
-test("runs that differ in a setting have different names, here and in warnings", () => {
+test("runs that differ in a setting have distinct names in summaries and warnings", () => {
   const staleness: Staleness = { ...SEEN, promise: "fresh" };
   const runs = ["calm", "killed"].map((faults) => {
     return makeRow({
@@ -101,7 +104,7 @@ test("runs that differ in a setting have different names, here and in warnings",
   for (const name of names) expect(warnings).toContain(name);
 });
 
-test("a run is sound if nothing was lost, stale or unread", () => {
+test("isSound is true only if nothing was lost, stale, unreadable or non-linearizable", () => {
   expect(judged({ promise: "eventual" })?.isSound).toBe(true);
   for (const seen of [{ staleReads: 1 }, { gone: 1 }, { goneEarlier: 1 }, { unread: 1 }]) {
     expect(judged({ promise: "eventual", ...seen })?.isSound).toBe(false);

@@ -1,4 +1,4 @@
-// Goal: the text and the verdict of `engines --suite faults` say no more than was tried.
+// Goal: the output of `engines --suite faults` makes claims only about cases that were run.
 
 import { expect, test } from "vitest";
 import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
@@ -18,15 +18,17 @@ const row: FaultRow = {
   note: "not tried: why",
 };
 
-test("a row without cases says why", () => {
+test("a row without cases is reported with the reason", () => {
   const rows = [row, { ...row, engine: "y" }];
   const text = formatFaultResult({ rows, skipped: [], seed: 7 } as unknown as FaultResult);
-  expect(text).toBe("No case was tried.\nSeed: 7\n\nNote: x, y: full disk: not tried: why\n");
+  expect(text).toBe("No cases were run.\nSeed: 7\n\nNote: x, y: full disk: not tried: why\n");
 });
 
-test("the verdict is on engines that had cases", () => {
+test("the verdict covers only engines for which cases were run", () => {
   const tried = { ...row, engine: "y", cases: 3, recovered: 3 };
-  expect(describeFaultVerdict([row, tried])).toBe("No lie, crash or hang of y in these cases.");
+  expect(describeFaultVerdict([row, tried])).toBe(
+    "No silent data loss, wrong data, crash or hang in these cases: y.",
+  );
   const liar = { ...tried, engine: "z", missingKey: 1 };
-  expect(describeFaultVerdict([row, tried, liar])).toMatch(/: z\. Of y: none\.$/);
+  expect(describeFaultVerdict([row, tried, liar])).toMatch(/: z\. Not affected: y\.$/);
 });

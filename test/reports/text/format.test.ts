@@ -14,7 +14,7 @@ import {
 
 const plain = (text: string): string => text.replaceAll("\u202f", " ");
 
-describe("figures for people", () => {
+describe("human-readable formatting", () => {
   test.each([
     [0, "0"],
     [999.4, "999"],
@@ -22,7 +22,7 @@ describe("figures for people", () => {
     [1234567, "1,234,567"],
     [-1234, "-1,234"],
     [undefined, ABSENT],
-  ])("count %s is %s", (value, text) => expect(formatCount(value)).toBe(text));
+  ])("formats the count %s as %s", (value, text) => expect(formatCount(value)).toBe(text));
 
   test.each([
     [0, "0"],
@@ -34,7 +34,7 @@ describe("figures for people", () => {
     [0.0123, "0.012"],
     [0.05, "0.050"],
     [0.00123, "0.0012"],
-  ])("digits of %d are %s", (value, text) => expect(formatDigits(value)).toBe(text));
+  ])("formats the number %d as %s", (value, text) => expect(formatDigits(value)).toBe(text));
 
   test.each([
     [1_230_000, "1.23 M"],
@@ -43,7 +43,7 @@ describe("figures for people", () => {
     [12, "12.0"],
     [0, "0"],
     [undefined, ABSENT],
-  ])("rate %s is %s", (value, text) => expect(plain(formatRate(value))).toBe(text));
+  ])("formats the rate %s as %s", (value, text) => expect(plain(formatRate(value))).toBe(text));
 
   test.each([
     [34, "34.0 ns"],
@@ -52,13 +52,13 @@ describe("figures for people", () => {
     [1_500_000_000, "1.50 s"],
     [0, "0 ns"],
     [Number.NaN, ABSENT],
-  ])("%s ns is %s", (value, text) => expect(plain(formatNanoseconds(value))).toBe(text));
+  ])("formats %s ns as %s", (value, text) => expect(plain(formatNanoseconds(value))).toBe(text));
 
   test.each([
     [512, "512 B"],
     [1024, "1.00 KiB"],
     [64 * 1024 * 1024, "64.0 MiB"],
-  ])("%d bytes are %s", (value, text) => expect(plain(formatBytes(value))).toBe(text));
+  ])("formats %d bytes as %s", (value, text) => expect(plain(formatBytes(value))).toBe(text));
 
   test.each([
     [850, "850 ms"],
@@ -66,14 +66,14 @@ describe("figures for people", () => {
     [59_990, "1 min 0 s"],
     [200_000, "3 min 20 s"],
     [7_500_000, "2 h 5 min"],
-  ])("%d ms are %s", (value, text) => expect(plain(formatDuration(value))).toBe(text));
+  ])("formats %d ms as %s", (value, text) => expect(plain(formatDuration(value))).toBe(text));
 
-  test("an instant without its fraction; other text as it is", () => {
+  test("drops a timestamp's fractional seconds, and leaves other text unchanged", () => {
     expect(formatInstant("2026-01-31T12:00:00.123Z")).toBe("2026-01-31 12:00:00 UTC");
     expect(formatInstant("yesterday")).toBe("yesterday");
   });
 
-  test("a command can be pasted into a shell", () => {
+  test("quotes a command so that it can be pasted into a shell", () => {
     const command = ["ringbench", "engines", "--note", "it's $HOME", "--records=1e6", ""];
     expect(formatCommand(command)).toBe(
       "ringbench engines --note 'it'\\''s $HOME' --records=1e6 ''",
@@ -81,7 +81,7 @@ describe("figures for people", () => {
   });
 });
 
-test("an estimate has coarse steps, and is never zero", () => {
+test("formatRoughly rounds an estimate to coarse steps, and never to zero", () => {
   const seconds = [0, 0.001, 1.77, 5.1, 90, 91, 253, 5400, 9000];
   const texts = seconds.map((each) => formatRoughly(1000 * each).replace("\u202f", " "));
   expect(texts.join(", ")).toBe("5 s, 5 s, 5 s, 10 s, 90 s, 2 min, 4 min, 90 min, 2.5 h");

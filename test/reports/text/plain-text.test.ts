@@ -7,7 +7,7 @@ import {
   toSingleLine,
 } from "../../../reports/text/plain-text.ts";
 
-test("what would be a command is shown, in lines or in one", () => {
+test("control characters are escaped, and toSingleLine joins lines", () => {
   expect(escapeControlCharacters("a\x1b[2Jb\x9b\x7f\u202ec\n\td\r\ne\rf")).toBe(
     "a\\u001b[2Jb\\u009b\\u007f\\u202ec\n\td\ne\\rf",
   );
@@ -15,7 +15,7 @@ test("what would be a command is shown, in lines or in one", () => {
   expect(escapeControlCharacters("µ – 你好 👩\u200d💻 é")).toBe("µ – 你好 👩\u200d💻 é");
 });
 
-test("JSON stays what it was", () => {
+test("escaped JSON parses to the same value", () => {
   const value = { "a\x9b": ["\x1b\x7f\u202e\u2028\uffff\r\n", "##["] };
   for (const indent of [0, 2]) {
     const text = escapeControlCharacters(JSON.stringify(value, null, indent));
@@ -24,7 +24,7 @@ test("JSON stays what it was", () => {
   }
 });
 
-test("Markdown and markup show the letters that they would act on", () => {
+test("special characters of Markdown and HTML are escaped", () => {
   expect(escapeMarkdownLine("<b>*a*</b>\n`b` | [c](d) _e_ ~f~ $g$ & \\")).toBe(
     "&lt;b&gt;\\*a\\*&lt;/b&gt; \\`b\\` \\| \\[c\\](d) \\_e\\_ \\~f\\~ \\$g\\$ &amp; \\\\",
   );

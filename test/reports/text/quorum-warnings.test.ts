@@ -7,21 +7,21 @@ import { makeQuorumRow } from "../quorum-fixture.ts";
 
 const FAR = "the measurement is far from the prediction";
 
-/** @param staleReads of 100,000 reads at R=1 W=1 */
+/** @param staleReads the number of stale reads out of 100,000, at R=1 W=1 */
 function renderReport(staleReads: number, predicted: number): string {
   const weak = makeQuorumRow({ r: 1, w: 1, staleReads, predicted });
   return reportHtml([makeResult([weak, makeQuorumRow({ r: 2, w: 2, predicted: 0 })])]);
 }
 
-test("a report says when a measurement is far from its prediction, in either direction", () => {
+test("a report warns if a measurement is far above or below its prediction", () => {
   expect(renderReport(0, 0.3).includes(FAR)).toBe(true);
   expect(renderReport(30_000, 0.01).includes(FAR)).toBe(true);
   expect(renderReport(33_000, 0.3).includes(FAR)).toBe(false);
   expect(renderReport(0, 0.00001).includes(FAR)).toBe(false);
 });
 
-test("a report does not call a setting fresh against its prediction", () => {
-  const [answer] = /The fastest without stale reads[^<]*/.exec(renderReport(0, 0.3))!;
+test("a report does not recommend a setting for which stale reads are predicted", () => {
+  const [answer] = /Fastest setting without stale reads[^<]*/.exec(renderReport(0, 0.3))!;
   expect(answer).toMatch(/^[^,]*r2 w2, .* r1 w1, .* but the model predicts stale reads for it\. /);
 });
 
@@ -31,7 +31,7 @@ test.each<[Partial<ClusterSettings>, string]>([
   [{ r: 2, w: 2, sloppy: true }, "no"],
   [{ r: 2, w: 2, pr: 2, sloppy: true }, "no"],
   [{ r: 2, w: 2, pr: 2, pw: 2, sloppy: true }, "yes"],
-])("whether the quorums %j of three replicas overlap: %s", (settings, expected) => {
+])("with N = 3, findQuorumOverlap of %j is %s", (settings, expected) => {
   const row = makeQuorumRow({ r: 1, w: 1 });
   expect(findQuorumOverlap({ ...row, cluster: { ...row.cluster!, ...settings } })).toBe(expected);
 });

@@ -1,4 +1,4 @@
-// Names of clusters: the same on the page, in warnings and on the terminal.
+// Short names of stores, which must be the same in the report, in warnings and in the terminal.
 
 import { expect, test } from "vitest";
 import { listReportSubjects } from "../../../reports/analysis/groups.ts";
@@ -7,7 +7,7 @@ import { listReportWarnings } from "../../../reports/text/warnings.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 
-test("a cluster beside other stores has one name in subjects and warnings", () => {
+test("a cluster compared with other stores has the same name in tables and warnings", () => {
   const rows = makeMixedRows({}).map((row) => {
     return row.target === "processes" ? { ...row, errors: 1 } : row;
   });
@@ -19,7 +19,7 @@ test("a cluster beside other stores has one name in subjects and warnings", () =
   expect(failed).toMatch(/^Operations failed: cluster of lsm workloada run 1 \(1\)/);
 });
 
-test("levels of reads and writes are words, and what all share is left out", () => {
+test("consistency levels are spelled out, and settings common to all are omitted", () => {
   const engines = ["memory x9 n9 rLOCAL_ONE wQUORUM lww", "memory x9 n9 rQUORUM wLOCAL_QUORUM lww"];
   const cluster = { nodes: 9, n: 9, conflicts: "lww" };
   const rows = engines.map((engine) => makeRow({ engine, over: { target: "sim", cluster } }));
@@ -31,7 +31,7 @@ test("levels of reads and writes are words, and what all share is left out", () 
   expect(formatOmittedTokens(subjects)).toBe("memory x9 n9 lww");
 });
 
-test("variants of an engine are named by what differs, and are told apart", () => {
+test("variants of an engine are named by the settings that differ", () => {
   const names = (variants: readonly Record<string, string | number>[]) => {
     const rows = variants.map((settings) => {
       const words = Object.entries(settings).map(([name, value]) => ` ${name}=${value}`);

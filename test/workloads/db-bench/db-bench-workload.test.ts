@@ -13,7 +13,7 @@ function workload(benchmark: string, records = 1000, operations = records): DbBe
   return new DbBenchWorkload({ benchmark, records, operations, seed: 1 });
 }
 
-/** db_bench's key: eight bytes big-endian, then "0" up to the length. */
+/** Formats a key as db_bench does: the number in eight big-endian bytes, padded with "0". */
 function keyOf(keyNumber: number, bytes = 16): string {
   const key = Buffer.alloc(bytes, "0");
   key.writeBigUInt64BE(BigInt(keyNumber), 0);
@@ -21,7 +21,7 @@ function keyOf(keyNumber: number, bytes = 16): string {
 }
 
 describe("db_bench", () => {
-  test("fillseq writes every key in order, several clients in turn", () => {
+  test("fillseq writes every key in order, interleaving the clients", () => {
     const keys = take(workload("fillseq").runClient(0, 1), 1000);
     keys.forEach((put, i) => {
       expect(put.kind).toBe(OperationKind.insert);
@@ -34,13 +34,13 @@ describe("db_bench", () => {
     expect(second).toEqual([1, 4, 7]);
   });
 
-  test("fillrandom draws with replacement: about 63 % of the keys", () => {
+  test("fillrandom draws with replacement, so it writes about 63 % of the keys", () => {
     const puts = take(workload("fillrandom", 20_000).runClient(0, 1), 20_000);
     const distinct = new Set(puts.map((put) => put.keyNumber)).size;
     expect(distinct / 20_000).toBeCloseTo(1 - 1 / Math.E, 1.9);
   });
 
-  test("random benchmarks draw evenly from all records", () => {
+  test("random benchmarks draw uniformly from all records", () => {
     const names = ["overwrite", "readrandom", "readmissing", "seekrandom", "deleterandom"];
     for (const name of [...names, "fillrandom", "readwhilewriting"]) {
       const counts = new Array<number>(100).fill(0);
@@ -51,13 +51,13 @@ describe("db_bench", () => {
     }
   });
 
-  test("readmissing asks for keys one byte longer than those there are", () => {
+  test("readmissing reads keys that are one byte longer than the stored keys", () => {
     for (const read of take(workload("readmissing").runClient(0, 1), 20)) {
       expect(text(read.key)).toBe(keyOf(read.keyNumber, 17));
     }
   });
 
-  test("the load has every key once, scattered, whoever shares in it", () => {
+  test("the load phase writes each key once, out of order, for any client count", () => {
     for (const clients of [1, 3, 7]) {
       const filled = workload("readrandom");
       const keys: number[] = [];
@@ -72,7 +72,7 @@ describe("db_bench", () => {
     }
   });
 
-  test("readseq and readreverse are one scan of all, from either end", () => {
+  test("readseq and readreverse are a single scan from the first or the last key", () => {
     const [forward] = take(workload("readseq", 500, 400).runClient(0, 1), 1);
     expect(forward).toMatchObject({ kind: OperationKind.scan, keyNumber: 0, scanLength: 400 });
     const [backward] = take(workload("readreverse", 500).runClient(0, 1), 1);
@@ -82,7 +82,7 @@ describe("db_bench", () => {
     expect(take(workload("seekrandom").runClient(0, 1), 1)[0]!.scanLength).toBe(1);
   });
 
-  test("values move through the pool and repeat only after it", () => {
+  test("values do not repeat within the value pool, and may be empty", () => {
     const client = workload("fillrandom").runClient(0, 1);
     const values = take(client, 2000).map((put) => text(put.value));
     expect(new Set(values).size).toBe(2000);
@@ -96,7 +96,7 @@ describe("db_bench", () => {
     expect(take(empty.runClient(0, 1), 3)[2]!.value.length).toBe(0);
   });
 
-  test("numbers above 2^32 have their key, and every benchmark fills its operation", () => {
+  test("key numbers above 2^32 are encoded, and each benchmark yields its operation", () => {
     const far = new DbBenchWorkload({
       benchmark: "readrandom",
       records: 2 ** 45,
@@ -115,7 +115,7 @@ describe("db_bench", () => {
     }
   });
 
-  test("fillsync has a thousandth of the operations, on a thousandth of the keys", () => {
+  test("fillsync runs 1/1000 of the operations on 1/1000 of the keys", () => {
     const synced = workload("fillsync", 50_000, 50);
     expect(synced.keyCount).toBe(50);
     expect(synced.recordCount).toBe(50_000);
@@ -135,7 +135,7 @@ describe("db_bench", () => {
     expect(keys).toEqual([0, 1, 2, 3, 4]);
   });
 
-  test("fills come first, and deletes last", () => {
+  test("the benchmark list starts with the fills and ends with deleterandom", () => {
     const stores = DB_BENCHMARK_NAMES.map((name) => findDbBenchmark(name).store);
     expect(stores.lastIndexOf("empty")).toBe(
       stores.filter((store) => store === "empty").length - 1,
@@ -143,16 +143,16 @@ describe("db_bench", () => {
     expect(DB_BENCHMARK_NAMES.at(-1)).toBe("deleterandom");
   });
 
-  test("the same seed and client replay", () => {
+  test("the same seed and client produce the same operations", () => {
     const stream = (index: number) => take(workload("fillrandom").runClient(index, 2), 100);
     expect(stream(0)).toEqual(stream(0));
     expect(stream(0)).not.toEqual(stream(1));
   });
 
-  test("what is wrong is named", () => {
+  test("invalid options are rejected with a message that names them", () => {
     const good = { benchmark: "fillseq", records: 10, operations: 10, seed: 1 };
     expect(() => new DbBenchWorkload({ ...good, benchmark: "readrandm" })).toThrow(
-      'unknown benchmark "readrandm"; the nearest is "readrandom"',
+      'unknown benchmark "readrandm"; the nearest match is "readrandom"',
     );
     expect(() => new DbBenchWorkload({ ...good, records: 0 })).toThrow("records must be");
     expect(() => new DbBenchWorkload({ ...good, keyBytes: 7 })).toThrow("key size must be");

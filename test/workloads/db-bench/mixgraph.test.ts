@@ -23,13 +23,16 @@ function drawn(next: () => number, cells: number, draws = DRAWS): number[] {
   return counts;
 }
 
-/** The hotness of the x-th range, from 1: the paper's two-term exponential, worked out here. */
+/**
+ * Returns the hotness of range x (1-based): an independent implementation of the two-term
+ * exponential in Cao et al., FAST 2020.
+ */
 function hotness(x: number): number {
   return 14.18 * Math.exp(-2.917 * x) + 0.0164 * Math.exp(-0.08082 * x);
 }
 
 describe("key ranges", () => {
-  test("are asked for by the two-term exponential, wherever they lie", () => {
+  test("are accessed according to the two-term exponential distribution", () => {
     const random = new Random(11);
     const keys = new MixgraphKeys(3000, new Random(5));
     expect(keys.rangeSize).toBe(100);
@@ -37,23 +40,24 @@ describe("key ranges", () => {
     const amplify = Math.floor(1 / hotness(30)) + 1;
     const shares = Array.from({ length: 30 }, (_, i) => Math.floor(amplify * hotness(i + 1)));
     const sum = shares.reduce((total, share) => total + share, 0);
-    // The cold ranges have equal shares: which of them is which cannot be told, so those of one
-    // share are one cell. By their counts the cells lie far apart.
+    // Ranges are shuffled, so cold ranges with equal weights cannot be distinguished. Ranges of the
+    // same weight are pooled into one cell. The cells' counts differ widely, so sorting by count
+    // identifies them.
     const sorted = [...counts].sort((a, b) => b - a);
     const cells = [...new Set(shares)].map((share) => {
       const same = shares.filter((each) => each === share).length;
       const taken = sorted.splice(0, same).reduce((total, count) => total + count, 0);
-      return { law: (same * share) / sum, taken };
+      return { probability: (same * share) / sum, observed: taken };
     });
     const p = chiSquareP(
-      cells.map(({ taken }) => taken),
-      cells.map(({ law }) => law),
+      cells.map(({ observed }) => observed),
+      cells.map(({ probability }) => probability),
     );
     expect(p).toBeGreaterThan(1e-4);
-    expect(cells[0]!.law).toBeCloseTo(0.807, 2);
+    expect(cells[0]!.probability).toBeCloseTo(0.807, 2);
   });
 
-  test("lie elsewhere by another seed, and nowhere else by the same", () => {
+  test("are shuffled deterministically by the seed", () => {
     const hottest = (seed: number) => {
       const keys = new MixgraphKeys(300, new Random(seed));
       const random = new Random(1);
@@ -65,7 +69,7 @@ describe("key ranges", () => {
     expect(places).toEqual([1, 2, 3, 4, 5, 6].map(hottest));
   });
 
-  test("few records are one range, and every key number is one of theirs", () => {
+  test("yield only valid key numbers, even with fewer records than ranges", () => {
     for (const records of [1, 2, 29, 30, 31, 1000]) {
       const keys = new MixgraphKeys(records, new Random(3));
       const random = new Random(4);
@@ -91,7 +95,7 @@ test("a key within its range follows the power law of its hashed rank", () => {
   expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
 });
 
-test("0.83 gets, 0.14 puts, 0.03 scans", () => {
+test("the operation mix is 83 % gets, 14 % puts and 3 % scans", () => {
   const random = new Random(2);
   const counts = drawn(() => drawMixgraphKind(random), 6);
   const law = new Array<number>(6).fill(0);
@@ -101,12 +105,15 @@ test("0.83 gets, 0.14 puts, 0.03 scans", () => {
   expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
 });
 
-/** P(X <= x) of the generalized Pareto law with theta 0. */
+/** Returns P(X <= x) for the generalized Pareto distribution with theta = 0. */
 function paretoCdf(x: number, k: number, sigma: number): number {
   return x <= 0 ? 0 : 1 - (1 + (k * x) / sigma) ** (-1 / k);
 }
 
-/** The law of ceil(X) modulo `max`, 0 .. max: of values above `max` only, or of all. */
+/**
+ * Returns the probabilities of ceil(X) modulo `max`, indexed from 0 to `max`. With `keepsMax`, the
+ * value `max` itself does not wrap to 0.
+ */
 function cutLaw(k: number, sigma: number, max: number, keepsMax: boolean): number[] {
   const law = new Array<number>(max + 1).fill(0);
   const upTo = 4e6;
@@ -114,27 +121,27 @@ function cutLaw(k: number, sigma: number, max: number, keepsMax: boolean): numbe
     const cell = x < max || (keepsMax && x === max) ? x : x % max;
     law[cell] = law[cell]! + paretoCdf(x, k, sigma) - paretoCdf(x - 1, k, sigma);
   }
-  // What lies further out is spread evenly by the modulus.
+  // The modulus spreads the remaining tail evenly.
   const rest = 1 - paretoCdf(upTo, k, sigma);
   for (let cell = 0; cell < max; cell++) law[cell] = law[cell]! + rest / max;
   return law;
 }
 
-test("sizes of values follow the generalized Pareto law", () => {
+test("value sizes follow the generalized Pareto distribution", () => {
   const random = new Random(21);
   const counts = drawn(() => drawMixgraphValueBytes(random), 1025);
   expect(chiSquareP(counts, cutLaw(0.2615, 25.45, 1024, true))).toBeGreaterThan(1e-4);
   const mean = counts.reduce((sum, count, size) => sum + count * size, 0) / DRAWS;
-  // The mean of the law is sigma / (1 - k) = 34.5, rounding up adds about a half.
+  // The distribution's mean is sigma / (1 - k) = 34.5, and rounding up adds about 0.5.
   expect(mean).toBeGreaterThan(33.5);
   expect(mean).toBeLessThan(36);
 });
 
-test("lengths of scans follow the generalized Pareto law, modulo 10,000", () => {
+test("scan lengths follow the generalized Pareto distribution, modulo 10,000", () => {
   const random = new Random(22);
   const counts = drawn(() => drawMixgraphScanLength(random), 10_001);
   const law = cutLaw(2.517, 14.236, 10_000, false);
-  // None is of no records.
+  // A scan length of 0 is raised to 1.
   law[1] = law[1]! + law[0]!;
   law[0] = 0;
   expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
@@ -144,7 +151,7 @@ describe("the workload", () => {
   const workload = (seed = 1) =>
     new DbBenchWorkload({ benchmark: "mixgraph", records: 9000, operations: 100, seed });
 
-  test("puts have values of their size, which differ; the others have none", () => {
+  test("only puts carry a value, the values vary, and only scans have a length", () => {
     const operations = take(workload().runClient(0, 1), 5000);
     const values = new Set<string>();
     for (const { kind, value, scanLength, key } of operations) {
@@ -156,7 +163,7 @@ describe("the workload", () => {
     expect(values.size).toBeGreaterThan(200);
   });
 
-  test("replays by seed and client; clients share the hot keys", () => {
+  test("is deterministic per seed and client, and clients share the hot keys", () => {
     const stream = (seed: number, client: number) =>
       take(workload(seed).runClient(client, 2), 300).map(({ kind, keyNumber }) => [
         kind,

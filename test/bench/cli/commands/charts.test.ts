@@ -24,7 +24,7 @@ const SWEEP = makeResult(
   }),
 );
 
-test("every chart becomes an SVG with text, a PDF, and a CSV of its points", async () => {
+test("each chart is written as an SVG with text, a PDF and a CSV of its points", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const out = path.join(dir, "paper");
   const file = resultIn(dir, SWEEP);
@@ -37,12 +37,12 @@ test("every chart becomes an SVG with text, a PDF, and a CSV of its points", asy
   expect(svg).toMatch(/<text[^>]*>hashlog<\/text>/);
   expect(fs.readFileSync(path.join(out, "sweep-1.pdf"), "latin1")).toMatch(/^%PDF/);
   expect(fs.readFileSync(path.join(out, "sweep-1.csv"), "utf8").split("\n")).toEqual([
-    ...["line,size of values,median,lowest,highest,problem", "hashlog,64,3002,3001,3003,"],
+    ...["line,value size,median,lowest,highest,problem", "hashlog,64,3002,3001,3003,"],
     ...["hashlog,256,2002,2001,2003,", "hashlog,1024,1002,1001,1003,", ""],
   ]);
 });
 
-test("another figure can be asked for, if the charts have it", async () => {
+test("--figure selects another metric, and suggests a name for a misspelt one", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const file = resultIn(dir, SWEEP);
   const asked = ["charts", file, "--out", path.join(dir, "paper"), "--figure"];
@@ -55,7 +55,7 @@ test("another figure can be asked for, if the charts have it", async () => {
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("Peak memory") });
 });
 
-/** Writes the charts of rows, and returns a function that reads one of the files. */
+/** Writes the charts of the rows, and returns a function that reads one of the output files. */
 async function draw(rows: readonly Row[], ...args: string[]) {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const out = path.join(dir, "paper");
@@ -79,7 +79,7 @@ test.each([
   expect(read(file)).toContain(line);
 });
 
-test("an unusable point is marked in the image and in the CSV, for its metrics only", async () => {
+test("an unusable point is marked in the SVG and the CSV, for affected metrics only", async () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
   const rows = SWEEP.rows.map((row, i) => (i === 0 ? { ...row, stats } : row));
   const read = await draw(rows, "--figure", "writeAmplification");
@@ -98,7 +98,7 @@ test("without a sweep a metric is drawn as bars, and unusable ones are marked", 
   );
 });
 
-test("a result without figures has no charts, which is said", async () => {
+test("a result without measurements is rejected, because it has no charts", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const failed = makeRow({ over: { failure: "ENGINE_IO: broken", operations: 0 } });
   const file = resultIn(dir, makeResult([failed]));
@@ -107,7 +107,7 @@ test("a result without figures has no charts, which is said", async () => {
   expect(fs.existsSync(path.join(dir, "paper"))).toBe(false);
 });
 
-test("a name that looks like a formula is text in the CSV of a chart", async () => {
+test("a name that looks like a spreadsheet formula is escaped in a chart's CSV", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const rows = SWEEP.rows.map((row) => ({ ...row, engine: "=cmd()" }));
   const out = path.join(dir, "paper");

@@ -18,7 +18,7 @@ function file(name: string, text: string): string {
   return full;
 }
 
-/** A history in edn: process 0 writes 1, then process 1 reads something. */
+/** Returns an EDN history in which process 0 writes 1, and then process 1 reads `value`. */
 const readsAfterWrite = (value: string) => `
 [{:process 0 :type :invoke :f :write :value 1}
  {:process 0 :type :ok :f :write :value 1}
@@ -27,7 +27,7 @@ const readsAfterWrite = (value: string) => `
 const FLAGS = ["--model", "register", "--format", "edn"];
 
 describe("check-history", () => {
-  test("one file: the document, and exit 0 or 1", async () => {
+  test("prints a JSON document for one file, and exits with 0 or 1 by verdict", async () => {
     const good = await cli(
       "check-history",
       file("good.edn", readsAfterWrite("1")),
@@ -52,7 +52,7 @@ describe("check-history", () => {
     expect(bad.err).toBe("ringbench: the history is not linearizable\n");
   });
 
-  test("several files: results in order, exit 1 when one is bad", async () => {
+  test("lists the results of several files in order, and exits with 1 on a violation", async () => {
     const files = [file("a.edn", readsAfterWrite("1")), file("b.edn", readsAfterWrite("2"))];
     const { exit, out } = await cli("check-history", ...files, ...FLAGS, "--json");
     expect(exit).toBe(1);
@@ -62,7 +62,7 @@ describe("check-history", () => {
     ]);
   });
 
-  test("a file that is no history does not take the verdicts of others with it", async () => {
+  test("still reports the verdicts of the other files when a file is invalid", async () => {
     const good = file("good2.edn", readsAfterWrite("1"));
     const files = [good, file("none.edn", "[1]"), path.join(dir, "nowhere"), good];
     const { exit, out, err } = await cli("check-history", ...files, ...FLAGS, "--json");
@@ -77,7 +77,7 @@ describe("check-history", () => {
     expect(text.out.match(/good2\.edn: linearizable/g)).toHaveLength(2);
   });
 
-  test("the end of the name says which format it has", async () => {
+  test("infers the format from the file extension", async () => {
     const name = file("named.edn", readsAfterWrite("1"));
     expect(await cli("check-history", name, "--model", "register")).toMatchObject({ exit: 0 });
     const event = { process: 0, f: "read", value: null };
@@ -87,7 +87,7 @@ describe("check-history", () => {
     expect({ exit, err }).toEqual({ exit: 0, err: "" });
   });
 
-  test("a text that seems to have another format is told so", async () => {
+  test("suggests the right --format when the content looks like another format", async () => {
     const flags = ["--model", "register", "--format"];
     const name = file("other.edn", readsAfterWrite("1"));
     expect((await cli("check-history", name, ...flags, "jsonl")).err).toContain("--format edn?");
@@ -97,7 +97,7 @@ describe("check-history", () => {
     expect((await cli("check-history", lines, ...flags, "jepsen-log")).err).toContain("jsonl?");
   });
 
-  test("--independent is for formats without keys", async () => {
+  test("accepts --independent only for formats without keys", async () => {
     const pair = "{:process 0 :type :invoke :f :write :value [1 2]}";
     const name = file("pair.edn", pair);
     expect((await cli("check-history", name, ...FLAGS)).err).toContain("--independent");
@@ -106,7 +106,7 @@ describe("check-history", () => {
     expect((await cli("check-history", name, ...flags)).exit).toBe(64);
   });
 
-  test("--initial is what every object holds at the start, typed as in the file", async () => {
+  test("--initial sets the initial value of every object, in the syntax of the file", async () => {
     const read = (value: string) =>
       `{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value ${value}}`;
     const judged = async (value: string, ...flags: string[]) =>
@@ -118,10 +118,8 @@ describe("check-history", () => {
     expect((await judged("nil", "nil")).exit).toBe(0);
     const quotes = await judged('"0"', "0");
     expect(quotes).toMatchObject({ exit: 64, out: "" });
-    expect(quotes.err).toContain('number 0 of --initial is never equal to the text "0" of line 1');
-    expect((await judged("0", '"0"')).err).toContain(
-      "number 0 of line 1 is never equal to the text",
-    );
+    expect(quotes.err).toContain('number 0 (--initial) never equals the string "0" (line 1)');
+    expect((await judged("0", '"0"')).err).toContain("number 0 (line 1) never equals the string");
     const line =
       '{"process":0,"type":"invoke","f":"get"}\n{"process":0,"type":"ok","f":"get","value":"0"}';
     const lines = file("initial.jsonl", line);
@@ -131,10 +129,10 @@ describe("check-history", () => {
     expect((await cli("check-history", lines, ...flags, "0")).exit).toBe(64);
   });
 
-  test("no violation is told that may be about quotation marks", async () => {
+  test('rejects a history that mixes 1 and "1", instead of reporting a violation', async () => {
     const mixed = await cli("check-history", file("mixed.edn", readsAfterWrite('"1"')), ...FLAGS);
     expect(mixed).toMatchObject({ exit: 64, out: "" });
-    expect(mixed.err).toContain('the number 1 of line 2 is never equal to the text "1" of line 5');
+    expect(mixed.err).toContain('the number 1 (line 2) never equals the string "1" (line 5)');
     expect((await cli("check-history", file("two.edn", readsAfterWrite("2")), ...FLAGS)).exit).toBe(
       1,
     );
@@ -142,12 +140,12 @@ describe("check-history", () => {
 
   test.each([
     ["register", "edn", "abc", `--initial '"abc"'`],
-    ["register", "edn", "1 2", "is no value as edn has them"],
-    ["register", "jsonl", "nil", "false, null, or a text"],
-    ["register", "jsonl", "9007199254740993", "is no value as jsonl has them"],
-    ["kv-append", "edn", "0", "the value of a kv-append is a text, not 0"],
-    ["mutex", "edn", '"held"', "a mutex is free before the first operation"],
-  ])("a %s in %s cannot start with %s", async (model, format, initial, message) => {
+    ["register", "edn", "1 2", "is not a valid edn value"],
+    ["register", "jsonl", "nil", "false, null, or a quoted string"],
+    ["register", "jsonl", "9007199254740993", "is not a valid jsonl value"],
+    ["kv-append", "edn", "0", "the initial value of a kv-append must be a string, got 0"],
+    ["mutex", "edn", '"held"', "a mutex cannot have an initial value; it always starts free"],
+  ])("a %s model in %s format rejects --initial %s", async (model, format, initial, message) => {
     const flags = ["--model", model, "--format", format, "--initial", initial];
     const { exit, err } = await cli("check-history", file("none.in", "[]"), ...flags);
     expect(exit).toBe(64);
@@ -162,18 +160,18 @@ describe("check-history", () => {
     const text = await cli("check-history", odd, ...flags);
     expect(text.exit).toBe(0);
     expect(text.out).toContain(
-      "1 failed cas has an error that is not known: it counts as never run",
+      "1 failed cas has an unrecognised error: it counts as never executed",
     );
     const { out } = await cli("check-history", odd, ...flags, "--json");
     expect(JSON.parse(out)).toMatchObject({ linearizable: true, unknownErrors: 1 });
     const known = file("known.txt", lines(" :connection-refused"));
     const quiet = await cli("check-history", known, ...flags);
     expect(quiet).toMatchObject({ exit: 0 });
-    expect(quiet.out).not.toContain("not known");
+    expect(quiet.out).not.toContain("unrecognised");
     expect((await cli("check-history", file("plain.txt", lines("")), ...flags)).exit).toBe(1);
   });
 
-  test("a person reads what cannot be placed, and what was before it", async () => {
+  test("the text output shows the violating operation and the operations before it", async () => {
     const { exit, out } = await cli(
       "check-history",
       file("c.edn", readsAfterWrite("nil")),
@@ -181,12 +179,14 @@ describe("check-history", () => {
     );
     expect(exit).toBe(1);
     expect(out).toMatch(/c\.edn: NOT linearizable, 2 operations, \d+\.\d ms\n/);
-    expect(out).toContain("no order of the operations explains line 4-5: process 1 read nil\n");
-    expect(out).toContain("it ends in:\n    line 2-3: process 0 write 1\n");
+    expect(out).toContain(
+      "no valid order of the operations includes line 4-5: process 1 read nil\n",
+    );
+    expect(out).toContain("its last operations are:\n    line 2-3: process 0 write 1\n");
   });
 
-  test("a bound that is hit is no verdict: exit 2", async () => {
-    // A value that is written twice leaves open which write a read has seen.
+  test("exits with 2 and no verdict when --max-states is reached", async () => {
+    // When a value is written twice, the checker must search for the write that a read observed.
     const twice = "{:process 2 :type :invoke :f :write :value 1}";
     const name = file("d.edn", `${readsAfterWrite("1")}\n${twice}`);
     const { exit, out, err } = await cli(
@@ -199,44 +199,49 @@ describe("check-history", () => {
     );
     expect(exit).toBe(2);
     expect(JSON.parse(out)).toMatchObject({ linearizable: "unknown", undecided: [""] });
-    expect(err).toContain("undecided: try more than 1 states");
+    expect(err).toContain("undecided: raise --max-states above 1");
   });
 
   test.each([
     [
-      "a line that is wrong",
+      "a completion without an invocation",
       "{:process 0 :type :ok :f :read :value 1}",
       FLAGS,
-      "bad.in, line 1: process 0 ends a read",
+      "bad.in, line 1: process 0 completes a read",
     ],
-    ["another model", "{:process 0 :type :invoke :f :cas :value [1 2]}", FLAGS, "HISTORY_MODEL"],
     [
-      "a model that there is not",
+      "an operation of another model",
+      "{:process 0 :type :invoke :f :cas :value [1 2]}",
+      FLAGS,
+      "HISTORY_MODEL",
+    ],
+    [
+      "an unknown model",
       "[]",
       ["--model", "regster", "--format", "edn"],
       "it is one of register, ",
     ],
     [
-      "a format that there is not",
+      "an unknown format",
       "[]",
       ["--model", "mutex", "--format", "json"],
       "it is one of jepsen-log, ",
     ],
-    ["no model", "[]", ["--format", "edn"], "needs --model, one of register"],
-    ["no format", "[]", ["--model", "mutex"], "needs --format, one of jepsen-log"],
-    ["no bound", "[]", [...FLAGS, "--max-states", "0"], "must be at least 1"],
-  ])("%s: one line, exit 64", async (_, text, flags, message) => {
+    ["a missing --model", "[]", ["--format", "edn"], "needs --model, one of register"],
+    ["a missing --format", "[]", ["--model", "mutex"], "needs --format, one of jepsen-log"],
+    ["--max-states 0", "[]", [...FLAGS, "--max-states", "0"], "must be at least 1"],
+  ])("rejects %s with a one-line error and exit code 64", async (_, text, flags, message) => {
     const { exit, out, err } = await cli("check-history", file("bad.in", text), ...flags, "--json");
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err).toContain(message);
     expect(err.trim().split("\n")).toHaveLength(1);
   });
 
-  test("no file, and one that is not there", async () => {
+  test("rejects a missing file argument and a nonexistent file", async () => {
     expect(await cli("check-history", ...FLAGS)).toMatchObject({ exit: 64 });
     const { exit, err } = await cli("check-history", path.join(dir, "nowhere"), ...FLAGS);
     expect(exit).toBe(64);
-    expect(err).toContain("there is no such file");
+    expect(err).toContain("no such file");
   });
 
   test("--help has an example, --schema describes the document", async () => {

@@ -1,5 +1,6 @@
-// `ringbench conform`: the command runs in the process of the tests, and in one of its own where
-// signals and the real output matter. The engine has another process in any case.
+// Tests `ringbench conform`. The command runs in the test process, or in a child process where
+// signals or the real output streams matter. The engine under test always runs in a separate
+// process.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -50,7 +51,9 @@ interface Ended {
   readonly err: string;
 }
 
-/** Has an empty folder for its data, in which nothing may be left, whatever the engine did. */
+/**
+ * Runs `conform` with an empty data folder, and asserts that the folder is empty again afterwards.
+ */
 async function conform(argv: string[]): Promise<Ended> {
   const data = fs.mkdtempSync(path.join(dir, "run-"));
   const ended = await cli("conform", ...argv, "--dir", data);
@@ -58,7 +61,10 @@ async function conform(argv: string[]): Promise<Ended> {
   return ended;
 }
 
-/** As a user runs it: in a process and a folder of its own, in which nothing may be left. */
+/**
+ * Runs `conform` as a user would, in a child process with its own working directory. Rejects if the
+ * command leaves files there.
+ */
 function conformAside(argv: string[], onError: (err: string, kill: () => void) => void = () => {}) {
   const cwd = fs.mkdtempSync(path.join(dir, "run-"));
   return new Promise<Ended>((resolve, reject) => {
@@ -76,7 +82,7 @@ function conformAside(argv: string[], onError: (err: string, kill: () => void) =
     child.on("close", (exit) => {
       const left = fs.readdirSync(cwd);
       if (left.length === 0) resolve({ exit, out, err });
-      else reject(new Error(`it left ${left.join(", ")}`));
+      else reject(new Error(`the command left files behind: ${left.join(", ")}`));
     });
   });
 }
@@ -89,8 +95,8 @@ async function conformJson(
   return { ...ended, document: JSON.parse(ended.out) as ConformDocument };
 }
 
-describe("the example of the documentation", () => {
-  test("conforms, with a short benchmark behind it", async () => {
+describe("the example engine of the documentation", () => {
+  test("conforms, and is then benchmarked briefly", async () => {
     const { exit, out, document } = await conformJson([TINY], conformAside);
     expect(document.cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     expect(exit, out).toBe(0);
@@ -103,24 +109,27 @@ describe("the example of the documentation", () => {
     for (const row of benchmark!.rows) expect(row.errors).toBe(0);
   });
 
-  test("has fewer than 100 lines, and claims a level that is synced", () => {
+  test("has fewer than 100 lines, and supports durability level sync", () => {
     const text = fs.readFileSync(TINY, "utf8");
     expect(text.trimEnd().split("\n").length).toBeLessThan(100);
     expect(text).toContain('durability: ["os", "sync"]');
   });
 });
 
-/** Each broken engine, the rule that it breaks, and how cases begin that must fail and are run. */
+/**
+ * The broken engines, each with the rule that it violates (see docs/own-engine.md) and the name
+ * prefix of the cases that must fail.
+ */
 const BROKEN = [
   { name: "broken-delete", rule: "R6", failing: "reopen: deletes stay" },
   { name: "broken-order", rule: "R1", failing: "scans: bytewise order" },
   { name: "broken-kill", rule: "R6", failing: "crash: kill -9 at os" },
   { name: "broken-batch", rule: "batch", failing: "power: a batch" },
-  { name: "broken-level", rule: "R6", failing: "power: a loss at sync" },
+  { name: "broken-level", rule: "R6", failing: "power: a power loss at sync" },
 ] as const;
 
 describe("a broken engine", () => {
-  test("of every kind is in the table", () => {
+  test("is listed in BROKEN for every broken-* fixture", () => {
     const names = fs
       .readdirSync(path.dirname(fixture("base")))
       .filter((one) => /^broken-/.test(one));
@@ -128,7 +137,7 @@ describe("a broken engine", () => {
   });
 
   test.each(BROKEN)(
-    "$name fails with exit 1, the rule $rule named",
+    "$name fails with exit code 1, and rule $rule is reported",
     async ({ name, rule, failing }) => {
       const narrow = NIGHTLY ? [] : ["--filter", failing];
       const broken = await conformJson([fixture(name), ...narrow]);
@@ -142,7 +151,7 @@ describe("a broken engine", () => {
       expect(found, failed.map((one) => one.name).join("; ")).toMatchObject({ rule });
       expect(found!.repeat).toContain("--seed 1 --filter");
       expect(broken.document.benchmark).toBeUndefined();
-      // What the broken ones fail, the engine under them passes.
+      // The base engine, which the broken engines wrap, passes the same cases.
       const options = {
         fileSystem: nodeFileSystem,
         tempDir: path.join(dir, `base-${name}`),
@@ -155,36 +164,38 @@ describe("a broken engine", () => {
     },
   );
 
-  test("is told to a person: rule, claim, what was seen, and how to see it again", async () => {
+  test("is reported with the rule, the claim, the observation and a repro command", async () => {
     const { exit, out } = await conformAside([
       fixture("broken-level"),
       "--filter",
-      "power: at sync",
+      "power: at level sync",
     ]);
     expect(exit).toBe(1);
-    expect(out).toMatch(/FAIL {2}R6 +power: at sync each write has an fdatasync of its own/);
-    expect(out).toContain("rule R6: an acknowledged write is as safe as the level says");
+    expect(out).toMatch(/FAIL {2}R6 +power: at level sync, each write gets its own fdatasync/);
+    expect(out).toContain(
+      "rule R6: an acknowledged write is as durable as the durability level guarantees",
+    );
     expect(out).toContain("claimed by supports.durability sync");
-    expect(out).toContain("seen: 8 writes at sync, asked for in one turn, had 0 syncs");
+    expect(out).toContain("seen: 8 writes issued in one tick at level sync caused only 0 syncs");
     expect(out).toMatch(
-      /again: npm run -s ringbench -- conform \S+ --seed 1 --filter 'power: at sync/,
+      /again: npm run -s ringbench -- conform \S+ --seed 1 --filter 'power: at level sync/,
     );
   });
 });
 
-describe("an engine that takes its process with it", () => {
+describe("an engine that hangs or crashes its process", () => {
   const filter = ["--filter", "basics: getMany"];
 
-  test("by a call without an end", async () => {
+  test("fails the case if a call never returns", async () => {
     const { exit, document } = await conformJson([
       ...[fixture("hanging"), ...filter],
       ...["--timeout", "2"],
     ]);
     expect(exit).toBe(1);
-    expect(document.cases[0]!.message).toBe("no answer within 2 s: it hangs");
+    expect(document.cases[0]!.message).toBe("no response within 2 s: the process hangs");
   });
 
-  test("before any case, when `open` never comes back: it says so", async () => {
+  test("is reported before any case runs if `open` never returns", async () => {
     const module = path.join(dir, "open-hangs.ts");
     const nullModule = JSON.stringify(path.resolve("engines/null/null.ts"));
     fs.writeFileSync(
@@ -195,31 +206,31 @@ describe("an engine that takes its process with it", () => {
     );
     const { exit, err } = await cli("conform", module, "--timeout", "2", "--dir", dir);
     expect(exit).toBe(70);
-    expect(err).toMatch(/`open` hangs, .*no answer within 2 s; .*--timeout/);
+    expect(err).toMatch(/`open` or .* hangs: no response within 2 s; .*--timeout/);
   });
 
-  test("by ending it", async () => {
+  test("fails the case if it exits the process", async () => {
     const { exit, document } = await conformJson([fixture("exiting"), ...filter]);
     expect(exit).toBe(1);
     expect(document.cases[0]!.message).toBe("the process ended (exit code 0)");
   });
 
-  test("by a rejection that nobody handles; the next case goes on", async () => {
+  test("fails the case on an unhandled rejection, and the next case still runs", async () => {
     const { exit, document } = await conformJson([...[fixture("rejecting"), "--filter", "basics"]]);
     expect(exit).toBe(1);
     const failed = document.cases.filter(({ outcome }) => outcome === "failed");
     expect(failed.map(({ name }) => name)).toEqual([
       "basics: an empty value is not an absent key",
-      "basics: getMany keeps the order, with gaps and repeats",
-      "basics: a caller may reuse its buffers as soon as a call returned (R2)",
+      "basics: getMany keeps the order, with absent and repeated keys",
+      "basics: the caller may reuse its buffers as soon as a call returns",
     ]);
-    const why = "a rejection that nobody handles: Error: nobody waited for this";
+    const why = "unhandled rejection: Error: nobody waited for this";
     for (const { message } of failed) expect(message).toBe(why);
     expect(document.passed).toBe(document.cases.length - 3);
   });
 });
 
-/** A module of the user. */
+/** Writes a user-supplied module, and returns its path. */
 function own(name: string, text: string): string {
   const file = path.join(dir, "own", name);
   fs.mkdirSync(path.dirname(file), { recursive: true });
@@ -232,36 +243,38 @@ describe("a compaction policy", () => {
     return own(`${name}.mjs`, `export const policy = { name: "${name}", runs: 4, plan: ${plan} };`);
   };
 
-  test("that leaves out a table between two others breaks P2, and no other rule", async () => {
+  test("violates only rule P2 (docs/own-policy.md) if it skips a table in age order", async () => {
     const odd = "tables: runs.filter((_, i) => i !== 2).map(({ id }) => id)";
     const plan = `({ levels: [runs] }) => runs.length > 4 ? { ${odd}, toLevel: 0 } : undefined`;
     const { exit, err, document } = await conformJson([policy("leaving", plan)]);
     expect(exit, err).toBe(1);
     expect(document).toMatchObject({ engine: "lsm", policy: "leaving", brokenRules: ["P2"] });
     const [found] = document.cases.filter(({ outcome }) => outcome === "failed");
-    expect(found!.message).toMatch(/^seed 1, tree \d+ of .*: it leaves out table \d+ between/);
+    expect(found!.message).toMatch(
+      /^seed 1, tree \d+ of .*: the plan skips table \d+, whose age is between/,
+    );
     expect(found!.repeat).toContain("--seed 1 --filter 'trees: ");
     expect(err).toContain("leaving does not conform");
     expect(document.benchmark).toBeUndefined();
   });
 
-  test("that never ends a plan is stopped, and only once", async () => {
-    // It stands still without work, as a loop would take the processor from other tests.
+  test("that hangs while planning is stopped, and fails only one case", async () => {
+    // The policy blocks instead of spinning, so that it does not take CPU time from other tests.
     const plan = "() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)";
     const { exit, document } = await conformJson([policy("endless", plan), "--timeout", "2"]);
     expect(exit).toBe(1);
     expect(document).toMatchObject({ failed: 1, passed: 0, brokenRules: ["plan"] });
-    expect(document.cases[0]!.message).toBe("no answer within 2 s: it hangs");
+    expect(document.cases[0]!.message).toBe("no response within 2 s: the process hangs");
   });
 
-  test("that is the example of the documentation conforms", async () => {
+  test("from the documentation conforms, and has fewer than 50 lines", async () => {
     const { exit, document } = await conformJson([TINY_POLICY]);
     expect(document.cases.filter(({ outcome }) => outcome !== "passed")).toEqual([]);
     expect(exit).toBe(0);
     expect(fs.readFileSync(TINY_POLICY, "utf8").split("\n").length).toBeLessThan(50);
   });
 
-  test("of ours conforms by its name", async () => {
+  test("that is built in can be selected by name, and conforms", async () => {
     const { exit, out } = await conform(["tiered", "--filter", "trees: plans end"]);
     expect(exit).toBe(0);
     expect(out).toContain("tiered, a compaction policy of lsm");
@@ -269,13 +282,18 @@ describe("a compaction policy", () => {
   });
 });
 
-describe("wrong usage", () => {
+describe("invalid usage", () => {
   test.each([
-    ["no module", [], 64, "conform needs <module>"],
-    ["a name that nobody has", ["hashlgo"], 64, "there are hashlog, lsm"],
-    ["a file that is not there", ["./none.ts"], 64, "engine ./none.ts: no such file"],
-    ["a filter that no case has", [TINY, "--filter", "crsh"], 64, 'the nearest is "crash"'],
-    ["a seed that is none", [TINY, "--seed", "x"], 64, "--seed"],
+    ["rejects a missing module argument", [], 64, "conform requires <module>"],
+    ["rejects an unknown engine name", ["hashlgo"], 64, "there are hashlog, lsm"],
+    ["rejects a nonexistent file", ["./none.ts"], 64, "engine ./none.ts: no such file"],
+    [
+      "rejects a filter that matches no case",
+      [TINY, "--filter", "crsh"],
+      64,
+      'did you mean "crash"?',
+    ],
+    ["rejects a seed that is not a number", [TINY, "--seed", "x"], 64, "--seed"],
   ] as const)("%s", async (_, argv, code, message) => {
     const { exit, err, out } = await cli("conform", ...argv, "--dir", path.join(dir, "usage"));
     expect(err).toContain(message);
@@ -283,7 +301,7 @@ describe("wrong usage", () => {
     expect(out).toBe("");
   });
 
-  test("a module that does not load is a failure at run time", async () => {
+  test("exits with 70 if the module fails to load, and with 64 if it is invalid", async () => {
     const late =
       "setTimeout(() => { throw new Error('late'); }, 0);\n" +
       "await new Promise((resolve) => setTimeout(resolve, 60_000));\n";
@@ -297,30 +315,32 @@ describe("wrong usage", () => {
       conform([own("many.mjs", "export const policy = { name: 'x', runs: 21, plan() {} };")]),
     ]);
     for (const one of [throws, wrong, dies, ends]) expect(one).toMatchObject({ exit: 70, out: "" });
-    expect(throws.err).toMatch(/ENGINE_UNAVAILABLE: .*throws\.mjs does not load: .*not today/);
+    expect(throws.err).toMatch(/ENGINE_UNAVAILABLE: cannot load .*throws\.mjs: .*not today/);
     expect(throws.err).toMatch(/ \(at \/.*throws\.mjs:1:7\)\n$/);
     expect(wrong.err).toMatch(
-      /does not load: Unexpected token '='; .* \(at \/.*wrong\.mjs:2:14\)\n$/,
+      /cannot load .*wrong\.mjs: Unexpected token '='; .* \(at \/.*wrong\.mjs:2:14\)\n$/,
     );
-    expect(dies.err).toMatch(/does not load: .*Error: late; .* \(at \/.*late\.mjs:1:26\)\n$/);
+    expect(dies.err).toMatch(
+      /cannot load .*late\.mjs: .*Error: late; .* \(at \/.*late\.mjs:1:26\)\n$/,
+    );
     expect(ends.err).toContain("the process ended (exit code 3)");
     expect(none.exit).toBe(64);
     expect(none.err).toContain("`description` is missing");
     expect(other.exit).toBe(64);
     expect(other.err).toContain("neither an EngineModule as `engine`, nor a CompactionPolicy as");
     expect(many.exit).toBe(64);
-    expect(many.err).toContain("`runs` must be a whole number from 1 to 20");
+    expect(many.err).toContain("`runs` must be an integer from 1 to 20");
   });
 });
 
-test("what the engine prints is not in the document", async () => {
+test("output that the engine prints does not corrupt the JSON document", async () => {
   const words = [fixture("talking"), "--filter", "locking"];
   const { exit, document } = await conformJson(words, conformAside);
   expect(exit).toBe(0);
   expect(document.passed).toBe(document.cases.length);
 });
 
-test("Ctrl-C gives the cases there are, exit 130, and nothing is left behind", async () => {
+test("Ctrl-C reports the finished cases, exits with 130 and leaves no files", async () => {
   let sent = false;
   const ended = await conformAside([TINY, "--json"], (err, kill) => {
     if (sent || !err.includes("[10/")) return;
@@ -334,7 +354,7 @@ test("Ctrl-C gives the cases there are, exit 130, and nothing is left behind", a
   expect(document.benchmark).toBeUndefined();
 });
 
-test("the schema of the document is published", async () => {
+test("--schema prints the schema of the JSON document", async () => {
   const { exit, out } = await cli("conform", "--schema");
   expect(exit).toBe(0);
   const schema = JSON.parse(out) as { required: string[] };

@@ -1,4 +1,4 @@
-// `ringbench hlog`: what it says beside the figures, which test/reports/hdr checks.
+// Tests the notes and errors of `ringbench hlog`. Its numbers are checked in test/reports/hdr.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,7 +18,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** A log that starts at second 100, with an interval at each of some seconds. */
+/** Writes a log whose start time is second 100, with a one-second interval at each given second. */
 function logOf(seconds: readonly number[], comment = "made by hand"): string {
   const histogram = new Histogram();
   histogram.recordCount(42, 1);
@@ -31,11 +31,11 @@ function logOf(seconds: readonly number[], comment = "made by hand"): string {
   return file;
 }
 
-test("intervals before the start time are counted where --from leaves them out", async () => {
+test("--from excludes intervals before the log's start time, and reports how many", async () => {
   const file = logOf([98, 99, 100, 101]);
   const some = await cli("hlog", file, "--from", "1", "--json");
   expect(some.err).toBe(
-    "ringbench: 2 intervals began before the log's start time and are left out\n",
+    "ringbench: 2 intervals began before the log's start time and are excluded\n",
   );
   expect(JSON.parse(some.out)).toMatchObject({ intervals: 1, beforeStart: 2 });
   const all = await cli("hlog", file, "--json");
@@ -43,15 +43,15 @@ test("intervals before the start time are counted where --from leaves them out",
   expect(JSON.parse(all.out)).toMatchObject({ intervals: 4, totalCount: 4 });
 });
 
-test("--unit names the unit where the log does not", async () => {
+test("--unit sets the unit if the log does not record one", async () => {
   const file = logOf([100]);
-  expect((await cli("hlog", file)).out).toContain("name it with --unit");
+  expect((await cli("hlog", file)).out).toContain("set it with --unit");
   const named = await cli("hlog", file, "--unit", "us");
   expect(named.out).toContain("unit       microseconds\n");
   const ours = logOf([100], "ringbench: lsm, get, run 1, service time in nanoseconds");
   expect((await cli("hlog", ours, "--unit", "ns")).exit).toBe(0);
   const { exit, err } = await cli("hlog", ours, "--unit", "ms");
-  expect([exit, err]).toEqual([64, expect.stringContaining("in nanoseconds: leave --unit out")]);
+  expect([exit, err]).toEqual([64, expect.stringContaining("in nanoseconds: remove --unit")]);
   expect((await cli("hlog", file, "--unit", "s")).err).toContain("it is one of ns, us, ms");
 });
 
@@ -67,7 +67,7 @@ test.each([
   ["YCSB's summary", "[OVERALL], RunTime(ms), 12\n[READ], 99thPercentileLatency(us), 40\n"],
   ["a table of percentiles", "Running 5s test\n  Latency Distribution\n     50%  250.00us\n"],
   ["a table of percentiles", "Microseconds per read:\nPercentiles: P50: 1.20 P75: 1.90\n"],
-])("a text with percentiles is named: %s", async (name, text) => {
+])("a percentile report is rejected, and identified as: %s", async (name, text) => {
   const file = path.join(dir, "percentiles.txt");
   fs.writeFileSync(file, text);
   const { exit, err } = await cli("hlog", file);

@@ -1,4 +1,5 @@
-// The files and refusals of `ringbench new`. test/starters.test.ts installs and runs the projects.
+// Tests the files that `ringbench new` generates, and the inputs that it rejects.
+// test/starters.test.ts installs and runs the generated projects.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -21,7 +22,7 @@ const EMPTY = { version: "1.2.3", bytes: Buffer.alloc(0) };
 let room: string;
 let tarball: string;
 
-/** A package without code, which npm reads in a moment. */
+/** Creates the tarball of a package without code, which npm reads quickly. */
 function tarballOf(name: string): string {
   write(room, { "package/package.json": JSON.stringify({ name, version: "7.8.9" }) });
   execFileSync("tar", ["-czf", `${name}.tgz`, "package"], { cwd: room });
@@ -84,7 +85,7 @@ describe("new engine", () => {
     ["hashlog", "my-hashlog"],
     ["ringbench", "my-ringbench"],
     ["___", "mine"],
-  ])("in the folder %s the engine is %s", (dir, name) => {
+  ])("derives the engine name from the folder: %s becomes %s", (dir, name) => {
     const starter = createEngineStarter(dir, "module", EMPTY);
     expect(textIn(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
     expect(JSON.parse(textIn(starter, "package.json")).name).toBe(name);
@@ -93,7 +94,7 @@ describe("new engine", () => {
   test.each([
     ["module", "./src/engine.ts"],
     ["commonjs", "./dist/engine.js"],
-  ] as const)("of type %s it runs %s", (type, engine) => {
+  ] as const)("a project of type %s runs %s in its scripts", (type, engine) => {
     const manifest = JSON.parse(textIn(createEngineStarter("mine", type, EMPTY), "package.json"));
     expect(manifest.type).toBe(type);
     expect(manifest.scripts.test).toContain(`conform ${engine} `);
@@ -105,14 +106,14 @@ describe("new gate", () => {
   const gateOf = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
     createGateStarter(dir, { type: undefined, ...flags }, EMPTY);
 
-  test("adds files that git takes whatever the repository ignores, and changes none", async () => {
+  test("adds files that git tracks despite .gitignore, and changes no existing file", async () => {
     const own = { "package.json": "{}", ".gitignore": "*.tgz\nvendor/\npackage-lock.json\n" };
     const dir = write(newDir(), own);
     const git = (...words: string[]) => execFileSync("git", words, { cwd: dir, encoding: "utf8" });
     git("init", "--quiet");
     const { exit, out } = await cli("new", "gate", dir, "--from", tarball);
     expect(exit).toBe(0);
-    expect(out).toContain("The gate measures a Map until");
+    expect(out).toContain("The gate measures a placeholder Map until");
     write(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
     const names = [".gitignore", "README.md", "gate.sh", "gated-engine.js", "package-lock.json"];
     expect(git("ls-files", "--others", "--exclude-standard").trim().split("\n")).toEqual([
@@ -126,18 +127,22 @@ describe("new gate", () => {
     ["{}", undefined, "commonjs", "exports.engine ="],
     ['{ "type": "module" }', undefined, "module", "export const engine ="],
     ['{ "type": "module" }', "commonjs", "commonjs", "exports.engine ="],
-  ] as const)("for %s and --type %s the adapter is %s, and runs", (text, type, is, line) => {
-    const dir = repository({ "package.json": text });
-    for (const file of gateOf(dir, { type }).files) write(dir, { [file.path]: `${file.content}` });
-    expect(JSON.parse(read(dir, "perf-gate/package.json")).type).toBe(is);
-    expect(read(dir, "perf-gate/gated-engine.js")).toContain(line);
-    // Only a process of ringbench answers to its name where it is not installed.
-    const words = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
-    const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
-    const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
-    const out = execFileSync(process.execPath, [...words, ...size], options);
-    expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
-  });
+  ] as const)(
+    "package.json %s with --type %s gives a working %s adapter",
+    (text, type, is, line) => {
+      const dir = repository({ "package.json": text });
+      for (const file of gateOf(dir, { type }).files)
+        write(dir, { [file.path]: `${file.content}` });
+      expect(JSON.parse(read(dir, "perf-gate/package.json")).type).toBe(is);
+      expect(read(dir, "perf-gate/gated-engine.js")).toContain(line);
+      // ringbench is not installed here, so the adapter can import it only in a ringbench process.
+      const words = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
+      const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
+      const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
+      const out = execFileSync(process.execPath, [...words, ...size], options);
+      expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
+    },
+  );
 
   const built = { "package.json": '{ "scripts": { "build": "tsc" } }', "package-lock.json": "" };
   test.each([
@@ -145,14 +150,14 @@ describe("new gate", () => {
     [{ "package.json": '{ "dependencies": {} }' }, {}, "npm install --no-package-lock"],
     [built, {}, "npm ci && npm run build"],
     [{ "yarn.lock": "" }, { build: "yarn && echo '$&' \"$1\"" }, "yarn && echo '$&' \"$1\""],
-  ])("a repository with %j and the flags %j is built by %s", (files, flags, build) => {
+  ])("a repository with %j and the flags %j is built with %s", (files, flags, build) => {
     const script = textIn(gateOf(repository(files), flags), "perf-gate/gate.sh");
     const program = `ringbench() { printf '%s\\n' "$@"; }\n${script}`;
     const words = execFileSync("sh", ["-c", program], { encoding: "utf8" }).split("\n");
     expect(words[words.indexOf("--build") + 1]).toBe(build);
   });
 
-  test("--engine is measured instead of an adapter, by its path in each version", () => {
+  test("--engine replaces the adapter, with a path relative to each checkout", () => {
     const dir = repository(built);
     const starter = gateOf(dir, { engine: path.join(dir, "dist/mine.js") });
     expect(textIn(starter, "perf-gate/gate.sh")).toContain("\nengine=./dist/mine.js\n");
@@ -160,7 +165,7 @@ describe("new gate", () => {
   });
 });
 
-describe("nothing is written", () => {
+describe("`new` fails without writing anything", () => {
   async function expectRefusal(dir: string, words: readonly string[], message: string) {
     const before = filesIn(dir);
     const { exit, out, err } = await cli("new", words[0]!, dir, ...words.slice(1));
@@ -171,33 +176,37 @@ describe("nothing is written", () => {
   const git = { ".git/HEAD": "" };
   test.each([
     ["engine", { "README.md": "", "src/engine.ts": "" }, "already has src/engine.ts, README.md"],
-    ["engine", { src: "" }, "cannot be a folder: it is a file"],
+    ["engine", { src: "" }, "as a directory: it is a file"],
     ["engine --type esm", {}, "one of module, commonjs"],
-    ["engine --from ringbench", {}, "--from ringbench is no file and no address"],
-    ["gate", {}, "not the top folder of a git repository"],
+    ["engine --from ringbench", {}, "--from ringbench is neither a file nor a URL"],
+    ["gate", {}, "not the root of a git repository"],
     ["gate", { ...git, "perf-gate/gate.sh": "" }, "already has perf-gate/gate.sh"],
     ["gate", { ...git, "package.json": "{" }, "package.json is not JSON"],
-    ["gate", { ...git, "pnpm-lock.yaml": "" }, "builds it with --build"],
+    ["gate", { ...git, "pnpm-lock.yaml": "" }, "use --build to set the command"],
     ["gate --engine mine.js", git, "--engine mine.js: there is no file"],
-    ["gate --engine ../mine.js", git, "is outside of"],
-    ["gate --engine a.js,b.js", git, "has a comma"],
-  ])("by %s in a folder with %j", async (words, files, message) => {
+    ["gate --engine ../mine.js", git, "is outside"],
+    ["gate --engine a.js,b.js", git, "contains a comma"],
+  ])("for %s in a folder with %j", async (words, files, message) => {
     await expectRefusal(write(newDir(), files), words.split(" "), message);
   });
 
-  test("through a link that leads nowhere", async () => {
+  test("if a target file is a dangling symbolic link", async () => {
     const dir = newDir();
     fs.symlinkSync("absent", path.join(dir, "package.json"));
     await expectRefusal(dir, ["engine"], "already has package.json");
   });
 
-  test("over a tarball of the version that --from has", async () => {
+  test("if the vendored tarball of the --from version already exists", async () => {
     const dir = write(newDir(), { "vendor/ringbench-7.8.9.tgz": "" });
     await expectRefusal(dir, ["engine", "--from", tarball], "has vendor/ringbench-7.8.9.tgz");
   });
 
-  test("from another package, or a file that is none", async () => {
-    await expectRefusal(newDir(), ["engine", "--from", tarballOf("other")], "is another package");
+  test("if --from is another package or not a tarball", async () => {
+    await expectRefusal(
+      newDir(),
+      ["engine", "--from", tarballOf("other")],
+      "is not the ringbench package",
+    );
     const damaged = path.join(write(newDir(), { "a.tgz": "no tarball" }), "a.tgz");
     await expectRefusal(newDir(), ["engine", "--from", damaged], "npm cannot read --from");
   });

@@ -21,15 +21,15 @@ interface Figures {
   readonly missed?: number;
   readonly settleNs?: number;
   readonly leftBytes?: number;
-  /** Operations of the intervals of a start. */
+  /** The number of operations in each interval of a trial. */
   readonly course?: readonly number[];
   readonly persistent?: boolean;
-  /** What it works at, if that is not what was asked for. */
+  /** The durability that the engine actually uses, if it differs from the requested one. */
   readonly durability?: string;
 }
 
-/** An engine with these rates, one for each start. */
-function engine(name: string, rates: readonly number[], given: Figures = {}): EngineRecord {
+/** Creates the record of an engine with one trial for each of these rates. */
+function createRecord(name: string, rates: readonly number[], given: Figures = {}): EngineRecord {
   const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = given;
   const { course = [], persistent = true } = given;
   const stats = given.durability === undefined ? {} : { durability: given.durability };
@@ -62,62 +62,72 @@ function engine(name: string, rates: readonly number[], given: Figures = {}): En
 }
 
 const SUBJECT = { workload: "mix" };
-const SLOW = engine("slow", [100, 101, 100, 101]);
+const SLOW = createRecord("slow", [100, 101, 100, 101]);
 
-test("the fastest is the answer, and what it leads by is said", () => {
-  const { answer, pairs } = buildChoice([SLOW, engine("fast", [200, 201, 201, 200])], SUBJECT);
+test("recommends the fastest engine, and states its lead", () => {
+  const { answer, pairs } = buildChoice(
+    [SLOW, createRecord("fast", [200, 201, 201, 200])],
+    SUBJECT,
+  );
   const text = expect.stringMatching(
-    /^Take fast: 200 operations\/s\. fast was 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
+    /^Recommended: fast: 200 operations\/s\. fast was 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
   );
   expect(answer).toEqual({ engines: ["fast"], text });
   expect(pairs).toHaveLength(1);
 });
 
-test("an engine alone is not recommended, since nothing was compared", () => {
+test("a single engine is not recommended, since nothing was compared", () => {
   const text = "slow did 100 operations/s. No other engine was measured.";
   expect(buildChoice([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
 });
 
-test("where another may be as fast, the first one led, and nobody is told to take it", () => {
-  const shaky = engine("shaky", [130, 230, 120, 240]);
-  const wild = engine("wild", [290, 150, 280, 140]);
-  const { answer, undecided } = buildChoice([shaky, wild, engine("last", [1, 1, 1, 1])], SUBJECT);
+test("if another engine may be as fast, the leader is named but not recommended", () => {
+  const shaky = createRecord("shaky", [130, 230, 120, 240]);
+  const wild = createRecord("wild", [290, 150, 280, 140]);
+  const { answer, undecided } = buildChoice(
+    [shaky, wild, createRecord("last", [1, 1, 1, 1])],
+    SUBJECT,
+  );
   expect(undecided).toEqual([["shaky", "wild"]]);
   expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
   const wishes = parseRequirements("operations < 600") as readonly Requirement[];
-  const all = [shaky, wild, engine("over", [900, 900, 900, 900])];
+  const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...SUBJECT, wishes }).answer.text).toMatch(
-    /^wild led those that keep the limits, with 203 operations\/s, but shaky may be as fast: /,
+    /^wild led among the engines that meet the limits, with 203 operations\/s, but shaky may be as fast: /,
   );
   expect(answer.text).toMatch(/ wild was 203 times as fast as last \([\d.]+ to [\d.]+\)\.$/);
 });
 
-test("an engine at another durability has it in its name, and no factor", () => {
-  const safe = engine("safe", [50, 51, 50, 51], { durability: "group" });
-  const choice = buildChoice([SLOW, safe, engine("last", [10, 10, 10, 10])], SUBJECT);
+test("an engine at another durability is labelled with it, and gets no ratio", () => {
+  const safe = createRecord("safe", [50, 51, 50, 51], { durability: "group" });
+  const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], SUBJECT);
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
   const text = formatChoice(choice);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
   expect(text).toMatch(/^safe \(group\): slower than slow; works at durability group/m);
   const ahead = buildChoice(
-    [SLOW, engine("safe", [200, 201, 200, 201], { durability: "group" })],
+    [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
     SUBJECT,
   );
-  expect(ahead.answer).toEqual({ engines: ["safe"], text: "Take safe (group): 200 operations/s." });
+  expect(ahead.answer).toEqual({
+    engines: ["safe"],
+    text: "Recommended: safe (group): 200 operations/s.",
+  });
   expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
 });
 
-test("a significant lead of 5 % wins, also if its interval reaches into the margin", () => {
-  const ahead = engine("ahead", [107, 109, 108, 107]);
+test("a significant lead of 5 % wins, even if its interval reaches into the margin", () => {
+  const ahead = createRecord("ahead", [107, 109, 108, 107]);
   const choice = buildChoice([SLOW, ahead], SUBJECT);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
-  expect(choice.answer.text).toMatch(/^Take ahead: 108 operations\/s\. /);
-  // The stored text of an older choice doubts such a lead, and its marks must agree with the text.
+  expect(choice.answer.text).toMatch(/^Recommended: ahead: 108 operations\/s\. /);
+  // A choice stored by an older method version describes such a lead as doubtful, so the rivals
+  // found for it must agree with that text.
   expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
 });
 
-test("an inconclusive pair has its ratio, and the starts and seconds that would decide", () => {
-  const near = engine("near", [104, 118, 106, 120]);
+test("an inconclusive pair has its ratio, and the trials and seconds needed to decide", () => {
+  const near = createRecord("near", [104, 118, 106, 120]);
   const choice = buildChoice([SLOW, near], { ...SUBJECT, roundSeconds: 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
     method: METHOD_VERSION,
@@ -133,30 +143,30 @@ test("an inconclusive pair has its ratio, and the starts and seconds that would 
   expect(buildChoice([SLOW, near], SUBJECT).answer.text).toMatch(/would decide\.$/);
 });
 
-test("compactions that were left count for traffic that writes", () => {
-  const lazy = engine("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
+test("pending compactions count against an engine if the traffic writes", () => {
+  const lazy = createRecord("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
   expect(buildChoice([SLOW, lazy], SUBJECT).answer.engines).toEqual(["slow"]);
   const [, row] = buildChoice([SLOW, lazy], SUBJECT).rows;
   expect(row).toMatchObject({ engine: "lazy", opsPerSecBusy: expect.closeTo(150, 0) });
 });
 
-test("what an engine did not compact is told beside its figures", () => {
+test("an engine's pending compaction is shown next to its metrics", () => {
   const choice = buildChoice(
-    [SLOW, engine("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
+    [SLOW, createRecord("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
     SUBJECT,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
-  expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction left$/m);
+  expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
 });
 
-test("who refuses quickly, loses records or keeps nothing is no answer", () => {
+test("an engine that fails, loses records or persists nothing is not recommended", () => {
   const quick = [900, 900, 901, 900];
   const records = [
     SLOW,
-    engine("full", quick, { errors: 3 }),
-    engine("lossy", quick, { missed: 100 }),
-    engine("stuck", [900, 0, 901, 900]),
-    engine("null", quick, { persistent: false }),
+    createRecord("full", quick, { errors: 3 }),
+    createRecord("lossy", quick, { missed: 100 }),
+    createRecord("stuck", [900, 0, 901, 900]),
+    createRecord("null", quick, { persistent: false }),
   ];
   const { answer, rows, harness } = buildChoice(records, SUBJECT);
   expect(answer.engines).toEqual(["slow"]);
@@ -164,35 +174,35 @@ test("who refuses quickly, loses records or keeps nothing is no answer", () => {
     ["slow", undefined],
     ["full", "3 operations failed: disk full"],
     ["lossy", "not comparable: 12 % of the reads found no record"],
-    ["stuck", "a start finished no operation"],
+    ["stuck", "a trial completed no operations"],
   ]);
   expect(harness!.engine).toBe("null");
 });
 
-test("an answer keeps the limits that the reader named", () => {
-  const fast = engine("fast", [200, 201, 201, 200]);
+test("the recommended engine meets the user's limits", () => {
+  const fast = createRecord("fast", [200, 201, 201, 200]);
   const wishes = parseRequirements("reopen < 1 s, operations < 150") as readonly Requirement[];
   const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, wishes });
   expect(answer).toEqual({
     engines: ["slow"],
-    text: "Take slow: 100 operations/s. slow keeps reopen < 1 s and operations < 150.",
+    text: "Recommended: slow: 100 operations/s. slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
   const both = buildChoice(twins, { ...SUBJECT, wishes }).answer.text;
-  expect(both).toContain("slow and twin keep reopen < 1 s and operations < 150.");
+  expect(both).toContain("slow and twin meet reopen < 1 s and operations < 150.");
   expect(buildChoice([fast], { ...SUBJECT, wishes }).answer.text).toBe(
-    "No engine keeps reopen < 1 s and operations < 150.",
+    "No engine meets reopen < 1 s and operations < 150.",
   );
-  const failed = [{ ...fast, failure: "no room" }];
+  const failed = [{ ...fast, failure: "out of space" }];
   expect(buildChoice(failed, { ...SUBJECT, wishes }).answer.text).toBe(
     "No engine could be measured.",
   );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
 });
 
-test("an engine that may keep a limit or not is neither taken nor refused", () => {
+test("an engine that may or may not meet a limit is neither recommended nor rejected", () => {
   const wishes = parseRequirements("operations > 150") as readonly Requirement[];
-  const shaky = engine("shaky", [130, 230, 120, 240]);
+  const shaky = createRecord("shaky", [130, 230, 120, 240]);
   const open = buildChoice([SLOW, shaky], { ...SUBJECT, wishes });
   expect(open.answer).toEqual({
     engines: [],
@@ -205,26 +215,31 @@ test("an engine that may keep a limit or not is neither taken nor refused", () =
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
-  expect(formatChoice(open)).toMatch(/^shaky: may keep operations > 150 or not: it is at \d/m);
+  expect(formatChoice(open)).toMatch(/^shaky: may or may not meet operations > 150: measured \d/m);
 
-  const sure = buildChoice([engine("sure", [160, 161, 160, 161]), shaky], { ...SUBJECT, wishes });
+  const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
+    ...SUBJECT,
+    wishes,
+  });
   expect(sure.answer.engines).toEqual(["sure"]);
-  expect(sure.answer.text).toContain("sure keeps operations > 150. shaky did more, and may keep");
+  expect(sure.answer.text).toContain(
+    "sure meets operations > 150. shaky had higher throughput and may also meet",
+  );
 });
 
-test("a limit on what was not measured asks for no longer run", () => {
+test("a limit on an unmeasured metric does not call for a longer run", () => {
   const wishes = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
   const choice = buildChoice([SLOW], { ...SUBJECT, wishes });
   expect(choice.answer.text).toMatch(
-    /^Undecided: slow may .*: this traffic gives no figure for it/,
+    /^Undecided: slow may .*: this traffic does not produce the metric/,
   );
   expect(isConclusive(choice)).toBe(true);
 });
 
-test("figures that still rise within each start are named, and ask for more time", () => {
+test("metrics that still rise within each trial are named, and need more time", () => {
   const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
-  const steady = engine("steady", [100, 101, 100, 101], { course: level });
-  const rising = engine("rising", [200, 201, 201, 200], {
+  const steady = createRecord("steady", [100, 101, 100, 101], { course: level });
+  const rising = createRecord("rising", [200, 201, 201, 200], {
     course: level.map((count, i) => (i < 6 ? count : 2 * count)),
   });
   const { rows } = buildChoice([steady, rising, SLOW], SUBJECT);
@@ -234,6 +249,6 @@ test("figures that still rise within each start are named, and ask for more time
     ["slow", undefined, undefined],
   ]);
   expect(isConclusive(buildChoice([steady, rising], SUBJECT))).toBe(false);
-  const twice = engine("twice", [200, 201, 201, 200], { course: level });
+  const twice = createRecord("twice", [200, 201, 201, 200], { course: level });
   expect(isConclusive(buildChoice([steady, twice], SUBJECT))).toBe(true);
 });

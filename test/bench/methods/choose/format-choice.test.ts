@@ -3,17 +3,17 @@ import { formatChoice, formatChoices } from "../../../../bench/methods/choose/fo
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 
 function choice(rows: ChoiceRow[]): Choice {
-  const answer = { engines: [rows[0]!.engine], text: "Take it." };
+  const answer = { engines: [rows[0]!.engine], text: "Recommended." };
   return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
 }
 
-/** The lines of the table, in cells. */
+/** Formats the rows, and splits each line of the table into cells. */
 function tableOf(rows: ChoiceRow[]): string[][] {
   const [, table] = formatChoice(choice(rows)).split("\n\n");
   return table!.split("\n").map((line) => line.trim().split(/ {2,}/));
 }
 
-test("the titles are those of the report, and memory and disk come first", () => {
+test("the column titles match the report, and memory and disk come first", () => {
   const figures = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
   expect(tableOf([{ engine: "lsm", ...figures, writeAmplification: 2 }])).toEqual([
     ["Write"],
@@ -23,7 +23,7 @@ test("the titles are those of the report, and memory and disk come first", () =>
   ]);
 });
 
-test("who read nothing from the device has 0 there, and nobody has a column without news", () => {
+test("shows 0 for no device reads, and omits columns that add no information", () => {
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
   const none = { ...idle, deviceBytesRead: 0 };
   const some = { ...idle, engine: "some", deviceBytesRead: 100_000 };
@@ -39,26 +39,26 @@ test("who read nothing from the device has 0 there, and nobody has a column with
   ]);
 });
 
-test("a dash is explained where there is one", () => {
+test("a dash is explained only if the table contains one", () => {
   const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
   expect(formatChoice(choice([full]))).not.toContain("–");
   const text = formatChoice(choice([full, { engine: "half", opsPerSec: 80 }]));
   expect(text).toMatch(/^half +80\.0 +–$/m);
-  expect(text).toContain("– stands for a figure that does not exist.");
+  expect(text).toContain("– marks a value that is not available.");
 });
 
-test("that memory stores its data is said where it is the answer, and only there", () => {
+test("notes that the memory engine persists data only when it is recommended", () => {
   const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
   const won = choice([memory!, lsm!]);
   const lost = choice([lsm!, memory!]);
-  const note = /^memory keeps its data on disk too; all keys stay in RAM\.$/m;
+  const note = /^The memory engine also persists its data to disk; all keys stay in RAM\.$/m;
   expect(formatChoice(won)).toMatch(note);
   expect(formatChoice(lost)).not.toMatch(note);
   expect(formatChoices({ a: lost, b: won })).toMatch(note);
   expect(formatChoices({ a: lost, b: lost })).not.toMatch(note);
 });
 
-test("several sizes of the memory have a table of their own", () => {
+test("several memory sizes get their own table", () => {
   const pointOf = (engine: string, memoryBytes: number, opsPerSec: number) => {
     return { engine, memoryBytes, dataPerMemory: 1, opsPerSec };
   };

@@ -40,10 +40,10 @@ test("engines load one at a time, and share each round even without capacity", a
 });
 
 test.each([
-  { seconds: 12, isClear: true, looks: [6], rounds: 6, errorShare: 0.2 },
-  { seconds: 12, isClear: false, looks: [6], rounds: 12, errorShare: 0.8 },
-  { seconds: 5, isClear: true, looks: [4], rounds: 4, errorShare: 0.2 },
-  { seconds: 1, isClear: true, looks: [], rounds: 4, errorShare: 0.8 },
+  { seconds: 12, isClear: true, looks: [6], rounds: 6, errorFraction: 0.2 },
+  { seconds: 12, isClear: false, looks: [6], rounds: 12, errorFraction: 0.8 },
+  { seconds: 5, isClear: true, looks: [4], rounds: 4, errorFraction: 0.2 },
+  { seconds: 1, isClear: true, looks: [], rounds: 4, errorFraction: 0.8 },
 ])("rounds of 1 s have at most one early look: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
@@ -56,7 +56,7 @@ test.each([
       return isClear;
     },
   });
-  expect({ looks, rounds: records[0]!.starts.length, errorShare: errorFraction }).toEqual(expected);
+  expect({ looks, rounds: records[0]!.starts.length, errorFraction: errorFraction }).toEqual(expected);
 });
 
 test("an interrupted round gives no sample, but keeps the failure of an engine", async () => {

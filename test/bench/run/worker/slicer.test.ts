@@ -9,7 +9,7 @@ import { inTempDir } from "../../../engines/support/stores.ts";
 
 const SYNC_NS = 5e7;
 
-test("the syncs between slices are a part of what the store did after its writes", async () => {
+test("syncs between slices count towards the store's settling time", async () => {
   await inTempDir(async (dir) => {
     const slicer = new Slicer(dir, AbortSignal.abort());
     const slice = slicer.run(new Promise(() => {}), false);
@@ -33,7 +33,7 @@ test("the syncs between slices are a part of what the store did after its writes
   });
 });
 
-test("a slice that is due in a compaction does not stop the clock of the next run", async () => {
+test("a slice that expires in a compaction does not stop the next run's clock", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate"] });
   onTestFinished(() => void vi.useRealTimers());
   await inTempDir(async (dir) => {
@@ -49,7 +49,7 @@ test("a slice that is due in a compaction does not stop the clock of the next ru
     compaction.resolve();
     await first;
 
-    // The runner suspends the process at any point after the row, and later asks for the next one.
+    // The runner may suspend the process at any point after a row, and requests the next row later.
     vi.advanceTimersByTime(20);
     await Promise.resolve();
     void slicer.run(new Promise(() => {}), true);

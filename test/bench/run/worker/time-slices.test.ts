@@ -1,11 +1,11 @@
-// Goal: measurements that share a machine take turns fairly, and none has a fixed place.
+// Goal: measurements that share a machine get fair time slices, in no fixed order.
 
 import { expect, test } from "vitest";
 import { TimeSliceScheduler } from "../../../../bench/run/worker/time-slices.ts";
 import { turn } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-/** Work that notes its turns and is done after so many. */
+/** Returns a task that logs each of its time slices and finishes after the given number of them. */
 function worker(name: string, turns: number, seen: string[]) {
   let taken = 0;
   return async (isAlone: boolean) => {
@@ -15,33 +15,33 @@ function worker(name: string, turns: number, seen: string[]) {
   };
 }
 
-test("each round has everybody once, in an order that changes", async () => {
-  const turns = new TimeSliceScheduler(new Random(1));
+test("each round runs every task once, in a varying order", async () => {
+  const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
-  const work = ["a", "b", "c"].map((name) => turns.runInSlices(worker(name, 20, seen)));
+  const work = ["a", "b", "c"].map((name) => scheduler.runInSlices(worker(name, 20, seen)));
   expect(await Promise.all(work)).toEqual(["a", "b", "c"]);
   const rounds = Array.from({ length: 19 }, (_, i) => seen.slice(3 * i, 3 * i + 3).join(""));
   for (const round of rounds) expect([...round].sort().join("")).toBe("abc");
   expect(new Set(rounds).size).toBeGreaterThan(3);
 });
 
-test("who is left over goes on in turns, as before", async () => {
-  const turns = new TimeSliceScheduler(new Random(1));
+test("the last remaining task stays in slices; a task that starts alone does not", async () => {
+  const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
   await Promise.all([
-    turns.runInSlices(worker("a", 1, seen)),
-    turns.runInSlices(worker("b", 3, seen)),
+    scheduler.runInSlices(worker("a", 1, seen)),
+    scheduler.runInSlices(worker("b", 3, seen)),
   ]);
   expect([...seen].sort()).toEqual(["a", "b", "b", "b"]);
-  await turns.runInSlices(worker("c", 1, seen));
+  await scheduler.runInSlices(worker("c", 1, seen));
   expect(seen.at(-1)).toBe("c alone");
 });
 
-test("work that fails gives its turn on", async () => {
-  const turns = new TimeSliceScheduler(new Random(1));
+test("a task that fails passes its time slice on to the next task", async () => {
+  const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
-  const failing = turns.runInSlices(async () => Promise.reject(new Error("broken")));
-  const other = turns.runInSlices(worker("b", 2, seen));
+  const failing = scheduler.runInSlices(async () => Promise.reject(new Error("broken")));
+  const other = scheduler.runInSlices(worker("b", 2, seen));
   await expect(failing).rejects.toThrow("broken");
   expect(await other).toBe("b");
 });

@@ -1,4 +1,4 @@
-// Reads the arguments of `choose` as the command does, without running it.
+// Parses the arguments of `choose` as the command does, without running it.
 
 import { createChooseCommand } from "../../../../../bench/cli/commands/choose/command.ts";
 import { createProcessContext } from "../../../../../bench/cli/context.ts";

@@ -12,7 +12,7 @@ import { askChoose } from "./ask-choose.ts";
 
 const ask = (...args: string[]) => askChoose(args, "results");
 
-test("each value is combined with each other, and some texts have commas of their own", () => {
+test("lists expand to all combinations, except for --need, --engines and --memory", () => {
   const words = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
   const shared = [
     "--need",
@@ -35,7 +35,7 @@ test("each value is combined with each other, and some texts have commas of thei
   expect(ask().map(({ factors }) => factors)).toEqual([{}]);
 });
 
-test("factors are in the order of the command line, since they name the rows", () => {
+test("factors keep their command-line order, because row names are built from them", () => {
   const [first] = ask("--clients", "1,16", "--data", "1MB,2MB");
   expect(Object.keys(first!.factors)).toEqual(["clients", "data"]);
 });
@@ -43,7 +43,7 @@ test("factors are in the order of the command line, since they name the rows", (
 function answered(value: string, over: Partial<Choice>): AnsweredQuestion {
   const [asked] = ask();
   const rows = ["lsm", "lmdb"].map((engine) => ({ engine, opsPerSec: 90 }));
-  const choice = { answer: { engines: ["lsm"], text: "Take it." }, rows, starts: 4 };
+  const choice = { answer: { engines: ["lsm"], text: "Recommended: lsm." }, rows, starts: 4 };
   return {
     asked: { ...asked!, factors: { value }, skipped: [] },
     choice: { ...choice, pairs: [], equal: [], undecided: [], ...over },
@@ -51,7 +51,7 @@ function answered(value: string, over: Partial<Choice>): AnsweredQuestion {
   };
 }
 
-test("a row that missed its records stays unusable under the name of its question", () => {
+test("a row whose reads found no records stays unusable after it is renamed", () => {
   const row = makeRow({ benchmark: "mix", intervals: 2, operations: ["READ"] });
   const perOperation = row.perOperation.map((each) => {
     return { ...each, returns: { NOT_FOUND: each.count } };
@@ -65,21 +65,21 @@ test("a row that missed its records stays unusable under the name of its questio
   ]);
 });
 
-test("each answer has its settings above it, and the table at the end says how sure it is", () => {
-  const none = { engines: [], text: "No engine keeps it." };
+test("each answer is headed by its settings, and the summary table shows confidence", () => {
+  const none = { engines: [], text: "No engine meets the requirements." };
   const answers = [
     answered("1", {}),
     answered("2", { undecided: [["lmdb", "lsm"]] }),
     answered("3", { rows: [{ engine: "lsm" }] }),
     answered("4", { answer: none }),
   ];
-  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nTake it\.\n/);
+  expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nRecommended: lsm\.\n/);
   const lines = formatAnswerTable(answers).trimEnd().split("\n");
   expect(lines.map((line) => line.trim().split(/ {2,}/))).toEqual([
-    ["value", "answer", "how sure"],
-    ["1", "lsm", "sure"],
+    ["value", "answer", "confidence"],
+    ["1", "lsm", "conclusive"],
     ["2", "lsm", "lmdb may be as fast"],
-    ["3", "lsm", "measured alone"],
-    ["4", "none", "sure"],
+    ["3", "lsm", "only engine measured"],
+    ["4", "none", "conclusive"],
   ]);
 });

@@ -13,14 +13,14 @@ afterEach(() => void vi.restoreAllMocks());
 
 const SMALL = ["--reads", "100%", "--data", "10kB", "--seconds", "1"];
 
-test("a dry run of choose starts no server, runs no trial and leaves nothing", async () => {
+test("a dry run of choose starts no server, runs no trial and writes no files", async () => {
   const [dir, fake] = [newDir(), createFakeExecutor()];
   const start = vi.spyOn(LOCAL_KINDS.redis, "start").mockRejectedValue(new Error("started"));
   const places = ["--keep", path.join(dir, "keep"), "--out", path.join(dir, "out")];
   const args = ["choose", ...SMALL, "--engines", "lsm", "--store", "redis", "--value", "100,200"];
   const text = await cliWith(fake, ...args, ...places, "--dry-run");
   expect(text, text.err).toMatchObject({ exit: 0 });
-  expect(text.out).toMatch(/^2 answers x 2 engines x 4 starts need about /);
+  expect(text.out).toMatch(/^2 configurations x 2 engines x 4 trials take about /);
   expect(text.out).toMatch(/^value 200: 100 % reads.*\n {2}engines: lsm, redis$/m);
   const json = await cliWith(fake, ...args, ...places, "--dry-run", "--json");
   const runs: PlannedRun[] = JSON.parse(json.out).runs;
@@ -31,13 +31,13 @@ test("a dry run of choose starts no server, runs no trial and leaves nothing", a
   expect([start.mock.calls, fake.trials, fs.readdirSync(dir)]).toEqual([[], [], []]);
 });
 
-test("a dry run refuses a malformed address", async () => {
+test("a dry run rejects a malformed address", async () => {
   const args = ["--engines", "lsm", "--store", "nonsense", "--dir", newDir(), "--dry-run"];
   const { exit, err } = await cliWith(createFakeExecutor(), "choose", ...SMALL, ...args);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("STORE_ADDRESS") });
 });
 
-test("a dry run of start names its work, and leaves nothing", async () => {
+test("a dry run of start prints its plan and writes no files", async () => {
   const [dir, fake] = [newDir(), createFakeExecutor()];
   const args = ["start", "--engines", "lsm,memory", "--out", path.join(dir, "out"), "--dry-run"];
   const { exit, out } = await cliWith(fake, ...args);
@@ -47,7 +47,7 @@ test("a dry run of start names its work, and leaves nothing", async () => {
   expect([fake.trials, fs.readdirSync(dir)]).toEqual([[], []]);
 });
 
-test("an engine whose operations fail is ruled out, and the answer stands", async () => {
+test("an engine whose operations fail is excluded, and another one is recommended", async () => {
   const fake = createFakeExecutor({
     opsPerSec: ({ engine }) => (engine === "lsm" ? 2000 : 1000),
     amendRow: (row, { engine }) => (engine === "lsm" ? { ...row, errors: 5 } : row),
@@ -57,7 +57,7 @@ test("an engine whose operations fail is ruled out, and the answer stands", asyn
   expect([exit, JSON.parse(out).answer.engines]).toEqual([0, ["hashlog"]]);
 });
 
-test("if no engine is left, no result blocks the output folder", async () => {
+test("choose exits with 2 and writes no result if every engine is excluded", async () => {
   const dir = newDir();
   const places = ["--dir", path.join(dir, "data"), "--out", path.join(dir, "out")];
   const args = [...SMALL, "--engines", "lmdb", "--durability", "memory", ...places, "--json"];

@@ -15,14 +15,14 @@ const GIB = 2 ** 30;
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** The question of these flags, on a disk with 10 GiB of room. */
+/** Parses the arguments of `choose` on a mocked machine with 10 GiB of free disk space. */
 function ask(...words: string[]) {
   vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
   return askChoose(words, newDir())[0]!;
 }
 
-test("data that the disk has no room for are scaled down with memory, cache and records", () => {
+test("data too large for the disk is scaled down, along with memory, cache and records", () => {
   const asked = ask("--data", "16GB", "--memory", "8GB,4GB");
   const { dataBytes, bounds, workload, run, scale } = scaleToFitDisk(asked, 2);
   const share = dataBytes / (16 * GIB);
@@ -35,21 +35,23 @@ test("data that the disk has no room for are scaled down with memory, cache and 
 });
 
 test.each([
-  [[], "add --memory"],
+  [[], "requires --memory"],
   [["--memory", "8GB", "--need", "disk < 20 GB"], '"disk < 20 GB"'],
-  [["--memory", "8GB", "--store", "redis"], "leave --store out"],
-])("with %j no smaller store stands for the data", (words, cure) => {
+  [["--memory", "8GB", "--store", "redis"], "remove --store"],
+])("with %j the data set cannot be scaled down", (words, cure) => {
   const asked = scaleToFitDisk(ask("--data", "16GB", ...words), 2);
   expect(() => checkDisk(asked, 2)).toThrow("--data 2048MB would fit");
   expect(() => ask("--data", "16GB", "--scale-to", "1GB", ...words)).toThrow(cure);
 });
 
-test("a disk that would fill with candidates is refused with the number that fits", () => {
+test("profiles that would fill the disk are rejected, with the number that would fit", () => {
   expect(() => checkDisk(ask("--data", "1GB"), 9, true)).toThrow("3 of the profiles would");
   expect(() => checkDisk(ask("--data", "1GB"), 4, true)).not.toThrow();
 });
 
-/** An engine at one size, from its memory in MiB and its time to open at each start. */
+/**
+ * Builds an engine's measurement at one data size, from the memory and reopen time of each trial.
+ */
 function sized(dataGiB: number, memoryMiB: readonly number[], reopenMs: readonly number[]) {
   const dataBytes = dataGiB * GIB;
   const startRows = memoryMiB.map((each, i) => {
@@ -62,7 +64,7 @@ function sized(dataGiB: number, memoryMiB: readonly number[], reopenMs: readonly
 const lineOf = (choice: Choice) =>
   buildGrowthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
 
-test("growth is a range of slopes between two sizes, and projects a scaled answer", () => {
+test("growth is a range of slopes between two sizes, used to extrapolate a scaled run", () => {
   const whole = sized(3, [2048, 2038, 2058], [90, 90, 90]);
   const growth = estimateGrowth(sized(1, [1024, 1024, 1024], [100, 100, 100]), whole);
   expect(growth!.rows[0]!.perGiB).toEqual({
@@ -71,7 +73,7 @@ test("growth is a range of slopes between two sizes, and projects a scaled answe
     reopenMs: 0,
   });
   const choice = { rows: whole.rows, growth } as Choice;
-  // Student's t is 4.30 for three starts: 4.30 x 10 MiB / sqrt(3) over 2 GiB is 12.4 MiB.
+  // Student's t is 4.30 for three trials: 4.30 x 10 MiB / sqrt(3) over 2 GiB is 12.4 MiB.
   expect(lineOf(choice)).toBe("e,+500 MiB to +524 MiB,+2.00 GiB,not measurable");
   const measured = { dataBytes: 3 * GIB, memoryBytes: 4 * GIB, cacheBytes: GIB };
   const asked = { dataBytes: 9 * GIB, memoryBytes: 12 * GIB, cacheBytes: 3 * GIB };
@@ -80,7 +82,7 @@ test("growth is a range of slopes between two sizes, and projects a scaled answe
 });
 
 test.each([-7, 0, 7])(
-  "a difference of %d within the spread of starts is not measurable",
+  "a difference of %d within the spread of the trials is not measurable",
   (more) => {
     const around = (middle: number) => [middle, middle - 10, middle + 10];
     const whole = sized(2, around(120 + more), around(50 + more));
@@ -90,13 +92,13 @@ test.each([-7, 0, 7])(
   },
 );
 
-test("the growth in a result without ranges is not shown as exact", () => {
+test("growth in a result without ranges is shown as approximate", () => {
   const rows = [{ engine: "e", perGiB: { peakMemoryBytes: 0, diskBytes: GIB } }];
   const growth = { fromDataBytes: GIB, toDataBytes: 2 * GIB, rows };
   expect(lineOf({ growth } as Choice)).toBe("e,not measurable,about +1.00 GiB,–");
 });
 
-test("a second, smaller store shows that the files grow as the data do", async () => {
+test("--growth measures a smaller store too, and finds that files grow with the data", async () => {
   const dir = newDir();
   repeatFirstStarts();
   const words = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
@@ -106,5 +108,5 @@ test("a second, smaller store shows that the files grow as the data do", async (
   expect(growth!.toDataBytes / growth!.fromDataBytes).toBeCloseTo(4, 1);
   expect(growth!.rows[0]!.perGiB.diskBytes! / GIB).toBeCloseTo(1.1, 0);
   expect(growth!.rows[0]!.rangePerGiB!.diskBytes![0]).toBeGreaterThan(0);
-  expect(fs.readFileSync(path.join(dir, "report.html"), "utf8")).toContain("Each GiB more");
+  expect(fs.readFileSync(path.join(dir, "report.html"), "utf8")).toContain("Per additional GiB");
 });

@@ -24,7 +24,7 @@ import { cli } from "../../run-cli.ts";
 
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
-test("a server is never cold", async () => {
+test("--cold is rejected for a database server", async () => {
   const address = `redis://127.0.0.1:${await freePort()}`;
   const { exit, err } = await cli("choose", "--store", address, "--cold");
   expect({ exit, err }).toEqual({
@@ -33,14 +33,14 @@ test("a server is never cold", async () => {
   });
 });
 
-test("if a server does not end, the others do, and no data stays", async () => {
+test("if one server fails to stop, the others are stopped and the data is removed", async () => {
   const folder = path.join(os.tmpdir(), `ringbench-unending-${process.pid}`);
   const ended: string[] = [];
   const start = vi.spyOn(LOCAL_KINDS.redis, "start");
   start.mockImplementation(async (dir, { durability }) => {
     fs.mkdirSync(dir);
     const close = async () => {
-      if (durability === "os") throw new Error("it does not end");
+      if (durability === "os") throw new Error("the server did not stop");
       ended.push(durability);
     };
     return { address: "", close } as never;
@@ -49,100 +49,111 @@ test("if a server does not end, the others do, and no data stays", async () => {
   for (const durability of ["os", "group"] as const)
     await started.resolveAddress("redis", durability);
   start.mockRestore();
-  await expect(started.close()).rejects.toThrow("it does not end");
+  await expect(started.close()).rejects.toThrow("the server did not stop");
   expect(ended).toEqual(["group"]);
   expect(fs.existsSync(folder)).toBe(false);
 });
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-servers-"));
-  const shape = { replicas: 0, durability: "os" } as const;
-  let servers: LocalServers;
-  beforeAll(async () => {
-    const world = { clock: systemClock, timer: systemTimer };
-    servers = await startLocalRedis(path.join(dir, "redis"), shape, world);
-  });
-  afterAll(async () => {
-    await servers.close();
-    fs.rmSync(dir, { recursive: true });
-  });
-
-  test("a server keeps its records over all starts, and only answers have figures", async () => {
-    const asked = { servers: [{ store: servers.address }], run: { durability: "os" } } as const;
-    const { found } = await connectServers(context, asked, new StartedServers(context, dir));
-    const properties = { readproportion: "50", insertproportion: "50" };
-    const run = new SideBySide({
-      engines: found,
-      durability: "os",
-      cacheBytes: 2 ** 20,
-      seed: 1,
-      dir,
-      workloads: [{ name: "mix", records: 500, valueBytes: 100, properties }],
-      shape: { warmupSeconds: 0.1, seconds: 0.2 },
-      load: { clients: 4, offer: { kind: "closed" } },
-      ...createHost(),
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "with a real Redis server (needs redis-server)",
+  () => {
+    const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-servers-"));
+    const shape = { replicas: 0, durability: "os" } as const;
+    let servers: LocalServers;
+    beforeAll(async () => {
+      const world = { clock: systemClock, timer: systemTimer };
+      servers = await startLocalRedis(path.join(dir, "redis"), shape, world);
     });
-    await run.load();
-    await run.runRounds(stopAfter(2));
-    run.close();
-    expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
-    const [redis] = buildChoice(run.records, { workload: "mix" }).rows;
-    expect(redis).toMatchObject({ address: servers.address, opsPerSec: expect.any(Number) });
-    const unknown = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];
-    expect(Object.keys(redis!).filter((name) => unknown.includes(name))).toEqual([]);
-    const size = () => sendRedisCommand(Number(new URL(servers.address).port), "DBSIZE");
-    expect(await size()).not.toMatch(/^:0\r/);
-    await clearServers(context, found);
-    expect(await size()).toMatch(/^:0\r/);
-  });
+    afterAll(async () => {
+      await servers.close();
+      fs.rmSync(dir, { recursive: true });
+    });
 
-  test("a database that is only named is started, and ends with the command", async () => {
-    const folder = path.join(dir, "started");
-    const world = { ...context, clock: systemClock, timer: systemTimer };
-    const started = new StartedServers(world, folder);
-    const asked = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
-    const [first] = (await connectServers(world, asked, started)).found;
-    const [second] = (await connectServers(world, asked, started)).found;
-    const address = first!.server!.store.address!;
-    expect(second!.server!.store.address).toBe(address);
-    const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");
-    expect(await ping()).toMatch(/^\+PONG/);
-    await started.close();
-    expect(await ping()).toBe("");
-    expect(fs.existsSync(folder)).toBe(false);
-  });
-
-  test("engines starts one beside them, too", async () => {
-    const asked = ["--suite", "ycsb", "--benchmarks", "workloadc", "--engines", "null"];
-    const size = ["--records", "10", "--operations", "20", "--dir", path.join(dir, "beside")];
-    const { out } = await cli("engines", ...asked, ...size, "--store", "redis", "--json");
-    const rows: { engine: string; errors: number }[] = JSON.parse(out).rows;
-    expect(rows.map(({ engine, errors }) => [engine, errors])).toEqual([
-      ...[["null", 0] as const, ["redis", 0] as const],
-    ]);
-    expect(fs.existsSync(path.join(dir, "beside"))).toBe(false);
-  });
-
-  test("ycsb run loads one that it starts, for each durability, and again so", async () => {
-    const out = path.join(dir, "ycsb");
-    const size = ["-p", "recordcount=50", "-p", "operationcount=100"];
-    const asked = ["--store", "redis", "--preset", "workloadc", "--durability", "os,group"];
-    const ran = await cli("ycsb", "run", ...asked, ...size, "--out", out, "--json");
-    const again = await cli("run", out, "--out", path.join(dir, "again"), "--json");
-    for (const { out, err } of [ran, again]) {
-      const rows: Row[] = JSON.parse(out || err).rows;
-      const found = rows.map(({ engine, durability, errors, perOperation }) => {
-        return [engine, durability, errors, perOperation[0]!.returns];
+    test("records persist across trials, and only client-side metrics are reported", async () => {
+      const asked = { servers: [{ store: servers.address }], run: { durability: "os" } } as const;
+      const { found } = await connectServers(context, asked, new StartedServers(context, dir));
+      const properties = { readproportion: "50", insertproportion: "50" };
+      const run = new SideBySide({
+        engines: found,
+        durability: "os",
+        cacheBytes: 2 ** 20,
+        seed: 1,
+        dir,
+        workloads: [{ name: "mix", records: 500, valueBytes: 100, properties }],
+        shape: { warmupSeconds: 0.1, seconds: 0.2 },
+        load: { clients: 4, offer: { kind: "closed" } },
+        ...createHost(),
       });
-      expect(found).toEqual(["os", "group"].map((level) => ["redis", level, 0, { OK: 100 }]));
-    }
-    const loaded = await cli("ycsb", "load", "--store", "redis", "--preset", "workloadc", ...size);
-    expect(loaded).toMatchObject({ exit: 0, err: expect.stringContaining("redis has ended") });
-  });
+      await run.load();
+      await run.runRounds(stopAfter(2));
+      run.close();
+      expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
+      const [redis] = buildChoice(run.records, { workload: "mix" }).rows;
+      expect(redis).toMatchObject({ address: servers.address, opsPerSec: expect.any(Number) });
+      const unknown = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];
+      expect(Object.keys(redis!).filter((name) => unknown.includes(name))).toEqual([]);
+      const size = () => sendRedisCommand(Number(new URL(servers.address).port), "DBSIZE");
+      expect(await size()).not.toMatch(/^:0\r/);
+      await clearServers(context, found);
+      expect(await size()).toMatch(/^:0\r/);
+    });
 
-  test("a server that promises something else is left out, and says what to ask", async () => {
-    const asked = ["--store", servers.address, "--engines", "lmdb", "--durability", "memory"];
-    const { exit, err } = await cli("choose", ...asked, "--dir", path.join(dir, "data"));
-    expect({ exit, err }).toEqual({ exit: 2, err: expect.stringContaining("--durability os") });
-  });
-});
+    test("a database given by name only is started, and stops with the command", async () => {
+      const folder = path.join(dir, "started");
+      const world = { ...context, clock: systemClock, timer: systemTimer };
+      const started = new StartedServers(world, folder);
+      const asked = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
+      const [first] = (await connectServers(world, asked, started)).found;
+      const [second] = (await connectServers(world, asked, started)).found;
+      const address = first!.server!.store.address!;
+      expect(second!.server!.store.address).toBe(address);
+      const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");
+      expect(await ping()).toMatch(/^\+PONG/);
+      await started.close();
+      expect(await ping()).toBe("");
+      expect(fs.existsSync(folder)).toBe(false);
+    });
+
+    test("`engines` starts a server and measures it alongside the engines", async () => {
+      const asked = ["--suite", "ycsb", "--benchmarks", "workloadc", "--engines", "null"];
+      const size = ["--records", "10", "--operations", "20", "--dir", path.join(dir, "beside")];
+      const { out } = await cli("engines", ...asked, ...size, "--store", "redis", "--json");
+      const rows: { engine: string; errors: number }[] = JSON.parse(out).rows;
+      expect(rows.map(({ engine, errors }) => [engine, errors])).toEqual([
+        ...[["null", 0] as const, ["redis", 0] as const],
+      ]);
+      expect(fs.existsSync(path.join(dir, "beside"))).toBe(false);
+    });
+
+    test("`ycsb run` starts and loads a server per durability, also when rerun", async () => {
+      const out = path.join(dir, "ycsb");
+      const size = ["-p", "recordcount=50", "-p", "operationcount=100"];
+      const asked = ["--store", "redis", "--preset", "workloadc", "--durability", "os,group"];
+      const ran = await cli("ycsb", "run", ...asked, ...size, "--out", out, "--json");
+      const again = await cli("run", out, "--out", path.join(dir, "again"), "--json");
+      for (const { out, err } of [ran, again]) {
+        const rows: Row[] = JSON.parse(out || err).rows;
+        const found = rows.map(({ engine, durability, errors, perOperation }) => {
+          return [engine, durability, errors, perOperation[0]!.returns];
+        });
+        expect(found).toEqual(["os", "group"].map((level) => ["redis", level, 0, { OK: 100 }]));
+      }
+      const loaded = await cli(
+        "ycsb",
+        "load",
+        "--store",
+        "redis",
+        "--preset",
+        "workloadc",
+        ...size,
+      );
+      expect(loaded).toMatchObject({ exit: 0, err: expect.stringContaining("redis has ended") });
+    });
+
+    test("a server with another durability is skipped, with a suggested flag", async () => {
+      const asked = ["--store", servers.address, "--engines", "lmdb", "--durability", "memory"];
+      const { exit, err } = await cli("choose", ...asked, "--dir", path.join(dir, "data"));
+      expect({ exit, err }).toEqual({ exit: 2, err: expect.stringContaining("--durability os") });
+    });
+  },
+);

@@ -14,7 +14,10 @@ afterEach(() => void vi.restoreAllMocks());
 
 const SMALL = ["--reads", "100%", "--data", "100kB", "--seconds", "1"];
 
-/** Each get waits for 2 ms, hundreds of times its own cost, unless `slow` is false. */
+/**
+ * Writes an engine module whose gets block for 2 ms (hundreds of times their normal cost), unless
+ * its `slow` setting is false.
+ */
 function slowEngine(dir: string): string {
   return changedEngine(
     dir,
@@ -22,7 +25,7 @@ function slowEngine(dir: string): string {
     `{
       profiles: () => [
         { name: "quick", why: "no waiting", settings: { slow: false } },
-        { name: "wrong", why: "a slip", settings: { nonsense: 1 } },
+        { name: "wrong", why: "an invalid setting", settings: { nonsense: 1 } },
       ],
       open: async ({ settings: { slow = true, ...settings }, ...options }) => {
         const engine = await memoryModule.open({ ...options, settings });
@@ -34,15 +37,15 @@ function slowEngine(dir: string): string {
   );
 }
 
-test("a bad default is found; the answer has flags, a report, and a file that runs", async () => {
+test("--try finds a better profile, and outputs flags, a report and a runnable file", async () => {
   const dir = newDir();
   const [engine, out, keep] = [slowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
   repeatFirstStarts();
   const words = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
   const run = await cli("choose", ...SMALL, ...words);
-  // The stores of the proof are not among those that stay.
+  // The stores of the confirmation run are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("keeps 2 stores") });
-  expect(run.err).toMatch(/2 profiles, and a proof: about .*proof: loading 2 of 2/s);
+  expect(run.err).toMatch(/2 profiles, and a confirmation run: about .*proof: loading 2 of 2/s);
   const answer = JSON.parse(run.out);
   expect(answer).toMatchObject({
     verdict: "better",
@@ -72,22 +75,22 @@ test("a bad default is found; the answer has flags, a report, and a file that ru
 });
 
 test.each([
-  ["--try", "--try is for one engine"],
+  ["--try", "--try requires a single engine"],
   ["--try --engines sqlite", "declares no profiles"],
   ["--try --engines lsm --profiles tierd", "tiered"],
   ["--try --engines lsm --profiles tiered --setting lsm.compaction=tiered", "already"],
   ["--try --engines lsm --memory 1GB,2GB", "one --memory"],
-  ["--try --engines lsm --store redis", "leave --store out"],
+  ["--try --engines lsm --store redis", "remove --store"],
   ["--try --engines lsm --data 900TB", "9 stores need"],
-  ["--engines lsm --profiles fuse", "are for --try"],
-  ["--engines lsm,compaction=tiered", "names no engine"],
-])("choose %s is refused before anything is loaded", async (words, cause) => {
+  ["--engines lsm --profiles fuse", "--profiles requires --try"],
+  ["--engines lsm,compaction=tiered", "does not name an engine"],
+])("choose %s is rejected before anything is loaded", async (words, cause) => {
   const { exit, err } = await cli("choose", ...words.split(" "), "--dir", newDir());
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(cause) });
   expect(err).not.toContain("loading");
 });
 
-test("an engine has its settings behind its name, which may have spaces", () => {
+test("parseVariant splits an engine name, which may contain spaces, from its settings", () => {
   expect(parseVariant("./my engine.ts blockBytes=16KiB  compress=false mode=a=b")).toEqual({
     engine: "./my engine.ts",
     settings: { blockBytes: 16_384, compress: false, mode: "a=b" },
@@ -96,7 +99,7 @@ test("an engine has its settings behind its name, which may have spaces", () => 
   expect(() => parseVariant("lsm a=1 a=2")).toThrow("a twice");
 });
 
-test("a result repeats settings behind a name, but no code among them unasked", async () => {
+test("a rerun applies per-engine settings, but requires --allow-code for modules", async () => {
   const dir = newDir();
   const fake = createFakeExecutor();
   const words = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];

@@ -17,7 +17,7 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-choose-"));
 const data = ["--dir", path.join(dir, "data")];
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("one document has the answer, and the report keeps it", async () => {
+test("choose prints its answer as one JSON document, and saves it in the report", async () => {
   const out = path.join(dir, "report");
   const words = ["--reads", "100%", "--data", "1MB", "--seconds", "1", "--engines", "lmdb"];
   const keep = path.join(dir, "stores");
@@ -37,12 +37,15 @@ test("one document has the answer, and the report keeps it", async () => {
   expect(fs.readdirSync(keep).toSorted()).toEqual(["LOCK", "lmdb-1", "ringbench-stores"]);
 });
 
-test("several values have an answer each, in the document and in the report", async () => {
+test("each value of a list gets its own answer, in the document and in the report", async () => {
   const out = path.join(dir, "several");
   const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
   const lists = ["--value", "100,1KiB", "--out", out, "--json"];
   const run = await cliWith(createFakeExecutor(), "choose", ...words, ...lists, ...data);
-  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("2 answers x 1 engine") });
+  expect(run).toMatchObject({
+    exit: 0,
+    err: expect.stringContaining("2 configurations x 1 engine"),
+  });
   const measured = [...run.err.matchAll(/measuring (.*)/g)].map(([, name]) => name);
   expect(measured).toEqual(["value 100", "value 1KiB"]);
   const { answers } = JSON.parse(run.out);
@@ -58,11 +61,11 @@ test("several values have an answer each, in the document and in the report", as
     kept.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
   );
   expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
-  // A repetition names the answers by their flags.
+  // When the result is rerun, the answers are identified by their flag names.
   expect(resolveSettingName("value", groupIntoCells(kept.rows))).toBe("value");
 });
 
-test("Ctrl-C while loading ends it at once, and leaves nothing behind", async () => {
+test("Ctrl-C during loading stops choose immediately and removes its data", async () => {
   const main = path.resolve("bench/cli/main.ts");
   const words = ["choose", "--data", "4GB", "--engines", "hashlog", ...data];
   const child = spawn(process.execPath, [main, ...words], { stdio: ["ignore", "ignore", "pipe"] });
@@ -76,7 +79,7 @@ test("Ctrl-C while loading ends it at once, and leaves nothing behind", async ()
   expect(fs.existsSync(path.join(dir, "data"))).toBe(false);
 });
 
-test("a question can be kept, varied and asked again, also by run", async () => {
+test("a saved question can be modified by flags, and rerun with choose or run", async () => {
   const file = path.join(dir, "question.yaml");
   const words = ["--reads", "90%", "--data", "900TB", "--engines", "lsm,lmdb", "--save", file];
   expect((await cli("choose", ...words, ...data)).err).toContain("2 engines need");
@@ -94,7 +97,7 @@ test("a question can be kept, varied and asked again, also by run", async () => 
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("reads") });
 });
 
-test("--save replaces no file but an earlier question", async () => {
+test("--save does not overwrite a file that is not a saved question", async () => {
   const file = path.join(dir, "mine.txt");
   fs.writeFileSync(file, "mine");
   const { exit, err } = await cli("choose", "--save", file, ...data);
@@ -102,7 +105,7 @@ test("--save replaces no file but an earlier question", async () => {
   expect(fs.readFileSync(file, "utf8")).toBe("mine");
 });
 
-test("choose refuses an engine for one thread by name, before anything is loaded", async () => {
+test("choose --cores rejects a single-threaded engine by name, before loading data", async () => {
   const mine = engineForOneThread(dir);
   const words = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
   const { exit, err } = await cli("choose", ...words, ...data);
@@ -114,24 +117,24 @@ test.each([
   ["--reads 80% --updates 30%", "add up to 110 %"],
   ["--reads 0.8", "write 80%"],
   ["--reads 80% --deletes 20%", "would empty the store"],
-  ["--reads 60% --inserts 20% --deletes 20% --clients 2 --cores 2", "leave --cores out"],
+  ["--reads 60% --inserts 20% --deletes 20% --clients 2 --cores 2", "remove --cores"],
   ["--clients 2 --cores 3", "add --clients 3"],
-  ["--value 1,000", "can mean 1 or 1000"],
-  ["--memory 1,500MB", "can mean 1.5MB or 1500MB"],
+  ["--value 1,000", "could mean 1 or 1000"],
+  ["--memory 1,500MB", "could mean 1.5MB or 1500MB"],
   ["--reads 12,5%", "write 12.5"],
   ["--skew 0,99", "write 0.99"],
   ["--value 400,4Kilo", '"4Kilo"'],
   ["--data 900TB --engines lsm", "would fit"],
-  ["--data 200", "write a unit, as 200MB"],
+  ["--data 200", "add a unit, such as 200MB"],
   ["--need memory<100", "memory < 500 MB"],
   ["--need cheap", "there are operations, read p99"],
   ["--skew steep", "--skew"],
   ["--like workloadz", "workloada"],
   ["--engines lsn", "lsm"],
   ["--keep stores", "give one of them"],
-  ["--trace /no/such/file", "there is no such file"],
-  ["--trace x.csv --reads 80%", "leave --reads out"],
-])("choose %s is refused before anything is loaded", async (words, reason) => {
+  ["--trace /no/such/file", "no such file"],
+  ["--trace x.csv --reads 80%", "remove --reads"],
+])("choose %s is rejected before anything is loaded", async (words, reason) => {
   const { exit, err } = await cli("choose", ...words.split(" "), ...data);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });

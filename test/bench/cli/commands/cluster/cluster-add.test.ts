@@ -1,4 +1,4 @@
-// A cluster in a folder grows by one command, and ends by one.
+// Tests `cluster add` and `cluster down` on a local cluster that is stored in a folder.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -23,7 +23,7 @@ afterEach(async () => {
 
 const add = (...words: string[]) => cli("cluster", "add", "--dir", dir, ...words);
 
-test("a node that is added has its part of the ring, and ends with the others", async () => {
+test("an added node owns part of the ring, and stops with the other nodes", async () => {
   const { nodes, ended } = await up(dir, "--nodes", "2", "--n", "2");
   const { address } = nodes[0]!;
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
@@ -32,20 +32,21 @@ test("a node that is added has its part of the ring, and ends with the others", 
   expect(added, added.err).toMatchObject({ exit: 0 });
   const node = JSON.parse(added.out);
   expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: findNodePid(dir, "n3") });
-  expect(added.err).toMatch(/% of the ring moves/);
+  expect(added.err).toMatch(/moving .*% of the ring/);
   const status = JSON.parse((await cli("cluster", "status", "--cluster", address, "--json")).out);
   expect(status).toMatchObject({ step: "stable", cluster: node.cluster });
   expect(status.members.map(({ id }: { id: string }) => id).sort()).toEqual(["n1", "n2", "n3"]);
   expect(await cli("get", "k", "--cluster", node.address)).toMatchObject({ out: "v\n" });
 
-  // What the cluster refuses leaves nothing behind.
+  // A node that the cluster rejects leaves no files behind.
   const refused = await add("--dc", "elsewhere");
   expect(refused).toMatchObject({ exit: 70, out: "" });
   expect(refused.err).toContain("CLUSTER_CHANGE: n4 is in data centre elsewhere");
   expect(readNodeList(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
   expect(fs.existsSync(path.join(dir, "n4"))).toBe(false);
 
-  // Under another name the folder does not know its processes, and says which go on.
+  // A copy of the folder is not linked to the processes, so `cluster down` on the copy fails and
+  // lists the nodes that are still running.
   const moved = path.join(room, "moved");
   fs.cpSync(dir, moved, { recursive: true });
   const strangers = await cli("cluster", "down", "--dir", moved);
@@ -56,16 +57,18 @@ test("a node that is added has its part of the ring, and ends with the others", 
   const downed = await down(dir);
   expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
   expect(readNodeList(dir).filter(({ id }) => findNodePid(dir, id) !== undefined)).toEqual([]);
-  // Who watches the nodes took none that was being added for one that ended.
-  expect((await ended).err).not.toContain("has ended");
+  // `cluster up`, which monitors the nodes, did not mistake a joining node for one that exited.
+  expect((await ended).err).not.toContain("has exited");
 });
 
-test("without a cluster that runs there is nothing to join", async () => {
-  expect((await add()).err).toContain("has no cluster");
+test("cluster add fails without a running cluster, or with an invalid capacity", async () => {
+  expect((await add()).err).toContain("contains no cluster");
   await up(dir, "--nodes", "1");
   await down(dir);
   const stopped = await add();
   expect(stopped).toMatchObject({ exit: 64 });
-  expect(stopped.err).toMatch(/no node of .* runs.*cluster up --dir/);
-  expect((await add("--capacity", "much")).err).toContain("--capacity much: give a number above 0");
+  expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);
+  expect((await add("--capacity", "much")).err).toContain(
+    "--capacity must be a positive number, got much",
+  );
 });

@@ -1,4 +1,5 @@
-// Where `cluster up` puts its nodes, and how clients find them and no others.
+// Tests which ports and folders `cluster up` uses, and that clients reach only the intended
+// cluster.
 
 import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
@@ -14,7 +15,7 @@ const MAIN = path.resolve("bench/cli/main.ts");
 const HOST = "127.0.0.1";
 
 let dir = "";
-/** Folders of clusters. */
+/** The folders of two clusters. */
 let a = "";
 let b = "";
 const servers: net.Server[] = [];
@@ -35,7 +36,7 @@ async function endListening(): Promise<void> {
   for (const server of servers.splice(0)) await new Promise((resolve) => server.close(resolve));
 }
 
-/** The port; undefined when somebody else has it. */
+/** Listens on the port and returns its number, or undefined if the port is already in use. */
 function listen(port: number): Promise<number | undefined> {
   return new Promise((resolve) => {
     const server = net.createServer().once("error", () => resolve(undefined));
@@ -46,7 +47,7 @@ function listen(port: number): Promise<number | undefined> {
   });
 }
 
-/** Taken, while the one before it is free. */
+/** Occupies a port whose predecessor (port - 1) is free, and returns the occupied port. */
 async function takenPort(): Promise<number> {
   for (;;) {
     const port = await listen(0);
@@ -61,7 +62,7 @@ function portsOf({ nodes }: Pick<Up, "nodes">): number[] {
   return nodes.map(({ address }) => Number(address.split(":").at(-1)));
 }
 
-/** A cluster that a process of its own watches, as a user has it, until Ctrl-C. */
+/** Runs `cluster up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
 async function upAside(folder: string, ...words: string[]) {
   const all = ["cluster", "up", "--engine", "memory", "--dir", folder, ...words, "--json"];
   const child = spawn(process.execPath, [MAIN, ...all], { stdio: ["ignore", "pipe", "inherit"] });
@@ -75,8 +76,8 @@ async function upAside(folder: string, ...words: string[]) {
   return { nodes: JSON.parse(String(first)).nodes as Up["nodes"], interrupt };
 }
 
-describe("ports of a cluster", () => {
-  test("that --port asks for are had, or named as taken", async () => {
+describe("port selection", () => {
+  test("fails and names the busy port if a port requested by --port is in use", async () => {
     const taken = await takenPort();
     const { exit, err } = await up(a, "--nodes", "2", "--port", String(taken - 1));
     expect(exit).toBe(64);
@@ -84,14 +85,14 @@ describe("ports of a cluster", () => {
     expect(fs.existsSync(a)).toBe(false);
   });
 
-  test("are the next free ones without --port, others for each that starts now", async () => {
-    // Whoever has it, it is taken.
+  test("uses the next free ports by default, even if two clusters start at once", async () => {
+    // If this fails, another process holds the port, which serves the test equally well.
     await listen(7101);
     const [here, aside] = await Promise.all([up(a, "--nodes", "2"), upAside(b, "--nodes", "2")]);
     const ports = portsOf(here);
     expect(Math.min(...ports)).toBeGreaterThan(7101);
     expect(here.err).toContain(
-      `not all ports from 7101 on are free: the nodes take ${ports.join(", ")}`,
+      `some ports from 7101 upwards are in use: the nodes take ${ports.join(", ")}`,
     );
     expect(here.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
     expect(new Set([...ports, ...portsOf(aside)]).size).toBe(4);
@@ -100,7 +101,7 @@ describe("ports of a cluster", () => {
   });
 });
 
-test("the folder of a store is refused, and left as it is", async () => {
+test("cluster up rejects the folder of a store, and leaves it unchanged", async () => {
   fs.mkdirSync(a);
   fs.writeFileSync(path.join(a, "ENGINE"), "");
   const { exit, err } = await up(a, "--nodes", "1");
@@ -108,29 +109,31 @@ test("the folder of a store is refused, and left as it is", async () => {
   expect(fs.readdirSync(a)).toEqual(["ENGINE"]);
 });
 
-test("what does not start leaves no settings behind for the next try", async () => {
+test("a failed cluster up leaves no settings behind that would affect a retry", async () => {
   const port = ["--port", String((await takenPort()) - 1)];
   const unknown = await up(a, "--nodes", "1", "--engine", "lsmm", ...port);
   expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining('no engine "lsmm"') });
   const empty = await up(a, "--nodes", "1", "--engine", "null", ...port);
-  expect(empty.err).toContain("engine null keeps nothing, or has no scans: no node runs on it");
+  expect(empty.err).toContain(
+    "engine null cannot be used in a cluster, which requires persistence and scans",
+  );
   const weak = ["--engine", "sqlite", "--durability", "memory"];
   const { exit, err } = await up(a, "--nodes", "1", ...weak, ...port);
   expect(exit).toBe(70);
-  expect(err).toContain("cannot give durability memory");
+  expect(err).toContain("does not support durability memory");
   expect(fs.readdirSync(a)).toEqual([]);
   expect((await up(a, "--nodes", "1", ...port)).exit).toBeUndefined();
 });
 
-test("a folder has its data wherever the command runs, and where it is moved", async () => {
+test("a cluster folder works with a relative path, and keeps its data when moved", async () => {
   const port = ["--port", String((await takenPort()) - 1)];
   const spaced = path.relative("", `${a} of mine`);
   const { address } = await up(spaced, "--nodes", "1", "--engine", "lsm", ...port);
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
-  // A command that is told names the folder so that a shell takes it.
+  // The suggested command quotes the folder name for the shell.
   const { exit, err } = await up(spaced);
   expect(exit).toBe(64);
-  const cure = /`ringbench (cluster down --dir .*)` stops them/.exec(err)![1];
+  const cure = /stop them with `ringbench (cluster down --dir .*)`/.exec(err)![1];
   const words = execFileSync("sh", ["-c", `printf '%s\\n' ${cure}`], { encoding: "utf8" });
   expect(words).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
   await down(spaced);
@@ -140,7 +143,7 @@ test("a folder has its data wherever the command runs, and where it is moved", a
   expect(fs.existsSync(spaced)).toBe(false);
 });
 
-test("a folder from before clusters had names of their own is served as ever", async () => {
+test("a folder created before clusters had unique names still starts", async () => {
   const port = (await takenPort()) - 1;
   const address = `${HOST}:${port}`;
   const nodes = [{ id: "n1", address, dc: "dc1" }];
@@ -163,7 +166,7 @@ test("a folder from before clusters had names of their own is served as ever", a
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 });
 
-test("a cluster at the address of another takes none of its clients", async () => {
+test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
   const port = (await takenPort()) - 1;
   const first = await up(a, "--nodes", "1", "--port", String(port));
   expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
@@ -179,12 +182,12 @@ test("a cluster at the address of another takes none of its clients", async () =
     const { exit, err } = await cli(...words, "--cluster", first.address);
     expect(exit).toBe(70);
     expect(err).toMatch(/^ringbench: CLUSTER_REFUSED: /);
-    expect(err).toContain(`cluster ${secondName} serves here, not ${firstName}: `);
+    expect(err).toContain(`this address belongs to cluster ${secondName}, not ${firstName}: `);
   }
-  // Without a name, whoever is there.
+  // An address without a cluster name reaches whichever cluster listens there.
   expect(await cli("get", "k", "--cluster", `${HOST}:${port}`)).toMatchObject({ exit: 1, out: "" });
   expect(await cli("put", "k", "of b", "--cluster", second.address)).toMatchObject({ exit: 0 });
-  // The first is told who has its port, and serves at another one under the name that it had.
+  // The first cluster reports that its port is in use, and keeps its name on another port.
   const { exit, err } = await up(a);
   expect(exit).toBe(64);
   expect(err).toContain(`are taken, ${port} of n1;`);

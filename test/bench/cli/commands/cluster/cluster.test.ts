@@ -17,8 +17,8 @@ afterAll(() => {
 
 const SMALL = ["-p", "recordcount=100", "-p", "operationcount=200", "-p", "fieldlength=10"];
 
-describe("a cluster in the process", () => {
-  test("ycsb loads it, and runs on it by another call", async () => {
+describe("an in-process cluster", () => {
+  test("is loaded by `ycsb load`, and reopened by a separate `ycsb run`", async () => {
     const store = ["--engine", "memory", "--nodes", "3", "--dir", path.join(dir, "store")];
     const workload = ["--preset", "workloada", ...SMALL, "-threads", "8"];
     const load = await cli("ycsb", "load", ...store, ...workload);
@@ -36,7 +36,7 @@ describe("a cluster in the process", () => {
     expect(row!.cluster).toEqual(settings);
     const { config } = resultSchema.parse(JSON.parse(run.out));
     expect(config.cluster).toEqual({ "memory x3 n3 r1 w3": settings });
-    // Three replicas write what came once; a record is merged out of what is read.
+    // Each write is stored on three replicas, and an update reads and rewrites the entire record.
     const { stats } = row!;
     expect(stats.writeAmplification).toBeGreaterThan(3);
     expect(stats.writeAmplification).toBeLessThan(9);
@@ -50,21 +50,21 @@ describe("a cluster in the process", () => {
     const unloaded = await cli("ycsb", "run", ...none, ...workload);
     expect(unloaded).toMatchObject({ exit: 64 });
     expect(unloaded.err).toMatch(
-      /load it first, by ringbench ycsb load --engine memory --nodes 3 --n 3/,
+      /load it first with ringbench ycsb load --engine memory --nodes 3 --n 3/,
     );
     expect(fs.existsSync(path.join(dir, "nothing"))).toBe(false);
   });
 
-  test("an engine's folder is no cluster's", async () => {
+  test("cannot be opened in the folder of a single engine", async () => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "alone")];
     const workload = ["--preset", "workloadc", ...SMALL];
     expect(await cli("ycsb", "load", ...store, ...workload)).toMatchObject({ exit: 0 });
     const { exit, err } = await cli("ycsb", "run", ...store, ...workload, "--nodes", "3");
     expect(exit).toBe(64);
-    expect(err).toContain("holds data of engine memory, which is no cluster: leave --nodes out");
+    expect(err).toContain("contains data of engine memory, not a cluster: remove --nodes");
   });
 
-  test("verify checks the ring and every store of every node", async () => {
+  test("has its ring and every store of every node checked by `verify`", async () => {
     const folder = path.join(dir, "verified");
     const store = ["--engine", "memory", "--nodes", "3", "--dir", folder];
     await cli("ycsb", "load", ...store, "--preset", "workloada", ...SMALL);
@@ -91,7 +91,7 @@ describe("a cluster in the process", () => {
     expect((await cli("verify", folder)).out).toContain(`PROBLEM ${path.join(folder, "RING")}`);
   });
 
-  test("engines has rows of clusters beside those of the engines", async () => {
+  test("gets its own rows in `engines`, after the rows of the single engines", async () => {
     const what = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
     const size = ["--records", "100", "--operations", "200", "--value-size", "50"];
     const shape = ["--nodes", "3", "--r", "1,2", "--w", "1,2", "--concurrency", "4"];
@@ -112,30 +112,30 @@ describe("a cluster in the process", () => {
   });
 
   test.each([
-    ["--r 1", /--r is for a cluster: give --nodes/],
-    ["--fan-out r", /--fan-out is for a cluster/],
+    ["--r 1", /--r requires a cluster; add --nodes/],
+    ["--fan-out r", /--fan-out requires a cluster/],
     ["--nodes 0", /--nodes "0" must be at least 1/],
-    ["--nodes 2 --n 3", /--n 3 replicas on --nodes 2/],
-    ["--nodes 3 --r 1", /--r: r and w go together/],
-    ["--nodes 3 --w 1", /--w: r and w go together/],
+    ["--nodes 2 --n 3", /--n 3 requires at least 3 nodes, got --nodes 2/],
+    ["--nodes 3 --r 1", /--r: r and w must be set together/],
+    ["--nodes 3 --w 1", /--w: r and w must be set together/],
     [
       "--nodes 3 --r 1 --w 1 --level ONE",
-      /--level: level is for reads and writes: leave r and w out/,
+      /--level: level cannot be combined with r and w; remove r and w/,
     ],
-    ["--nodes 3 --r 4 --w 1", /CLUSTER_SETTINGS: R 4 is over N 3/],
-    ["--nodes 3 --level TREE", /--level: unknown level "TREE"; the nearest is "THREE"/],
-    ["--nodes 3 --level ANY", /level ANY is for writes alone/],
+    ["--nodes 3 --r 4 --w 1", /CLUSTER_SETTINGS: R 4 exceeds N 3/],
+    ["--nodes 3 --level TREE", /--level: unknown level "TREE"; did you mean "THREE"\?/],
+    ["--nodes 3 --level ANY", /level ANY is valid only for writes/],
     ["--nodes 3 --conflicts newest", /"newest"; there are dvv, vector-clock, lww, linear/],
     ["--nodes 3 --conflicts linearizable --r 1 --w 1", /--r has no effect with/],
     [
       "--nodes 3 --conflicts linearizable",
-      /a vote must outlive a loss of power: durability group, not os/,
+      /requires durability group or sync, so that votes survive a power loss, got os/,
     ],
-    ["--nodes 3 --level ONE,TWO", /one level/],
-    ["--nodes 3 --r 1,2 --w 1", /list as many/],
+    ["--nodes 3 --level ONE,TWO", /only one consistency level/],
+    ["--nodes 3 --r 1,2 --w 1", /must list the same number of values/],
     ["--nodes 3 --r 1,1 --w 2,2", /x3 n3 r1 w2 is given twice/],
     ["--nodes 3 --level ONE,ONE", /x3 n3 ONE is given twice/],
-  ])("ycsb run %s is refused", async (flags, message) => {
+  ])("ycsb run %s is rejected", async (flags, message) => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "none")];
     const workload = ["--preset", "workloadc", ...SMALL];
     const { exit, err } = await cli("ycsb", "run", ...store, ...workload, ...flags.split(" "));
@@ -144,9 +144,9 @@ describe("a cluster in the process", () => {
     expect(fs.existsSync(path.join(dir, "none"))).toBe(false);
   });
 
-  test("engines: only suite ycsb has clusters", async () => {
+  test("`engines --nodes` requires a suite that supports clusters", async () => {
     const { exit, err } = await cli("engines", "--engines", "memory", "--nodes", "3");
     expect(exit).toBe(64);
-    expect(err).toContain("--nodes is for suites ycsb and patterns: add --suite ycsb");
+    expect(err).toContain("--nodes requires suite ycsb or patterns; add --suite ycsb");
   });
 });

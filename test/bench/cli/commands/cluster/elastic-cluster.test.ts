@@ -1,5 +1,5 @@
-// `cluster up --autoscale`: real processes come with the load, and go when it ends. It takes a
-// minute of waiting, and so is a nightly test.
+// Tests `cluster up --autoscale` with real processes: nodes are added under load and removed when
+// the load ends. The test waits for about a minute, so it runs only nightly.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -16,52 +16,55 @@ const MAIN = path.resolve("bench/cli/main.ts");
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test.skipIf(!isNightly)("nightly: nodes follow a ramp of load, and no write is lost", async () => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-elastic-"));
-  const scaling = ["--autoscale", "3..6", "--node-requests", "300"];
-  const words = ["cluster", "up", "--nodes", "3", "--engine", "memory", "--dir", dir, "--json"];
-  const up = spawn(process.execPath, [MAIN, ...words, ...scaling], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  const ended = new Promise((resolve) => up.once("exit", resolve));
-  try {
-    const { nodes } = await new Promise<{ nodes: { address: string }[] }>((resolve) => {
-      up.stdout.once("data", (line) => resolve(JSON.parse(String(line))));
+test.skipIf(!isNightly)(
+  "nightly: the cluster scales out and in without losing writes",
+  async () => {
+    const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-elastic-"));
+    const scaling = ["--autoscale", "3..6", "--node-requests", "300"];
+    const words = ["cluster", "up", "--nodes", "3", "--engine", "memory", "--dir", dir, "--json"];
+    const up = spawn(process.execPath, [MAIN, ...words, ...scaling], {
+      stdio: ["ignore", "pipe", "inherit"],
     });
-    const { address } = nodes[0]!;
-    const world = createRuntimeWithoutNetwork("client-of-the-ramp", {
-      clock: systemClock,
-      timer: systemTimer,
-    });
-    const { client, close } = await connect(
-      { ...world, turns: systemTimer },
-      { addresses: [address] },
-    );
-    const members = async (): Promise<number> => {
-      const { out } = await cli("cluster", "status", "--cluster", address, "--json");
-      return JSON.parse(out).members.length;
-    };
-    let written = 0;
-    let isLoaded = true;
-    const load = async (): Promise<void> => {
-      while (isLoaded) {
-        const key = `key ${written++}`;
-        await client.put("data", bytes(key), bytes(key));
+    const ended = new Promise((resolve) => up.once("exit", resolve));
+    try {
+      const { nodes } = await new Promise<{ nodes: { address: string }[] }>((resolve) => {
+        up.stdout.once("data", (line) => resolve(JSON.parse(String(line))));
+      });
+      const { address } = nodes[0]!;
+      const world = createRuntimeWithoutNetwork("client-of-the-ramp", {
+        clock: systemClock,
+        timer: systemTimer,
+      });
+      const { client, close } = await connect(
+        { ...world, turns: systemTimer },
+        { addresses: [address] },
+      );
+      const members = async (): Promise<number> => {
+        const { out } = await cli("cluster", "status", "--cluster", address, "--json");
+        return JSON.parse(out).members.length;
+      };
+      let written = 0;
+      let isLoaded = true;
+      const load = async (): Promise<void> => {
+        while (isLoaded) {
+          const key = `key ${written++}`;
+          await client.put("data", bytes(key), bytes(key));
+        }
+      };
+      const loads = Array.from({ length: 4 }, load);
+      while ((await members()) <= 3);
+      isLoaded = false;
+      await Promise.all(loads);
+      while ((await members()) > 3);
+      for (let i = 0; i < written; i++) {
+        const { values } = await client.get("data", bytes(`key ${i}`));
+        expect(values.map((value) => new TextDecoder().decode(value))).toEqual([`key ${i}`]);
       }
-    };
-    const loads = Array.from({ length: 4 }, load);
-    while ((await members()) <= 3);
-    isLoaded = false;
-    await Promise.all(loads);
-    while ((await members()) > 3);
-    for (let i = 0; i < written; i++) {
-      const { values } = await client.get("data", bytes(`key ${i}`));
-      expect(values.map((value) => new TextDecoder().decode(value))).toEqual([`key ${i}`]);
+      close();
+    } finally {
+      up.kill("SIGTERM");
+      await ended;
+      fs.rmSync(dir, { recursive: true, force: true });
     }
-    close();
-  } finally {
-    up.kill("SIGTERM");
-    await ended;
-    fs.rmSync(dir, { recursive: true, force: true });
-  }
-});
+  },
+);

@@ -1,5 +1,5 @@
-// A cluster of real processes, as a user starts, asks and breaks it; and a client that shares no
-// code with ours and has nothing but the .proto.
+// Tests a cluster of real processes, which it starts, queries and kills as a user would. Also tests
+// a third-party client that shares no code with ringbench and uses only the .proto file.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,7 +18,7 @@ import { cli, heardCli } from "../../run-cli.ts";
 
 const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
 
-/** Each question costs the nodes, whose processor time the other tests want too. */
+/** Polls slowly, because each status request uses CPU time that concurrent tests need. */
 const TIMES = { timeout: 600_000, interval: 100 };
 
 let dir = "";
@@ -26,13 +26,14 @@ let cluster: Up;
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cluster-"));
-  // Clusters of other tests take the first free ports, which may be that of a node killed here.
+  // Uses a fixed port. Other tests use the first free ports from the default, and could otherwise
+  // take the port of a node that is killed here.
   cluster = await up(dir, "--nodes", "3", "--port", "7641");
   expect(cluster.exit, cluster.err).toBeUndefined();
 });
 
 afterAll(async () => {
-  // Whoever watches the nodes ends with them.
+  // The `cluster up` command, which monitors the nodes, exits when they stop.
   expect(await down(dir)).toMatchObject({ exit: 0 });
   expect(await cluster.ended).toMatchObject({ exit: 0 });
   const verified = await cli("verify", dir, "--json");
@@ -45,7 +46,7 @@ function ask(...words: string[]) {
 }
 
 describe("a cluster of processes", () => {
-  test("takes and gives values, through any node", async () => {
+  test("serves puts, gets, scans and deletes, and reads through any node", async () => {
     expect(cluster.nodes.map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
     expect(await ask("put", "k", "v")).toMatchObject({ exit: 0, out: "" });
     for (const { address } of cluster.nodes) {
@@ -57,8 +58,8 @@ describe("a cluster of processes", () => {
     expect(await ask("get", "k")).toMatchObject({ exit: 1, out: "" });
   });
 
-  test("loses copies only when it is forced, and says which", async () => {
-    const lost = "wants 3 copies of all keys in dc1, and keeps 2";
+  test("drops below its replication factor only with --force, and reports the loss", async () => {
+    const lost = "requires 3 replicas in dc1, but only 2 would remain";
     const refused = await ask("cluster", "leave", "n3");
     expect(refused).toMatchObject({ exit: 70, out: "" });
     expect(refused.err).toMatch(new RegExp(`CLUSTER_CHANGE: .*${lost}.*force`));
@@ -66,7 +67,7 @@ describe("a cluster of processes", () => {
     expect(forced).toMatchObject({ exit: 0, out: expect.stringContaining(lost) });
   });
 
-  test("goes on while a node is dead, says so, and has it back", async () => {
+  test("stays available while a node is dead, reports it, and readmits it", async () => {
     const { id, pid, address } = cluster.nodes[1]!;
     process.kill(pid, "SIGKILL");
     expect(await ask("put", "a", "1")).toMatchObject({ exit: 0 });
@@ -83,7 +84,7 @@ describe("a cluster of processes", () => {
     expect(back).toMatchObject({ out: "1\n" });
   });
 
-  test("is measured while a node dies: no request fails, and the report shows it", async () => {
+  test("fails no request when a node dies during a run, and the report shows it", async () => {
     const { id, pid } = cluster.nodes[2]!;
     const out = path.join(dir, "report");
     const shape = ["--preset", "workloadb", "-p", "recordcount=500", "-p", "fieldcount=1"];
@@ -93,7 +94,7 @@ describe("a cluster of processes", () => {
     const words = ["ycsb", "run", ...shape, ...size, "--cluster", cluster.nodes[0]!.address];
     let isKilled = false;
     const run = await heardCli(({ err }) => {
-      if (isKilled || !err.includes("begins")) return;
+      if (isKilled || !err.includes("starting ")) return;
       isKilled = true;
       process.kill(pid, "SIGKILL");
     }, words);
@@ -104,7 +105,7 @@ describe("a cluster of processes", () => {
     expect((await cli("cluster", "start", id, "--dir", dir)).exit).toBe(0);
   });
 
-  test("serves a client that has the .proto alone", async () => {
+  test("serves a client that is generated from the .proto file alone", async () => {
     const proto = loadPackageDefinition(loadSync(PROTO, { longs: Number })) as GrpcObject;
     const { KeyValue } = (proto.ringbench as GrpcObject).v1 as unknown as {
       readonly KeyValue: new (address: string, credentials: unknown) => Record<string, Method>;
@@ -153,7 +154,7 @@ describe("a cluster of processes", () => {
     await call("put", { key: late, value: Buffer.from("b"), context: nothingSeen });
     await call("delete", { key: late, context: nothingSeen });
     expect((await call("get", { key: late })).values).toHaveLength(2);
-    // As those say who want to wait for as long as it takes.
+    // Clients that want to wait indefinitely set a very distant deadline like this one.
     const deadline = wallClockMs() + 7 * 86_400_000;
     expect((await call("get", { key }, { deadline })).values).toHaveLength(1);
     const wrong = await call("get", { key, keyspace: "none" }).catch((error) => error);

@@ -1,5 +1,5 @@
-// What `engines` prints beside its table of throughput and latency: histograms, lines while it
-// runs, figures of the engines.
+// Tests the output of `engines` other than its table of throughput and latency: histograms,
+// progress lines and engine statistics.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -27,7 +27,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true }));
 describe("--histogram", () => {
   const common = ["engines", "--engines", "null", "--records", "1000", "--benchmarks", "fillseq"];
 
-  test("a table for each row behind the tables of the engines", async () => {
+  test("prints a histogram for each row after the result tables", async () => {
     const { out, exit } = await cli(...common, "--histogram", "--dir", dir);
     expect(exit).toBe(0);
     const [, block] = out.split("null fillseq, run 1: nanoseconds per INSERT\n");
@@ -38,7 +38,7 @@ describe("--histogram", () => {
     expect((await cli(...common, "--dir", dir)).out).not.toContain("nanoseconds per");
   });
 
-  test("buckets in the JSON", async () => {
+  test("adds the buckets to the JSON output", async () => {
     const { out } = await cli(...common, "--histogram", "--json", "--dir", dir);
     const [row] = resultSchema.parse(JSON.parse(out)).rows;
     const counts = row!.latencyBuckets!.map(({ buckets }) =>
@@ -49,7 +49,7 @@ describe("--histogram", () => {
     expect(resultSchema.parse(JSON.parse(without)).rows[0]!.latencyBuckets).toBeUndefined();
   });
 
-  test("limits are db_bench's, and every value is in its bucket", () => {
+  test("uses db_bench's bucket limits, and counts each value in the right bucket", () => {
     const histogram = new Histogram();
     const values = [1, 2, 3, 5, 6, 11, 15, 76, 77, 110, 111, 171, 1300, 1301, 6500, 9950, 14_001];
     for (const value of values) histogram.record(value);
@@ -99,7 +99,7 @@ describe("--stats-interval-seconds", () => {
   const at = (seconds: number, finished: number) =>
     ({ finished, total: 0, elapsedNs: seconds * 1e9, opsPerSec: 0 }) as const;
 
-  test("what was done since the last line and since the start", () => {
+  test("prints the operations since the last line and since the start", () => {
     const { lines, text } = setUp(2);
     lines.begin("hashlog readrandom", true);
     for (let tenth = 1; tenth <= 45; tenth++) {
@@ -115,7 +115,7 @@ describe("--stats-interval-seconds", () => {
     ]);
   });
 
-  test("each benchmark counts from its own start; what is not timed has no lines", () => {
+  test("counts each benchmark from its own start, and skips untimed phases", () => {
     const { lines, text } = setUp(1);
     lines.begin("hashlog fill", false);
     lines.update(at(5, 100));
@@ -127,7 +127,7 @@ describe("--stats-interval-seconds", () => {
     );
   });
 
-  test("engines side by side are counted separately", () => {
+  test("counts concurrent engines separately", () => {
     const { lines, addTrial, text } = setUp(1);
     const other = addTrial();
     lines.begin("hashlog readseq", true);
@@ -140,13 +140,13 @@ describe("--stats-interval-seconds", () => {
     ]);
   });
 
-  test("it must be a number", async () => {
+  test("rejects a value that is not a number", async () => {
     const argv = ["engines", "--engines", "null", "--stats-interval-seconds", "often"];
     expect(await cli(...argv)).toMatchObject({ exit: 64 });
   });
 });
 
-describe("figures of an engine", () => {
+describe("the line of engine statistics", () => {
   const group = (...stats: Row["stats"][]) =>
     ({ rows: stats.map((each) => ({ stats: each, perOperation: [] })) }) as unknown as Parameters<
       typeof formatStatsLine
@@ -155,7 +155,7 @@ describe("figures of an engine", () => {
   const lineOf = (...stats: Row["stats"][]) =>
     formatStatsLine(group(...stats)).replaceAll("\u202f", " ");
 
-  test("as far as they are known, medians over the runs", () => {
+  test("shows the median over the runs of each available statistic", () => {
     const one = {
       writeAmplification: 2,
       spaceAmplification: 1.25,
@@ -174,11 +174,11 @@ describe("figures of an engine", () => {
     expect(lineOf(...others)).toBe(line);
   });
 
-  test("what reads found and returned, over all runs", () => {
+  test("shows the keys found and the bytes returned, over all runs", () => {
     const row = (hits: number) => {
       const returns = { OK: hits, NOT_FOUND: 1000 - hits };
       return {
-        // A fifth of it was read before the measurement.
+        // A fifth of these bytes were read during the warm-up.
         stats: { userBytesRead: 2560 },
         operations: 1000,
         warmup: { operations: 250 },
@@ -191,7 +191,7 @@ describe("figures of an engine", () => {
     );
   });
 
-  test("what is not known is left out, and never 0", () => {
+  test("omits an unavailable statistic instead of showing 0", () => {
     expect(formatStatsLine(group({}))).toBe("");
     expect(formatStatsLine(group({ diskBytes: 5, cacheHits: 3 }))).toBe("");
     expect(formatStatsLine(group({ cacheHits: 0, cacheMisses: 0 }))).toBe("");

@@ -1,4 +1,5 @@
-// Goal: `engines --suite faults` finds out who lies, and what it prints shows it again.
+// Tests that `engines --suite faults` finds an engine that silently returns wrong data, and that
+// the printed command reproduces the failure.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -17,9 +18,10 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-fault-cli-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TINY = path.resolve("docs/examples/tiny-engine.ts");
-/** Passes over lines that are no JSON, as if nothing had been there. */
+/** The line of the example engine that throws on a record that is not valid JSON. */
 const LOUD =
   "apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values, compress);";
+/** The planted bug: invalid records are silently skipped. */
 const SILENT = `{ try { ${LOUD} } catch {} }`;
 
 function silentEngine(): string {
@@ -30,7 +32,7 @@ function silentEngine(): string {
   return file;
 }
 
-test("a planted bug is found, and the printed command shows it again", () => {
+test("a planted bug is found, and the printed command reproduces it", () => {
   const mine = silentEngine();
   const asked = ["engines", "--suite", "faults", "--engines", mine, "--dir", root];
   const bytes = [
@@ -41,7 +43,7 @@ test("a planted bug is found, and the printed command shows it again", () => {
     "--out",
     path.join(root, "out"),
   ];
-  // The first case, a byte of the mark of the folder, is detected.
+  // The first case changes a byte of the folder's marker file, which is detected.
   const fine = runProgram(root, ...bytes, "--case", "0");
   const [first] = faultResultSchema.parse(JSON.parse(fine.out)).rows;
   expect(first).toMatchObject({ engine: "tiny", cases: 1, detected: 1, wrongValue: 0 });
@@ -62,23 +64,23 @@ test("a planted bug is found, and the printed command shows it again", () => {
   for (const text of [sentence, meaning, "--case 14"]) expect(page.includes(text), text).toBe(true);
 });
 
-test("what has no effect or does not exist is refused", async () => {
+test("flags that have no effect and unknown faults are rejected", async () => {
   const suite = ["engines", "--suite", "faults"];
   const said = async (...words: string[]) => (await cli(...suite, ...words)).err;
-  expect(await said("--records", "5")).toContain("--records has no effect in --suite faults");
+  expect(await said("--records", "5")).toContain("--records has no effect with --suite faults");
   expect(await said("--benchmarks", "fire")).toContain('unknown fault "fire"');
-  expect(await said("--case", "3")).toContain("--case is one case of one engine");
+  expect(await said("--case", "3")).toContain("--case requires exactly one engine and one fault");
   const other = await cli("engines", "--case", "3");
-  expect(other.err).toContain("--case is for --suite faults");
+  expect(other.err).toContain("--case requires --suite faults");
 });
 
-/** One case of `lsm`. */
+/** Runs the fault "cut file" on the `lsm` engine. */
 function tried(...words: string[]) {
   const suite = ["engines", "--suite", "faults", "--engines", "lsm", "--dir", root];
   return cli(...suite, "--benchmarks", "cut file", ...words);
 }
 
-test("the printed command has the settings of the engine", async () => {
+test("the printed command includes the engine settings", async () => {
   const set = ["--setting", "lsm.blockBytes=512", "--setting", "lsm.level0Trigger=3"];
   const { out } = await tried("--case", "1", ...set);
   expect(out).toContain(` --seed 1 ${set.join(" ")}\n`);
@@ -86,32 +88,34 @@ test("the printed command has the settings of the engine", async () => {
   expect(out).toContain("\nSeed: 1\n");
 });
 
-test("a level that promises nothing is refused", async () => {
+test("durability memory is rejected, because it guarantees nothing after a kill", async () => {
   const { exit, err } = await tried("--durability", "memory");
   expect(exit).toBe(64);
-  expect(err).toContain("promises nothing after a kill, so no loss would be a lie; take os, group");
+  expect(err).toContain(
+    "guarantees nothing after a kill, so lost writes would not be violations; use os, group",
+  );
 });
 
-test("a case that does not exist is refused with the number of cases", async () => {
+test("an out-of-range --case is rejected with the number of cases", async () => {
   const { exit, err } = await tried("--case", "5000000");
   expect(exit).toBe(64);
-  expect(err).toMatch(/there is no --case 5000000: cut file of lsm has [\d,]+, from 0 to \d+/);
+  expect(err).toMatch(/--case must be from 0 to \d+, got 5000000: cut file of lsm has [\d,]+/);
 });
 
-test("cases that nobody could judge are no praise", () => {
+test("a fault without any checkable case exits with 2 instead of passing", () => {
   // The only file that changes is the log, which is open.
   const suite = ["engines", "--suite", "faults", "--engines", TINY, "--dir", root];
   for (const words of [[], ["--case", "0"]]) {
     const { exit, out } = runProgram(root, ...suite, "--benchmarks", "older file", ...words);
     expect(exit).toBe(2);
-    expect(out).toMatch(/^No case was tried\./);
+    expect(out).toMatch(/^No cases were run\./);
     expect(out).toContain(
-      "older file: no case: each would leave a store like a sound one; an open",
+      "older file: no cases: each would be indistinguishable from an intact store; an open",
     );
   }
 });
 
-test("report makes the page of the suite again", async () => {
+test("`report` regenerates the HTML page of the fault suite", async () => {
   const out = path.join(root, "faults");
   await tried("--case", "1", "--out", out);
   const page = path.join(out, "report.html");
@@ -124,5 +128,5 @@ test("report makes the page of the suite again", async () => {
     expect(fs.readFileSync(page, "utf8")).toBe(before);
   }
   const both = await cli("report", out, out, "--out", path.join(root, "both"));
-  expect(both.err).toContain("faults is of --suite faults and cannot be compared");
+  expect(both.err).toContain("faults is a result of --suite faults and cannot be compared");
 });

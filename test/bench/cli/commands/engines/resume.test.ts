@@ -1,4 +1,5 @@
-// `engines --out DIR` continues an interrupted comparison, and `--dry-run` only plans one.
+// Tests that `engines --out DIR` resumes an interrupted comparison, and that `--dry-run` only
+// prints the plan.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -29,7 +30,9 @@ const listNames = (rows: readonly Row[]) => {
   return rows.map(({ engine, benchmark, run, factors }) => ({ engine, benchmark, run, factors }));
 };
 
-/** @param isLast whether Ctrl-C comes during this run */
+/**
+ * Runs `engines` on a fake executor, and sends Ctrl-C during each run that the predicate selects.
+ */
 async function engines(args: readonly string[], out: string, isLast = (_: PlannedRun) => false) {
   const others = process.listeners("SIGINT");
   const onRun = (run: PlannedRun) => {
@@ -38,7 +41,7 @@ async function engines(args: readonly string[], out: string, isLast = (_: Planne
     for (const listener of own) listener("SIGINT");
   };
   const fake = createFakeExecutor({ onRun });
-  // A clock that stands still makes all signals one interrupt.
+  // With a frozen clock, repeated signals count as a single interrupt.
   const context = { executeTrial: fake.executeTrial, clock: { now: () => 0 } };
   const ended = await cliWith(context, "engines", ...args, "--out", out);
   const trials = fake.trials.map(({ runs: [run] }) => `${run!.engine} ${run!.repeat}`).sort();
@@ -53,7 +56,7 @@ async function interruptInSecondRound(args = TWICE) {
 }
 
 describe("an interrupted comparison", () => {
-  test("continues with the missing trials, and ends like an uninterrupted one", async () => {
+  test("resumes with the missing trials, and ends like an uninterrupted one", async () => {
     const { folder, err } = await interruptInSecondRound();
     expect(err).toContain("2 of 4 trials (all benchmarks on one store) are kept");
     expect(err).toContain("go on with: ringbench engines --engines memory,hashlog");
@@ -76,10 +79,10 @@ describe("an interrupted comparison", () => {
 
     const again = await engines(TWICE, folder);
     expect(again).toMatchObject({ exit: 64, trials: [] });
-    expect(again.err).toContain("holds a result already");
+    expect(again.err).toContain("already contains a result");
   });
 
-  test("with one repeat keeps the settings that were finished", async () => {
+  test("keeps the finished combinations of settings, even with a single repeat", async () => {
     const out = nameFolder();
     const args = ["--engines", "memory", ...SUITE, "--value", "100,200", "--seed", "0"];
     await engines(args, out, ({ workload }) => workload.valueBytes === 200);
@@ -87,15 +90,15 @@ describe("an interrupted comparison", () => {
     expect(readResult(out).rows.map(({ valueBytes }) => valueBytes)).toEqual([100, 200, 100, 200]);
   });
 
-  test("does not offer to continue if no store has finished", async () => {
+  test("does not offer to resume if no store has finished", async () => {
     const out = nameFolder();
     const isLast = ({ workload }: PlannedRun) => workload.name === "workloadc";
     const { exit, err } = await engines(["--engines", "memory", ...SUITE], out, isLast);
     expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
-    expect(err).toContain("there is nothing to continue");
+    expect(err).toContain("there is nothing to resume");
     expect(err).not.toContain("go on with");
     // Only the same command may replace the partial result.
-    await expectRefused(["--engines", "hashlog", ...SUITE], out, /holds the runs of another/);
+    await expectRefused(["--engines", "hashlog", ...SUITE], out, /contains the runs of another/);
     expect(await engines(["--engines", "memory", ...SUITE], out)).toMatchObject({ exit: 0 });
   });
 
@@ -107,35 +110,35 @@ describe("an interrupted comparison", () => {
     expect([exit, trials, files()]).toEqual([64, [], before]);
   }
 
-  test("is refused with other flags, and on another machine", async () => {
+  test("cannot be resumed with other flags or on another machine", async () => {
     const { folder } = await interruptInSecondRound();
-    await expectRefused([...TWICE, "--clients", "2"], folder, /holds the runs of another/);
+    await expectRefused([...TWICE, "--clients", "2"], folder, /contains the runs of another/);
     vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
     await expectRefused(TWICE, folder, /another machine/);
   });
 
-  test("is refused after a change to the code of an engine", async () => {
+  test("cannot be resumed after the code of an engine has changed", async () => {
     const engine = changedEngine(dir, "mine", "{}");
     const args = ["--engines", engine, ...SUITE, "--repeat", "2"];
     const { folder } = await interruptInSecondRound(args);
     fs.appendFileSync(engine, "\n// changed\n");
-    await expectRefused(args, folder, /holds the runs of another/);
+    await expectRefused(args, folder, /contains the runs of another/);
   });
 
-  test("is refused after a change to its trace", async () => {
+  test("cannot be resumed after its trace has changed", async () => {
     const trace = path.join(dir, "trace.csv");
     fs.writeFileSync(trace, "operation,key,size\nset,a,10\nget,a,\n");
     const args = ["--engines", "memory", "--suite", "patterns", "--trace", trace, "--repeat", "2"];
     const { folder } = await interruptInSecondRound(args);
     fs.appendFileSync(trace, "set,b,10\n");
-    await expectRefused(args, folder, /holds the runs of another/);
+    await expectRefused(args, folder, /contains the runs of another/);
   });
 
-  test("continues after kill -9, with a result that can be published", async () => {
+  test("resumes after kill -9, with a result that can be published", async () => {
     const out = nameFolder();
     const marker = path.join(dir, "hang");
     fs.writeFileSync(marker, "");
-    // The engine hangs when the journal has a trial, so that the kill never comes too late.
+    // The engine hangs once the journal contains a trial, so the kill can never arrive too late.
     const engine = path.join(dir, "hanging.mjs");
     const journal = JSON.stringify(path.join(out, "runs.jsonl"));
     fs.writeFileSync(
@@ -168,19 +171,19 @@ describe("an interrupted comparison", () => {
   }, 120_000);
 });
 
-test("a store that fails takes no further part, and the same command retries it", async () => {
+test("a failing store's remaining trials are skipped, and a rerun retries them", async () => {
   const out = nameFolder();
   const failed = await engines(TWICE, out, ({ engine }) => {
     if (engine === "hashlog") throw new Error("planted");
     return false;
   });
   expect(failed).toMatchObject({ exit: 70, trials: ["hashlog 1", "memory 1", "memory 2"] });
-  expect(failed.err).toContain("hashlog goes no further: planted");
+  expect(failed.err).toContain("skipping the remaining trials of hashlog: planted");
   expect(await engines(TWICE, out)).toMatchObject({ exit: 0, trials: ["hashlog 1", "hashlog 2"] });
 });
 
 describe("--dry-run", () => {
-  test("lists the trials in their order, starts no database, and leaves nothing", async () => {
+  test("lists the trials in order, starts no database and writes no files", async () => {
     const folder = nameFolder();
     const args = [...TWICE, "--store", "redis", "--seed", "0", "--dry-run"];
     const { exit, out, err, trials } = await engines(args, folder);
@@ -200,8 +203,11 @@ describe("--dry-run", () => {
     expect([names.length, new Set(names).size]).toEqual([8, 8]);
   });
 
-  test("is refused by --suite faults", async () => {
+  test("is rejected with --suite faults", async () => {
     const { exit, err } = await cli("engines", "--suite", "faults", "--dry-run");
-    expect([exit, err]).toEqual([64, expect.stringContaining("--suite faults has no --dry-run")]);
+    expect([exit, err]).toEqual([
+      64,
+      expect.stringContaining("--suite faults does not support --dry-run"),
+    ]);
   });
 });

@@ -54,26 +54,29 @@ function stateOf(given: Partial<LiveState> = {}): LiveState {
   };
 }
 
-/** With plain spaces, to be read more easily. */
+/**
+ * Replaces narrow no-break spaces with plain ones, so that the expected lines are easier to read.
+ */
 function plain(lines: readonly string[]): string[] {
   return lines.map((line) => line.replaceAll("\u202f", " "));
 }
 
-describe("the figures", () => {
-  test("on a terminal: a line for each part", () => {
+describe("formatting of the live metrics", () => {
+  test("formatWatchLines prints one line per group of metrics", () => {
     expect(plain(formatWatchLines(stateOf()))).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  memory         4.00 MiB: index 3.00 MiB, cache 1.00 MiB",
       "  disk           9.00 MiB in 3 files, dead 1.00 MiB, debt 2.00 MiB",
       "  amplification  write 1.50, read 2.00, space 1.10",
-      "  cache, filters 90.0 % hits now; 0.90 % of filter checks false positives",
+      "  cache, filters 90.0 % hits now; 0.90 % filter false positives",
       "  stalls         2 (3.00 ms)",
       "  levels         0: 4 of 1.00 MiB, 2: 9 of 8.00 MiB",
-      "  background     compaction (4 files [2J) for 1.20 s; in this row: 12 flush, 3 compaction",
+      "  background     compaction (4 files [2J) for 1.20 s; " +
+        "completed in this run: 12 flush, 3 compaction",
     ]);
   });
 
-  test("in one line", () => {
+  test("formatWatchLine prints the main metrics on a single line", () => {
     expect(plain([formatWatchLine(stateOf())])).toEqual([
       "150 ops/s now, 125 mean, p99 now 42.0 µs, memory 4.00 MiB, disk 9.00 MiB, " +
         "write ampl. 1.50, debt 2.00 MiB, 90.0 % hits now, stalls 2 (3.00 ms), " +
@@ -81,7 +84,7 @@ describe("the figures", () => {
     ]);
   });
 
-  test("figures of the engine that are not of the last second say how old they are", () => {
+  test("engine statistics that are older than a second are shown with their age", () => {
     const old = stateOf({ statsAgeMs: 8200 });
     expect(plain(formatWatchLines(old))[1]).toBe("  engine         figures 8.20 s old");
     expect(plain([formatWatchLine(old)])[0]).toContain(
@@ -89,14 +92,14 @@ describe("the figures", () => {
     );
   });
 
-  test("what an engine cannot know is left out", () => {
+  test("statistics that the engine does not report are omitted", () => {
     const bare = stateOf({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
     expect(plain(formatWatchLines(bare))).toEqual(["  throughput     150 ops/s now, 125 mean"]);
     expect(plain([formatWatchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
   });
 });
 
-describe("the view", () => {
+describe("the live view", () => {
   function viewOn(stream: Terminal | { write(text: string): void }, watch = true) {
     const clock = new VirtualTime(0);
     const warn = (line: string) => stream.write(`ringbench: ${line}\n`);
@@ -108,7 +111,7 @@ describe("the view", () => {
     return { ...emitPhases(display.onEvent), onState: display.onState, warn: display.warn };
   }
 
-  test("on a terminal a block is drawn over itself, and goes at the end of the row", () => {
+  test("redraws its block in place on a terminal, and erases it when the run ends", () => {
     const terminal = new Terminal();
     const view = viewOn(terminal);
     view.begin("lsm fillrandom", true);
@@ -130,7 +133,7 @@ describe("the view", () => {
     expect(terminal.screen).toEqual([]);
   });
 
-  test("a warning stands above the block, which stays", () => {
+  test("prints a warning above the block, and keeps the block", () => {
     const terminal = new Terminal();
     const view = viewOn(terminal);
     view.begin("lsm fillrandom", true);
@@ -146,18 +149,18 @@ describe("the view", () => {
     expect(terminal.isAtLineStart, "a second Ctrl-C may end the process here").toBe(true);
   });
 
-  test("nothing wraps, nothing scrolls, and no mode of the terminal is changed", () => {
+  test("never wraps, scrolls or changes a terminal mode", () => {
     const terminal = new Terminal(30, 6);
     const view = viewOn(terminal);
     view.begin("a name that is far longer than the terminal is wide", true);
     for (let i = 0; i < 5; i++) view.onState(stateOf());
     expect(terminal.screen).toHaveLength(5);
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: escapes are what this is about.
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the test inspects escapes.
     const escapes = new Set(terminal.text.match(/\x1b\[[^A-Za-z]*[A-Za-z]/g));
     expect([...escapes].filter((each) => !/^.\[\d*[AJK]$/.test(each))).toEqual([]);
   });
 
-  test("without a terminal: a line for each state, and no escapes", () => {
+  test("prints one line per state, without escapes, if there is no terminal", () => {
     let text = "";
     const view = viewOn({
       write: (part) => {
@@ -174,7 +177,7 @@ describe("the view", () => {
     expect(text).not.toContain("\u001b");
   });
 
-  test("without --watch states change nothing", () => {
+  test("ignores states without --watch", () => {
     const terminal = new Terminal();
     const view = viewOn(terminal, false);
     view.begin("lsm fillrandom", true);
@@ -183,13 +186,16 @@ describe("the view", () => {
   });
 });
 
-/** An engine of the user's own: it answers as `null` does, and tells of a flush every 500 puts. */
-function tellingModule(root: string): string {
+/**
+ * Returns the source of a custom engine that behaves like `null`, but reports a flush every 500
+ * puts.
+ */
+function reportingModule(root: string): string {
   const engine = JSON.stringify(path.join(root, "engines/null/null.ts"));
   return `import { nullModule } from ${engine};
 export const engine = {
   ...nullModule,
-  name: "telling",
+  name: "reporting",
   async open(options) {
     const inner = await nullModule.open(options);
     let puts = 0;
@@ -219,8 +225,8 @@ describe("from the command line", () => {
 
   beforeAll(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-watch-"));
-    engine = path.join(dir, "telling.ts");
-    fs.writeFileSync(engine, tellingModule(process.cwd()));
+    engine = path.join(dir, "reporting.ts");
+    fs.writeFileSync(engine, reportingModule(process.cwd()));
   });
 
   afterAll(() => {
@@ -234,8 +240,8 @@ describe("from the command line", () => {
     expect(row!.events![0]).toMatchObject({ kind: "flush", detail: "memory", bytes: 4096 });
     const { cpuNs, deviceBytesRead, deviceBytesWritten, ...stats } = row!.samples!.at(-1)!.stats;
     expect(stats).toEqual({ writes: puts, diskBytes: 100 * puts });
-    // Without /proc nothing shows that this engine wrote no file, so the run lets it settle.
-    // That is in the costs of the row, but in no sample.
+    // Without /proc, the runner cannot see that this engine wrote no files, so it waits for the
+    // engine to settle. The CPU time of that wait is in the row's costs, but not in any sample.
     if (hasProc() || row!.settled === undefined) expect(cpuNs).toBe(row!.costs!.cpuNs);
     else expect(cpuNs).toBeLessThanOrEqual(row!.costs!.cpuNs);
     expect({ deviceBytesRead, deviceBytesWritten }).toEqual({
@@ -244,7 +250,7 @@ describe("from the command line", () => {
     });
   }
 
-  test("engines: the events of a row are in the result, the page and the CSV", async () => {
+  test("`engines` writes background events to the result, the page and the CSV", async () => {
     const out = path.join(dir, "out");
     const size = ["--benchmarks", "fillrandom", "--records", "5000", "--durability", "memory"];
     const ran = await cli(
@@ -267,21 +273,21 @@ describe("from the command line", () => {
     expect(page.includes("What the engines did by themselves")).toBe(true);
   });
 
-  test("ycsb: -s and --watch together", async () => {
+  test("`ycsb` accepts -s and --watch together", async () => {
     const workload = ["--preset", "workloada", "-p", "recordcount=3000"];
     const open = ["--engine", engine, "--dir", path.join(dir, "ycsb"), "--durability", "memory"];
     const ran = await cli("ycsb", "load", ...open, ...workload, "-s", "--watch", "--json");
     expect(ran.exit).toBe(0);
     expectTold(JSON.parse(ran.out) as Result, 3000);
-    expect(ran.err).toMatch(/^telling load: .+ ops\/s, p99 /m);
+    expect(ran.err).toMatch(/^reporting load: .+ ops\/s, p99 /m);
   });
 
-  test("--watch shows the figures every second", async () => {
+  test("--watch prints the metrics every second", async () => {
     const limit = ["--operations", "1e9", "--records", "1000", "--max-time", "1.3"];
     const what = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
     const ran = await cli("engines", "--engines", engine, ...what, "--watch");
     const states = plain(ran.err.split("\n")).filter((line) => line.includes("ops/s now"));
     expect(states.length).toBeGreaterThanOrEqual(1);
-    expect(states[0]).toMatch(/^\[1\/1\] telling fillrandom: \d+ %, .* mean, p99 now .*disk /);
+    expect(states[0]).toMatch(/^\[1\/1\] reporting fillrandom: \d+ %, .* mean, p99 now .*disk /);
   });
 });

@@ -1,4 +1,4 @@
-// `ringbench gate history` on files, as a CI job calls it.
+// Tests `ringbench gate history` on result files, as a CI job would call it.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -12,16 +12,16 @@ import { ENVIRONMENT, makeResult, makeRow } from "../../../../reports/fixture.ts
 import { cli } from "../../run-cli.ts";
 
 const RESULTS = 14;
-/** The first result that is slower, by a fifth. */
+/** The index of the first result that is 20 % slower. */
 const SLOWER_FROM = 9;
-/** Making one takes long, and all are alike but for their speed. */
+/** A shared template, because rows are slow to build and differ only in throughput. */
 const ROW: Row = { ...makeRow({ intervals: 1, warmupIntervals: 0 }), intervals: [] };
 
 let dir = "";
 const file = (name: string) => path.join(dir, name);
 const history = (...words: string[]) => cli("gate", "history", ...words);
 
-/** A result of two runs on a day of its own, so many times as fast. */
+/** Writes a result of two runs, dated the given day, with its throughput multiplied by `speed`. */
 function writeResult(name: string, day: number, speed: number, over: Partial<Row> = {}): string {
   const random = new Random(day);
   const rows = [1, 2].map((run) => {
@@ -45,7 +45,7 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
-test("a history with an outlier regresses at the right commit, and names the outlier", async () => {
+test("a regression is found at the right commit despite an outlier, which is named", async () => {
   const results = Array.from({ length: RESULTS }, (_, i) => {
     return writeResult(`spike-${i}.json`, i + 1, i === 3 ? 5 : i < SLOWER_FROM ? 1 : 0.8);
   });
@@ -54,19 +54,19 @@ test("a history with an outlier regresses at the right commit, and names the out
   const { exit, out } = await history(...db);
   expect(exit).toBe(1);
   expect(out).toMatch(
-    /worse between 00000009 and 00000010.*\n {2}left out as an outlier: 00000004/,
+    /worse between 00000009 and 00000010.*\n {2}excluded as an outlier: 00000004/,
   );
   const { metrics } = JSON.parse((await history(...db, "--json")).out);
   expect(metrics[0]).toMatchObject({ changePoints: [{ index: 9 }], outliers: [{ index: 3 }] });
 });
 
-describe("a plain series", () => {
+describe("a plain series of numbers (--series)", () => {
   const write = (text: string) => {
     fs.writeFileSync(file("series.json"), text);
     return history("--series", file("series.json"), "--json");
   };
 
-  test("prints the change points and nothing else, in both modes", async () => {
+  test("prints only the change points, with and without --otava", async () => {
     const values = [1.02, 0.95, 0.99, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
     const found = await write(JSON.stringify(values));
     expect([found.exit, found.out, found.err]).toEqual([0, '{"changePoints":[6]}\n', ""]);
@@ -77,30 +77,30 @@ describe("a plain series", () => {
     expect([like.exit, like.out]).toEqual([0, '{"changePoints":[6]}\n']);
   });
 
-  test("names an outlier and finds the step after it, which Otava does not", async () => {
+  test("reports an outlier and finds the step after it, which --otava misses", async () => {
     const values = Array.from({ length: 30 }, (_, i) => (i < 22 ? 100 : 125) + (i % 3));
     const found = await write(JSON.stringify(values.with(12, 1000)));
     expect(found.out).toBe('{"changePoints":[22]}\n');
-    expect(found.err).toContain("left out as an outlier: index 12 (1000)");
+    expect(found.err).toContain("excluded as an outlier: index 12 (1000)");
     const like = await history("--series", file("series.json"), "--otava", "--json");
     expect([like.out, like.err]).toEqual([expect.not.stringContaining("22"), ""]);
   });
 
-  test("a short one has none, and says why", async () => {
+  test("finds no change points in too short a series, and explains why", async () => {
     const found = await write("[1, 2]");
     expect([found.exit, found.out]).toEqual([0, '{"changePoints":[]}\n']);
-    expect(found.err).toContain("it takes 6 or more");
+    expect(found.err).toContain("at least 6 are required");
   });
 
   test.each([
     ["", "is empty"],
-    ["not JSON", "is no JSON"],
-    ["[1, NaN]", "leave out what is not a number"],
+    ["not JSON", "is not valid JSON"],
+    ["[1, NaN]", "remove NaN and Infinity"],
     ["[1, null]", "has null, which is not a number, at index 1"],
     ["[1, 1e999]", "has a number above 1e+100 at index 1"],
     ['[1, "2"]', 'has "2", which is not a number, at index 1'],
-    ['{"a": 1}', "holds no array"],
-  ])("%j is refused in one line", async (text, reason) => {
+    ['{"a": 1}', "does not contain an array"],
+  ])("rejects %j with a one-line error", async (text, reason) => {
     const { exit, out, err } = await write(text);
     expect([exit, out]).toEqual([64, ""]);
     expect(err).toContain(reason);
@@ -109,7 +109,7 @@ describe("a plain series", () => {
 });
 
 describe("a history", () => {
-  test("names the two commits between which it became slower, and exits 1", async () => {
+  test("reports the two commits between which it slowed down, and exits with 1", async () => {
     const [db, out] = [file("slower.sqlite"), file("page")];
     const added = await history("--db", db, "--add", ...writeResults(SLOWER_FROM));
     expect([added.exit, added.out]).toEqual([0, `added ${RESULTS}\n`]);
@@ -129,12 +129,12 @@ describe("a history", () => {
     expect(fs.readFileSync(path.join(out, "trends.html"), "utf8")).toContain("00000010");
     const text = await history("--db", db);
     expect(text.out).toMatch(/% worse between 00000009 and 00000010: /);
-    // As news it has an end; and of latencies, which did not change, there is none.
+    // The regression is too old for --recent 4, and the latencies did not change.
     expect((await history("--db", db, "--recent", "4")).exit).toBe(0);
     expect((await history("--db", db, "--metrics", "p99")).exit).toBe(0);
   });
 
-  test("a change for the better is none to worry about", async () => {
+  test("reports an improvement, and exits with 0", async () => {
     const db = file("faster.sqlite");
     const faster = Array.from({ length: RESULTS }, (_, i) => {
       return writeResult(`faster-${i}.json`, i + 1, i < SLOWER_FROM ? 1 : 1.3);
@@ -144,13 +144,13 @@ describe("a history", () => {
     expect([found.exit, JSON.parse(found.out).verdict]).toEqual([0, "improved"]);
   });
 
-  test("a result counts once, and others stand beside their like alone", async () => {
+  test("stores a result only once, and compares only results with equal conditions", async () => {
     const db = file("like.sqlite");
     const results = writeResults(RESULTS);
     await history("--db", db, "--add", ...results);
     const again = await history("--db", db, "--add", ...results.slice(0, 2));
-    expect(again.out).toBe("added 0, 2 there already\n");
-    // Ten times the records: other figures, and no regression of those before.
+    expect(again.out).toBe("added 0, 2 already present\n");
+    // A different record count starts a new series, so it is not a regression of the old one.
     const other = writeResult("other.json", RESULTS + 1, 0.5, { records: 1e6 });
     await history("--db", db, "--add", other, "--commit", "f00");
     const { exit, out } = await history("--db", db, "--json");
@@ -165,7 +165,7 @@ describe("a history", () => {
     ]);
   });
 
-  test("writers at the same time wait for each other", async () => {
+  test("serialises concurrent writers without losing results", async () => {
     const db = file("busy.sqlite");
     const module = new URL("../../../../../bench/methods/gate/run-history.ts", import.meta.url)
       .href;
@@ -185,12 +185,17 @@ describe("a history", () => {
   });
 });
 
-describe("files that are no good history stay as they are", () => {
+describe("an invalid history file is rejected and left unchanged", () => {
   test.each<[string, (whole: Buffer) => Buffer, number, string]>([
-    ["a text", () => Buffer.from("some notes\n"), 64, "is no history of ringbench"],
-    ["a half", (whole) => whole.subarray(0, whole.length / 2), 70, "is damaged"],
-    // Byte 68 begins the application's id.
-    ["another's", (whole) => Buffer.from(whole).fill(7, 68, 72), 64, "is no history of ringbench"],
+    ["a text file", () => Buffer.from("some notes\n"), 64, "is not a ringbench history"],
+    ["a truncated database", (whole) => whole.subarray(0, whole.length / 2), 70, "is damaged"],
+    // SQLite stores the application id at offset 68.
+    [
+      "another application's database",
+      (whole) => Buffer.from(whole).fill(7, 68, 72),
+      64,
+      "is not a ringbench history",
+    ],
   ])("%s", async (name, spoil, exit, reason) => {
     const result = writeResult("one.json", 1, 1);
     await history("--db", file("whole.sqlite"), "--add", result);
@@ -205,7 +210,7 @@ describe("files that are no good history stay as they are", () => {
     }
   });
 
-  test("a history that is not there is not made by a question", async () => {
+  test("a query does not create a missing history file", async () => {
     const found = await history("--db", file("none.sqlite"));
     expect(found.exit).toBe(64);
     expect(found.err).toContain("--add result.json");

@@ -1,4 +1,4 @@
-// `ringbench gate` on files, as a CI job calls it.
+// Tests `ringbench gate` on result files, as a CI job would call it.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,7 +13,7 @@ import { cli } from "../../run-cli.ts";
 let dir = "";
 const file = (name: string) => path.join(dir, name);
 
-/** A result of `engines --repeat RUNS`, so many times as slow. */
+/** Writes a result as `engines --repeat RUNS` would, with its times multiplied by `slowdown`. */
 function write(name: string, seed: number, slowdown: number, runs = 10, over: Partial<Row> = {}) {
   const random = new Random(seed);
   const rows = Array.from({ length: runs }, (_, index) => {
@@ -23,7 +23,7 @@ function write(name: string, seed: number, slowdown: number, runs = 10, over: Pa
   fs.writeFileSync(file(name), JSON.stringify(makeResult(rows)));
 }
 
-/** As `jq -S` writes it. */
+/** Sorts the keys of all objects recursively, as `jq -S` does. */
 function sorted(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(sorted);
   if (typeof value !== "object" || value === null) return value;
@@ -40,7 +40,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
 describe("gate compare", () => {
-  test("exit 0 for no change, 1 for a slowdown, with the document that is promised", async () => {
+  test("exits with 0 for no change and 1 for a slowdown, and prints the verdicts", async () => {
     const same = await cli("gate", "compare", file("base.json"), file("same.json"), "--json");
     expect([same.exit, JSON.parse(same.out).verdict]).toEqual([0, "unchanged"]);
     const slow = await cli("gate", "compare", file("base.json"), file("slow.json"), "--json");
@@ -56,7 +56,7 @@ describe("gate compare", () => {
     expect(p).toBeLessThan(0.001);
   });
 
-  test("better is no failure; limits alone need no base", async () => {
+  test("passes an improvement, and checks absolute limits without a base", async () => {
     const better = await cli("gate", "compare", file("slow.json"), file("base.json"), "--json");
     expect([better.exit, JSON.parse(better.out).verdict]).toEqual([0, "improved"]);
     const within = await cli("gate", "compare", file("base.json"), "--metrics", "p99.9 < 9 s");
@@ -70,7 +70,7 @@ describe("gate compare", () => {
     [["--metrics", "p50 < 1 us", "--metrics=opsPerSec > 1000"]],
     [["--metrics", "p50 < 5 s", "--metrics", "p50 < 1 us", "--metrics", "p50 < 6 s"]],
     [["--metrics", "p50 < 5 s, p50 < 1 us"]],
-  ])("every output names the limit that is broken: %j", async (metrics) => {
+  ])("names the exceeded limit in every output: %j", async (metrics) => {
     const outputs = ["--json", "--summary", file("limits.md"), "--junit", file("limits.xml")];
     fs.rmSync(file("limits.md"), { force: true });
     const { exit, out } = await cli("gate", "compare", file("base.json"), ...metrics, ...outputs);
@@ -79,7 +79,7 @@ describe("gate compare", () => {
     for (const text of [out, ...written]) expect(text).toMatch(/beyond the limit of 1\.00\sµs/);
   });
 
-  test("calibrate: the more runs, the smaller what can be seen", async () => {
+  test("`gate calibrate` reports smaller detectable slowdowns for more runs", async () => {
     const words = ["--result", file("base.json"), "--json"];
     const { exit, out } = await cli("gate", "calibrate", ...words);
     expect(exit).toBe(0);
@@ -88,14 +88,14 @@ describe("gate compare", () => {
     expect(variationPercent).toBeLessThan(7);
     const seen = Object.values(smallestSlowdownPercent) as number[];
     expect(seen).toEqual([...seen].sort((a, b) => b - a));
-    // Above the change that counts, and near it with many runs.
+    // With many runs, the detectable slowdown is close to the 5 % threshold, but still above it.
     expect(seen.at(-1)).toBeGreaterThan(5);
     expect(seen.at(-1)).toBeLessThan(12);
     const unknown = await cli("gate", "calibrate", ...words, "--metrics", "p98");
     expect(unknown.exit).toBe(64);
   });
 
-  test("a baseline stands for its result, and the files for CI are written", async () => {
+  test("accepts a baseline instead of a result, and writes the files for CI", async () => {
     const baseline = await cli("gate", "baseline", file("base.json"));
     fs.writeFileSync(file("baseline.json"), baseline.out);
     const flags = ["--junit", file("junit.xml"), "--summary", file("summary.md")];
@@ -106,7 +106,7 @@ describe("gate compare", () => {
     expect(fs.readFileSync(file("summary.md"), "utf8")).toContain("### ❌ regressed");
   });
 
-  test("the order of keys in a file chooses nothing: neither metrics nor settings", async () => {
+  test("ignores the order of JSON keys when it selects metrics and compares settings", async () => {
     const settings = { engineSettings: { memtableBytes: 1, cacheBytes: 2 } };
     const loops = {
       closed: {},
@@ -140,7 +140,7 @@ describe("gate compare", () => {
     }
   });
 
-  test("bad input never passes: 64 for no result, 2 for what cannot be compared", async () => {
+  test("exits with 64 for an invalid file, and with 2 for incomparable results", async () => {
     write("one.json", 4, 1, 1);
     write("synced.json", 4, 1, 10, { durability: "sync" });
     fs.writeFileSync(file("empty.json"), "");
@@ -150,9 +150,9 @@ describe("gate compare", () => {
     fs.writeFileSync(file("nan.json"), text.replace(/"opsPerSec":[\d.]+/, '"opsPerSec":NaN'));
     fs.writeFileSync(file("rowless.json"), JSON.stringify({ ...JSON.parse(text), rows: [] }));
     const cases = {
-      "absent.json": [64, "there is no"],
+      "absent.json": [64, "no such file"],
       "empty.json": [64, "is empty"],
-      "foreign.json": [64, "not a result of ringbench"],
+      "foreign.json": [64, "not a ringbench result"],
       "text.json": [64, "is not JSON"],
       "nan.json": [2, "opsPerSec"],
       "rowless.json": [2, "has no runs"],
