@@ -15,20 +15,20 @@ import {
   type ClientRuntime,
   checkTimeout,
   type DeleteOptions,
-  limitsOf,
   NO_LEVEL,
   READ_MODE,
   type ReadOptions,
   type RequestOptions,
+  resolveClientLimits,
   type WriteOptions,
 } from "./client/options.ts";
-import type { DoneAnswer, ResultOf } from "./client/pending.ts";
+import type { FinalResponse, ResultConverter } from "./client/pending.ts";
 import { ClientRequests } from "./client/requests.ts";
 import { type KeyspaceRoutes, Routes, requireBytes } from "./client/routes.ts";
 import { ClusterError } from "./errors.ts";
 import { keepsSiblings } from "./keyspace.ts";
 import type { Ownership } from "./ownership/ownership.ts";
-import { type Consistency, toReadable } from "./replication/consistency.ts";
+import { type Consistency, toReadConsistency } from "./replication/consistency.ts";
 import type { NodeId } from "./runtime.ts";
 import type { RequestId } from "./versioning/dvv-set.ts";
 import {
@@ -53,26 +53,26 @@ export interface ScanRange {
 
 const NO_BYTES = new Uint8Array(0);
 const NO_OPTIONS: ReadOptions & WriteOptions = {};
-const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
+const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 
 export class ClusterClient {
   readonly #routes: Routes;
   readonly #requests: ClientRequests;
   readonly #clock: ClientRuntime["clock"];
   readonly #timeoutMs: number;
-  readonly #client: number;
+  readonly #clientId: number;
   #lastId = 0;
   /** The last `mode` option, and the same with defaults filled in; most requests repeat it. */
-  #partOfMode: Partial<ReadMode> = READ_MODE;
-  #mode: ReadMode = READ_MODE;
+  #lastModeOption: Partial<ReadMode> = READ_MODE;
+  #lastMode: ReadMode = READ_MODE;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
   constructor(runtime: ClientRuntime, options: ClientOptions) {
-    const limits = limitsOf(options);
+    const limits = resolveClientLimits(options);
     this.#clock = runtime.clock;
     this.#timeoutMs = limits.timeoutMs;
     this.#routes = new Routes(options);
-    this.#client = 1 + runtime.random.nextBelow(CLIENT_BOUND);
+    this.#clientId = 1 + runtime.random.nextBelow(CLIENT_ID_BOUND);
     this.#requests = new ClientRequests(runtime, this.#routes, { ...options, ...limits });
   }
 
@@ -83,13 +83,13 @@ export class ClusterClient {
 
   /** Switches to another ring. Further attempts of pending requests also use the new ring. */
   useOwnership(ownership: Ownership): void {
-    this.#routes.use(ownership);
+    this.#routes.setOwnership(ownership);
   }
 
   get(keyspace: string, key: Uint8Array, options: ReadOptions = NO_OPTIONS): Promise<GetResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("read", keyspace, key, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest("read", keyspace, key, NO_BYTES, consistency, timeoutMs);
       const message: GetMessage = {
         kind: Kind.get,
         attempt: this.#requests.nextAttempt(),
@@ -98,9 +98,9 @@ export class ClusterClient {
         timeoutMs,
         key,
         consistency,
-        mode: this.#modeOf(options.mode),
+        mode: this.#resolveMode(options.mode),
       };
-      return this.#begin(routes, message, consistency, getResult);
+      return this.#begin(routes, message, consistency, toGetResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -130,13 +130,20 @@ export class ClusterClient {
   ): Promise<WriteResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs, blind } = options;
-      const routes = this.#checked("write", keyspace, key, undefined, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "write",
+        keyspace,
+        key,
+        undefined,
+        consistency,
+        timeoutMs,
+      );
       if ("context" in options || blind === true || !keepsSiblings(routes.keyspace)) {
         return this.#write(keyspace, key, undefined, options);
       }
       // The key is needed again after the read, when the caller may have reused its buffer.
-      const ownKey = new Uint8Array(key);
-      return this.#readAndDelete(keyspace, ownKey, { ...options, consistency, timeoutMs });
+      const keyCopy = new Uint8Array(key);
+      return this.#readAndDelete(keyspace, keyCopy, { ...options, consistency, timeoutMs });
     } catch (error) {
       return Promise.reject(error);
     }
@@ -148,8 +155,11 @@ export class ClusterClient {
     options: WriteOptions & Required<RequestOptions>,
   ): Promise<WriteResult> {
     const endMs = this.#clock.nowMs() + options.timeoutMs;
-    const reading = { consistency: toReadable(options.consistency), timeoutMs: options.timeoutMs };
-    const { context } = await this.get(keyspace, key, reading);
+    const readOptions = {
+      consistency: toReadConsistency(options.consistency),
+      timeoutMs: options.timeoutMs,
+    };
+    const { context } = await this.get(keyspace, key, readOptions);
     const timeoutMs = Math.max(1, endMs - this.#clock.nowMs());
     return this.#write(keyspace, key, undefined, { ...options, context, timeoutMs });
   }
@@ -168,21 +178,21 @@ export class ClusterClient {
   ): Promise<SwapResult> {
     try {
       const { timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("write", keyspace, key, value, NO_LEVEL, timeoutMs);
+      const routes = this.#validateRequest("write", keyspace, key, value, NO_LEVEL, timeoutMs);
       if (expected !== undefined) requireBytes("expected value", expected);
       if (routes.keyspace.conflicts !== "linearizable") {
-        const cure = "use a linearizable keyspace";
+        const advice = "use a linearizable keyspace";
         const message =
-          `keyspace ${JSON.stringify(keyspace)} does not ` + `support compare-and-set; ${cure}`;
+          `keyspace ${JSON.stringify(keyspace)} does not ` + `support compare-and-set; ${advice}`;
         throw new ClusterError("CLUSTER_KEYSPACE", message);
       }
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const id = this.#nextId();
       const kind = Kind.compareAndSet;
       const { aloneMs, writes } = this.#requests;
-      const openFrom = writes.from(id.number);
-      const message = { ...asked, kind, key, expected, value, id, openFrom, aloneMs };
-      return this.#begin(routes, message, NO_LEVEL, swapResult);
+      const openFrom = writes.getLowestPending(id.number);
+      const message = { ...header, kind, key, expected, value, id, openFrom, aloneMs };
+      return this.#begin(routes, message, NO_LEVEL, toSwapResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -195,13 +205,20 @@ export class ClusterClient {
   ): Promise<ManyResult> {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
-      const routes = this.#checked("read", keyspace, NO_BYTES, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "read",
+        keyspace,
+        NO_BYTES,
+        NO_BYTES,
+        consistency,
+        timeoutMs,
+      );
       for (const key of keys) routes.checkKey(key);
-      const asked = this.#asked(keyspace, timeoutMs);
-      const mode = this.#modeOf(options.mode);
+      const header = this.#createHeader(keyspace, timeoutMs);
+      const mode = this.#resolveMode(options.mode);
       const kind = Kind.getMany;
-      const message = { ...asked, kind, keys, consistency, mode };
-      return this.#begin(routes, message, consistency, manyResult);
+      const message = { ...header, kind, keys, consistency, mode };
+      return this.#begin(routes, message, consistency, toManyResult);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -216,16 +233,23 @@ export class ClusterClient {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
       const { from = NO_BYTES, to, pageKeys: limit = 100 } = range;
-      const routes = this.#checked("read", keyspace, from, NO_BYTES, consistency, timeoutMs);
+      const routes = this.#validateRequest(
+        "read",
+        keyspace,
+        from,
+        NO_BYTES,
+        consistency,
+        timeoutMs,
+      );
       if (to !== undefined) routes.checkKey(to);
       if (!Number.isSafeInteger(limit) || limit < 1) {
         const message = `pageKeys must be a positive integer, got ${limit}`;
         throw new ClusterError("CLUSTER_SETTINGS", message);
       }
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const kind = Kind.scan;
-      const message = { ...asked, kind, from, to, limit, consistency };
-      return this.#begin(routes, message, consistency, scanPage);
+      const message = { ...header, kind, from, to, limit, consistency };
+      return this.#begin(routes, message, consistency, toScanPage);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -263,20 +287,27 @@ export class ClusterClient {
     try {
       const { consistency = NO_LEVEL, timeoutMs = this.#timeoutMs } = options;
       const { context, wantsValues = false } = options;
-      const routes = this.#checked("write", keyspace, key, value, consistency, timeoutMs);
+      const routes = this.#validateRequest("write", keyspace, key, value, consistency, timeoutMs);
       if (context !== undefined) requireBytes("context", context);
-      const asked = this.#asked(keyspace, timeoutMs);
+      const header = this.#createHeader(keyspace, timeoutMs);
       const id = this.#nextId();
       const { aloneMs, writes } = this.#requests;
-      const change = { key, value, context, id, openFrom: writes.from(id.number), aloneMs };
-      const message = { ...asked, kind: Kind.put, ...change, consistency, wantsValues };
-      return this.#begin(routes, message, consistency, writeResult);
+      const change = {
+        key,
+        value,
+        context,
+        id,
+        openFrom: writes.getLowestPending(id.number),
+        aloneMs,
+      };
+      const message = { ...header, kind: Kind.put, ...change, consistency, wantsValues };
+      return this.#begin(routes, message, consistency, toWriteResult);
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
-  #checked(
+  #validateRequest(
     operation: "read" | "write",
     keyspace: string,
     key: Uint8Array,
@@ -284,7 +315,7 @@ export class ClusterClient {
     consistency: Consistency,
     timeoutMs: number,
   ): KeyspaceRoutes {
-    const routes = this.#routes.of(keyspace);
+    const routes = this.#routes.getKeyspaceRoutes(keyspace);
     routes.checkKey(key);
     if (value !== undefined) routes.checkValue(value);
     if (timeoutMs !== this.#timeoutMs) checkTimeout("timeoutMs", timeoutMs);
@@ -296,36 +327,36 @@ export class ClusterClient {
     routes: KeyspaceRoutes,
     message: ClientMessage,
     consistency: Consistency,
-    resultOf: ResultOf<T>,
+    toResult: ResultConverter<T>,
   ): Promise<T> {
-    return this.#requests.begin(routes, message, routes.isLocal(consistency), resultOf);
+    return this.#requests.begin(routes, message, routes.isLocal(consistency), toResult);
   }
 
   /** Returns the fields common to all request messages. */
-  #asked(keyspace: string, timeoutMs: number) {
+  #createHeader(keyspace: string, timeoutMs: number) {
     const { epoch } = this.#routes;
     return { attempt: this.#requests.nextAttempt(), epoch, keyspace, timeoutMs };
   }
 
   #nextId(): RequestId {
-    return { client: this.#client, number: this.#lastId++ };
+    return { client: this.#clientId, number: this.#lastId++ };
   }
 
   /**
    * Fills in the defaults of a read mode. Caches the last result, because most requests repeat it.
    */
-  #modeOf(mode: Partial<ReadMode> | undefined): ReadMode {
+  #resolveMode(mode: Partial<ReadMode> | undefined): ReadMode {
     if (mode === undefined) return READ_MODE;
-    if (mode !== this.#partOfMode) {
-      this.#partOfMode = mode;
-      this.#mode = { ...READ_MODE, ...mode };
+    if (mode !== this.#lastModeOption) {
+      this.#lastModeOption = mode;
+      this.#lastMode = { ...READ_MODE, ...mode };
     }
-    return this.#mode;
+    return this.#lastMode;
   }
 }
 
 /** The fields that all results have. */
-interface Answered {
+interface BaseResult {
   readonly answeredBy: AnsweredBy;
   /** The node that coordinated the request and sent the response. */
   readonly coordinator: NodeId;
@@ -333,58 +364,62 @@ interface Answered {
   readonly attempts: number;
 }
 
-export interface GetResult extends Answered {
+export interface GetResult extends BaseResult {
   /** All siblings; empty when the key has no value. */
   readonly values: readonly Uint8Array[];
   /** Pass this to a write to overwrite these values; undefined if the key was never written. */
   readonly context: Uint8Array | undefined;
 }
 
-export interface WriteResult extends Answered {
+export interface WriteResult extends BaseResult {
   /** With `wantsValues`, the values on the coordinating replica after the write. */
   readonly values: readonly Uint8Array[];
   readonly context: Uint8Array | undefined;
 }
 
-export interface SwapResult extends Answered {
+export interface SwapResult extends BaseResult {
   readonly isSwapped: boolean;
   /** The value found instead of the expected one; undefined if absent, or if the swap succeeded. */
   readonly found: Uint8Array | undefined;
 }
 
-export interface ManyResult extends Answered {
+export interface ManyResult extends BaseResult {
   /** One entry per key, in the given order; a key that could not be read has an error. */
   readonly entries: readonly ManyEntry[];
 }
 
-export interface ScanPage extends Answered {
+export interface ScanPage extends BaseResult {
   /** The keys that have a value, in ascending order. */
   readonly entries: readonly ManyEntry[];
   /** The first key that was not read, to be used as the next `from`. Undefined at the end. */
   readonly next: Uint8Array | undefined;
 }
 
-function getResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): GetResult {
-  const { values, context, answeredBy } = answer as AnswerMessage;
+function toGetResult(response: FinalResponse, attempts: number, coordinator: NodeId): GetResult {
+  const { values, context, answeredBy } = response as AnswerMessage;
   return { values, context, answeredBy, coordinator, attempts };
 }
 
-function writeResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): WriteResult {
-  const { values, context, answeredBy } = answer as AnswerMessage;
+function toWriteResult(
+  response: FinalResponse,
+  attempts: number,
+  coordinator: NodeId,
+): WriteResult {
+  const { values, context, answeredBy } = response as AnswerMessage;
   return { values, context, answeredBy, coordinator, attempts };
 }
 
-function swapResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): SwapResult {
-  const { isSwapped, values, answeredBy } = answer as AnswerMessage;
+function toSwapResult(response: FinalResponse, attempts: number, coordinator: NodeId): SwapResult {
+  const { isSwapped, values, answeredBy } = response as AnswerMessage;
   return { isSwapped, found: isSwapped ? undefined : values[0], answeredBy, coordinator, attempts };
 }
 
-function manyResult(answer: DoneAnswer, attempts: number, coordinator: NodeId): ManyResult {
-  const { entries, answeredBy } = answer as ManyAnswerMessage;
+function toManyResult(response: FinalResponse, attempts: number, coordinator: NodeId): ManyResult {
+  const { entries, answeredBy } = response as ManyAnswerMessage;
   return { entries, answeredBy, coordinator, attempts };
 }
 
-function scanPage(answer: DoneAnswer, attempts: number, coordinator: NodeId): ScanPage {
-  const { entries, next, answeredBy } = answer as ManyAnswerMessage;
+function toScanPage(response: FinalResponse, attempts: number, coordinator: NodeId): ScanPage {
+  const { entries, next, answeredBy } = response as ManyAnswerMessage;
   return { entries, next, answeredBy, coordinator, attempts };
 }

@@ -66,9 +66,9 @@ export class ClusterError extends Error {
 }
 
 /** Creates the error for a malformed message. */
-export function messageError(position: number, what: string): ClusterError {
+export function createMessageError(position: number, problem: string): ClusterError {
   const message =
-    `malformed message at byte ${position}: ${what}; check that all ` +
+    `malformed message at byte ${position}: ${problem}; check that all ` +
     "nodes and clients run the same version";
   return new ClusterError("CLUSTER_MESSAGE", message, { position });
 }

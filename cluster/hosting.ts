@@ -12,28 +12,28 @@ import { Registers } from "./consensus/registers.ts";
 import type { Keyspace } from "./keyspace.ts";
 import { KeyVoters } from "./ownership/key-voters.ts";
 import type { Ownership } from "./ownership/ownership.ts";
-import type { VoteStoreUse } from "./ownership/planning.ts";
+import type { VoteStoreOptions } from "./ownership/planning.ts";
 import { Completeness } from "./repair/completeness.ts";
 import type { AntiEntropyEvent, StoreHealthEvent } from "./repair/events.ts";
 import type { KeyspaceRepair, KeyspaceRepairParts } from "./repair/keyspace-repair.ts";
 import type { ByteBudget } from "./repair/pacing.ts";
-import { Rebuild, salvage } from "./repair/rebuild.ts";
+import { Rebuild, salvageStores } from "./repair/rebuild.ts";
 import { type AntiEntropySettings, Repairs } from "./repair/repairs.ts";
 import { Scrubber } from "./repair/scrub.ts";
 import { StoreFolder } from "./repair/store-folder.ts";
 import {
   EngineStore,
-  type EngineStoreParts,
-  isDamage,
-  type KeptStore,
+  type EngineStoreOptions,
+  isCorruptionError,
+  type ManagedStore,
   type OnFailure,
   StoreKeeper,
-  type StoreKeeperParts,
+  type StoreKeeperDeps,
   WatchedEngine,
 } from "./repair/store-keeper.ts";
 import type { ServedKeyspace } from "./replication/coordinator.ts";
 import { HedgeBudget } from "./replication/hedge.ts";
-import { HintStore, type HintStoreParts } from "./replication/hint-store.ts";
+import { HintStore, type HintStoreDeps } from "./replication/hint-store.ts";
 import { type LocalKeyspace, Replica } from "./replication/replica.ts";
 import { Topology, topologyOf } from "./replication/topology.ts";
 import { positionOf } from "./ring/ring.ts";
@@ -58,14 +58,17 @@ interface HostingParts {
 }
 
 /** The settings that differ from store to store. */
-type Kept<S extends KeptStore> = Pick<StoreKeeperParts<S>, "open" | "onReopened" | "isRefillable">;
+type StoreCallbacks<S extends ManagedStore> = Pick<
+  StoreKeeperDeps<S>,
+  "open" | "onReopened" | "isRefillable"
+>;
 
 export class Hosting {
   readonly localKeyspaces = new Map<string, LocalKeyspace>();
   readonly served = new Map<string, ServedKeyspace>();
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
-  readonly #keepers: Pick<StoreKeeper<KeptStore>, "stop" | "close">[] = [];
+  readonly #keepers: Pick<StoreKeeper<ManagedStore>, "stop" | "close">[] = [];
   /** The stores of versioned (not linearizable) keyspaces, by keyspace name. */
   readonly #stores = new Map<string, HostedStore>();
   readonly #versionKeepers = new Map<string, StoreKeeper<HostedStore>>();
@@ -87,15 +90,15 @@ export class Hosting {
 
   /** The names of the versioned keyspaces whose data may be incomplete on this node. */
   get lacking(): readonly string[] {
-    const lacking = [...this.localKeyspaces.values()].filter(
-      ({ completeness }) => !completeness.isWhole,
+    const incomplete = [...this.localKeyspaces.values()].filter(
+      ({ completeness }) => !completeness.isComplete,
     );
-    return lacking.map(({ keyspace }) => keyspace.name);
+    return incomplete.map(({ keyspace }) => keyspace.name);
   }
 
   /** Opens the hint store, and loads the hints of an earlier run. Throws EngineError. */
-  async openHints(dir: string, parts: Omit<HintStoreParts, "engine">): Promise<HintStore> {
-    const keeper = this.#keepEngine("hints", dir, {
+  async openHints(dir: string, parts: Omit<HintStoreDeps, "engine">): Promise<HintStore> {
+    const keeper = this.#createEngineKeeper("hints", dir, {
       onReopened: () => this.#parts.watch(hints.restore()),
       // If the hints are lost, anti-entropy repairs their target nodes.
       isRefillable: this.repairs !== undefined,
@@ -112,16 +115,19 @@ export class Hosting {
       await hints.load();
     } catch (error) {
       // The store is being replaced, and the hints that were read are written to the new one.
-      if (!isDamage(error) || this.repairs === undefined) throw error;
+      if (!isCorruptionError(error) || this.repairs === undefined) throw error;
     }
     return hints;
   }
 
   /** Opens the store of this node's votes on ring changes. Throws EngineError. */
-  async openVotes(dir: string, { onOpened, onClosing, hasOthers }: VoteStoreUse): Promise<void> {
-    const keeper = this.#keepEngine("plan", dir, {
+  async openVotes(
+    dir: string,
+    { onOpened, onClosing, hasOtherVoters }: VoteStoreOptions,
+  ): Promise<void> {
+    const keeper = this.#createEngineKeeper("plan", dir, {
       onReopened: (store) => this.#parts.watch(onOpened(store)),
-      isRefillable: hasOthers,
+      isRefillable: hasOtherVoters,
       onClosing,
     });
     await onOpened(await keeper.open());
@@ -137,11 +143,12 @@ export class Hosting {
   adopt(ownership: Ownership): void {
     assert(ownership.epoch > this.#ownership.epoch, "I2: the epoch must increase");
     this.#ownership = ownership;
-    for (const store of this.#stores.values()) store.adopt(this.#topologyOf(store.local.keyspace));
-    for (const electors of this.#voters.values()) electors.adopt(ownership);
+    for (const store of this.#stores.values())
+      store.adopt(this.#createTopology(store.local.keyspace));
+    for (const keyVoters of this.#voters.values()) keyVoters.adopt(ownership);
     for (const { registers } of this.served.values()) {
       if (ownership.step === "transfer") registers?.handOver();
-      if (ownership.step === "stable") registers?.forget();
+      if (ownership.step === "stable") registers?.dropFormerKeys();
     }
     this.repairs?.refresh();
     this.#parts.watch(this.#settle(ownership));
@@ -152,30 +159,32 @@ export class Hosting {
    * nodes have taken the data over, or this node was declared gone. Returns true once the stores
    * are empty, synchronously if they already are. Rejects with an EngineError.
    */
-  letGo(): MaybePromise<true> {
+  releaseData(): MaybePromise<true> {
     // Without anti-entropy, the ring never changes.
     if (this.repairs === undefined) return true;
-    const holding = [...this.#stores.entries()].filter(([, store]) => store.mayHold);
-    if (holding.length === 0) return true;
+    const nonEmpty = [...this.#stores.entries()].filter(([, store]) => store.mayHoldData);
+    if (nonEmpty.length === 0) return true;
     const reason = new Error(
       "the node was out of the ring for a while, and other nodes took over its data",
     );
-    const anew = holding.map(([name]) => this.#versionKeepers.get(name)!.beginAnew(reason));
-    return Promise.all(anew).then(() => true);
+    const resets = nonEmpty.map(([name]) =>
+      this.#versionKeepers.get(name)!.replaceWithEmpty(reason),
+    );
+    return Promise.all(resets).then(() => true);
   }
 
   /** Returns why keys cannot move to other nodes; undefined when they can. */
-  whyFixed(): string | undefined {
+  getHandoverBlocker(): string | undefined {
     if (this.repairs !== undefined || this.localKeyspaces.size === 0) return undefined;
     return "nodes cannot hand over keys without anti-entropy; set antiEntropy";
   }
 
   async #settle({ epoch }: Ownership): Promise<void> {
-    for (const { replica } of this.localKeyspaces.values()) await replica.settled();
+    for (const { replica } of this.localKeyspaces.values()) await replica.waitForChanges();
     this.#settledEpoch = Math.max(this.#settledEpoch, epoch);
   }
 
-  #topologyOf(keyspace: Keyspace): Topology {
+  #createTopology(keyspace: Keyspace): Topology {
     const { pending } = this.#parts;
     if (pending === undefined) return topologyOf(this.#ownership, keyspace);
     return new Topology(this.#ownership.ring, keyspace, pending);
@@ -203,25 +212,25 @@ export class Hosting {
 
   /** Closes all stores; rejects with the first error (I1). */
   async close(): Promise<void> {
-    const ends = await Promise.allSettled(this.#keepers.map((keeper) => keeper.close()));
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    const results = await Promise.allSettled(this.#keepers.map((keeper) => keeper.close()));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
   async #openRegisters(keyspace: Keyspace): Promise<void> {
     const { runtime, send, watch, openEngine, budget } = this.#parts;
-    const electors = new KeyVoters(runtime, keyspace, this.#ownership);
-    this.#voters.set(keyspace.name, electors);
+    const keyVoters = new KeyVoters(runtime, keyspace, this.#ownership);
+    this.#voters.set(keyspace.name, keyVoters);
     const serve = ({ registers }: RegisterStore): void => {
       this.served.set(keyspace.name, { keyspace, registers });
     };
-    const parts = { runtime, keyspace, electors, openEngine, send, watch, budget };
-    const keeper = this.#keep(keyspace.name, this.#dirOf(keyspace), {
+    const parts = { runtime, keyspace, keyVoters, openEngine, send, watch, budget };
+    const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
       open: (folder, onFailure) => RegisterStore.open(parts, folder, onFailure),
       onReopened: (store) => {
         serve(store);
         watch(this.#startRegisters(store.registers));
       },
-      isRefillable: replicasOf(keyspace) > 1,
+      isRefillable: countReplicas(keyspace) > 1,
     });
     serve(await keeper.open());
   }
@@ -231,20 +240,20 @@ export class Hosting {
     const { repairs } = this;
     const epoch = (): number => this.#settledEpoch;
     const parts = { runtime, keyspace, repairs, epoch, openEngine, send, watch, onEvent };
-    const keeper = this.#keep(keyspace.name, this.#dirOf(keyspace), {
+    const keeper = this.#createKeeper(keyspace.name, this.#getKeyspaceDir(keyspace), {
       open: (folder, onFailure) => {
-        const topology = this.#topologyOf(keyspace);
+        const topology = this.#createTopology(keyspace);
         const isFirstRing = this.#ownership.epoch === this.#ownership.firstEpoch;
         return HostedStore.open({ ...parts, topology, isFirstRing }, folder, onFailure);
       },
       onReopened: (store) => {
         this.#serve(store);
         // The ring may have changed while the store was being opened.
-        store.adopt(this.#topologyOf(keyspace));
+        store.adopt(this.#createTopology(keyspace));
         repairs?.refresh();
         if (this.#isUp !== undefined) store.start(this.#isUp);
       },
-      isRefillable: repairs !== undefined && replicasOf(keyspace) > 1,
+      isRefillable: repairs !== undefined && countReplicas(keyspace) > 1,
     });
     this.#versionKeepers.set(keyspace.name, keeper);
     this.#serve(await keeper.open());
@@ -258,40 +267,47 @@ export class Hosting {
     this.served.set(keyspace.name, { keyspace, local });
   }
 
-  #keepEngine(
+  #createEngineKeeper(
     name: string,
     dir: string,
-    { onClosing, ...kept }: Omit<Kept<EngineStore>, "open"> & Pick<EngineStoreParts, "onClosing">,
+    {
+      onClosing,
+      ...callbacks
+    }: Omit<StoreCallbacks<EngineStore>, "open"> & Pick<EngineStoreOptions, "onClosing">,
   ): StoreKeeper<EngineStore> {
     const { openEngine } = this.#parts;
     const parts = { name, durability: "group", openEngine, onClosing } as const;
-    return this.#keep(name, dir, {
-      ...kept,
+    return this.#createKeeper(name, dir, {
+      ...callbacks,
       open: (folder, onFailure) => EngineStore.open(parts, folder, onFailure),
     });
   }
 
-  #keep<S extends KeptStore>(name: string, dir: string, kept: Kept<S>): StoreKeeper<S> {
+  #createKeeper<S extends ManagedStore>(
+    name: string,
+    dir: string,
+    callbacks: StoreCallbacks<S>,
+  ): StoreKeeper<S> {
     const { runtime, watch, onEvent } = this.#parts;
     const folder = new StoreFolder(runtime.files, dir);
-    const keeper = new StoreKeeper({ ...kept, runtime, name, folder, watch, onEvent });
+    const keeper = new StoreKeeper({ ...callbacks, runtime, name, folder, watch, onEvent });
     this.#keepers.push(keeper);
     return keeper;
   }
 
-  #dirOf({ name }: Keyspace): string {
+  #getKeyspaceDir({ name }: Keyspace): string {
     return path.join(this.#parts.dir, "keyspaces", name);
   }
 }
 
-function replicasOf({ replicas }: Keyspace): number {
+function countReplicas({ replicas }: Keyspace): number {
   return Object.values(replicas).reduce((sum, count) => sum + count, 0);
 }
 
 interface RegisterStoreParts {
   readonly runtime: Runtime;
   readonly keyspace: Keyspace;
-  readonly electors: KeyVoters;
+  readonly keyVoters: KeyVoters;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   readonly send: (to: NodeId, message: Message) => void;
   readonly watch: (work: Promise<unknown>) => void;
@@ -304,7 +320,7 @@ interface RegisterStoreParts {
  * Its folder also holds the disk id: a voter that has lost its votes counts as a new voter, and
  * does not vote until it has caught up (consensus/voter-eligibility.ts).
  */
-class RegisterStore implements KeptStore {
+class RegisterStore implements ManagedStore {
   readonly registers: Registers;
   readonly #store: EngineStore;
 
@@ -315,7 +331,7 @@ class RegisterStore implements KeptStore {
 
   /** Opens the engine; registers are started later. Throws EngineError, and leaves nothing open. */
   static async open(
-    { runtime, keyspace, electors, openEngine, send, watch, budget }: RegisterStoreParts,
+    { runtime, keyspace, keyVoters, openEngine, send, watch, budget }: RegisterStoreParts,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<RegisterStore> {
@@ -327,8 +343,8 @@ class RegisterStore implements KeptStore {
       keyspace,
       engine,
       watch,
-      lists: () => electors.all,
-      votersOf: (key) => electors.votersOf(key),
+      lists: () => keyVoters.all,
+      getVoters: (key) => keyVoters.getVoters(key),
       pace: (bytes) => budget.take(bytes),
       dir: path.join(folder.dir, "identity"),
       send: (to, payload) => send(to, { kind: Kind.consensus, keyspace: name, payload }),
@@ -365,13 +381,13 @@ interface HostedStoreParts {
 }
 
 /** The open components of a store, in the order in which they were opened. */
-interface Opened {
+interface OpenComponents {
   readonly completeness: Completeness | undefined;
   readonly epochs: ActorEpochs;
   readonly engine: Engine;
   readonly repair: KeyspaceRepair | undefined;
   /** The folders of stores that were damaged and replaced. */
-  readonly remains: readonly string[];
+  readonly damagedDirs: readonly string[];
 }
 
 /**
@@ -385,11 +401,11 @@ interface Opened {
 class HostedStore {
   readonly local: LocalKeyspace;
   readonly #parts: HostedStoreParts;
-  readonly #opened: Opened;
+  readonly #opened: OpenComponents;
   #rebuild: Rebuild | undefined;
-  #scrubbing: Scrubber | undefined;
+  #scrubber: Scrubber | undefined;
 
-  private constructor(parts: HostedStoreParts, opened: Opened, local: LocalKeyspace) {
+  private constructor(parts: HostedStoreParts, opened: OpenComponents, local: LocalKeyspace) {
     this.#parts = parts;
     this.#opened = opened;
     this.local = local;
@@ -420,20 +436,20 @@ class HostedStore {
     const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock });
     const mode = probes.isPlanted("no-epochs") ? "off" : "on";
     const versions = new ReplicaVersions({ policy, epochs, mode, probes });
-    const opening = { dir, data: engine, completeness: completeness!, onFailure };
-    const repair = completeness && (await openRepair(parts, opening));
-    const noted = repair === undefined ? {} : { index: repair.index };
-    const replica = new Replica({ engine, versions, policy, clock, probes, ...noted });
+    const repairOptions = { dir, data: engine, completeness: completeness!, onFailure };
+    const repair = completeness && (await openRepair(parts, repairOptions));
+    const indexOption = repair === undefined ? {} : { index: repair.index };
+    const replica = new Replica({ engine, versions, policy, clock, probes, ...indexOption });
     repair?.serve(replica);
     const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
-    const onGiving = (key: Uint8Array): void => {
-      repair?.witness.gave(repair.index.partitionOf(positionOf(key)));
+    const onKeySent = (key: Uint8Array): void => {
+      repair?.witness.recordTransfer(repair.index.partitionOf(positionOf(key)));
     };
-    const isWhole =
+    const isComplete =
       completeness === undefined ||
       probes.isPlanted("serves-while-rebuilding") ||
       (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
-    const remains = folder.remains();
+    const damagedDirs = folder.listSalvageableDirs();
     // Retries may use half of the tombstone grace period; the other half is for delayed messages.
     const triesMaxMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
@@ -442,11 +458,11 @@ class HostedStore {
       replica,
       policy,
       hedges,
-      onGiving,
-      triesMaxMs,
-      completeness: isWhole ? { isWhole, readsRefused: 0 } : completeness,
+      onDroppingCopy: onKeySent,
+      retryWindowMs: triesMaxMs,
+      completeness: isComplete ? { isComplete, readsRefused: 0 } : completeness,
     };
-    return new HostedStore(parts, { completeness, epochs, engine, repair, remains }, local);
+    return new HostedStore(parts, { completeness, epochs, engine, repair, damagedDirs }, local);
   }
 
   /** Starts to copy missing data, and to scrub for damage. */
@@ -454,22 +470,22 @@ class HostedStore {
     const { repair, engine: data, completeness } = this.#opened;
     if (repair === undefined || completeness === undefined) return;
     const { runtime, onEvent, repairs, watch, keyspace } = this.#parts;
-    const salvaged = {
+    const salvageOptions = {
       runtime,
       keyspace: keyspace.name,
       replica: this.local.replica,
       onEvent,
-      remains: this.#opened.remains,
+      corruptDirs: this.#opened.damagedDirs,
     };
     this.#rebuild = new Rebuild({
       runtime,
       repair,
       isUp,
       onEvent,
-      ...repairs!.limits,
-      salvage: (isOver) => salvage(salvaged, isOver),
+      ...repairs!.rebuildSettings,
+      salvage: (isOver) => salvageStores(salvageOptions, isOver),
     });
-    this.#scrubbing = new Scrubber({
+    this.#scrubber = new Scrubber({
       runtime,
       keyspace: keyspace.name,
       data,
@@ -481,30 +497,30 @@ class HostedStore {
       onLost: () => {
         // Data was lost, so this node's earlier confirmations of tombstones no longer hold
         // (repair/witness.ts).
-        repair.witness.interrupt();
-        this.#rebuildIfLacking();
+        repair.witness.recordStall();
+        this.#rebuildIfIncomplete();
       },
     });
-    watch(this.#scrubbing.run());
-    this.#rebuildIfLacking();
+    watch(this.#scrubber.run());
+    this.#rebuildIfIncomplete();
   }
 
   /** Switches to the topology of a newer ring. */
   adopt(topology: Topology): void {
     this.local.topology = topology;
     this.#opened.repair?.adopt(topology);
-    this.#rebuildIfLacking();
+    this.#rebuildIfIncomplete();
   }
 
   /** Whether the store may hold data; false only if it is known to be empty. */
-  get mayHold(): boolean {
+  get mayHoldData(): boolean {
     const index = this.#opened.repair?.index;
     return index === undefined || !index.isReady || index.keys > 0;
   }
 
   stop(): void {
     this.#rebuild?.stop();
-    this.#scrubbing?.stop();
+    this.#scrubber?.stop();
     this.#opened.repair?.stop();
   }
 
@@ -512,33 +528,33 @@ class HostedStore {
   async close(): Promise<void> {
     const { engine, epochs, completeness, repair } = this.#opened;
     const isDurable = engine.durability === "group" || engine.durability === "sync";
-    const closing = async (): Promise<void> => {
+    const closeData = async (): Promise<void> => {
       await engine.close();
-      const isForgotten = this.#parts.runtime.probes.isPlanted("clean-stop-forgotten");
-      epochs.close({ dataIsDurable: isDurable && !isForgotten });
+      const ignoresCleanStop = this.#parts.runtime.probes.isPlanted("clean-stop-forgotten");
+      epochs.close({ dataIsDurable: isDurable && !ignoresCleanStop });
       completeness?.close();
     };
-    const ends = [
-      ...(await Promise.allSettled([closing()])),
+    const results = [
+      ...(await Promise.allSettled([closeData()])),
       ...(await Promise.allSettled([repair?.close()])),
     ];
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
+    for (const result of results) if (result.status === "rejected") throw result.reason;
   }
 
-  #rebuildIfLacking(): void {
+  #rebuildIfIncomplete(): void {
     const rebuild = this.#rebuild;
-    const isWhole = this.#opened.completeness?.isWhole;
-    if (rebuild !== undefined && isWhole === false) this.#parts.watch(rebuild.run());
+    const isComplete = this.#opened.completeness?.isComplete;
+    if (rebuild !== undefined && isComplete === false) this.#parts.watch(rebuild.run());
   }
 }
 
-interface RepairOpening extends Pick<KeyspaceRepairParts, "dir" | "data" | "completeness"> {
+interface OpenRepairOptions extends Pick<KeyspaceRepairParts, "dir" | "data" | "completeness"> {
   readonly onFailure: OnFailure;
 }
 
 async function openRepair(
   { keyspace, topology, repairs, watch, onEvent, epoch, openEngine, send }: HostedStoreParts,
-  { onFailure, ...opened }: RepairOpening,
+  { onFailure, ...opened }: OpenRepairOptions,
 ): Promise<KeyspaceRepair> {
   const { name } = keyspace;
   try {

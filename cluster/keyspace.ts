@@ -70,37 +70,49 @@ export function createKeyspace(settings: KeyspaceSettings): Keyspace {
   };
   const { name, conflicts, quorum, durability } = keyspace;
   if (!NODE_NAME.test(name)) {
-    throw wrong(name, 'the name must be 1 to 64 letters, digits or characters from "._-"');
+    throw createSettingsError(
+      name,
+      'the name must be 1 to 64 letters, digits or characters from "._-"',
+    );
   }
-  oneOf(name, "conflicts", conflicts, CONFLICT_MODES);
-  oneOf(name, "quorum", quorum, ["strict", "sloppy"]);
-  oneOf(name, "durability", durability, DURABILITIES);
-  inRange(name, "siblingsMax", keyspace.siblingsMax, 1, 10_000);
-  inRange(name, "requestMemory", keyspace.requestMemory, 0, 1000);
-  inRange(name, "keyBytesMax", keyspace.keyBytesMax, 1, KEY_LENGTH_MAX);
-  inRange(name, "valueBytesMax", keyspace.valueBytesMax, 0, VALUE_BYTES_MAX);
+  checkOneOf(name, "conflicts", conflicts, CONFLICT_MODES);
+  checkOneOf(name, "quorum", quorum, ["strict", "sloppy"]);
+  checkOneOf(name, "durability", durability, DURABILITIES);
+  checkRange(name, "siblingsMax", keyspace.siblingsMax, 1, 10_000);
+  checkRange(name, "requestMemory", keyspace.requestMemory, 0, 1000);
+  checkRange(name, "keyBytesMax", keyspace.keyBytesMax, 1, KEY_LENGTH_MAX);
+  checkRange(name, "valueBytesMax", keyspace.valueBytesMax, 0, VALUE_BYTES_MAX);
   for (const setting of Object.keys(settings)) {
     if (SETTINGS.has(setting)) continue;
-    throw wrong(name, `unknown setting ${JSON.stringify(setting)}; check its spelling`);
+    throw createSettingsError(
+      name,
+      `unknown setting ${JSON.stringify(setting)}; check its spelling`,
+    );
   }
   let n = 0;
   for (const [dc, replicas] of Object.entries(keyspace.replicas)) {
-    inRange(name, `the number of replicas in data centre ${dc}`, replicas, 0, REPLICAS_MAX);
+    checkRange(name, `the number of replicas in data centre ${dc}`, replicas, 0, REPLICAS_MAX);
     n += replicas;
   }
   if (n < 1)
-    throw wrong(name, "no replicas are configured; set at least one replica in one data centre");
+    throw createSettingsError(
+      name,
+      "no replicas are configured; set at least one replica in one data centre",
+    );
   if (n > REPLICAS_MAX)
-    throw wrong(name, `the total number of replicas must be at most ${REPLICAS_MAX}, got ${n}`);
+    throw createSettingsError(
+      name,
+      `the total number of replicas must be at most ${REPLICAS_MAX}, got ${n}`,
+    );
   if (conflicts !== "linearizable") return keyspace;
   if (quorum === "sloppy") {
-    throw wrong(
+    throw createSettingsError(
       name,
       "a linearizable keyspace requires strict quorums, because fallback nodes cannot vote",
     );
   }
   if (durability === "memory" || durability === "os") {
-    throw wrong(
+    throw createSettingsError(
       name,
       "a linearizable keyspace requires durability group or sync, so that votes survive a " +
         `power loss, got ${durability}`,
@@ -110,26 +122,35 @@ export function createKeyspace(settings: KeyspaceSettings): Keyspace {
 }
 
 /** Returns the largest N per data centre, since all keyspaces share one ring. */
-export function mostReplicas(keyspaces: readonly Keyspace[]): ReplicationRule {
-  const most: Record<string, number> = {};
+export function computeMaxReplicas(keyspaces: readonly Keyspace[]): ReplicationRule {
+  const maxReplicas: Record<string, number> = {};
   for (const { replicas } of keyspaces) {
-    for (const [dc, count] of Object.entries(replicas)) most[dc] = Math.max(most[dc] ?? 0, count);
+    for (const [dc, count] of Object.entries(replicas))
+      maxReplicas[dc] = Math.max(maxReplicas[dc] ?? 0, count);
   }
-  return most;
+  return maxReplicas;
 }
 
-function oneOf(name: string, what: string, value: string, known: readonly string[]): void {
-  if (known.includes(value)) return;
-  throw wrong(name, `${what} must be one of ${known.join(", ")}, got ${JSON.stringify(value)}`);
+function checkOneOf(
+  name: string,
+  setting: string,
+  value: string,
+  allowed: readonly string[],
+): void {
+  if (allowed.includes(value)) return;
+  throw createSettingsError(
+    name,
+    `${setting} must be one of ${allowed.join(", ")}, got ${JSON.stringify(value)}`,
+  );
 }
 
-function inRange(name: string, what: string, value: number, min: number, max: number): void {
+function checkRange(name: string, setting: string, value: number, min: number, max: number): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw wrong(name, `${what} is ${value}: use an integer from ${min} to ${max}`);
+  throw createSettingsError(name, `${setting} is ${value}: use an integer from ${min} to ${max}`);
 }
 
-function wrong(name: string, what: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", `keyspace ${JSON.stringify(name)}: ${what}`);
+function createSettingsError(name: string, problem: string): ClusterError {
+  return new ClusterError("CLUSTER_SETTINGS", `keyspace ${JSON.stringify(name)}: ${problem}`);
 }
 
 /**

@@ -56,7 +56,7 @@ export class NodeContext implements NodeContextParts {
   }
 
   /** Returns the distinct data centres of these nodes, ignoring nodes that are not in the ring. */
-  dcsOf(nodes: readonly NodeId[]): readonly string[] {
+  listDataCentres(nodes: readonly NodeId[]): readonly string[] {
     let dcs = NO_DCS;
     for (let i = 0; i < nodes.length; i++) {
       const dc = this.#dcByNode.get(nodes[i]!);

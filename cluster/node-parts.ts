@@ -9,12 +9,12 @@ import type { AutoscaleParts } from "./ownership/autoscaler.ts";
 import type { OwnershipStep } from "./ownership/ownership.ts";
 import type {
   AntiEntropyEvent,
-  GivenBackEvent,
+  PartitionHandedOffEvent,
   ReapingEvent,
   StoreHealthEvent,
 } from "./repair/events.ts";
 import type { AntiEntropySettings } from "./repair/repairs.ts";
-import type { HintAccount, HintsEvent } from "./replication/backlog.ts";
+import type { HintCounters, HintsEvent } from "./replication/backlog.ts";
 import type { HintLimits, HintObserver } from "./replication/hint-store.ts";
 import type { Ring } from "./ring/ring.ts";
 import type { NodeId } from "./runtime.ts";
@@ -66,7 +66,7 @@ export interface NodeStats {
   readonly storedBytes: number;
   readonly openRequests: number;
   readonly shedRequests: number;
-  readonly hints: HintAccount;
+  readonly hints: HintCounters;
   /** The number of malformed datagrams. */
   readonly malformed: number;
   /** The keyspaces whose data may be incomplete on this node; other nodes serve their reads. */
@@ -93,4 +93,4 @@ export type NodeEvent =
   | PlanEvent
   | StoreHealthEvent
   | ReapingEvent
-  | GivenBackEvent;
+  | PartitionHandedOffEvent;

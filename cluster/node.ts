@@ -24,20 +24,20 @@ import type { NodeEvent, NodeParts, NodeStats } from "./node-parts.ts";
 import { Autoscaler } from "./ownership/autoscaler.ts";
 import type { ChangePreview, ChangeRequest } from "./ownership/change-plan.ts";
 import {
-  CLUSTER,
+  chooseRegisterVoters,
+  DEFAULT_CLUSTER_NAME,
   foundingOwnership,
-  nodesOf,
+  listRingNodes,
   type Ownership,
   type RingChange,
-  votersFor,
 } from "./ownership/ownership.ts";
 import { PLAN_KEYSPACE } from "./ownership/plan-register.ts";
 import { Planning } from "./ownership/planning.ts";
 import type { ChangeStatus } from "./ownership/ring-changes.ts";
-import { NO_HINTS } from "./replication/backlog.ts";
-import { Answers } from "./replication/coordinator.ts";
-import { type HintLimits, hintLimitsOf } from "./replication/hint-store.ts";
-import { limitsOfNode, type NodeLimits, RequestTable } from "./replication/request-table.ts";
+import { ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
+import { ClientResponder } from "./replication/coordinator.ts";
+import { type HintLimits, resolveHintLimits } from "./replication/hint-store.ts";
+import { createNodeLimits, type NodeLimits, RequestTable } from "./replication/request-table.ts";
 import type { NodeId, NodeProbes, NodeTimers, Runtime } from "./runtime.ts";
 import { type Receivers, Serving } from "./serving.ts";
 import { VersioningError } from "./versioning/errors.ts";
@@ -49,7 +49,7 @@ const DRAIN_MAX_MS = 3000;
 
 export class ClusterNode {
   readonly #runtime: Runtime;
-  readonly #timers: OwnTimers;
+  readonly #timers: ScopedTimers;
   readonly #parts: NodeParts;
   readonly #requests: RequestTable;
   readonly #limits: NodeLimits;
@@ -61,20 +61,20 @@ export class ClusterNode {
   readonly #hintLimits: HintLimits;
   readonly #router: MessageRouter;
   /** Rejects if the other nodes refuse this node as a member, which stops it. */
-  readonly #barred = Promise.withResolvers<never>();
+  readonly #rejection = Promise.withResolvers<never>();
   #serving: Serving | undefined;
   #ownership: Ownership | undefined;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
-  constructor(given: Runtime, parts: NodeParts) {
-    this.#timers = new OwnTimers(given.timers);
-    const runtime = (this.#runtime = { ...given, timers: this.#timers });
+  constructor(baseRuntime: Runtime, parts: NodeParts) {
+    this.#timers = new ScopedTimers(baseRuntime.timers);
+    const runtime = (this.#runtime = { ...baseRuntime, timers: this.#timers });
     this.#parts = parts;
     this.#requests = new RequestTable(runtime);
-    this.#limits = limitsOfNode(parts);
-    this.#hintLimits = hintLimitsOf(parts.hints);
-    const { dir, watch, cluster = CLUSTER, ring, seeds = [], keyspaces } = parts;
-    if (parts.liveness === undefined) this.#presence = this.#newPresence(cluster, seeds);
+    this.#limits = createNodeLimits(parts);
+    this.#hintLimits = resolveHintLimits(parts.hints);
+    const { dir, watch, cluster = DEFAULT_CLUSTER_NAME, ring, seeds = [], keyspaces } = parts;
+    if (parts.liveness === undefined) this.#presence = this.#createPresence(cluster, seeds);
     this.liveness = parts.liveness ?? this.#presence!;
     this.#planning = new Planning({
       runtime,
@@ -83,22 +83,22 @@ export class ClusterNode {
       cluster,
       seeds,
       keyspaces,
-      founding: ring && foundingOwnership(cluster, ring, votersFor(ring, [])),
+      founding: ring && foundingOwnership(cluster, ring, chooseRegisterVoters(ring, [])),
       dir: path.join(dir, "plan"),
-      openStore: (at, use) => this.#serving!.hosting.openVotes(at, use),
+      openStore: (storeDir, use) => this.#serving!.hosting.openVotes(storeDir, use),
       send: (to, message) => this.#send(to, message),
       adopt: (ownership) => this.#adopt(ownership),
-      letGo: () => this.#serving?.letGo() ?? false,
+      releaseData: () => this.#serving?.discardStaleData() ?? false,
       whyBusy: (ownership) => {
         if (this.#autoscaler?.isDismissed === true)
           return "it has been dismissed by the autoscaler, and will stop soon";
         return this.#serving === undefined
           ? "it is still starting"
-          : this.#serving.whyBusy(ownership);
+          : this.#serving.findBusyReason(ownership);
       },
-      whyFixed: () => this.#serving?.hosting.whyFixed(),
-      onRefused: (event) => this.#tell(event),
-      onBarred: (error) => this.#bar(error),
+      getHandoverBlocker: () => this.#serving?.hosting.getHandoverBlocker(),
+      onRefused: (event) => this.#emit(event),
+      onRejected: (error) => this.#stopAfterRejection(error),
     });
     this.#router = new MessageRouter({
       probes: runtime.probes,
@@ -115,22 +115,22 @@ export class ClusterNode {
    * CLUSTER_TIMEOUT if no seed responds, CLUSTER_SETTINGS if the folder belongs to another node.
    */
   async start(): Promise<void> {
-    const barred = this.#barred.promise;
-    await Promise.race([this.#begin(), barred]);
-    this.#parts.watch(barred);
+    const rejection = this.#rejection.promise;
+    await Promise.race([this.#begin(), rejection]);
+    this.#parts.watch(rejection);
   }
 
   async #begin(): Promise<void> {
     this.#runtime.network.onDatagram(this.#router.receive.bind(this.#router));
-    const beginning = await this.#planning.know();
+    const startMode = await this.#planning.loadOwnership();
     // A node that is not in the ring receives no requests, so it can wait for admission first.
-    if (beginning === "joining") await this.#presence?.join();
-    this.#autoscaler = this.#newAutoscaler();
-    const serving = this.#newServing();
+    if (startMode === "joining") await this.#presence?.join();
+    this.#autoscaler = this.#createAutoscaler();
+    const serving = this.#createServing();
     this.#serving = serving;
     this.#router.open({ ...(await serving.open()), autoscaler: this.#autoscaler });
     await serving.start();
-    if (beginning !== "joining") await this.#presence?.start({ isNew: beginning === "founding" });
+    if (startMode !== "joining") await this.#presence?.start({ isNew: startMode === "founding" });
     await this.#planning.start();
     this.#autoscaler?.start();
   }
@@ -160,7 +160,7 @@ export class ClusterNode {
   async #drain(): Promise<void> {
     this.#router.refuseClients();
     await this.#presence?.leave();
-    await this.#requests.settled(DRAIN_MAX_MS);
+    await this.#requests.waitUntilEmpty(DRAIN_MAX_MS);
   }
 
   /** Handles a request from within this process. `done` is called once, possibly synchronously. */
@@ -170,7 +170,7 @@ export class ClusterNode {
 
   /** Starts anti-entropy with all other nodes soon, ahead of the regular schedule. */
   repair(): void {
-    for (const { id } of this.ownership.ring.nodes) this.#serving?.hosting.repairs?.hurry(id);
+    for (const { id } of this.ownership.ring.nodes) this.#serving?.hosting.repairs?.expedite(id);
   }
 
   /** The epoch of the node's current ring. It is 0 only before the node has started. */
@@ -189,8 +189,8 @@ export class ClusterNode {
    * @throws ClusterError CLUSTER_CHANGE if another change is in progress, or if keys cannot be
    *         moved; CLUSTER_TIMEOUT
    */
-  beginChange(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
-    return this.#planning.begin(make);
+  beginChange(planChange: (ownership: Ownership) => RingChange): Promise<Ownership> {
+    return this.#planning.begin(planChange);
   }
 
   /**
@@ -238,11 +238,11 @@ export class ClusterNode {
 
   stats(): NodeStats {
     return {
-      requests: this.#router.taken,
+      requests: this.#router.requestCount,
       storedBytes: this.#serving?.hosting.repairs?.ownBytes ?? 0,
       openRequests: this.#requests.size,
       shedRequests: this.#limits.clients.refused,
-      hints: this.#serving?.hints ?? NO_HINTS,
+      hints: this.#serving?.hints ?? ZERO_HINT_COUNTERS,
       malformed: this.#router.malformed,
       lacking: this.#serving?.hosting.lacking ?? [],
     };
@@ -259,26 +259,26 @@ export class ClusterNode {
     if (ownership.epoch <= this.epoch) return;
     this.#ownership = ownership;
     const { epoch, step } = ownership;
-    this.#tell({ kind: "plan", atMs: this.#runtime.clock.nowMs(), epoch, step });
+    this.#emit({ kind: "plan", atMs: this.#runtime.clock.nowMs(), epoch, step });
     if (this.#serving === undefined) return;
     this.#serving.adopt(ownership);
-    this.#presence?.tellEpoch();
+    this.#presence?.announceEpoch();
     this.#autoscaler?.adopt();
   }
 
-  #tell(event: NodeEvent): void {
+  #emit(event: NodeEvent): void {
     this.#parts.onEvent?.(event);
   }
 
   /** Stops the node after the other nodes have refused it. It receives no more messages. */
-  #bar(error: ClusterError): void {
+  #stopAfterRejection(error: ClusterError): void {
     this.#runtime.network.onDatagram(() => {});
-    this.#barred.reject(error);
+    this.#rejection.reject(error);
   }
 
-  #newPresence(cluster: string, seeds: readonly NodeId[]): Presence {
+  #createPresence(cluster: string, seeds: readonly NodeId[]): Presence {
     const { dir, membership } = this.#parts;
-    const nodes = (): readonly NodeId[] => nodesOf(this.ownership);
+    const nodes = (): readonly NodeId[] => listRingNodes(this.ownership);
     const kind = Kind.membership;
     return new Presence({
       runtime: this.#runtime,
@@ -289,15 +289,15 @@ export class ClusterNode {
       nodes,
       epoch: () => this.epoch,
       send: (to, payload) => this.#send(to, { kind, keyspace: PLAN_KEYSPACE, payload }),
-      onEvent: (event) => this.#tell(event),
-      onEpoch: (node, epoch) => this.#planning.heardOf(node, epoch),
-      onBarred: (error) => this.#bar(error),
+      onEvent: (event) => this.#emit(event),
+      onEpoch: (node, epoch) => this.#planning.onEpochReported(node, epoch),
+      onRejected: (error) => this.#stopAfterRejection(error),
     });
   }
 
   /** Throws ClusterError and EngineError. */
-  #newAutoscaler(): Autoscaler | undefined {
-    const { autoscale, cluster = CLUSTER, dir, keyspaces, watch } = this.#parts;
+  #createAutoscaler(): Autoscaler | undefined {
+    const { autoscale, cluster = DEFAULT_CLUSTER_NAME, dir, keyspaces, watch } = this.#parts;
     if (autoscale === undefined) return undefined;
     const kind = Kind.scaling;
     return new Autoscaler({
@@ -310,11 +310,11 @@ export class ClusterNode {
       dir: path.join(dir, "autoscale"),
       isUp: (node) => this.liveness.isUp(node),
       send: (to, payload) => this.#send(to, { kind, keyspace: PLAN_KEYSPACE, payload }),
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
     });
   }
 
-  #newServing(): Serving {
+  #createServing(): Serving {
     return new Serving({
       runtime: this.#runtime,
       node: this.#parts,
@@ -325,7 +325,7 @@ export class ClusterNode {
       limits: this.#limits,
       send: (to, message) => this.#send(to, message),
       onOtherEpoch: (node, epoch) => this.#planning.onOtherEpoch(node, epoch),
-      onEvent: (event) => this.#tell(event),
+      onEvent: (event) => this.#emit(event),
     });
   }
 
@@ -335,7 +335,7 @@ export class ClusterNode {
   }
 }
 
-const EARLY = "the node is still starting; retry shortly, or use another node";
+const STARTING_MESSAGE = "the node is still starting; retry shortly, or use another node";
 
 interface MessageRouterParts {
   readonly probes: NodeProbes;
@@ -347,7 +347,7 @@ interface MessageRouterParts {
 }
 
 /** The components that receive messages once the node is open. */
-interface Opened extends Receivers {
+interface OpenComponents extends Receivers {
   /** Undefined if operators add and remove nodes manually. */
   readonly autoscaler: Autoscaler | undefined;
 }
@@ -363,15 +363,15 @@ interface Opened extends Receivers {
  */
 class MessageRouter {
   readonly #parts: MessageRouterParts;
-  #opened: Opened | undefined;
+  #opened: OpenComponents | undefined;
   #malformed = 0;
-  #taken = 0;
+  #requestCount = 0;
 
   constructor(parts: MessageRouterParts) {
     this.#parts = parts;
   }
 
-  open(opened: Opened): void {
+  open(opened: OpenComponents): void {
     this.#opened = opened;
   }
 
@@ -386,8 +386,8 @@ class MessageRouter {
   }
 
   /** The number of client requests, and of replica requests from other nodes. */
-  get taken(): number {
-    return this.#taken;
+  get requestCount(): number {
+    return this.#requestCount;
   }
 
   /**
@@ -396,10 +396,14 @@ class MessageRouter {
   ask(message: ClientMessage, done: (answer: ClientAnswer) => void): void {
     const opened = this.#opened;
     if (opened === undefined) {
-      new Answers(this.#parts).fail(done, message, new ClusterError("CLUSTER_CLOSED", EARLY));
+      new ClientResponder(this.#parts).fail(
+        done,
+        message,
+        new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
+      );
       return;
     }
-    this.#taken++;
+    this.#requestCount++;
     opened.coordinator.receive(done, message);
   }
 
@@ -407,13 +411,13 @@ class MessageRouter {
     try {
       const message = decodeMessage(datagram);
       const opened = this.#opened;
-      if (opened === undefined) this.#sortEarly(from, message);
-      else this.#sort(from, message, opened, waitedMs);
+      if (opened === undefined) this.#dispatchWhileStarting(from, message);
+      else this.#dispatch(from, message, opened, waitedMs);
     } catch (error) {
-      const isMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";
+      const isMalformedMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";
       // Malformed versions occur only in responses. The request that is waiting for them times out.
-      const isState = error instanceof VersioningError && error.code === "VERSION_STATE";
-      if (!isMessage && !isState) throw error;
+      const isMalformedState = error instanceof VersioningError && error.code === "VERSION_STATE";
+      if (!isMalformedMessage && !isMalformedState) throw error;
       // I1: no error is sent back, since nothing in a malformed datagram can be trusted, not even
       // the sender.
       this.#malformed++;
@@ -421,7 +425,7 @@ class MessageRouter {
     }
   }
 
-  #sort(from: NodeId, message: Message, opened: Opened, waitedMs?: number): void {
+  #dispatch(from: NodeId, message: Message, opened: OpenComponents, waitedMs?: number): void {
     // Hot path: each case reads only the fields that its kind of message needs.
     switch (message.kind) {
       case Kind.get:
@@ -429,30 +433,30 @@ class MessageRouter {
       case Kind.compareAndSet:
       case Kind.getMany:
       case Kind.scan:
-        this.#taken++;
+        this.#requestCount++;
         opened.coordinator.receive(from, message, waitedMs);
         return;
       case Kind.read:
-        this.#taken++;
+        this.#requestCount++;
         opened.replicas.read(from, message);
         return;
       case Kind.coordinate:
-        this.#taken++;
+        this.#requestCount++;
         opened.replicas.coordinate(from, message);
         return;
       case Kind.merge:
-        this.#taken++;
+        this.#requestCount++;
         opened.replicas.merge(from, message);
         return;
       case Kind.scanPart:
-        this.#taken++;
+        this.#requestCount++;
         opened.replicas.scanPart(from, message);
         return;
       case Kind.readAnswer:
       case Kind.coordinateAnswer:
       case Kind.mergeAnswer:
       case Kind.scanPartAnswer:
-        this.#parts.requests.answer(from, message);
+        this.#parts.requests.dispatchResponse(from, message);
         return;
       case Kind.plan:
         this.#parts.planning.receive(from, message.payload);
@@ -479,7 +483,7 @@ class MessageRouter {
   }
 
   /** Dispatches a message that arrives before all components are open (I2). */
-  #sortEarly(from: NodeId, message: Message): void {
+  #dispatchWhileStarting(from: NodeId, message: Message): void {
     const { planning, presence, probes } = this.#parts;
     switch (message.kind) {
       case Kind.plan:
@@ -494,7 +498,11 @@ class MessageRouter {
       case Kind.getMany:
       case Kind.scan:
         probes.mark("a client came before the node was open");
-        new Answers(this.#parts).fail(from, message, new ClusterError("CLUSTER_CLOSED", EARLY));
+        new ClientResponder(this.#parts).fail(
+          from,
+          message,
+          new ClusterError("CLUSTER_CLOSED", STARTING_MESSAGE),
+        );
     }
   }
 }
@@ -505,7 +513,7 @@ class MessageRouter {
  * Invariants:
  *  I1. After `stop`, no callback is called and no timer remains.
  */
-class OwnTimers implements NodeTimers {
+class ScopedTimers implements NodeTimers {
   readonly #timers: NodeTimers;
   readonly #cancels = new Set<() => void>();
   #isStopped = false;

@@ -9,25 +9,28 @@ import type { MaybePromise } from "../engines/engine.ts";
 import { Hosting } from "./hosting.ts";
 import { NodeContext } from "./node-context.ts";
 import type { NodeEvent, NodeParts } from "./node-parts.ts";
-import { type Ownership, staysOn } from "./ownership/ownership.ts";
-import type { GivenBackEvent, ReapingEvent } from "./repair/events.ts";
+import { type Ownership, staysInRing } from "./ownership/ownership.ts";
+import type { PartitionHandedOffEvent, ReapingEvent } from "./repair/events.ts";
 import { Handoff, Transfers } from "./repair/handoff.ts";
 import type { KeyspaceRepair } from "./repair/keyspace-repair.ts";
 import { ByteBudget } from "./repair/pacing.ts";
 import { Reaper } from "./repair/reaper.ts";
-import { type HintAccount, type HintsEvent, NO_HINTS } from "./replication/backlog.ts";
+import { type HintCounters, type HintsEvent, ZERO_HINT_COUNTERS } from "./replication/backlog.ts";
 import { Coordinator } from "./replication/coordinator.ts";
-import { HandBack } from "./replication/hand-back.ts";
+import { HintDelivery } from "./replication/hint-delivery.ts";
 import type { HintLimits } from "./replication/hint-store.ts";
 import { ReplicaService } from "./replication/replica-service.ts";
 import type { NodeLimits } from "./replication/request-table.ts";
 import type { NodeId } from "./runtime.ts";
 
-const UPKEEP_BYTES_PER_SECOND = 8 * 1024 * 1024;
+const MAINTENANCE_BYTES_PER_SECOND = 8 * 1024 * 1024;
 
-type Shared = Pick<NodeContext, "runtime" | "liveness" | "requests" | "send" | "onOtherEpoch">;
+type SharedContext = Pick<
+  NodeContext,
+  "runtime" | "liveness" | "requests" | "send" | "onOtherEpoch"
+>;
 
-interface ServingParts extends Shared {
+interface ServingParts extends SharedContext {
   readonly node: NodeParts;
   readonly ownership: Ownership;
   readonly limits: NodeLimits;
@@ -45,7 +48,7 @@ export interface Receivers {
 /** The components that exist once the stores are open. */
 interface Running {
   readonly self: NodeContext;
-  readonly upkeep: Upkeep;
+  readonly maintenance: Maintenance;
 }
 
 export class Serving {
@@ -59,7 +62,7 @@ export class Serving {
     this.#parts = parts;
     const { runtime, ownership, send, onEvent } = parts;
     const { dir, openEngine, watch, pending, antiEntropy, upkeepBytesPerSecond } = parts.node;
-    const bytesPerSecond = upkeepBytesPerSecond ?? UPKEEP_BYTES_PER_SECOND;
+    const bytesPerSecond = upkeepBytesPerSecond ?? MAINTENANCE_BYTES_PER_SECOND;
     const budget = new ByteBudget(runtime, { bytesPerSecond });
     this.#budget = budget;
     this.#ownership = ownership;
@@ -83,12 +86,12 @@ export class Serving {
     const { dir, hintObserver: observer, keyspaces, watch } = this.#parts.node;
     const { probes, clock } = runtime;
     const { hosting } = this;
-    const opening = { clock, probes, observer, limits: hintLimits };
-    const hints = await hosting.openHints(path.join(dir, "hints"), opening);
+    const hintOptions = { clock, probes, observer, limits: hintLimits };
+    const hints = await hosting.openHints(path.join(dir, "hints"), hintOptions);
     for (const keyspace of keyspaces) await hosting.open(keyspace);
     const self = new NodeContext(this.#ownership, { ...this.#parts, hints, watch });
-    this.#running = { self, upkeep: new Upkeep(self, hosting, this.#budget, onEvent) };
-    this.#admitHints();
+    this.#running = { self, maintenance: new Maintenance(self, hosting, this.#budget, onEvent) };
+    this.#updateHintAdmission();
     return {
       hosting,
       replicas: new ReplicaService(self, hosting.localKeyspaces, limits.replicas),
@@ -100,7 +103,7 @@ export class Serving {
   async start(): Promise<void> {
     const { liveness } = this.#parts;
     await this.hosting.start((node) => liveness.isUp(node));
-    this.#running!.upkeep.start(this.#ownership);
+    this.#running!.maintenance.start(this.#ownership);
   }
 
   /**
@@ -110,43 +113,43 @@ export class Serving {
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#running?.self.adopt(ownership);
-    this.#admitHints();
+    this.#updateHintAdmission();
     this.hosting.adopt(ownership);
     this.#parts.requests.endAll();
-    this.#running?.upkeep.adopt(ownership);
+    this.#running?.maintenance.adopt(ownership);
   }
 
   /**
    * Returns the work that this node must finish before the ring change can continue, or undefined
    * if there is none. The text is sent to other nodes and is part of simulation digests.
    */
-  whyBusy(ownership: Ownership): string | undefined {
+  findBusyReason(ownership: Ownership): string | undefined {
     return this.#running === undefined
       ? "it is still starting"
-      : this.#running.upkeep.whyBusy(ownership);
+      : this.#running.maintenance.findBusyReason(ownership);
   }
 
   /**
    * Discards the data left from this node's earlier membership of the ring. Returns true
    * synchronously if there is no such data.
    */
-  letGo(): MaybePromise<true> {
-    return this.hosting.letGo();
+  discardStaleData(): MaybePromise<true> {
+    return this.hosting.releaseData();
   }
 
-  #admitHints(): void {
+  #updateHintAdmission(): void {
     const { runtime } = this.#parts;
     const running = this.#running;
     if (running === undefined) return;
-    running.self.hints.isClosed = !staysOn(this.#ownership, runtime.nodeId);
+    running.self.hints.isClosed = !staysInRing(this.#ownership, runtime.nodeId);
   }
 
-  get hints(): HintAccount {
-    return this.#running?.self.hints.account() ?? NO_HINTS;
+  get hints(): HintCounters {
+    return this.#running?.self.hints.sumCounters() ?? ZERO_HINT_COUNTERS;
   }
 
   stop(): void {
-    this.#running?.upkeep.stop();
+    this.#running?.maintenance.stop();
     this.hosting.stop();
     this.#budget.stop();
   }
@@ -161,35 +164,35 @@ export class Serving {
  *   repair/reaper.ts          removes tombstones on all nodes
  *   repair/anti-entropy.ts    compares replicas and repairs them (opened by hosting.ts)
  */
-class Upkeep {
+class Maintenance {
   readonly #node: NodeContext;
   readonly #hosting: Hosting;
-  readonly #handBack: HandBack;
+  readonly #hintDelivery: HintDelivery;
   readonly #transfers: Transfers;
-  readonly #givingBack: Handoff | undefined;
+  readonly #handoff: Handoff | undefined;
   readonly #reaper: Reaper | undefined;
 
   constructor(
     self: NodeContext,
     hosting: Hosting,
     budget: ByteBudget,
-    onEvent: (event: HintsEvent | ReapingEvent | GivenBackEvent) => void,
+    onEvent: (event: HintsEvent | ReapingEvent | PartitionHandedOffEvent) => void,
   ) {
     const { runtime, watch, liveness } = self;
     this.#node = self;
     this.#hosting = hosting;
     const isUp = (node: NodeId): boolean => liveness.isUp(node);
     const { repairs, localKeyspaces } = hosting;
-    const hurry = (node: NodeId): void => {
-      if (!runtime.probes.isPlanted("return-unnoticed")) repairs?.hurry(node);
+    const expediteRepair = (node: NodeId): void => {
+      if (!runtime.probes.isPlanted("return-unnoticed")) repairs?.expedite(node);
     };
-    this.#handBack = new HandBack({
+    this.#hintDelivery = new HintDelivery({
       self,
       localKeyspaces,
       budget,
       onEvent: (event) => {
         // Anti-entropy repairs the writes whose hints expired or were refused.
-        if (event.expired + event.refused > 0) hurry(event.node);
+        if (event.expired + event.refused > 0) expediteRepair(event.node);
         onEvent(event);
       },
     });
@@ -202,26 +205,26 @@ class Upkeep {
     if (repairs !== undefined) {
       const { graceMs } = repairs;
       const keyspaces = (): readonly KeyspaceRepair[] => repairs.keyspaces;
-      this.#givingBack = new Handoff({ runtime, watch, isUp, keyspaces, onEvent });
+      this.#handoff = new Handoff({ runtime, watch, isUp, keyspaces, onEvent });
       this.#reaper = new Reaper({ runtime, watch, isUp, keyspaces, graceMs, onEvent });
     }
     liveness.onChange((node, isUp) => {
-      if (isUp) hurry(node);
+      if (isUp) expediteRepair(node);
     });
   }
 
   /** Starts maintenance. Call it once all keyspaces are being served. */
   start(ownership: Ownership): void {
-    this.#handBack.start();
+    this.#hintDelivery.start();
     this.#transfers.adopt(ownership);
-    this.#givingBack?.adopt(ownership);
+    this.#handoff?.adopt(ownership);
     this.#reaper?.adopt(ownership);
   }
 
   /** Switches to a new ring. */
   adopt(ownership: Ownership): void {
     this.#transfers.adopt(ownership);
-    this.#givingBack?.adopt(ownership);
+    this.#handoff?.adopt(ownership);
     this.#reaper?.adopt(ownership);
   }
 
@@ -229,27 +232,27 @@ class Upkeep {
    * Returns the work that this node must finish before the ring change can continue, or undefined
    * if there is none. The text is sent to other nodes and is part of simulation digests.
    */
-  whyBusy(ownership: Ownership): string | undefined {
-    const fixed = this.#hosting.whyFixed();
-    if (fixed !== undefined) return fixed;
+  findBusyReason(ownership: Ownership): string | undefined {
+    const pinnedReason = this.#hosting.getHandoverBlocker();
+    if (pinnedReason !== undefined) return pinnedReason;
     if (!this.#transfers.isReady(ownership)) return "it takes over keys that will be its own";
     const { hints, runtime } = this.#node;
-    const { pending } = hints.account();
-    if (ownership.step === "switch" && pending > 0 && !staysOn(ownership, runtime.nodeId)) {
+    const { pending } = hints.sumCounters();
+    if (ownership.step === "switch" && pending > 0 && !staysInRing(ownership, runtime.nodeId)) {
       return `it leaves, and hands back ${pending} keys that it keeps for others`;
     }
     if (ownership.step !== "transfer") return undefined;
     for (const { keyspace, registers } of this.#hosting.served.values()) {
-      const why = registers?.whyBusy();
+      const why = registers?.getBusyReason();
       if (why !== undefined) return `keyspace ${keyspace.name}: ${why}`;
     }
     return undefined;
   }
 
   stop(): void {
-    this.#handBack.stop();
+    this.#hintDelivery.stop();
     this.#transfers.stop();
-    this.#givingBack?.stop();
+    this.#handoff?.stop();
     this.#reaper?.stop();
   }
 }

@@ -13,9 +13,9 @@ import { checkBatch, checkBytes } from "./check-bytes.ts";
 import { type Batch, type BatchVisitor, KEY_BYTES_MAX } from "./engine.ts";
 import {
   checkLimits,
+  createRecordBuffer,
   hashKey,
   LOGGED_VALUE_BYTES_MAX,
-  newRecordBuffer,
   type RecordBuffer,
   recordBytes,
 } from "./storage/record.ts";
@@ -32,7 +32,7 @@ export interface PackedBatch<Memory extends ArrayBufferLike = ArrayBuffer> {
 }
 
 export class WriteBatch implements Batch {
-  #buffer = newRecordBuffer(1024);
+  #buffer = createRecordBuffer(1024);
   #used = 0;
   #ends = new Uint32Array(3 * 16);
   #count = 0;
@@ -149,7 +149,7 @@ export class WriteBatch implements Batch {
   /** Replaces the operations with a copy of the packed ones. */
   load({ bytes, ends }: PackedBatch<ArrayBufferLike>): this {
     this.clear();
-    if (bytes.length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(bytes.length);
+    if (bytes.length > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(bytes.length);
     if (ends.length > this.#ends.length) this.#ends = new Uint32Array(ends.length);
     this.#buffer.bytes.set(bytes);
     this.#ends.set(ends);
@@ -181,7 +181,7 @@ export class WriteBatch implements Batch {
     const needed = start + key.length + valueLength;
     assert(needed < DELETE_MARK, "I2: a batch stays below 4 GiB");
     if (needed > this.#buffer.bytes.length) {
-      const larger = newRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
+      const larger = createRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
       larger.bytes.set(this.#buffer.bytes.subarray(0, this.#used));
       this.#buffer = larger;
     }

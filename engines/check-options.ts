@@ -43,9 +43,9 @@ export function checkOptions(options: unknown): void {
   const given = (typeof options === "object" ? (options ?? {}) : {}) as Record<string, unknown>;
   for (const name of Object.keys(given)) {
     if (Object.hasOwn(RULES, name)) continue;
-    const meant = Object.keys(RULES).find((known) => isNearMiss(name, known));
-    if (meant === undefined) continue;
-    throw new EngineError("ENGINE_OPTION", `unknown option ${name}; did you mean ${meant}?`);
+    const suggestion = Object.keys(RULES).find((known) => isNearMiss(name, known));
+    if (suggestion === undefined) continue;
+    throw new EngineError("ENGINE_OPTION", `unknown option ${name}; did you mean ${suggestion}?`);
   }
   const example = 'pass the options as an object, such as { dir: "data" }';
   if (given.dir === undefined || given.dir === null) {
@@ -55,8 +55,8 @@ export function checkOptions(options: unknown): void {
     const value = given[name];
     if (value === undefined || value === null || accepts(value)) continue;
     const shown = inspect(value, { depth: -1 });
-    const cure = name === "dir" ? example : "correct it, or omit it to use the default";
-    const message = `the option ${name} must be ${expected}, got ${shown}; ${cure}`;
+    const advice = name === "dir" ? example : "correct it, or omit it to use the default";
+    const message = `the option ${name} must be ${expected}, got ${shown}; ${advice}`;
     throw new EngineError("ENGINE_OPTION", message);
   }
 }

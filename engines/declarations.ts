@@ -6,11 +6,11 @@
 import type { EngineModule, EngineProfile, SettingSpecs } from "./engine.ts";
 import { firstLine } from "./user-module.ts";
 
-export function declaredSettings(module: EngineModule, cacheBytes: number): SettingSpecs {
+export function getDeclaredSettings(module: EngineModule, cacheBytes: number): SettingSpecs {
   return typeof module.settings === "function" ? module.settings(cacheBytes) : {};
 }
 
-export function declaredProfiles(
+export function getDeclaredProfiles(
   module: EngineModule,
   cacheBytes: number,
 ): readonly EngineProfile[] {
@@ -20,15 +20,18 @@ export function declaredProfiles(
 /**
  * Returns a message, with advice, for the first malformed declaration; undefined if all are valid.
  */
-export function malformedDeclaration(module: EngineModule, cacheBytes: number): string | undefined {
+export function findMalformedDeclaration(
+  module: EngineModule,
+  cacheBytes: number,
+): string | undefined {
   const checks = {
-    settings: () => wrongSettings(declaredSettings(module, cacheBytes)),
-    profiles: () => wrongProfiles(declaredProfiles(module, cacheBytes)),
+    settings: () => findSettingsProblem(getDeclaredSettings(module, cacheBytes)),
+    profiles: () => findProfilesProblem(getDeclaredProfiles(module, cacheBytes)),
   };
   for (const [method, check] of Object.entries(checks)) {
     try {
-      const wrong = check();
-      if (wrong !== undefined) return wrong;
+      const problem = check();
+      if (problem !== undefined) return problem;
     } catch (error) {
       return (
         `\`${method}(${cacheBytes})\` threw ` +
@@ -41,23 +44,30 @@ export function malformedDeclaration(module: EngineModule, cacheBytes: number): 
 
 type Fields = Readonly<Record<string, unknown>>;
 
-function hasFields(value: unknown): value is Fields {
+function isPlainObject(value: unknown): value is Fields {
   if (typeof value !== "object" || value === null) return false;
   return !Array.isArray(value) && !(value instanceof Promise) && !(value instanceof Map);
 }
 
-function wrongSettings(specs: unknown): string | undefined {
-  if (!hasFields(specs))
+function findSettingsProblem(specs: unknown): string | undefined {
+  if (!isPlainObject(specs))
     return "`settings()` must return an object that maps setting names to their declarations";
   for (const [name, spec] of Object.entries(specs)) {
-    if (!hasFields(spec)) return `setting ${name} must be an object: { kind, default, meaning }`;
-    const need = needOfKind(spec) ?? needOfWords(spec);
-    if (need !== undefined) return `setting ${name} requires ${need}`;
+    if (!isPlainObject(spec))
+      return `setting ${name} must be an object: { kind, default, meaning }`;
+    const requirement = findUnmetTypeRequirement(spec) ?? findUnmetHelpRequirement(spec);
+    if (requirement !== undefined) return `setting ${name} requires ${requirement}`;
   }
   return undefined;
 }
 
-function needOfKind({ kind, default: value, min, max, values }: Fields): string | undefined {
+function findUnmetTypeRequirement({
+  kind,
+  default: value,
+  min,
+  max,
+  values,
+}: Fields): string | undefined {
   switch (kind) {
     case "boolean":
       return typeof value === "boolean" ? undefined : "true or false as `default`";
@@ -81,23 +91,27 @@ function needOfKind({ kind, default: value, min, max, values }: Fields): string 
   }
 }
 
-function needOfWords({ meaning, defaultText = "", rangeNote = "" }: Fields): string | undefined {
+function findUnmetHelpRequirement({
+  meaning,
+  defaultText = "",
+  rangeNote = "",
+}: Fields): string | undefined {
   if (typeof meaning !== "string" || meaning.trim() === "")
     return "a non-empty `meaning` that describes what the setting does";
   if (typeof defaultText !== "string") return "a string as `defaultText`, if present";
   return typeof rangeNote === "string" ? undefined : "a string as `rangeNote`, if present";
 }
 
-function wrongProfiles(profiles: unknown): string | undefined {
+function findProfilesProblem(profiles: unknown): string | undefined {
   if (!Array.isArray(profiles)) return "`profiles()` must return an array";
   for (const [i, profile] of profiles.entries()) {
-    if (!hasFields(profile) || typeof profile.name !== "string") {
+    if (!isPlainObject(profile) || typeof profile.name !== "string") {
       return `profile ${i + 1} requires a \`name\`: declare it as { name, why, settings }`;
     }
     const { name, why, settings } = profile;
     if (typeof why !== "string")
       return `profile ${name} requires a \`why\` that describes which workloads it helps`;
-    if (!hasFields(settings) || !Object.values(settings).every(isSettingValue)) {
+    if (!isPlainObject(settings) || !Object.values(settings).every(isSettingValue)) {
       return `profile ${name} requires \`settings\`: an object of strings, numbers and booleans`;
     }
   }

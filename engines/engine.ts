@@ -390,7 +390,7 @@ export interface EngineHandle {
  * The help text that `ringbench settings` prints for a setting, in addition to its default and
  * range.
  */
-interface SettingWords {
+interface SettingHelp {
   /** What the setting does, as a short phrase without a full stop. */
   readonly meaning: string;
   /** A description of the default, if it is derived from the cache size or from other settings. */
@@ -399,13 +399,13 @@ interface SettingWords {
   readonly rangeNote?: string;
 }
 
-export interface BooleanSetting extends SettingWords {
+export interface BooleanSetting extends SettingHelp {
   readonly kind: "boolean";
   readonly default: boolean;
 }
 
 /** An integer setting. If its name ends in `Bytes`, commands accept and print it with units. */
-export interface IntegerSetting extends SettingWords {
+export interface IntegerSetting extends SettingHelp {
   readonly kind: "integer";
   readonly default: number;
   /** Inclusive. */
@@ -414,7 +414,7 @@ export interface IntegerSetting extends SettingWords {
   readonly max: number;
 }
 
-export interface ChoiceSetting extends SettingWords {
+export interface ChoiceSetting extends SettingHelp {
   readonly kind: "choice";
   /** The allowed values; the first is the default. */
   readonly values: readonly string[];
@@ -424,7 +424,7 @@ export interface ChoiceSetting extends SettingWords {
  * A setting that selects a pluggable component: the name of a built-in one, or the path or package
  * name of a user's module.
  */
-export interface ModuleSetting extends SettingWords {
+export interface ModuleSetting extends SettingHelp {
   readonly kind: "module";
   readonly default: string;
 }

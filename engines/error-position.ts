@@ -19,9 +19,9 @@ const OWN_FOLDER = path.dirname(fileURLToPath(import.meta.url)) + path.sep;
 const COMPILE_MS_MAX = 60_000;
 
 /** Returns `file:line:column`, counted from 1; undefined when the error has no position. */
-export function errorPosition(error: unknown): string | undefined {
+export function findErrorPosition(error: unknown): string | undefined {
   const stack = error instanceof Error ? (error.stack ?? "") : "";
-  return positionBefore(stack) ?? positionInFrames(stack);
+  return parsePositionHeader(stack) ?? findPositionInFrames(stack);
 }
 
 /**
@@ -30,8 +30,8 @@ export function errorPosition(error: unknown): string | undefined {
  * function imports the module in a child process. None of the module's code runs, because
  * compilation fails first.
  */
-export async function addPosition(error: unknown, url: string): Promise<void> {
-  if (!(error instanceof SyntaxError) || errorPosition(error) !== undefined) return;
+export async function addSyntaxErrorPosition(error: unknown, url: string): Promise<void> {
+  if (!(error instanceof SyntaxError) || findErrorPosition(error) !== undefined) return;
   const { spawnSync } = await import("node:child_process");
   const { stderr } = spawnSync(process.execPath, ["-e", `import(${JSON.stringify(url)})`], {
     encoding: "utf8",
@@ -41,23 +41,23 @@ export async function addPosition(error: unknown, url: string): Promise<void> {
   if (stderr.includes(error.message)) error.stack = stderr;
 }
 
-function positionBefore(text: string): string | undefined {
+function parsePositionHeader(text: string): string | undefined {
   const start = /^(file:\/\/.+|\/.+|[A-Za-z]:\\.+):(\d+)\n(?:.*\n){1,3}?([ \t]*)\^/;
   const [, file, line, indent] = start.exec(text) ?? [];
-  return file === undefined ? undefined : `${pathOf(file)}:${line}:${indent!.length + 1}`;
+  return file === undefined ? undefined : `${toFilePath(file)}:${line}:${indent!.length + 1}`;
 }
 
-function positionInFrames(stack: string): string | undefined {
+function findPositionInFrames(stack: string): string | undefined {
   const frame = /^\s+at (?:.* \()?(file:\/\/.+|\/.+|[A-Za-z]:\\.+):(\d+):(\d+)\)?$/;
   for (const text of stack.split("\n")) {
     const [, file, line, column] = frame.exec(text) ?? [];
     if (file === undefined) continue;
-    const found = pathOf(file);
+    const found = toFilePath(file);
     return found.startsWith(OWN_FOLDER) ? undefined : `${found}:${line}:${column}`;
   }
   return undefined;
 }
 
-function pathOf(file: string): string {
+function toFilePath(file: string): string {
   return file.startsWith("file:") ? fileURLToPath(file) : file;
 }

@@ -51,7 +51,7 @@ export interface EngineErrorDetails {
 }
 
 /** The default advice for each code. It is appended, after "; ", to messages that have none. */
-const CURES: Readonly<Record<EngineErrorCode, string>> = {
+const DEFAULT_ADVICE: Readonly<Record<EngineErrorCode, string>> = {
   ENGINE_CORRUPTION: "restore a checkpoint, load the data again, or run ringbench repair",
   ENGINE_LOCKED: "close the process or engine that is using the folder, or use another folder",
   ENGINE_WRONG_FOLDER: "use another folder, or the engine that created this one",
@@ -70,20 +70,20 @@ const CURES: Readonly<Record<EngineErrorCode, string>> = {
 };
 
 /** Matches messages that already contain advice, either after "; " or as an npm command. */
-const HAS_CURE = /; |: npm install /;
+const HAS_ADVICE = /; |: npm install /;
 
-function withCure(code: EngineErrorCode, message: string, cause: unknown): string {
-  if (HAS_CURE.test(message)) return message;
+function appendAdvice(code: EngineErrorCode, message: string, cause: unknown): string {
+  if (HAS_ADVICE.test(message)) return message;
   const isFromSystem = code === "ENGINE_IO" || code === "ENGINE_NO_SPACE";
   const advice = isFromSystem ? findErrnoAdvice(cause, message) : undefined;
-  return `${message}; ${advice ?? CURES[code]}`;
+  return `${message}; ${advice ?? DEFAULT_ADVICE[code]}`;
 }
 
 /**
  * Prefixes a disk-full message with the file path. The system's message for a failed write has no
  * path, so the user could not otherwise see which disk is full.
  */
-function withFile(code: EngineErrorCode, message: string, file: string | undefined): string {
+function prependFile(code: EngineErrorCode, message: string, file: string | undefined): string {
   if (code !== "ENGINE_NO_SPACE" || file === undefined || message.includes(file)) return message;
   return `${file}: ${message}`;
 }
@@ -99,7 +99,7 @@ export class EngineError extends Error {
    */
   constructor(code: EngineErrorCode, message: string, details: EngineErrorDetails = {}) {
     super(
-      withCure(code, withFile(code, message, details.file), details.cause),
+      appendAdvice(code, prependFile(code, message, details.file), details.cause),
       details.cause === undefined ? undefined : { cause: details.cause },
     );
     this.name = "EngineError";
@@ -110,15 +110,19 @@ export class EngineError extends Error {
 }
 
 /** Creates an ENGINE_CORRUPTION error, which always has the file and the offset. */
-export function corruption(file: string, offset: number, what: string): EngineError {
+export function corruption(file: string, offset: number, problem: string): EngineError {
   const message =
-    `${file} is damaged at offset ${offset}: ${what}; ` +
+    `${file} is damaged at offset ${offset}: ${problem}; ` +
     "nothing was changed: restore the folder from a checkpoint or a copy";
   return new EngineError("ENGINE_CORRUPTION", message, { file, offset });
 }
 
 /** Creates the error for an intact file in an unknown format. */
-export function unknownFormat(file: string, offset: number, format: number): EngineError {
+export function createUnknownFormatError(
+  file: string,
+  offset: number,
+  format: number,
+): EngineError {
   const message =
     `${file} has format ${format}, which this version does not support; open it with the ` +
     "version of ringbench that wrote it";
@@ -126,7 +130,7 @@ export function unknownFormat(file: string, offset: number, format: number): Eng
 }
 
 /** Creates the error that all writes fail with after a write whose outcome is unknown. */
-export function readOnlyError(cause: EngineError): EngineError {
+export function createReadOnlyError(cause: EngineError): EngineError {
   return new EngineError(
     "ENGINE_READ_ONLY",
     `the engine is read-only after the error "${cause.message}"; ` +
@@ -139,14 +143,14 @@ export function readOnlyError(cause: EngineError): EngineError {
  * Converts a failure of the file system to an EngineError: ENGINE_NO_SPACE for a full disk or
  * quota. An EngineError is returned unchanged; an AssertionError is rethrown.
  */
-export function ioError(cause: unknown, what: string, file?: string): EngineError {
+export function ioError(cause: unknown, context: string, file?: string): EngineError {
   if (cause instanceof EngineError) return cause;
   if (cause instanceof AssertionError) throw cause;
   const systemCode = (cause as { code?: unknown } | undefined)?.code;
-  const full = systemCode === "ENOSPC" || systemCode === "EDQUOT" || systemCode === "EFBIG";
+  const isDiskFull = systemCode === "ENOSPC" || systemCode === "EDQUOT" || systemCode === "EFBIG";
   const reason = cause instanceof Error ? cause.message : String(cause);
-  const code = full ? "ENGINE_NO_SPACE" : "ENGINE_IO";
-  return new EngineError(code, `${what}: ${reason}`, {
+  const code = isDiskFull ? "ENGINE_NO_SPACE" : "ENGINE_IO";
+  return new EngineError(code, `${context}: ${reason}`, {
     cause,
     ...(file === undefined ? {} : { file }),
   });

@@ -14,21 +14,21 @@ interface MemtableSizes {
  * Returns the large and small memtable profiles. A profile is omitted if its size, clamped to the
  * range, is not larger (or smaller, respectively) than the default.
  */
-export function memtableProfiles(sizes: MemtableSizes): EngineProfile[] {
+export function createMemtableProfiles(sizes: MemtableSizes): EngineProfile[] {
   const { setting, range } = sizes;
-  const within = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));
+  const clamp = (bytes: number) => Math.min(range.max, Math.max(range.min, Math.floor(bytes)));
   const large = {
     name: "large-memtables",
     why: "writes cause fewer flushes and merges, but less of the cache is left for reads",
-    settings: { [setting]: within(sizes.largeBytes) },
+    settings: { [setting]: clamp(sizes.largeBytes) },
   };
   const small = {
     name: "small-memtables",
     why: "more of the cache is left for reads, but writes cause more flushes and merges",
-    settings: { [setting]: within(sizes.smallBytes) },
+    settings: { [setting]: clamp(sizes.smallBytes) },
   };
   return [
-    ...(within(sizes.largeBytes) > range.default ? [large] : []),
-    ...(within(sizes.smallBytes) < range.default ? [small] : []),
+    ...(clamp(sizes.largeBytes) > range.default ? [large] : []),
+    ...(clamp(sizes.smallBytes) < range.default ? [small] : []),
   ];
 }

@@ -69,7 +69,7 @@ export function readSettings<Specs extends SettingSpecs>(
 ): SettingValues<Specs> {
   const names = Object.keys(specs);
   const values: Record<string, boolean | number | string> = {};
-  for (const [name, spec] of Object.entries(specs)) values[name] = settingDefault(spec);
+  for (const [name, spec] of Object.entries(specs)) values[name] = getSettingDefault(spec);
   for (const [name, value] of Object.entries(given)) {
     const spec = Object.hasOwn(specs, name) ? specs[name] : undefined;
     if (spec === undefined) {
@@ -85,7 +85,7 @@ export function readSettings<Specs extends SettingSpecs>(
   return values as SettingValues<Specs>;
 }
 
-export function settingDefault(spec: SettingSpec): boolean | number | string {
+export function getSettingDefault(spec: SettingSpec): boolean | number | string {
   return spec.kind === "choice" ? spec.values[0]! : spec.default;
 }
 

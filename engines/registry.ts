@@ -4,13 +4,13 @@
 // only an error for the engine that needs it.
 
 import { checkOptions } from "./check-options.ts";
-import { malformedDeclaration } from "./declarations.ts";
+import { findMalformedDeclaration } from "./declarations.ts";
 import type { Capabilities, Engine, EngineModule } from "./engine.ts";
 import { EngineError } from "./errors.ts";
 import { completeOptions, ENGINE_CACHE_BYTES_DEFAULT, type OpenEngineOptions } from "./options.ts";
-import { firstLine, importUserModule, missingFile } from "./user-module.ts";
+import { describeMissingFile, firstLine, importUserModule } from "./user-module.ts";
 
-const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
+const BUILT_IN_ENGINES: Readonly<Record<string, () => Promise<EngineModule>>> = {
   hashlog: async () => (await import("./hashlog/hashlog.ts")).hashlogModule,
   lsm: async () => (await import("./lsm/lsm.ts")).lsmModule,
   memory: async () => (await import("./memory/memory.ts")).memoryModule,
@@ -23,7 +23,7 @@ const OWN: Readonly<Record<string, () => Promise<EngineModule>>> = {
 
 /** Returns the built-in engine names that `loadEngine` accepts, in the order used in reports. */
 export function engineNames(): readonly string[] {
-  return Object.keys(OWN);
+  return Object.keys(BUILT_IN_ENGINES);
 }
 
 /**
@@ -32,17 +32,19 @@ export function engineNames(): readonly string[] {
  * module exports an EngineModule as `default` or as `engine`.
  *
  * Throws ENGINE_UNKNOWN when the name is unknown, or the module exports no EngineModule; and
- * ENGINE_UNAVAILABLE when the module fails to load. Pass the error's `cause` to `errorPosition` for
- * the source location.
+ * ENGINE_UNAVAILABLE when the module fails to load. Pass the error's `cause` to `findErrorPosition`
+ * for the source location.
  */
 export async function loadEngine(nameOrPathOrPackage: string): Promise<EngineModule> {
-  const own = Object.hasOwn(OWN, nameOrPathOrPackage) ? OWN[nameOrPathOrPackage] : undefined;
-  if (own !== undefined) return loadOwn(nameOrPathOrPackage, own);
+  const builtIn = Object.hasOwn(BUILT_IN_ENGINES, nameOrPathOrPackage)
+    ? BUILT_IN_ENGINES[nameOrPathOrPackage]
+    : undefined;
+  if (builtIn !== undefined) return loadBuiltIn(nameOrPathOrPackage, builtIn);
   const exports = await importUserModule(nameOrPathOrPackage, (cause, message) => {
-    const what = `cannot load engine ${nameOrPathOrPackage}: ${message}`;
-    return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
+    const detail = `cannot load engine ${nameOrPathOrPackage}: ${message}`;
+    return new EngineError("ENGINE_UNAVAILABLE", detail, { cause });
   });
-  if (exports === undefined) throw unknownEngine(nameOrPathOrPackage);
+  if (exports === undefined) throw createUnknownEngineError(nameOrPathOrPackage);
   return checkModule(exports.engine ?? exports.default, nameOrPathOrPackage);
 }
 
@@ -71,7 +73,7 @@ export async function openEngine(name: string, options: OpenEngineOptions): Prom
  * Loads a built-in engine. This can fail because the native binary of lz4-napi is in an optional
  * package, which may be missing.
  */
-async function loadOwn(name: string, load: () => Promise<EngineModule>): Promise<EngineModule> {
+async function loadBuiltIn(name: string, load: () => Promise<EngineModule>): Promise<EngineModule> {
   try {
     return await load();
   } catch (cause) {
@@ -85,12 +87,12 @@ async function loadOwn(name: string, load: () => Promise<EngineModule>): Promise
 }
 
 /** The capabilities that every engine module must declare in `supports`. */
-type Claim = Exclude<
+type RequiredCapability = Exclude<
   keyof Capabilities,
   "osOnceFlushed" | "weakSyncOn" | "compactsOnWrites" | "threads"
 >;
 
-const CAPABILITY_TYPES: Readonly<Record<Claim, "boolean" | "number" | "object">> = {
+const CAPABILITY_TYPES: Readonly<Record<RequiredCapability, "boolean" | "number" | "object">> = {
   durability: "object",
   scan: "boolean",
   snapshot: "boolean",
@@ -111,34 +113,37 @@ const CAPABILITY_TYPES: Readonly<Record<Claim, "boolean" | "number" | "object">>
  * Validates a user's module before a run starts. Throws ENGINE_UNKNOWN, naming the invalid field.
  */
 function checkModule(candidate: unknown, specifier: string): EngineModule {
-  const refuse = (what: string): EngineError =>
-    new EngineError("ENGINE_UNKNOWN", `${specifier} does not export a valid EngineModule: ${what}`);
+  const invalid = (detail: string): EngineError =>
+    new EngineError(
+      "ENGINE_UNKNOWN",
+      `${specifier} does not export a valid EngineModule: ${detail}`,
+    );
   if (typeof candidate !== "object" || candidate === null) {
-    throw refuse("neither `engine` nor the default export is an object");
+    throw invalid("neither `engine` nor the default export is an object");
   }
   const module = candidate as Partial<EngineModule>;
-  if (typeof module.name !== "string" || module.name === "") throw refuse("`name` is missing");
-  if (typeof module.description !== "string") throw refuse("`description` is missing");
-  if (typeof module.version !== "function") throw refuse("`version` is not a function");
-  if (typeof module.open !== "function") throw refuse("`open` is not a function");
+  if (typeof module.name !== "string" || module.name === "") throw invalid("`name` is missing");
+  if (typeof module.description !== "string") throw invalid("`description` is missing");
+  if (typeof module.version !== "function") throw invalid("`version` is not a function");
+  if (typeof module.open !== "function") throw invalid("`open` is not a function");
   const supports: Partial<Capabilities> | undefined = module.supports;
-  if (typeof supports !== "object" || supports === null) throw refuse("`supports` is missing");
+  if (typeof supports !== "object" || supports === null) throw invalid("`supports` is missing");
   for (const [name, type] of Object.entries(CAPABILITY_TYPES)) {
     const value = supports[name as keyof Capabilities];
-    if (typeof value !== type) throw refuse(`\`supports.${name}\` must be a ${type}`);
+    if (typeof value !== type) throw invalid(`\`supports.${name}\` must be a ${type}`);
   }
   if (!Array.isArray(supports.durability) || supports.durability.length === 0) {
-    throw refuse("`supports.durability` must name at least one level");
+    throw invalid("`supports.durability` must name at least one level");
   }
-  const wrong = malformedDeclaration(module as EngineModule, ENGINE_CACHE_BYTES_DEFAULT);
-  if (wrong !== undefined) throw refuse(wrong);
+  const problem = findMalformedDeclaration(module as EngineModule, ENGINE_CACHE_BYTES_DEFAULT);
+  if (problem !== undefined) throw invalid(problem);
   return module as EngineModule;
 }
 
-function unknownEngine(name: string): EngineError {
+function createUnknownEngineError(name: string): EngineError {
   const names = engineNames().join(", ");
-  const known = `use one of ${names}, or the path or package name of your own engine`;
-  const missing = missingFile(name);
-  const why = missing === undefined ? `; ${known}` : `: ${missing}`;
-  return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"${why}`);
+  const advice = `use one of ${names}, or the path or package name of your own engine`;
+  const missing = describeMissingFile(name);
+  const suffix = missing === undefined ? `; ${advice}` : `: ${missing}`;
+  return new EngineError("ENGINE_UNKNOWN", `unknown engine "${name}"${suffix}`);
 }

@@ -27,12 +27,12 @@ export interface ScanBounds {
  * Copies the bounds, since the caller may reuse its buffers while a cursor is open (rule R2 in
  * engine.ts).
  */
-export function scanBounds(options: ScanOptions): ScanBounds {
+export function toScanBounds(options: ScanOptions): ScanBounds {
   const limit = options.limit ?? -1;
   return {
-    lower: copied(options.gt ?? options.gte),
+    lower: copyBound(options.gt ?? options.gte),
     lowerInclusive: options.gt === undefined,
-    upper: copied(options.lt ?? options.lte),
+    upper: copyBound(options.lt ?? options.lte),
     upperInclusive: options.lt === undefined,
     reverse: options.reverse === true,
     limit: limit < 0 ? -1 : limit,
@@ -40,7 +40,7 @@ export function scanBounds(options: ScanOptions): ScanBounds {
   };
 }
 
-function copied(bytes: Uint8Array | undefined): Uint8Array | undefined {
+function copyBound(bytes: Uint8Array | undefined): Uint8Array | undefined {
   // `slice` of a Buffer would only create a view.
   return bytes === undefined ? undefined : new Uint8Array(bytes);
 }
@@ -50,7 +50,7 @@ export class FlatChunk implements ScanChunk {
   // Small at first, so that a seek that reads one record allocates little.
   #bytes = new Uint8Array(256);
   /** Cached, because creating a view from the buffer takes half as long as `subarray`. */
-  #memory = this.#bytes.buffer;
+  #arrayBuffer = this.#bytes.buffer;
   #used = 0;
   #ends = new Uint32Array(2 * 8);
   #count = 0;
@@ -102,7 +102,7 @@ export class FlatChunk implements ScanChunk {
   key(i: number): Uint8Array {
     assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
     const start = i === 0 ? 0 : this.#ends[i * 2 - 1]!;
-    return new Uint8Array(this.#memory, start, this.#ends[i * 2]! - start);
+    return new Uint8Array(this.#arrayBuffer, start, this.#ends[i * 2]! - start);
   }
 
   value(i: number): Uint8Array {
@@ -110,7 +110,7 @@ export class FlatChunk implements ScanChunk {
     const start = this.#ends[i * 2]!;
     const end = this.#ends[i * 2 + 1]!;
     assert(start <= end, "I1: a value ends after it starts");
-    return new Uint8Array(this.#memory, start, end - start);
+    return new Uint8Array(this.#arrayBuffer, start, end - start);
   }
 
   #reserve(extraBytes: number): void {
@@ -119,7 +119,7 @@ export class FlatChunk implements ScanChunk {
       const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
       larger.set(this.#bytes.subarray(0, this.#used));
       this.#bytes = larger;
-      this.#memory = larger.buffer;
+      this.#arrayBuffer = larger.buffer;
     }
     if (this.#count * 2 === this.#ends.length) {
       const longer = new Uint32Array(this.#ends.length * 2);

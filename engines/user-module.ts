@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 import path from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { addPosition } from "./error-position.ts";
+import { addSyntaxErrorPosition } from "./error-position.ts";
 import { nodeFileSystem } from "./storage/machine.ts";
 
 /**
@@ -12,20 +12,21 @@ import { nodeFileSystem } from "./storage/machine.ts";
  * @param specifier a path (`./mine.ts`, `/abs/mine.js`, a `file:` URL) relative to the working
  *        directory, or a package that is installed there
  * @param createError creates the error for a module that fails to load, from the cause and a
- *        one-line message with advice. `errorPosition` extracts the source location from the cause.
+ *        one-line message with advice. `findErrorPosition` extracts the source location from the
+ *        cause.
  * @returns the module's exports, or undefined if there is no such module
  */
 export async function importUserModule(
   specifier: string,
-  failure: (cause: unknown, message: string) => Error,
+  createError: (cause: unknown, message: string) => Error,
 ): Promise<Readonly<Record<string, unknown>> | undefined> {
   const url = resolveModule(specifier);
   if (url === undefined || !nodeFileSystem.existsSync(fileURLToPath(url))) return undefined;
   try {
-    return exportsOf(await import(url));
+    return normaliseExports(await import(url));
   } catch (cause) {
-    await addPosition(cause, url);
-    throw failure(cause, `${firstLine(cause)}${cureOf(cause)}`);
+    await addSyntaxErrorPosition(cause, url);
+    throw createError(cause, `${firstLine(cause)}${findLoadAdvice(cause)}`);
   }
 }
 
@@ -35,15 +36,19 @@ export async function importUserModule(
  * Namespaces" in Node's documentation). A transpiled ES module has its default export as a property
  * of that object.
  */
-function exportsOf(found: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  const whole = found["module.exports"];
-  return typeof whole === "object" ? { default: whole, ...whole } : found;
+function normaliseExports(
+  namespace: Readonly<Record<string, unknown>>,
+): Readonly<Record<string, unknown>> {
+  const commonJsExports = namespace["module.exports"];
+  return typeof commonJsExports === "object"
+    ? { default: commonJsExports, ...commonJsExports }
+    : namespace;
 }
 
 /**
  * Makes a path absolute, for processes with another working directory. Other names are unchanged.
  */
-export function absoluteModule(specifier: string): string {
+export function toAbsoluteSpecifier(specifier: string): string {
   return isPath(specifier) ? path.resolve(specifier) : specifier;
 }
 
@@ -51,7 +56,7 @@ export function absoluteModule(specifier: string): string {
  * Returns a "no such file" message for a path. Returns undefined for other specifiers, which may be
  * misspelled built-in names.
  */
-export function missingFile(specifier: string): string | undefined {
+export function describeMissingFile(specifier: string): string | undefined {
   if (!isPath(specifier)) return undefined;
   return `no such file: ${path.resolve(specifier)}; paths are relative to the working directory`;
 }
@@ -74,7 +79,7 @@ function resolveModule(specifier: string): string | undefined {
 }
 
 /** Returns advice for load errors that lack it, such as a TypeScript file inside node_modules. */
-function cureOf(error: unknown): string {
+function findLoadAdvice(error: unknown): string {
   const { code } = (error ?? {}) as { readonly code?: unknown };
   if (code === "ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING") {
     return "; copy the file out of node_modules, or use its compiled JavaScript";

@@ -27,42 +27,42 @@ const HOST = "127.0.0.1";
 const PORTS = [23_850, 23_851, 23_852];
 const PATH = "/bare.Cluster/Link";
 const FRAME_BYTES = 256 * 1024;
-const HEAD_BYTES = 8;
-const NONE = Buffer.alloc(0);
+const HEADER_BYTES = 8;
+const EMPTY = Buffer.alloc(0);
 
 const Kind = { get: 1, put: 2, read: 3, write: 4, answer: 5 } as const;
 
-type Take = (kind: number, number: number, key: Buffer, value: Buffer) => void;
+type MessageHandler = (kind: number, requestId: number, key: Buffer, value: Buffer) => void;
 
 /** Collects the messages of one event-loop tick and sends them in one frame. */
 class Outbox {
   readonly #stream: { write(frame: Buffer): unknown };
   #bytes = Buffer.allocUnsafe(FRAME_BYTES);
   #end = 0;
-  #isDue = false;
+  #isFlushScheduled = false;
 
   constructor(stream: { write(frame: Buffer): unknown }) {
     this.#stream = stream;
   }
 
-  send(kind: number, number: number, key: Buffer, value: Buffer): void {
-    const length = HEAD_BYTES + key.length + value.length;
+  send(kind: number, requestId: number, key: Buffer, value: Buffer): void {
+    const length = HEADER_BYTES + key.length + value.length;
     if (this.#end + length > this.#bytes.length) this.#flush();
-    if (!this.#isDue) {
-      this.#isDue = true;
+    if (!this.#isFlushScheduled) {
+      this.#isFlushScheduled = true;
       systemTimer.nextTurn(() => {
-        this.#isDue = false;
+        this.#isFlushScheduled = false;
         this.#flush();
       });
     }
     const bytes = this.#bytes;
     const at = this.#end;
     bytes[at] = kind;
-    bytes.writeUInt32LE(number, at + 1);
+    bytes.writeUInt32LE(requestId, at + 1);
     bytes[at + 5] = key.length;
     bytes.writeUInt16LE(value.length, at + 6);
-    bytes.set(key, at + HEAD_BYTES);
-    bytes.set(value, at + HEAD_BYTES + key.length);
+    bytes.set(key, at + HEADER_BYTES);
+    bytes.set(value, at + HEADER_BYTES + key.length);
     this.#end = at + length;
   }
 
@@ -75,12 +75,12 @@ class Outbox {
   }
 }
 
-function readAll(frame: Buffer, take: Take): void {
+function decodeFrame(frame: Buffer, handler: MessageHandler): void {
   for (let at = 0; at < frame.length; ) {
-    const key = at + HEAD_BYTES;
+    const key = at + HEADER_BYTES;
     const value = key + frame[at + 5]!;
     const end = value + frame.readUInt16LE(at + 6);
-    take(
+    handler(
       frame[at]!,
       frame.readUInt32LE(at + 1),
       frame.subarray(key, value),
@@ -90,43 +90,43 @@ function readAll(frame: Buffer, take: Take): void {
   }
 }
 
-const asIs = (bytes: Buffer): Buffer => bytes;
+const identity = (bytes: Buffer): Buffer => bytes;
 
 interface Stream {
   write(frame: Buffer): unknown;
-  on(event: "data", take: (frame: Buffer) => void): unknown;
-  on(event: "error", take: () => void): unknown;
+  on(event: "data", handler: (frame: Buffer) => void): unknown;
+  on(event: "error", handler: () => void): unknown;
 }
 
-function listen(stream: Stream, take: Take): Outbox {
-  stream.on("data", (frame) => readAll(frame, take));
+function listen(stream: Stream, handler: MessageHandler): Outbox {
+  stream.on("data", (frame) => decodeFrame(frame, handler));
   stream.on("error", () => {}); // The other process was stopped.
   return new Outbox(stream);
 }
 
-interface Dialled {
+interface Connection {
   readonly outbox: Outbox;
   close(): void;
 }
 
-function dial(port: number, take: Take): Dialled {
+function dial(port: number, handler: MessageHandler): Connection {
   const client = new Client(`${HOST}:${port}`, credentials.createInsecure(), CHANNEL_OPTIONS);
-  const outbox = listen(client.makeBidiStreamRequest(PATH, asIs, asIs), take);
+  const outbox = listen(client.makeBidiStreamRequest(PATH, identity, identity), handler);
   return { outbox, close: () => client.close() };
 }
 
-interface Waiting {
+interface PendingRequest {
   readonly client: Outbox;
-  readonly number: number;
+  readonly lastRequestId: number;
   readonly value: Buffer;
 }
 
 class Replica {
   readonly #port: number;
   readonly #values = new Map<string, Buffer>();
-  readonly #waiting = new Map<number, Waiting>();
-  #others: readonly Outbox[] | undefined;
-  #asked = 0;
+  readonly #pending = new Map<number, PendingRequest>();
+  #peerOutboxes: readonly Outbox[] | undefined;
+  #lastRequestId = 0;
 
   constructor(port: number) {
     this.#port = port;
@@ -134,48 +134,59 @@ class Replica {
 
   /** Serves a stream from a client or from another replica. */
   accept(stream: Stream): void {
-    const from: Outbox = listen(stream, (kind, number, key, value) => {
+    const from: Outbox = listen(stream, (kind, requestId, key, value) => {
       const isWrite = kind === Kind.put || kind === Kind.write;
       const found = isWrite ? this.#write(key, value) : this.#read(key);
-      if (kind === Kind.read || kind === Kind.write) from.send(Kind.answer, number, NONE, found);
+      if (kind === Kind.read || kind === Kind.write)
+        from.send(Kind.answer, requestId, EMPTY, found);
       else {
-        this.#asked = (this.#asked + 1) >>> 0;
-        this.#waiting.set(this.#asked, { client: from, number, value: found });
-        const asked = isWrite ? Kind.write : Kind.read;
-        for (const other of this.#peers()) other.send(asked, this.#asked, key, value);
+        this.#lastRequestId = (this.#lastRequestId + 1) >>> 0;
+        this.#pending.set(this.#lastRequestId, {
+          client: from,
+          lastRequestId: requestId,
+          value: found,
+        });
+        const peerKind = isWrite ? Kind.write : Kind.read;
+        for (const peer of this.#getPeers()) peer.send(peerKind, this.#lastRequestId, key, value);
       }
     });
   }
 
   #read(key: Buffer): Buffer {
-    return this.#values.get(key.toString("latin1")) ?? NONE;
+    return this.#values.get(key.toString("latin1")) ?? EMPTY;
   }
 
   #write(key: Buffer, value: Buffer): Buffer {
     this.#values.set(key.toString("latin1"), Buffer.from(value));
-    return NONE;
+    return EMPTY;
   }
 
-  #peers(): readonly Outbox[] {
-    this.#others ??= PORTS.filter((port) => port !== this.#port).map((port) => {
-      return dial(port, (_kind, number) => this.#answer(number)).outbox;
+  #getPeers(): readonly Outbox[] {
+    this.#peerOutboxes ??= PORTS.filter((port) => port !== this.#port).map((port) => {
+      return dial(port, (_kind, requestId) => this.#handleResponse(requestId)).outbox;
     });
-    return this.#others;
+    return this.#peerOutboxes;
   }
 
   /** The first response completes the quorum of two; the second finds no pending request. */
-  #answer(number: number): void {
-    const waiting = this.#waiting.get(number);
-    this.#waiting.delete(number);
-    waiting?.client.send(Kind.answer, waiting.number, NONE, waiting.value);
+  #handleResponse(requestId: number): void {
+    const request = this.#pending.get(requestId);
+    this.#pending.delete(requestId);
+    request?.client.send(Kind.answer, request.lastRequestId, EMPTY, request.value);
   }
 }
 
 function serve(port: number): void {
   const replica = new Replica(port);
-  const way = { requestSerialize: asIs, requestDeserialize: asIs };
-  const back = { responseSerialize: asIs, responseDeserialize: asIs };
-  const link = { path: PATH, requestStream: true, responseStream: true, ...way, ...back };
+  const requestCodec = { requestSerialize: identity, requestDeserialize: identity };
+  const responseCodec = { responseSerialize: identity, responseDeserialize: identity };
+  const link = {
+    path: PATH,
+    requestStream: true,
+    responseStream: true,
+    ...requestCodec,
+    ...responseCodec,
+  };
   const server = new Server(CHANNEL_OPTIONS);
   server.addService({ link }, { link: (stream: Stream) => replica.accept(stream) });
   server.bindAsync(`${HOST}:${port}`, ServerCredentials.createInsecure(), (error) => {
@@ -187,12 +198,12 @@ function serve(port: number): void {
 export interface BareSettings {
   readonly records: number;
   readonly valueBytes: number;
-  readonly readShare: number;
+  readonly readFraction: number;
   readonly operations: number;
 }
 
 /** Returns the throughput in operations per second for each number of requests in flight. */
-export async function measureBare(
+export async function measureBareCluster(
   settings: BareSettings,
   inFlight: readonly number[],
 ): Promise<readonly number[]> {
@@ -200,11 +211,11 @@ export async function measureBare(
     return spawn(process.execPath, [SELF, String(port)], { stdio: ["ignore", "pipe", "inherit"] });
   });
   try {
-    await Promise.all(nodes.map(serving));
-    const load = new Load(settings);
+    await Promise.all(nodes.map(waitUntilListening));
+    const load = new LoadGenerator(settings);
     const rates: number[] = [];
-    await load.run(256, { operations: settings.records, readShare: 0 });
-    for (const each of inFlight) rates.push(await load.run(each, settings));
+    await load.run(256, { operations: settings.records, readFraction: 0 });
+    for (const concurrency of inFlight) rates.push(await load.run(concurrency, settings));
     load.close();
     return rates;
   } finally {
@@ -212,7 +223,7 @@ export async function measureBare(
   }
 }
 
-async function serving(node: ChildProcessByStdio<null, Readable, null>): Promise<void> {
+async function waitUntilListening(node: ChildProcessByStdio<null, Readable, null>): Promise<void> {
   const ended = once(node, "exit").then(() => {
     throw new Error(`a node exited during startup; check that ports ${PORTS.join(", ")} are free`);
   });
@@ -220,21 +231,21 @@ async function serving(node: ChildProcessByStdio<null, Readable, null>): Promise
   ended.catch(() => {}); // The process is always killed at the end.
 }
 
-class Load {
-  readonly #nodes: readonly Dialled[];
+class LoadGenerator {
+  readonly #nodes: readonly Connection[];
   readonly #keys: readonly Buffer[];
   readonly #value: Buffer;
   readonly #random = new Random(1);
-  readonly #done = new Map<number, () => void>();
-  #number = 0;
+  readonly #callbacks = new Map<number, () => void>();
+  #lastRequestId = 0;
 
   constructor({ records, valueBytes }: BareSettings) {
     this.#keys = Array.from({ length: records }, (_, i) => Buffer.from(`user${i}`.padEnd(20, "-")));
     this.#value = Buffer.alloc(valueBytes, "v");
     this.#nodes = PORTS.map((port) => {
-      return dial(port, (_kind, number) => {
-        const done = this.#done.get(number)!;
-        this.#done.delete(number);
+      return dial(port, (_kind, requestId) => {
+        const done = this.#callbacks.get(requestId)!;
+        this.#callbacks.delete(requestId);
         done();
       });
     });
@@ -243,19 +254,19 @@ class Load {
   /** Returns operations per second. */
   run(
     inFlight: number,
-    { operations, readShare }: Pick<BareSettings, "operations" | "readShare">,
+    { operations, readFraction }: Pick<BareSettings, "operations" | "readFraction">,
   ): Promise<number> {
-    const beganNs = systemClock.now();
+    const startNs = systemClock.now();
     let sent = 0;
-    let answered = 0;
+    let completed = 0;
     return new Promise((resolve) => {
       const next = (): void => {
-        if (sent < operations) this.#ask(sent++, readShare, done);
+        if (sent < operations) this.#sendRequest(sent++, readFraction, done);
       };
       const done = (): void => {
         next();
-        if (++answered < operations) return;
-        resolve(operations / ((systemClock.now() - beganNs) / 1e9));
+        if (++completed < operations) return;
+        resolve(operations / ((systemClock.now() - startNs) / 1e9));
       };
       for (let i = 0; i < inFlight; i++) next();
     });
@@ -265,14 +276,19 @@ class Load {
     for (const node of this.#nodes) node.close();
   }
 
-  /** @param readShare fraction of reads; with 0, every key is written once. */
-  #ask(i: number, readShare: number, done: () => void): void {
-    const key = this.#keys[readShare === 0 ? i : this.#random.nextBelow(this.#keys.length)]!;
-    const isRead = this.#random.nextDouble() < readShare;
-    this.#number = (this.#number + 1) >>> 0;
-    this.#done.set(this.#number, done);
-    const { outbox } = this.#nodes[this.#number % this.#nodes.length]!;
-    outbox.send(isRead ? Kind.get : Kind.put, this.#number, key, isRead ? NONE : this.#value);
+  /** @param readFraction fraction of reads; with 0, every key is written once. */
+  #sendRequest(i: number, readFraction: number, done: () => void): void {
+    const key = this.#keys[readFraction === 0 ? i : this.#random.nextBelow(this.#keys.length)]!;
+    const isRead = this.#random.nextDouble() < readFraction;
+    this.#lastRequestId = (this.#lastRequestId + 1) >>> 0;
+    this.#callbacks.set(this.#lastRequestId, done);
+    const { outbox } = this.#nodes[this.#lastRequestId % this.#nodes.length]!;
+    outbox.send(
+      isRead ? Kind.get : Kind.put,
+      this.#lastRequestId,
+      key,
+      isRead ? EMPTY : this.#value,
+    );
   }
 }
 

@@ -17,13 +17,13 @@ const PREFIX = "ringbench:ycsb:";
 const TABLE = "ringbench_ycsb";
 
 /** Sends the same requests as ringbench's adapter, over the same number of connections. */
-interface Bare {
+interface BareClient {
   get(client: number, key: Buffer): Promise<unknown>;
   put(client: number, key: Buffer, value: Buffer): Promise<unknown>;
   close(): unknown;
 }
 
-async function openRedis(address: string): Promise<Bare> {
+async function openRedis(address: string): Promise<BareClient> {
   const { createClient, RESP_TYPES } = await import("redis");
   const plain = createClient({ url: address });
   await plain.connect();
@@ -35,11 +35,11 @@ async function openRedis(address: string): Promise<Bare> {
   };
 }
 
-async function openEtcd(address: string): Promise<Bare> {
+async function openEtcd(address: string): Promise<BareClient> {
   const kv = loadSync(PROTO, { defaults: true })["etcdserverpb.KV"] as ServiceDefinition;
-  const places = address.replace("etcd://", "").split(",");
-  const members = places.map((place) => new Client(place, credentials.createInsecure()));
-  const ask = (name: string, member: Client, request: object) => {
+  const endpoints = address.replace("etcd://", "").split(",");
+  const members = endpoints.map((endpoint) => new Client(endpoint, credentials.createInsecure()));
+  const call = (name: string, member: Client, request: object) => {
     const { path, requestSerialize, responseDeserialize } = kv[name] as MethodDefinition<
       object,
       object
@@ -50,42 +50,42 @@ async function openEtcd(address: string): Promise<Bare> {
         requestSerialize,
         responseDeserialize,
         request,
-        (error, found) => {
-          if (error === null) resolve(found);
+        (error, response) => {
+          if (error === null) resolve(response);
           else reject(error);
         },
       );
     });
   };
   return {
-    get: (client, key) => ask("Range", members[client % members.length]!, { key }),
-    put: (_, key, value) => ask("Put", members[0]!, { key, value }),
+    get: (client, key) => call("Range", members[client % members.length]!, { key }),
+    put: (_, key, value) => call("Put", members[0]!, { key, value }),
     close: () => members.map((member) => member.close()),
   };
 }
 
-async function openPostgres(address: string, clients: number): Promise<Bare> {
+async function openPostgres(address: string, clients: number): Promise<BareClient> {
   const { default: pg } = await import("pg");
   const settings = { connectionString: address.replace(/,[^/]*/, ""), ssl: false, pipeline: true };
   const connections = Array.from({ length: clients }, () => new pg.Client(settings));
-  await Promise.all(connections.map((each) => each.connect()));
+  await Promise.all(connections.map((connection) => connection.connect()));
   const upsert = "ON CONFLICT (key) DO UPDATE SET value = EXCLUDED.value";
   const get = { name: "get", text: `SELECT value FROM "${TABLE}" WHERE key = $1` };
   const put = {
     name: "put",
     text: `INSERT INTO "${TABLE}" (key, value) VALUES ($1, $2) ${upsert}`,
   };
-  const ask = (client: number, statement: object, values: Buffer[]) => {
+  const query = (client: number, statement: object, values: Buffer[]) => {
     return connections[client]!.query({ ...statement, values, rowMode: "array" } as never);
   };
   return {
-    get: (client, key) => ask(client, get, [key]),
-    put: (client, key, value) => ask(client, put, [key, value]),
-    close: () => Promise.all(connections.map((each) => each.end())),
+    get: (client, key) => query(client, get, [key]),
+    put: (client, key, value) => query(client, put, [key, value]),
+    close: () => Promise.all(connections.map((connection) => connection.end())),
   };
 }
 
-async function openCassandra(address: string): Promise<Bare> {
+async function openCassandra(address: string): Promise<BareClient> {
   const { default: cassandra } = await import("cassandra-driver");
   const { hostname, port } = new URL(address);
   const client = new cassandra.Client({
@@ -104,16 +104,17 @@ async function openCassandra(address: string): Promise<Bare> {
   };
 }
 
-const OPEN: Readonly<Record<string, (address: string, clients: number) => Promise<Bare>>> = {
-  redis: openRedis,
-  etcd: openEtcd,
-  postgres: openPostgres,
-  cassandra: openCassandra,
-};
+const OPENERS: Readonly<Record<string, (address: string, clients: number) => Promise<BareClient>>> =
+  {
+    redis: openRedis,
+    etcd: openEtcd,
+    postgres: openPostgres,
+    cassandra: openCassandra,
+  };
 
 async function main(address: string, operations: number, clients: number): Promise<void> {
   const kind = address.slice(0, address.indexOf(":"));
-  const store = await OPEN[kind]!(address, clients);
+  const store = await OPENERS[kind]!(address, clients);
   const prefix = kind === "redis" || kind === "etcd" ? PREFIX : "";
   const properties = { fieldcount: "1", fieldlength: "100" };
   const options = { records: 20_000, operations, valueBytes: 100, seed: 1, clients, properties };
@@ -136,16 +137,18 @@ async function main(address: string, operations: number, clients: number): Promi
     });
   });
   const latencies = new Histogram();
-  const run = async (part: number, count?: number) => {
-    for (const { key, value } of plans[part]!.slice(0, count)) {
+  const run = async (clientIndex: number, count?: number) => {
+    for (const { key, value } of plans[clientIndex]!.slice(0, count)) {
       const startNs = systemClock.now();
-      await (value === undefined ? store.get(part, key) : store.put(part, key, value));
+      await (value === undefined
+        ? store.get(clientIndex, key)
+        : store.put(clientIndex, key, value));
       latencies.record(systemClock.now() - startNs);
     }
   };
-  await Promise.all(plans.map((_, part) => run(part, 200)));
+  await Promise.all(plans.map((_, clientIndex) => run(clientIndex, 200)));
   const startNs = systemClock.now();
-  await Promise.all(plans.map((_, part) => run(part)));
+  await Promise.all(plans.map((_, clientIndex) => run(clientIndex)));
   const seconds = (systemClock.now() - startNs) / 1e9;
   console.log((plans.length * plans[0]!.length) / seconds);
   await store.close();

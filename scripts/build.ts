@@ -21,11 +21,11 @@ import {
 } from "node:fs";
 import { dirname, extname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { moduleUrls, rewriteModuleUrls, sourcePaths } from "./module-urls.ts";
+import { findModuleUrls, findSourcePaths, rewriteModuleUrls } from "./module-urls.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const SHIPPED_FOLDERS = ["engines", "cluster", "workloads", "bench", "reports"];
-const COMMAND = "bench/cli/main.js";
+const CLI_ENTRY_POINT = "bench/cli/main.js";
 
 /** Benchmark programs in other languages. They are built in a clone and not published. */
 const NOT_SHIPPED = join(ROOT, "bench", "rivals");
@@ -38,20 +38,20 @@ function fail(message: string): never {
   process.exit(1);
 }
 
-function filesBelow(folder: string): string[] {
+function listFilesRecursively(folder: string): string[] {
   if (!existsSync(folder)) return [];
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
   return entries.filter((entry) => entry.isFile()).map((e) => join(e.parentPath, e.name));
 }
 
 /** Disables incremental builds, in which tsc would skip files that a type check has compiled. */
-const WHOLE = ["--incremental", "false", "--tsBuildInfoFile", "null"];
+const NO_INCREMENTAL = ["--incremental", "false", "--tsBuildInfoFile", "null"];
 
 function compile(out: string): void {
   const manifest = fileURLToPath(import.meta.resolve("typescript/package.json"));
   const compiler = join(dirname(manifest), "bin", "tsc");
   // The reports' page script is compiled with browser types, and all other code with Node types.
-  const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...WHOLE];
+  const page = ["tsconfig.page.json", "--noEmit", "false", "--rootDir", ROOT, ...NO_INCREMENTAL];
   for (const project of [["tsconfig.build.json"], page]) {
     const args = [compiler, "-p", ...project, "--outDir", out];
     const { status } = spawnSync(process.execPath, args, { cwd: ROOT, stdio: "inherit" });
@@ -61,7 +61,7 @@ function compile(out: string): void {
 
 function copyAssets(out: string): void {
   for (const folder of SHIPPED_FOLDERS) {
-    for (const file of filesBelow(join(ROOT, folder))) {
+    for (const file of listFilesRecursively(join(ROOT, folder))) {
       if (NOT_ASSETS.has(extname(file)) || file.startsWith(NOT_SHIPPED)) continue;
       cpSync(file, join(out, file.slice(ROOT.length)));
     }
@@ -78,14 +78,14 @@ function trimManifest(file: string): void {
   writeFileSync(file, `${JSON.stringify({ version, type }, null, 2)}\n`);
 }
 
-function finish(file: string): void {
+function rewriteAndCheckUrls(file: string): void {
   const text = readFileSync(file, "utf8");
   const rewritten = rewriteModuleUrls(text);
   if (rewritten !== text) writeFileSync(file, rewritten);
-  for (const path of sourcePaths(rewritten)) {
+  for (const path of findSourcePaths(rewritten)) {
     fail(`${file} refers to the source file ${path}; use new URL("${path}", import.meta.url)`);
   }
-  for (const path of moduleUrls(rewritten)) {
+  for (const path of findModuleUrls(rewritten)) {
     if (!existsSync(resolve(dirname(file), path)))
       fail(`${file} refers to ${path}, which does not exist`);
   }
@@ -97,12 +97,12 @@ function main(): void {
   compile(out);
   trimManifest(join(out, "package.json"));
   copyAssets(out);
-  for (const file of filesBelow(out)) if (file.endsWith(".js")) finish(file);
+  for (const file of listFilesRecursively(out)) if (file.endsWith(".js")) rewriteAndCheckUrls(file);
 
-  const command = join(out, COMMAND);
-  if (!existsSync(command)) fail(`${COMMAND} is missing`);
+  const command = join(out, CLI_ENTRY_POINT);
+  if (!existsSync(command)) fail(`${CLI_ENTRY_POINT} is missing`);
   if (!readFileSync(command, "utf8").startsWith("#!/usr/bin/env node\n")) {
-    fail(`${COMMAND} must begin with #!/usr/bin/env node`);
+    fail(`${CLI_ENTRY_POINT} must begin with #!/usr/bin/env node`);
   }
   chmodSync(command, 0o755);
 }

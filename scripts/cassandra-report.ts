@@ -8,47 +8,54 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { outputOf, ringbench } from "./ringbench-process.ts";
+import { collectStdout, spawnRingbench } from "./ringbench-process.ts";
 
 const WARMUP_SECONDS = 300;
 const SECONDS = 60;
 const IN_FLIGHT = 64;
-const SHAPE = { recordcount: 20_000, fieldcount: 1, fieldlength: 100 };
+const DATA_SET = { recordcount: 20_000, fieldcount: 1, fieldlength: 100 };
 
-const AT_MEMORY = ["--durability", "memory"];
+const MEMORY_DURABILITY = ["--durability", "memory"];
 
 /** The command that starts each store, and the flag that passes its address to a client. */
 const STORES = {
-  "ringbench, lsm": { up: ["cluster", "up", "--engine", "lsm", ...AT_MEMORY], flag: "--cluster" },
-  cassandra: { up: ["stores", "up", "cassandra", ...AT_MEMORY], flag: "--store" },
+  "ringbench, lsm": {
+    up: ["cluster", "up", "--engine", "lsm", ...MEMORY_DURABILITY],
+    flag: "--cluster",
+  },
+  cassandra: { up: ["stores", "up", "cassandra", ...MEMORY_DURABILITY], flag: "--store" },
 } as const;
 
 /** Returns the CPU time that a process and all its descendants have used so far. */
-function cpuSecondsOf(pid: number): number {
+function readCpuSeconds(pid: number): number {
   const { stdout } = spawnSync("ps", ["-eo", "pid=,ppid=,cputimes="], { encoding: "utf8" });
-  const all = stdout
+  const processes = stdout
     .trim()
     .split("\n")
     .map((line) => line.trim().split(/\s+/).map(Number) as [number, number, number]);
-  const sumOf = (of: number): number =>
-    all.reduce((sum, [its, parent, seconds]) => {
-      return sum + (its === of ? seconds : 0) + (parent === of ? sumOf(its) : 0);
+  const sumTree = (rootPid: number): number =>
+    processes.reduce((sum, [processPid, parent, seconds]) => {
+      return (
+        sum +
+        (processPid === rootPid ? seconds : 0) +
+        (parent === rootPid ? sumTree(processPid) : 0)
+      );
     }, 0);
-  return sumOf(pid);
+  return sumTree(pid);
 }
 
-async function ycsb(phase: string, target: readonly string[], properties: object) {
-  const given = Object.entries({ ...SHAPE, ...properties });
-  const flags = given.flatMap(([name, value]) => ["-p", `${name}=${value}`]);
-  const words = ["--preset", "workloadb", ...flags, "-threads", `${IN_FLIGHT}`, "--json"];
-  const text = await outputOf(ringbench("ycsb", phase, ...target, ...words));
+async function runYcsb(phase: string, target: readonly string[], properties: object) {
+  const entries = Object.entries({ ...DATA_SET, ...properties });
+  const flags = entries.flatMap(([name, value]) => ["-p", `${name}=${value}`]);
+  const args = ["--preset", "workloadb", ...flags, "-threads", `${IN_FLIGHT}`, "--json"];
+  const text = await collectStdout(spawnRingbench("ycsb", phase, ...target, ...args));
   return JSON.parse(text).rows[0];
 }
 
 async function measure(store: keyof typeof STORES): Promise<void> {
   const { up, flag } = STORES[store];
   const dir = mkdtempSync(join(tmpdir(), "ringbench-beside-"));
-  const servers = ringbench(...up, "--nodes", "3", "--dir", join(dir, "data"), "--json");
+  const servers = spawnRingbench(...up, "--nodes", "3", "--dir", join(dir, "data"), "--json");
   const ended = new Promise((resolve) => servers.once("exit", resolve));
   try {
     const line = await new Promise<string>((resolve, reject) => {
@@ -57,12 +64,12 @@ async function measure(store: keyof typeof STORES): Promise<void> {
     });
     const { address, nodes } = JSON.parse(line);
     const target = [flag, address ?? nodes[0].address];
-    await ycsb("load", target, {});
+    await runYcsb("load", target, {});
     const endless = { operationcount: 1_000_000_000 };
-    await ycsb("run", target, { ...endless, maxexecutiontime: WARMUP_SECONDS });
-    const before = cpuSecondsOf(servers.pid!);
-    const row = await ycsb("run", target, { ...endless, maxexecutiontime: SECONDS });
-    const cpu = ((cpuSecondsOf(servers.pid!) - before) * 1e6) / row.operations;
+    await runYcsb("run", target, { ...endless, maxexecutiontime: WARMUP_SECONDS });
+    const before = readCpuSeconds(servers.pid!);
+    const row = await runYcsb("run", target, { ...endless, maxexecutiontime: SECONDS });
+    const cpu = ((readCpuSeconds(servers.pid!) - before) * 1e6) / row.operations;
     const ms = (ns: number) => (ns / 1e6).toFixed(1);
     const { p50, p99 } = row.latencyNs;
     const cells = [store, Math.round(row.opsPerSec), ms(p50), ms(p99), row.errors, Math.round(cpu)];

@@ -12,7 +12,7 @@ import { systemClock } from "../engines/storage/machine.ts";
 
 const PROTO = fileURLToPath(new URL("../bench/stores/served/etcd.proto", import.meta.url));
 
-export interface PutFigures {
+export interface PutMetrics {
   readonly opsPerSec: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -30,15 +30,25 @@ export function hasEtcd(): boolean {
   return spawnSync("etcd", ["--version"]).status === 0;
 }
 
-export async function measureEtcd(settings: PutSettings): Promise<PutFigures> {
+export async function measureEtcd(settings: PutSettings): Promise<PutMetrics> {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-etcd-"));
   const members = [0, 1, 2].map((i) => ({ name: `e${i}`, client: 23_790 + i, peer: 23_800 + i }));
-  const initial = members.map(({ name, peer }) => `${name}=${urlOf(peer)}`).join();
+  const initial = members.map(({ name, peer }) => `${name}=${formatUrl(peer)}`).join();
   const processes = members.map(({ name, client, peer }) => {
-    const urls = ["--listen-client-urls", urlOf(client), "--advertise-client-urls", urlOf(client)];
-    const peers = ["--listen-peer-urls", urlOf(peer), "--initial-advertise-peer-urls", urlOf(peer)];
-    const words = ["--name", name, "--data-dir", join(dir, name), "--initial-cluster", initial];
-    return spawn("etcd", [...words, ...urls, ...peers], { stdio: "ignore" });
+    const urls = [
+      "--listen-client-urls",
+      formatUrl(client),
+      "--advertise-client-urls",
+      formatUrl(client),
+    ];
+    const peers = [
+      "--listen-peer-urls",
+      formatUrl(peer),
+      "--initial-advertise-peer-urls",
+      formatUrl(peer),
+    ];
+    const args = ["--name", name, "--data-dir", join(dir, name), "--initial-cluster", initial];
+    return spawn("etcd", [...args, ...urls, ...peers], { stdio: "ignore" });
   });
   try {
     return await putAll(
@@ -46,16 +56,16 @@ export async function measureEtcd(settings: PutSettings): Promise<PutFigures> {
       settings,
     );
   } finally {
-    for (const each of processes) each.kill("SIGKILL");
+    for (const child of processes) child.kill("SIGKILL");
     rmSync(dir, { recursive: true, force: true });
   }
 }
 
-function urlOf(port: number): string {
+function formatUrl(port: number): string {
   return `http://127.0.0.1:${port}`;
 }
 
-async function putAll(ports: readonly number[], settings: PutSettings): Promise<PutFigures> {
+async function putAll(ports: readonly number[], settings: PutSettings): Promise<PutMetrics> {
   const { writes, valueBytes, inFlight } = settings;
   const kv = loadSync(PROTO)["etcdserverpb.KV"] as ServiceDefinition;
   const { path, requestSerialize, responseDeserialize } = kv.Put as MethodDefinition<
@@ -83,18 +93,19 @@ async function putAll(ports: readonly number[], settings: PutSettings): Promise<
   while (!(await isReady()));
   const latencies: number[] = [];
   let next = 0;
-  const beganNs = systemClock.now();
-  const one = async (): Promise<void> => {
+  const startNs = systemClock.now();
+  const runWriter = async (): Promise<void> => {
     while (next < writes) {
       const sentNs = systemClock.now();
       await put(next++);
       latencies.push((systemClock.now() - sentNs) / 1e6);
     }
   };
-  await Promise.all(Array.from({ length: inFlight }, one));
-  const opsPerSec = writes / ((systemClock.now() - beganNs) / 1e9);
+  await Promise.all(Array.from({ length: inFlight }, runWriter));
+  const opsPerSec = writes / ((systemClock.now() - startNs) / 1e9);
   for (const client of clients) client.close();
   latencies.sort((a, b) => a - b);
-  const at = (share: number): number => latencies[Math.floor(share * latencies.length)]!;
-  return { opsPerSec, p50Ms: at(0.5), p99Ms: at(0.99) };
+  const percentileMs = (fraction: number): number =>
+    latencies[Math.floor(fraction * latencies.length)]!;
+  return { opsPerSec, p50Ms: percentileMs(0.5), p99Ms: percentileMs(0.99) };
 }

@@ -17,9 +17,9 @@ import { DataDir } from "../bench/system/data-dir.ts";
 import type { GateVerdict } from "../reports/model/gate.ts";
 
 const MAX_RUNS = 20;
-const HOME = fileURLToPath(new URL("..", import.meta.url));
+const ROOT = fileURLToPath(new URL("..", import.meta.url));
 const ENGINE = fileURLToPath(new URL("./slowed-engine.ts", import.meta.url));
-const WORDS = [
+const ARGS = [
   ...["engines", "--engines", ENGINE, "--durability", "os", "--benchmarks", "readrandom"],
   ...["--records", "5000"],
 ];
@@ -43,18 +43,21 @@ if (!(pairs >= 1 && maxRuns >= 6 && Number(values.slowdown) >= 0)) {
 }
 const interrupt = new AbortController();
 // The folder is shared with concurrent runs; `DataDir` prevents them from removing this run's data.
-const room = new DataDir(path.join(HOME, "results"));
+const dataDir = new DataDir(path.join(ROOT, "results"));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => interrupt.abort());
 
 /** @param slowdown the slowdown of head relative to base; 0.2 makes it 20% slower */
-async function verdictOn(slowdown: string): Promise<GateVerdict> {
+async function runGate(slowdown: string): Promise<GateVerdict> {
   let runs = 0;
-  const runOf = (slower: string) => {
-    const env = { RINGBENCH_SLOWDOWN: slower };
-    return { dir: HOME, args: WORDS, env, signal: interrupt.signal };
+  const createRunOptions = (fraction: string) => {
+    const env = { RINGBENCH_SLOWDOWN: fraction };
+    return { dir: ROOT, args: ARGS, env, signal: interrupt.signal };
   };
-  const measure = createConcurrentMeasurer({ base: runOf("0"), head: runOf(slowdown) }, core);
-  const judgement = await runTrial({
+  const measure = createConcurrentMeasurer(
+    { base: createRunOptions("0"), head: createRunOptions(slowdown) },
+    core,
+  );
+  const evaluation = await runTrial({
     rules: { ...DEFAULT_RULES, isPaired: true },
     wanted: [parseMetricRequest("opsPerSec")!],
     allowDifferent: false,
@@ -64,27 +67,27 @@ async function verdictOn(slowdown: string): Promise<GateVerdict> {
       return measure(sides, round);
     },
   });
-  if (judgement === undefined) process.exit(130);
-  if (pairs === 1) process.stdout.write(formatGateText(judgement));
-  else process.stdout.write(`slowdown ${slowdown}: ${judgement.verdict}, ${runs} runs per side\n`);
-  return judgement.verdict;
+  if (evaluation === undefined) process.exit(130);
+  if (pairs === 1) process.stdout.write(formatGateText(evaluation));
+  else process.stdout.write(`slowdown ${slowdown}: ${evaluation.verdict}, ${runs} runs per side\n`);
+  return evaluation.verdict;
 }
 
 const same: GateVerdict[] = [];
 const slowed: GateVerdict[] = [];
 for (let pair = 0; pair < pairs; pair++) {
-  same.push(await verdictOn("0"));
-  slowed.push(await verdictOn(values.slowdown));
+  same.push(await runGate("0"));
+  slowed.push(await runGate(values.slowdown));
 }
-const found = slowed.filter((verdict) => verdict === "regressed").length;
-const alarms = same.filter((verdict) => verdict === "regressed").length;
+const detected = slowed.filter((verdict) => verdict === "regressed").length;
+const falseAlarms = same.filter((verdict) => verdict === "regressed").length;
 process.stdout.write(
   `identical versions: ${same.at(-1)}; slowdown ${values.slowdown}: ${slowed.at(-1)}\n`,
 );
 if (pairs > 1) {
   process.stdout.write(
-    `${found} of ${pairs} slowdowns detected, ${alarms} of ${pairs} false alarms\n`,
+    `${detected} of ${pairs} slowdowns detected, ${falseAlarms} of ${pairs} false alarms\n`,
   );
 }
-process.exitCode = found === pairs && alarms === 0 ? 0 : 1;
-room.close();
+process.exitCode = detected === pairs && falseAlarms === 0 ? 0 : 1;
+dataDir.close();

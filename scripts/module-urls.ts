@@ -20,21 +20,21 @@ export function rewriteModuleUrls(javaScript: string): string {
 }
 
 /** Returns the paths in module URLs, relative to the module. */
-export function moduleUrls(javaScript: string): string[] {
-  return [...code(javaScript).matchAll(MODULE_URL)].map(([, path]) => path ?? "");
+export function findModuleUrls(javaScript: string): string[] {
+  return [...stripCommentLines(javaScript).matchAll(MODULE_URL)].map(([, path]) => path ?? "");
 }
 
 /**
  * Returns the TypeScript paths that were not rewritten. A module that also refers to the `.js` file
  * chooses between the two at run time, and is not reported.
  */
-export function sourcePaths(javaScript: string): string[] {
-  const text = code(javaScript);
+export function findSourcePaths(javaScript: string): string[] {
+  const text = stripCommentLines(javaScript);
   const paths = [...text.matchAll(SOURCE_PATH)].map(([, path]) => path ?? "");
   return paths.filter((path) => !text.includes(`"${path.slice(0, -3)}.js"`));
 }
 
-function code(javaScript: string): string {
+function stripCommentLines(javaScript: string): string {
   const lines = javaScript.split("\n");
   return lines.filter((line) => !COMMENT_LINE.test(line)).join("\n");
 }

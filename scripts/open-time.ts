@@ -14,7 +14,7 @@ import { systemClock } from "../engines/storage/machine.ts";
 
 const MIB = 1024 * 1024;
 
-function keyOf(number: number): Uint8Array {
+function createKey(number: number): Uint8Array {
   const key = new Uint8Array(16).fill(48);
   new DataView(key.buffer).setUint32(4, number);
   return key;
@@ -29,7 +29,7 @@ async function fill(engineName: string, dir: string, records: number, cacheBytes
   for (let i = 0; i < records; i++) {
     value[0] = i;
     value[1] = i >>> 8;
-    await engine.put(keyOf((i * step) % records), value);
+    await engine.put(createKey((i * step) % records), value);
   }
   await engine.close();
 }
@@ -38,7 +38,7 @@ async function open(engineName: string, dir: string, records: number, cacheBytes
   const startNs = systemClock.now();
   const engine = await openEngine(engineName, { dir, cacheBytes });
   const openNs = systemClock.now() - startNs;
-  const value = await engine.get(keyOf(records >>> 1));
+  const value = await engine.get(createKey(records >>> 1));
   if (value === undefined)
     throw new Error("a key that was written is missing after reopening the store");
   const rssMiB = Math.round(process.memoryUsage.rss() / MIB);
@@ -53,21 +53,21 @@ const numbers = [Number(records), Number(cacheBytes)] as const;
 if (phase === "fill") await fill(engineName, dir!, ...numbers);
 else if (phase === "open") await open(engineName, dir!, ...numbers);
 else {
-  const room = mkdtempSync(join(tmpdir(), "ringbench-open-"));
+  const tempDir = mkdtempSync(join(tmpdir(), "ringbench-open-"));
   try {
-    for (const each of ["fill", "open", "open", "open"]) {
+    for (const childPhase of ["fill", "open", "open", "open"]) {
       const args = [
         import.meta.filename,
         engineName,
         records,
         cacheBytes,
-        each,
-        join(room, "data"),
+        childPhase,
+        join(tempDir, "data"),
       ];
       const { status } = spawnSync(process.execPath, args, { stdio: "inherit" });
-      if (status !== 0) throw new Error(`the ${each} phase exited with code ${status}`);
+      if (status !== 0) throw new Error(`the ${childPhase} phase exited with code ${status}`);
     }
   } finally {
-    rmSync(room, { recursive: true, force: true });
+    rmSync(tempDir, { recursive: true, force: true });
   }
 }

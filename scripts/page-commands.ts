@@ -4,13 +4,13 @@ export interface PageCommand {
   /** The nearest heading above the command. */
   readonly heading: string;
   /** The arguments of ringbench. */
-  readonly words: readonly string[];
+  readonly args: readonly string[];
 }
 
-const MEASURING = ["engines", "choose", "quorum", "ycsb"];
+const BENCHMARK_COMMANDS = ["engines", "choose", "quorum", "ycsb"];
 
 /** Commands are indented lines, which continue after a backslash and may end in a comment. */
-export function commandsIn(page: string): PageCommand[] {
+export function findPageCommands(page: string): PageCommand[] {
   let heading = "";
   return page
     .replaceAll(/\\\n\s*/g, "")
@@ -18,8 +18,8 @@ export function commandsIn(page: string): PageCommand[] {
     .flatMap((line) => {
       heading = /^#+ (.*)/.exec(line)?.[1] ?? heading;
       const text = /^ {4}npm run -s ringbench -- ([^#]*)/.exec(line)?.[1] ?? "";
-      const words = [...text.matchAll(/"([^"]*)"|\S+/g)].map(([all, quoted]) => quoted ?? all);
-      return MEASURING.includes(words[0] ?? "") ? [{ heading, words }] : [];
+      const args = [...text.matchAll(/"([^"]*)"|\S+/g)].map(([all, quoted]) => quoted ?? all);
+      return BENCHMARK_COMMANDS.includes(args[0] ?? "") ? [{ heading, args }] : [];
     });
 }
 
@@ -35,20 +35,23 @@ export interface Programs {
 /**
  * Adapts the arguments to this machine, and lists the programs omitted because they are missing.
  */
-export function fitted(given: readonly string[], { rivals, hasDbBench, dataDir }: Programs) {
-  const words: string[] = [];
-  const lacking = new Set<string>();
-  for (let i = 0; i < given.length; i++) {
-    const word = given[i]!;
-    if (word === "--rival") {
-      const command = given[++i]!;
-      if (rivals === undefined) lacking.add("the rival programs");
-      else words.push(word, command.replace(/^\S*\//, `${rivals}/`));
-    } else if (word.startsWith("--db-bench") && !hasDbBench) {
-      lacking.add("db_bench");
-      if (word !== "--db-bench") i++;
-    } else if (given[i - 1] === "--dir") words.push(dataDir);
-    else if (word !== "--json") words.push(word);
+export function adaptToMachine(
+  original: readonly string[],
+  { rivals, hasDbBench, dataDir }: Programs,
+) {
+  const args: string[] = [];
+  const missing = new Set<string>();
+  for (let i = 0; i < original.length; i++) {
+    const arg = original[i]!;
+    if (arg === "--rival") {
+      const command = original[++i]!;
+      if (rivals === undefined) missing.add("the rival programs");
+      else args.push(arg, command.replace(/^\S*\//, `${rivals}/`));
+    } else if (arg.startsWith("--db-bench") && !hasDbBench) {
+      missing.add("db_bench");
+      if (arg !== "--db-bench") i++;
+    } else if (original[i - 1] === "--dir") args.push(dataDir);
+    else if (arg !== "--json") args.push(arg);
   }
-  return { args: words, missing: [...lacking] };
+  return { args, missing: [...missing] };
 }

@@ -25,8 +25,8 @@ import { loadEngine } from "../engines/registry.ts";
 import { systemClock } from "../engines/storage/machine.ts";
 import { Random } from "../workloads/random.ts";
 
-const WARM_UP = 20;
-const COUNTED = 10;
+const WARMUP_REQUESTS = 20;
+const COUNTED_REQUESTS = 10;
 /** The search for a free port starts here; concurrent runs start at different ports. */
 const FIRST_PORT = 20_000 + (process.pid % 20_000);
 const ROOT = path.join(import.meta.dirname, "..");
@@ -60,12 +60,12 @@ async function startNode(dir: string): Promise<NodeProcess> {
   });
 }
 
-function ask(client: Client, name: "Put" | "Get", request: object): Promise<void> {
+function sendRequest(client: Client, name: "Put" | "Get", request: object): Promise<void> {
   const service = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
   const method = service[name] as MethodDefinition<object, object>;
-  const { path: at, requestSerialize, responseDeserialize } = method;
+  const { path: methodPath, requestSerialize, responseDeserialize } = method;
   return new Promise((resolve, reject) => {
-    client.makeUnaryRequest(at, requestSerialize, responseDeserialize, request, (error) => {
+    client.makeUnaryRequest(methodPath, requestSerialize, responseDeserialize, request, (error) => {
       if (error === null) resolve();
       else reject(error);
     });
@@ -73,7 +73,7 @@ function ask(client: Client, name: "Put" | "Get", request: object): Promise<void
 }
 
 /** Returns the names of the functions called since the previous call of this function, by file. */
-async function calledFunctions(session: inspector.Session): Promise<Map<string, Set<string>>> {
+async function takeCalledFunctions(session: inspector.Session): Promise<Map<string, Set<string>>> {
   const { result } = await session.post("Profiler.takePreciseCoverage");
   const called = new Map<string, Set<string>>();
   for (const { url, functions } of result) {
@@ -99,20 +99,20 @@ session.connect();
 try {
   await session.post("Profiler.enable");
   await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: false });
-  for (let i = 0; i < WARM_UP; i++) await ask(client, "Put", { key, value });
+  for (let i = 0; i < WARMUP_REQUESTS; i++) await sendRequest(client, "Put", { key, value });
   const request = isGet ? { key } : { key, value };
-  const once = () => ask(client, isGet ? "Get" : "Put", request);
-  await once();
-  await calledFunctions(session);
+  const sendOnce = () => sendRequest(client, isGet ? "Get" : "Put", request);
+  await sendOnce();
+  await takeCalledFunctions(session);
   let onPath: Map<string, Set<string>> | undefined;
-  for (let i = 0; i < COUNTED; i++) {
-    await once();
-    const called = await calledFunctions(session);
+  for (let i = 0; i < COUNTED_REQUESTS; i++) {
+    await sendOnce();
+    const called = await takeCalledFunctions(session);
     onPath ??= called;
     for (const [file, names] of onPath) {
-      const both = new Set([...names].filter((name) => called.get(file)?.has(name)));
-      if (both.size === 0) onPath.delete(file);
-      else onPath.set(file, both);
+      const common = new Set([...names].filter((name) => called.get(file)?.has(name)));
+      if (common.size === 0) onPath.delete(file);
+      else onPath.set(file, common);
     }
   }
   const files = [...onPath!].sort(([a], [b]) => (a < b ? -1 : 1));

@@ -11,32 +11,34 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { formatCommand } from "../reports/text/format.ts";
-import { commandsIn, fitted } from "./page-commands.ts";
+import { adaptToMachine, findPageCommands } from "./page-commands.ts";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 const PAGE = new URL("../docs/results.md", import.meta.url);
 const SITE = "results/site";
-const OURS = ["hashlog", "lsm", "memory"];
+const OWN_ENGINES = ["hashlog", "lsm", "memory"];
 
-function ringbench(words: readonly string[]): number {
-  return spawnSync(process.execPath, [MAIN, ...words], { stdio: "inherit" }).status ?? 1;
+function runRingbench(args: readonly string[]): number {
+  return spawnSync(process.execPath, [MAIN, ...args], { stdio: "inherit" }).status ?? 1;
 }
 
-function publish(out: string, by: string): number {
+function publish(out: string, author: string): number {
   const file = path.join(out, "result.json");
   if (!fs.existsSync(file)) return 1;
   const rows: { engine: string }[] = JSON.parse(fs.readFileSync(file, "utf8")).rows;
-  const made = OURS.filter((name) => rows.some(({ engine }) => engine.split(" ")[0] === name));
-  const marks = made.length === 0 ? [] : ["--maker-of", made.join(",")];
-  return ringbench(["publish", out, "--to", SITE, "--by", by, ...marks]);
+  const ownEngines = OWN_ENGINES.filter((name) =>
+    rows.some(({ engine }) => engine.split(" ")[0] === name),
+  );
+  const makerArgs = ownEngines.length === 0 ? [] : ["--maker-of", ownEngines.join(",")];
+  return runRingbench(["publish", out, "--to", SITE, "--by", author, ...makerArgs]);
 }
 
 const { values, positionals } = parseArgs({
   options: { by: { type: "string", default: "ringbench" }, list: { type: "boolean" } },
   allowPositionals: true,
 });
-const commands = commandsIn(fs.readFileSync(PAGE, "utf8")).filter(({ heading }) => {
-  return positionals.length === 0 || positionals.some((word) => heading.includes(word));
+const commands = findPageCommands(fs.readFileSync(PAGE, "utf8")).filter(({ heading }) => {
+  return positionals.length === 0 || positionals.some((filter) => heading.includes(filter));
 });
 if (commands.length === 0) {
   console.error(
@@ -45,25 +47,25 @@ if (commands.length === 0) {
   process.exit(64);
 }
 fs.mkdirSync("results", { recursive: true });
-const room = fs.mkdtempSync(path.join("results", "measured-"));
+const outputRoot = fs.mkdtempSync(path.join("results", "measured-"));
 const programs = {
   rivals: process.env.RINGBENCH_RIVALS,
   hasDbBench: spawnSync("db_bench", ["--version"]).error === undefined,
-  dataDir: path.join(room, "data"),
+  dataDir: path.join(outputRoot, "data"),
 };
 // On Ctrl-C, the running command receives the signal too and exits with code 130.
 process.on("SIGINT", () => {});
-for (const [i, { heading, words: given }] of commands.entries()) {
-  const { args: words, missing: lacking } = fitted(given, programs);
-  const without = lacking.length === 0 ? "" : ` (without ${lacking.join(" and ")})`;
-  console.log(`[${i + 1}/${commands.length}] ${heading}${without}\n    ${formatCommand(words)}`);
+for (const [i, { heading, args: originalArgs }] of commands.entries()) {
+  const { args, missing } = adaptToMachine(originalArgs, programs);
+  const without = missing.length === 0 ? "" : ` (without ${missing.join(" and ")})`;
+  console.log(`[${i + 1}/${commands.length}] ${heading}${without}\n    ${formatCommand(args)}`);
   if (values.list) continue;
-  const out = path.join(room, String(i + 1));
-  const exit = ringbench([...words, "--out", out]);
-  if (exit === 130) {
-    process.exitCode = exit;
+  const out = path.join(outputRoot, String(i + 1));
+  const exitCode = runRingbench([...args, "--out", out]);
+  if (exitCode === 130) {
+    process.exitCode = exitCode;
     break;
   }
   if (publish(out, values.by) !== 0) process.exitCode = 1;
 }
-fs.rmSync(values.list ? room : programs.dataDir, { recursive: true, force: true });
+fs.rmSync(values.list ? outputRoot : programs.dataDir, { recursive: true, force: true });

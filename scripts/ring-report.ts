@@ -23,7 +23,7 @@ const STRATEGIES: readonly (readonly [string, RingStrategy])[] = [
 ];
 
 /** Creates nodes of capacity 1 in one data centre; `counts` is the number of nodes per rack. */
-function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
+function createRacks(counts: readonly number[], dc = "a"): RingNode[] {
   return counts.flatMap((count, rack) =>
     Array.from({ length: count }, (_, i) => {
       return { id: `${dc}${rack}-${i}`, capacity: 1, rack: `rack${rack}`, dc };
@@ -31,31 +31,39 @@ function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
   );
 }
 
-const EVEN = racksOf([4, 4, 4, 4, 4, 4]);
-const WEIGHTED = EVEN.map((node, i) => ({ ...node, capacity: 0.25 + (i % 7) * 0.25 }));
-const CENTRES = [...EVEN.slice(0, 12), ...racksOf([2, 2, 2, 2], "b"), ...racksOf([2, 1, 1], "c")];
-
-const CLUSTERS: readonly (readonly [string, readonly RingNode[], PlacementRules])[] = [
-  ["24 equal nodes, 6 racks", EVEN, RULES],
-  ["24 nodes, capacity 25 to 175 %", WEIGHTED, RULES],
-  ["3 data centres, 24 nodes", CENTRES, { replicas: { a: 2, b: 3, c: 2 } }],
+const EQUAL_NODES = createRacks([4, 4, 4, 4, 4, 4]);
+const WEIGHTED_NODES = EQUAL_NODES.map((node, i) => ({ ...node, capacity: 0.25 + (i % 7) * 0.25 }));
+const MULTI_DC_NODES = [
+  ...EQUAL_NODES.slice(0, 12),
+  ...createRacks([2, 2, 2, 2], "b"),
+  ...createRacks([2, 1, 1], "c"),
 ];
 
-function print(title: string, head: readonly string[], rows: readonly (readonly string[])[]) {
+const CLUSTERS: readonly (readonly [string, readonly RingNode[], PlacementRules])[] = [
+  ["24 equal nodes, 6 racks", EQUAL_NODES, RULES],
+  ["24 nodes, capacity 25 to 175 %", WEIGHTED_NODES, RULES],
+  ["3 data centres, 24 nodes", MULTI_DC_NODES, { replicas: { a: 2, b: 3, c: 2 } }],
+];
+
+function printTable(
+  title: string,
+  header: readonly string[],
+  rows: readonly (readonly string[])[],
+) {
   console.log(`\n### ${title}\n`);
-  console.log(`| ${head.join(" | ")} |\n|${"---|".repeat(head.length)}`);
+  console.log(`| ${header.join(" | ")} |\n|${"---|".repeat(header.length)}`);
   for (const row of rows) console.log(`| ${row.join(" | ")} |`);
 }
 
-const percent = (share: number) => `${(share * 100).toFixed(1)} %`;
-const range = ({ lightest, heaviest }: { lightest: number; heaviest: number }) =>
+const formatPercent = (fraction: number) => `${(fraction * 100).toFixed(1)} %`;
+const formatRange = ({ lightest, heaviest }: { lightest: number; heaviest: number }) =>
   `${lightest.toFixed(3)} to ${heaviest.toFixed(3)}`;
 
 function median(numbers: readonly number[]): number {
   return [...numbers].sort((a, b) => a - b)[numbers.length >> 1]!;
 }
 
-function timed<T>(run: () => T): { result: T; ms: number } {
+function measureTime<T>(run: () => T): { result: T; ms: number } {
   const startNs = systemClock.now();
   const result = run();
   return { result, ms: (systemClock.now() - startNs) / 1e6 };
@@ -65,57 +73,67 @@ function printBalance(): void {
   const rows = CLUSTERS.flatMap(([cluster, nodes, rules]) =>
     STRATEGIES.map(([name, strategy]) => {
       const runs = SEEDS.map((seed) =>
-        timed(() => plan(undefined, nodes, rules, strategy, new Random(seed))),
+        measureTime(() => plan(undefined, nodes, rules, strategy, new Random(seed))),
       );
       const { imbalance, violations, ring } = runs[0]!.result;
       const { node, rack, dc } = violations;
       return [
-        ...[cluster, name, String(ring.tokens.length), range(imbalance.ownership)],
-        ...[range(imbalance.replicas), `${node}, ${rack}, ${dc}`],
+        ...[cluster, name, String(ring.tokens.length), formatRange(imbalance.ownership)],
+        ...[formatRange(imbalance.replicas), `${node}, ${rack}, ${dc}`],
         median(runs.map(({ ms }) => ms)).toFixed(0),
       ];
     }),
   );
-  const head = ["cluster", "strategy", "vnodes", "ownership / fair share", "replicas / fair share"];
-  print("Balance of the initial plan", [...head, "violations (node, rack, dc)", "plan, ms"], rows);
+  const header = [
+    "cluster",
+    "strategy",
+    "vnodes",
+    "ownership / fair share",
+    "replicas / fair share",
+  ];
+  printTable(
+    "Balance of the initial plan",
+    [...header, "violations (node, rack, dc)", "plan, ms"],
+    rows,
+  );
 }
 
 const CHANGES: readonly (readonly [string, readonly RingNode[]])[] = [
-  ["a node joins", [...EVEN, { id: "new", capacity: 1, rack: "rack0", dc: "a" }]],
-  ["a node leaves", EVEN.slice(1)],
-  ["a node is replaced", [{ ...EVEN[0]!, id: "new" }, ...EVEN.slice(1)]],
-  ["a node doubles its capacity", [{ ...EVEN[0]!, capacity: 2 }, ...EVEN.slice(1)]],
-  ["a rack of four joins", [...EVEN, ...racksOf([0, 0, 0, 0, 0, 0, 4])]],
-  ["a rack of four leaves", EVEN.slice(4)],
+  ["a node joins", [...EQUAL_NODES, { id: "new", capacity: 1, rack: "rack0", dc: "a" }]],
+  ["a node leaves", EQUAL_NODES.slice(1)],
+  ["a node is replaced", [{ ...EQUAL_NODES[0]!, id: "new" }, ...EQUAL_NODES.slice(1)]],
+  ["a node doubles its capacity", [{ ...EQUAL_NODES[0]!, capacity: 2 }, ...EQUAL_NODES.slice(1)]],
+  ["a rack of four joins", [...EQUAL_NODES, ...createRacks([0, 0, 0, 0, 0, 0, 4])]],
+  ["a rack of four leaves", EQUAL_NODES.slice(4)],
 ];
 
 function printChanges(): void {
   const rows = CHANGES.flatMap(([change, nodes]) =>
     STRATEGIES.map(([name, strategy]) => {
       const runs = SEEDS.map((seed) => {
-        const first = plan(undefined, EVEN, RULES, strategy, new Random(seed));
+        const first = plan(undefined, EQUAL_NODES, RULES, strategy, new Random(seed));
         const random = new Random(seed + 100);
-        return timed(() => plan(first.ring, nodes, RULES, strategy, random));
+        return measureTime(() => plan(first.ring, nodes, RULES, strategy, random));
       });
       const moved = median(runs.map(({ result }) => movedShare(result.moves)));
       const { imbalance, violations } = runs[0]!.result;
       return [
-        ...[change, name, percent(moved), percent(idealShare(EVEN, nodes))],
-        ...[range(imbalance.replicas), `${violations.node}, ${violations.rack}`],
+        ...[change, name, formatPercent(moved), formatPercent(idealShare(EQUAL_NODES, nodes))],
+        ...[formatRange(imbalance.replicas), `${violations.node}, ${violations.rack}`],
         median(runs.map(({ ms }) => ms)).toFixed(0),
       ];
     }),
   );
-  const head = [
+  const header = [
     "change to 24 nodes",
     "strategy",
     "moved",
     "minimum to move",
     "replicas / fair share afterwards",
   ];
-  print(
+  printTable(
     "Data moved by a membership change",
-    [...head, "violations (node, rack)", "plan, ms"],
+    [...header, "violations (node, rack)", "plan, ms"],
     rows,
   );
 }
@@ -125,55 +143,55 @@ function printScenario(): void {
   const rows = RIAK_MOVES.map(([size, riak]) => {
     let last: RingPlan | undefined;
     const random = new Random(1);
-    const { result: moves, ms } = timed(() =>
+    const { result: moves, ms } = measureTime(() =>
       RIAK_STEPS.map((config, step) => {
-        const nodes = racksOf(config);
+        const nodes = createRacks(config);
         const rules = { replicas: { a: 4 } };
         last = plan(last?.ring, nodes, rules, fixedPartitions(size), random.split(step));
         return last.moves.length;
       }),
     );
-    const least = RIAK_STEPS.map((config, step) => {
+    const minimumMoves = RIAK_STEPS.map((config, step) => {
       if (step === 0) return 0;
       return step === 1 ? size - Math.ceil(size / 8) : Math.floor(size / sum(config));
     });
     return [
-      ...[size, moves.join(" "), sum(moves), sum(least), sum(riak)].map(String),
+      ...[size, moves.join(" "), sum(moves), sum(minimumMoves), sum(riak)].map(String),
       (ms / RIAK_STEPS.length).toFixed(0),
     ];
   });
-  const head = ["partitions", "moves per step", "total", "minimum", "riak_core", "ms per plan"];
-  print("From 1 to 16 nodes in 1 to 6 racks, N=4", head, rows);
+  const header = ["partitions", "moves per step", "total", "minimum", "riak_core", "ms per plan"];
+  printTable("From 1 to 16 nodes in 1 to 6 racks, N=4", header, rows);
 }
 
 function printGrowth(): void {
   const rows = [4, 16, 64].map((tokens) => {
     const strategy = randomTokens(tokens);
-    const nodesOf = (count: number) =>
+    const createNodes = (count: number) =>
       Array.from({ length: count }, (_, i) => ({
         id: `n${i}`,
         capacity: 1,
         rack: `r${i}`,
         dc: "a",
       }));
-    const first = plan(undefined, nodesOf(40), RULES, strategy, new Random(1));
-    const loss = plan(first.ring, nodesOf(36), RULES, strategy, new Random(2));
-    const again = plan(loss.ring, nodesOf(40), RULES, strategy, new Random(3));
-    let grown = plan(undefined, nodesOf(1), RULES, strategy, new Random(1));
+    const first = plan(undefined, createNodes(40), RULES, strategy, new Random(1));
+    const shrunk = plan(first.ring, createNodes(36), RULES, strategy, new Random(2));
+    const regrown = plan(shrunk.ring, createNodes(40), RULES, strategy, new Random(3));
+    let grown = plan(undefined, createNodes(1), RULES, strategy, new Random(1));
     let heaviest = 0;
     for (let count = 2; count <= 24; count++) {
-      grown = plan(grown.ring, nodesOf(count), RULES, strategy, new Random(count));
+      grown = plan(grown.ring, createNodes(count), RULES, strategy, new Random(count));
       heaviest = Math.max(heaviest, grown.imbalance.replicas.heaviest);
     }
-    const figures = [first, loss, again].map((each) => each.imbalance.replicas.heaviest);
-    return [tokens, ...[...figures, heaviest, 1 + 4 / (tokens * 3)].map((x) => x.toFixed(3))].map(
+    const peakLoads = [first, shrunk, regrown].map((result) => result.imbalance.replicas.heaviest);
+    return [tokens, ...[...peakLoads, heaviest, 1 + 4 / (tokens * 3)].map((x) => x.toFixed(3))].map(
       String,
     );
   });
-  const head = ["tokens per node", "40 nodes at once", "after removing 4", "after adding 4 back"];
-  print(
+  const header = ["tokens per node", "40 nodes at once", "after removing 4", "after adding 4 back"];
+  printTable(
     "Most loaded node, replicas / fair share",
-    [...head, "growing from 1 to 24", "bound"],
+    [...header, "growing from 1 to 24", "bound"],
     rows,
   );
 }
@@ -181,12 +199,12 @@ function printGrowth(): void {
 function printSpeed(): void {
   const keys = Array.from({ length: 4096 }, (_, i) => new TextEncoder().encode(`user${i * 7919}`));
   const rows = STRATEGIES.map(([name, strategy]) => {
-    const { ring } = plan(undefined, EVEN, RULES, strategy, new Random(1));
-    const { result: lists, ms } = timed(() => new PreferenceLists(ring, RULES.replicas));
+    const { ring } = plan(undefined, EQUAL_NODES, RULES, strategy, new Random(1));
+    const { result: lists, ms } = measureTime(() => new PreferenceLists(ring, RULES.replicas));
     const positions = Uint32Array.from(keys, positionOf);
-    const perCall = (run: (i: number) => unknown) => {
+    const measureNsPerCall = (run: (i: number) => unknown) => {
       const runs = Array.from({ length: 7 }, () => {
-        return timed(() => {
+        return measureTime(() => {
           for (let i = 0; i < 1_000_000; i++) run(i & 4095);
         }).ms;
       });
@@ -194,19 +212,19 @@ function printSpeed(): void {
     };
     return [
       name,
-      perCall((i) => ring.lookup(positions[i]!)),
-      perCall((i) => lists.of(positions[i]!)),
-      perCall((i) => lists.of(positionOf(keys[i]!))),
+      measureNsPerCall((i) => ring.lookup(positions[i]!)),
+      measureNsPerCall((i) => lists.of(positions[i]!)),
+      measureNsPerCall((i) => lists.of(positionOf(keys[i]!))),
       ms.toFixed(1),
     ];
   });
-  const head = [
+  const header = [
     "strategy",
     "lookup, ns",
     "preference list by position, ns",
     "preference list by key, ns",
   ];
-  print("Speed on 24 nodes", [...head, "building all lists, ms"], rows);
+  printTable("Speed on 24 nodes", [...header, "building all lists, ms"], rows);
 }
 
 console.log(

@@ -5,12 +5,12 @@ import { fileURLToPath } from "node:url";
 
 const MAIN = fileURLToPath(new URL("../bench/cli/main.ts", import.meta.url));
 
-export function ringbench(...words: string[]): ChildProcess {
-  return spawn(process.execPath, [MAIN, ...words], { stdio: ["ignore", "pipe", "ignore"] });
+export function spawnRingbench(...args: string[]): ChildProcess {
+  return spawn(process.execPath, [MAIN, ...args], { stdio: ["ignore", "pipe", "ignore"] });
 }
 
 /** Resolves with the complete standard output of the process, regardless of its exit code. */
-export async function outputOf(child: ChildProcess): Promise<string> {
+export async function collectStdout(child: ChildProcess): Promise<string> {
   let text = "";
   child.stdout!.on("data", (chunk) => {
     text += chunk;

@@ -5,28 +5,32 @@
 // `npm run -s scaling:report` takes a few minutes, mostly for the cluster of 1,000 members.
 
 import { createKeyspace } from "../cluster/keyspace.ts";
-import { membershipSettings } from "../cluster/membership/settings.ts";
+import { resolveMembershipSettings } from "../cluster/membership/settings.ts";
 import type { Level } from "../cluster/replication/consistency.ts";
 import { fixedPartitions } from "../cluster/ring/fixed-partitions.ts";
 import { idealShare, movedShare, plan } from "../cluster/ring/plan.ts";
 import { encodeRing, type RingNode } from "../cluster/ring/ring.ts";
 import { runCluster } from "../cluster/simulation/cluster/cluster-run.ts";
 import type { ClusterPlan } from "../cluster/simulation/cluster/plan.ts";
-import { measureCrowd } from "../cluster/simulation/membership/crowd.ts";
+import { measureGossip } from "../cluster/simulation/membership/gossip-cluster.ts";
 import { STORE_DURABILITY } from "../cluster/simulation/world/stores.ts";
 import { Random } from "../workloads/random.ts";
 
 const SIZES = [3, 10, 30, 100, 300, 1000];
 /** Gives each node at least ten partitions. */
-const partitionsFor = (nodes: number): number => 2 ** Math.ceil(Math.log2(10 * nodes));
+const choosePartitionCount = (nodes: number): number => 2 ** Math.ceil(Math.log2(10 * nodes));
 
-function print(title: string, head: readonly string[], rows: readonly (readonly string[])[]) {
+function printTable(
+  title: string,
+  header: readonly string[],
+  rows: readonly (readonly string[])[],
+) {
   console.log(`\n### ${title}\n`);
-  console.log(`| ${head.join(" | ")} |\n|${"---|".repeat(head.length)}`);
+  console.log(`| ${header.join(" | ")} |\n|${"---|".repeat(header.length)}`);
   for (const row of rows) console.log(`| ${row.join(" | ")} |`);
 }
 
-function nodesOf(count: number, centres = 1): RingNode[] {
+function createNodes(count: number, centres = 1): RingNode[] {
   return Array.from({ length: count }, (_, i) => {
     return { id: `n${i + 1}`, capacity: 1, rack: `r${i % 30}`, dc: `dc${1 + (i % centres)}` };
   });
@@ -35,26 +39,34 @@ function nodesOf(count: number, centres = 1): RingNode[] {
 function printRing(): void {
   const rules = { replicas: { dc1: 3 } };
   const rows = SIZES.map((nodes) => {
-    const strategy = fixedPartitions(partitionsFor(nodes + 1));
-    const { ring } = plan(undefined, nodesOf(nodes), rules, strategy, new Random(1));
-    const joined = plan(ring, nodesOf(nodes + 1), rules, strategy, new Random(2));
-    const percent = (share: number): string => `${(100 * share).toFixed(2)} %`;
+    const strategy = fixedPartitions(choosePartitionCount(nodes + 1));
+    const { ring } = plan(undefined, createNodes(nodes), rules, strategy, new Random(1));
+    const joined = plan(ring, createNodes(nodes + 1), rules, strategy, new Random(2));
+    const formatPercent = (fraction: number): string => `${(100 * fraction).toFixed(2)} %`;
     return [
-      ...[nodes, ring.tokens.length, encodeRing(ring).length].map((it) => it.toLocaleString("en")),
-      percent(movedShare(joined.moves)),
-      percent(idealShare(nodesOf(nodes), nodesOf(nodes + 1))),
+      ...[nodes, ring.tokens.length, encodeRing(ring).length].map((count) =>
+        count.toLocaleString("en"),
+      ),
+      formatPercent(movedShare(joined.moves)),
+      formatPercent(idealShare(createNodes(nodes), createNodes(nodes + 1))),
       joined.imbalance.replicas.heaviest.toFixed(3),
     ];
   });
-  const head = ["nodes", "partitions", "encoded ring, bytes", "moved by a join", "minimum to move"];
-  print("Ring", [...head, "most loaded node afterwards, replicas / fair share"], rows);
+  const header = [
+    "nodes",
+    "partitions",
+    "encoded ring, bytes",
+    "moved by a join",
+    "minimum to move",
+  ];
+  printTable("Ring", [...header, "most loaded node afterwards, replicas / fair share"], rows);
 }
 
 async function printMembership(): Promise<void> {
   const rows: string[][] = [];
   for (const members of SIZES) {
     const deaths = Math.max(1, Math.floor(members / 50));
-    const measured = await measureCrowd({
+    const measured = await measureGossip({
       random: new Random(1).split(members),
       members,
       deaths,
@@ -63,32 +75,32 @@ async function printMembership(): Promise<void> {
       planted: undefined,
     });
     const { idleMessages, idleBytes, joinMs, allDeadMs } = measured;
-    const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
+    const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
     rows.push([
       ...[String(members), idleMessages.toFixed(1), idleBytes.toFixed(0)],
-      ...[seconds(joinMs), seconds(allDeadMs)],
+      ...[formatSeconds(joinMs), formatSeconds(allDeadMs)],
     ]);
   }
-  const { probeIntervalMs } = membershipSettings("lan");
-  const head = ["nodes", "messages per node per second", "bytes", "time until all see a join"];
-  print(
+  const { probeIntervalMs } = resolveMembershipSettings("lan");
+  const header = ["nodes", "messages per node per second", "bytes", "time until all see a join"];
+  printTable(
     `Membership, probes every ${probeIntervalMs} ms`,
-    [...head, "time until all see a failure"],
+    [...header, "time until all see a failure"],
     rows,
   );
 }
 
 /** Counts the datagrams delivered during a run of `requests` requests at 100 per second. */
-async function datagramsOf(
+async function countDatagrams(
   centres: number,
   f: "get" | "put",
   level: Level,
   requests: number,
 ): Promise<number> {
-  const ringNodes = nodesOf(3 * centres, centres);
+  const ringNodes = createNodes(3 * centres, centres);
   const replicas = Object.fromEntries(ringNodes.map(({ dc }) => [dc, 3]));
   const mode = { fanOut: "all", digests: true, repair: "off", hedge: false } as const;
-  const made: ClusterPlan = {
+  const clusterPlan: ClusterPlan = {
     nodes: ringNodes.map(({ id }) => ({ id, engine: "memory" })),
     chaosMs: 10 * requests,
     faults: [],
@@ -96,11 +108,11 @@ async function datagramsOf(
       return { session: 0, atMs: 10 * i, f, key: "k", isBlind: false };
     }),
     durability: STORE_DURABILITY,
-    isCalm: true,
+    isBuggifyDisabled: true,
     shape: {
       ringNodes,
       partitions: 16,
-      ask: { read: { level }, write: { level }, mode },
+      requestSettings: { read: { level }, write: { level }, mode },
       // With siblings, writes without a context would accumulate until the store rejected them.
       keyspace: createKeyspace({ name: "data", replicas, conflicts: "lww" }),
       timeoutMs: 2000,
@@ -109,7 +121,7 @@ async function datagramsOf(
       requestsMax: 1000,
     },
   };
-  const { world } = await runCluster(made, new Random(1), undefined);
+  const { world } = await runCluster(clusterPlan, new Random(1), undefined);
   return world.network.delivered;
 }
 
@@ -121,16 +133,16 @@ async function printCentres(): Promise<void> {
       for (const level of ["LOCAL_QUORUM", "QUORUM"] as const) {
         // The difference between two runs cancels out the final checks and the background traffic.
         const [few, many] = [200, 600];
-        const more =
-          (await datagramsOf(centres, f, level, many)) -
-          (await datagramsOf(centres, f, level, few));
-        row.push((more / (many - few)).toFixed(1));
+        const extraDatagrams =
+          (await countDatagrams(centres, f, level, many)) -
+          (await countDatagrams(centres, f, level, few));
+        row.push((extraDatagrams / (many - few)).toFixed(1));
       }
     }
     rows.push(row);
   }
-  const head = ["data centres", "replicas per key", "get at LOCAL_QUORUM", "at QUORUM"];
-  print("Datagrams per request", [...head, "put at LOCAL_QUORUM", "at QUORUM"], rows);
+  const header = ["data centres", "replicas per key", "get at LOCAL_QUORUM", "at QUORUM"];
+  printTable("Datagrams per request", [...header, "put at LOCAL_QUORUM", "at QUORUM"], rows);
 }
 
 printRing();

@@ -7,18 +7,19 @@ import { memoryModule } from "../engines/memory/memory.ts";
 import { systemClock } from "../engines/storage/machine.ts";
 
 /** A longer interval means that the process was preempted, so it is not stretched. */
-const INTERRUPTED_NS = 50_000;
+const PREEMPTED_NS = 50_000;
 /** Shorter delays are accumulated, since reading the clock would take longer than the delay. */
-const PAID_AT_ONCE_NS = 20_000;
+const DELAY_MIN_NS = 20_000;
 
 export const engine: EngineModule = {
   ...memoryModule,
   name: "slowed",
   description: "the memory engine, slowed by the fraction in RINGBENCH_SLOWDOWN",
-  open: async (options) => slowed(await memoryModule.open(options), slowdownOf(process.env)),
+  open: async (options) =>
+    wrapWithSlowdown(await memoryModule.open(options), parseSlowdown(process.env)),
 };
 
-function slowdownOf({ RINGBENCH_SLOWDOWN = "0" }: NodeJS.ProcessEnv): number {
+function parseSlowdown({ RINGBENCH_SLOWDOWN = "0" }: NodeJS.ProcessEnv): number {
   const slowdown = Number(RINGBENCH_SLOWDOWN);
   if (slowdown >= 0) return slowdown;
   throw new RangeError(
@@ -26,18 +27,18 @@ function slowdownOf({ RINGBENCH_SLOWDOWN = "0" }: NodeJS.ProcessEnv): number {
   );
 }
 
-function slowed(store: Engine, slowdown: number): Engine {
-  let owedNs = 0;
+function wrapWithSlowdown(store: Engine, slowdown: number): Engine {
+  let pendingDelayNs = 0;
   let endedNs = systemClock.now();
   /** Counts from the end of the previous call, which includes the time between two calls. */
   const stretch = (): void => {
     let nowNs = systemClock.now();
     const tookNs = nowNs - endedNs;
-    if (tookNs < INTERRUPTED_NS) owedNs += slowdown * tookNs;
-    if (owedNs >= PAID_AT_ONCE_NS) {
-      const untilNs = nowNs + owedNs;
+    if (tookNs < PREEMPTED_NS) pendingDelayNs += slowdown * tookNs;
+    if (pendingDelayNs >= DELAY_MIN_NS) {
+      const untilNs = nowNs + pendingDelayNs;
       while (nowNs < untilNs) nowNs = systemClock.now();
-      owedNs = 0;
+      pendingDelayNs = 0;
     }
     endedNs = nowNs;
   };

@@ -28,11 +28,11 @@ const OPERATIONS: Readonly<Record<string, number>> = {
   cassandra: 10_000,
 };
 
-function start(program: string, ...words: string[]): ChildProcess {
-  return spawn(program, words, { stdio: ["ignore", "pipe", "ignore"] });
+function start(program: string, ...args: string[]): ChildProcess {
+  return spawn(program, args, { stdio: ["ignore", "pipe", "ignore"] });
 }
 
-async function outputOf(child: ChildProcess): Promise<string> {
+async function collectOutput(child: ChildProcess): Promise<string> {
   let text = "";
   child.stdout!.on("data", (chunk) => {
     text += chunk;
@@ -50,29 +50,33 @@ async function measureBoth(store: string, address: string): Promise<string[]> {
   const operations = OPERATIONS[store]!;
   const sizes = { recordcount: RECORDS, operationcount: operations, fieldcount: 1 };
   const flags = Object.entries(sizes).flatMap(([name, value]) => ["-p", `${name}=${value}`]);
-  const ycsb = async (phase: string): Promise<number> => {
-    const words = ["--store", address, "--preset", "workloadb", ...flags];
-    const more = ["-threads", `${IN_FLIGHT}`, "--json"];
-    const text = await outputOf(start(process.execPath, MAIN, "ycsb", phase, ...words, ...more));
+  const runYcsb = async (phase: string): Promise<number> => {
+    const args = ["--store", address, "--preset", "workloadb", ...flags];
+    const extraArgs = ["-threads", `${IN_FLIGHT}`, "--json"];
+    const text = await collectOutput(
+      start(process.execPath, MAIN, "ycsb", phase, ...args, ...extraArgs),
+    );
     return JSON.parse(text).rows[0].opsPerSec;
   };
-  await ycsb("load");
+  await runYcsb("load");
   const [ours, bare]: [number[], number[]] = [[], []];
   for (let pair = 0; pair < PAIRS; pair++) {
-    const words = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
-    bare.push(Number(await outputOf(start(process.execPath, ...words))));
-    ours.push(await ycsb("run"));
+    const args = [BARE, address, `${operations}`, `${IN_FLIGHT}`];
+    bare.push(Number(await collectOutput(start(process.execPath, ...args))));
+    ours.push(await runYcsb("run"));
   }
-  const ratios = ours.map((each, pair) => each / bare[pair]!);
-  const round = (value: number) => Math.round(value).toLocaleString("en");
-  return [round(median(ours)), round(median(bare)), median(ratios).toFixed(2)];
+  const ratios = ours.map((rate, pair) => rate / bare[pair]!);
+  const formatRounded = (value: number) => Math.round(value).toLocaleString("en");
+  return [formatRounded(median(ours)), formatRounded(median(bare)), median(ratios).toFixed(2)];
 }
 
 /** Runs redis-benchmark, which opens one connection per client; the drivers share a single one. */
-async function redisBenchmark(address: string): Promise<string> {
+async function runRedisBenchmark(address: string): Promise<string> {
   const { port } = new URL(address);
   const load = ["-t", "set,get", "-n", "300000", "-r", `${RECORDS}`, "-d", "100", "--csv"];
-  const text = await outputOf(start("redis-benchmark", "-p", port, "-c", `${IN_FLIGHT}`, ...load));
+  const text = await collectOutput(
+    start("redis-benchmark", "-p", port, "-c", `${IN_FLIGHT}`, ...load),
+  );
   const [set, get] = [...text.matchAll(/^"(?:SET|GET)","([\d.]+)"/gm)].map(([, rate]) => rate);
   return `redis-benchmark with ${IN_FLIGHT} connections: SET ${set}, GET ${get}`;
 }
@@ -86,7 +90,12 @@ const STRONGEST: Readonly<Record<string, string>> = {
 };
 
 /** Returns the number of runs that violated a consistency guarantee. */
-async function judge(store: string, address: string, dir: string, seeds: number): Promise<number> {
+async function checkRuns(
+  store: string,
+  address: string,
+  dir: string,
+  seeds: number,
+): Promise<number> {
   const file = join(dir, "healthy.yaml");
   const sizes = "records: 100, operations: 5000, warmup: 0, value: 20";
   writeFileSync(
@@ -98,13 +107,15 @@ load: { clients: ${store === "cassandra" ? 8 : 16} }
 `,
   );
   const out = join(dir, "out");
-  const text = await outputOf(start(process.execPath, MAIN, "run", file, "--out", out, "--json"));
+  const text = await collectOutput(
+    start(process.execPath, MAIN, "run", file, "--out", out, "--json"),
+  );
   const rows: readonly Pick<Row, "staleness">[] = JSON.parse(text).rows;
-  const isSound = ({ staleness }: Pick<Row, "staleness">) => {
+  const isConsistent = ({ staleness }: Pick<Row, "staleness">) => {
     const { staleReads, gone, linearizable } = staleness!;
     return staleReads === 0 && gone === 0 && linearizable?.verdict === true;
   };
-  return rows.filter((row) => !isSound(row)).length;
+  return rows.filter((row) => !isConsistent(row)).length;
 }
 
 async function report(store: string, seeds: number): Promise<void> {
@@ -113,8 +124,8 @@ async function report(store: string, seeds: number): Promise<void> {
   chmodSync(dir, 0o711);
   // Otherwise Cassandra would sync each write, and the run would measure the disk.
   const level = store === "cassandra" ? ["--durability", "memory"] : [];
-  const words = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
-  const servers = start(process.execPath, MAIN, ...words);
+  const args = ["stores", "up", store, ...level, "--dir", join(dir, "data"), "--json"];
+  const servers = start(process.execPath, MAIN, ...args);
   const ended = new Promise((resolve) => servers.once("exit", resolve));
   try {
     const line = await new Promise<string>((resolve, reject) => {
@@ -124,13 +135,13 @@ async function report(store: string, seeds: number): Promise<void> {
     const { address } = JSON.parse(line);
     if (seeds > 0) {
       console.log(
-        `${store}: ${await judge(store, address, dir, seeds)} of ` +
+        `${store}: ${await checkRuns(store, address, dir, seeds)} of ` +
           `${seeds} runs violated a guarantee`,
       );
       return;
     }
     console.log(`| ${[store, ...(await measureBoth(store, address))].join(" | ")} |`);
-    if (store === "redis") console.log(await redisBenchmark(address));
+    if (store === "redis") console.log(await runRedisBenchmark(address));
   } finally {
     servers.kill("SIGINT");
     await ended;
@@ -138,11 +149,12 @@ async function report(store: string, seeds: number): Promise<void> {
   }
 }
 
-const { values, positionals: asked } = parseArgs({
+const { values, positionals: selected } = parseArgs({
   options: { seeds: { type: "string", default: "0" } },
   allowPositionals: true,
 });
 const seeds = Number(values.seeds);
 if (seeds === 0)
   console.log("| store | ringbench, ops/s | bare driver, ops/s | ratio |\n|---|---|---|---|");
-for (const store of asked.length > 0 ? asked : Object.keys(OPERATIONS)) await report(store, seeds);
+for (const store of selected.length > 0 ? selected : Object.keys(OPERATIONS))
+  await report(store, seeds);

@@ -7,7 +7,7 @@ import path from "node:path";
 import { parseArgs } from "node:util";
 import { chooseSlowFiles, type FileTime, QUICK_BUDGET_MS, SLOW_LIST } from "../test/tiers/tiers.ts";
 
-const MEASURE = "RINGBENCH_TEST_JSON=REPORT npm run test:all";
+const MEASURE_COMMAND = "RINGBENCH_TEST_JSON=REPORT npm run test:all";
 
 function fail(message: string): never {
   process.stderr.write(`${message}\n`);
@@ -15,9 +15,13 @@ function fail(message: string): never {
 }
 
 function readTimes(report: string): FileTime[] {
-  if (!fs.existsSync(report)) fail(`${report} does not exist; create it with \`${MEASURE}\``);
+  if (!fs.existsSync(report))
+    fail(`${report} does not exist; create it with \`${MEASURE_COMMAND}\``);
   const { fileTimes } = JSON.parse(fs.readFileSync(report, "utf8")) as { fileTimes?: FileTime[] };
-  return fileTimes ?? fail(`${report} contains no per-file timings; create it with \`${MEASURE}\``);
+  return (
+    fileTimes ??
+    fail(`${report} contains no per-file timings; create it with \`${MEASURE_COMMAND}\``)
+  );
 }
 
 function formatSeconds(timeMs: number): string {
@@ -50,7 +54,8 @@ function main(): void {
   const measured = new Set(times.map(({ file }) => file));
   const files = fs.globSync("test/**/*.test.ts", { cwd: path.join(import.meta.dirname, "..") });
   const missing = files.find((file) => !measured.has(file));
-  if (missing !== undefined) fail(`${missing} was not measured; run all tests with \`${MEASURE}\``);
+  if (missing !== undefined)
+    fail(`${missing} was not measured; run all tests with \`${MEASURE_COMMAND}\``);
   fs.writeFileSync(SLOW_LIST, [...slow].map((file) => `${file}\n`).join(""));
 }
 

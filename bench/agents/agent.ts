@@ -83,7 +83,7 @@ export class Agent {
     const server = new Server(CHANNEL_OPTIONS);
     let isBusy = false;
     const Run = (call: Call): void => {
-      const refusal = access.whyNot(call, "write");
+      const refusal = access.checkRole(call, "write");
       if (refusal !== undefined) {
         call.emit("error", refusal);
         return;

@@ -2,7 +2,7 @@
 
 import assert from "node:assert";
 import { parentPort } from "node:worker_threads";
-import { answerToOwnName } from "../../engines/conformance/own-name.ts";
+import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Engine } from "../../engines/engine.ts";
 import { loadMeasuredEngine } from "../stores/measured-engine.ts";
 import {
@@ -15,7 +15,7 @@ import {
 } from "./generators.ts";
 import { PartRunner } from "./load-part.ts";
 
-answerToOwnName();
+registerSelfImports();
 
 const port = parentPort;
 assert(port !== null, "this file must be run as a worker thread");

@@ -13,9 +13,9 @@ import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import {
-  workerEntry,
-  workerEnvironment,
-  workerExecArgv,
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
 } from "../../engines/threads/worker-entry.ts";
 import type { RunOptions } from "../measure/phase.ts";
 import type { Progress } from "../measure/progress.ts";
@@ -243,9 +243,9 @@ interface Thread {
 }
 
 function newThread(): Thread {
-  const worker = new Worker(workerEntry(THREAD_ENTRY), {
-    execArgv: workerExecArgv(),
-    env: workerEnvironment(),
+  const worker = new Worker(createWorkerEntry(THREAD_ENTRY), {
+    execArgv: getWorkerExecArgv(),
+    env: getWorkerEnvironment(),
     trackUnmanagedFds: false,
   });
   const exited = new Promise((resolve) => worker.once("exit", resolve));

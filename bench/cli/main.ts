@@ -3,7 +3,7 @@
 // the rest of the program, so that it can report an unsupported version in one line.
 
 import module from "node:module";
-import { nodeProblem } from "../../engines/storage/node-version.ts";
+import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import { findPlatformProblem } from "../../engines/storage/platform.ts";
 
 // Compiling takes half of the startup time, so the compiled code is cached.
@@ -13,7 +13,7 @@ module.enableCompileCache?.();
 const unsupported = findPlatformProblem(process.platform);
 const problem =
   unsupported === undefined
-    ? nodeProblem(process.versions.node)
+    ? findNodeVersionProblem(process.versions.node)
     : `ENGINE_UNAVAILABLE: ${unsupported}`;
 if (problem === undefined) {
   const { runProgram } = await import("./program.ts");

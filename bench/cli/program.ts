@@ -1,7 +1,7 @@
 // The CLI driver: runs the selected command, and converts its outcome to an exit code.
 
 import { Command, CommanderError, Help, type Option } from "commander";
-import { answerToOwnName } from "../../engines/conformance/own-name.ts";
+import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import { toFailure } from "../run/failure.ts";
@@ -47,7 +47,7 @@ const DATA_COMMANDS: ReadonlySet<string> = new Set(["get", "scan"]);
 /** Runs the command line of this process, and sets its exit code. */
 export async function runProgram(commands: CommandTable): Promise<void> {
   watchOutput();
-  answerToOwnName({
+  registerSelfImports({
     "ringbench/store": new URL("../stores/served/public.ts", import.meta.url).href,
   });
   const argv = process.argv.slice(2);

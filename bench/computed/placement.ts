@@ -10,7 +10,7 @@ import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../cluster/ring/plan.ts";
 import { randomTokens } from "../../cluster/ring/random-tokens.ts";
 import { RING_POSITIONS, type Ring, type RingNode } from "../../cluster/ring/ring.ts";
-import { type RingStrategy, walkViolations } from "../../cluster/ring/strategy.ts";
+import { countWalkViolations, type RingStrategy } from "../../cluster/ring/strategy.ts";
 import type { RandomStream } from "../../cluster/runtime.ts";
 import type { PlacementSettings } from "../spec/computed.ts";
 
@@ -55,7 +55,7 @@ function createStrategy({ strategy, nodes, tokens }: PlacementSettings): RingStr
 function createPlainRandomStrategy(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",
-    violations: walkViolations,
+    violations: countWalkViolations,
     place: (_current, nodes, _rules, random) => {
       const ownerByToken = new Map<number, number>();
       while (ownerByToken.size < nodes.length * tokensPerNode) {

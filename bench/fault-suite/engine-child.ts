@@ -64,7 +64,7 @@ export class EngineChild {
   }
 
   send(request: object): void {
-    this.#child.tell(JSON.stringify(request));
+    this.#child.send(JSON.stringify(request));
   }
 
   async kill(): Promise<void> {

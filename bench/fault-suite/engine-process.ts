@@ -4,8 +4,8 @@
 
 import fs from "node:fs";
 import { createInterface } from "node:readline";
-import { answerToOwnName } from "../../engines/conformance/own-name.ts";
-import { say } from "../../engines/conformance/say.ts";
+import { sendLineToParent } from "../../engines/conformance/parent-pipe.ts";
+import { registerSelfImports } from "../../engines/conformance/self-imports.ts";
 import { loadEngine } from "../../engines/registry.ts";
 import { FAULT_NAMES } from "../../reports/model/fault-kinds.ts";
 import { FaultCases } from "./cases.ts";
@@ -30,16 +30,18 @@ async function serveCases(engineTask: EngineTask): Promise<void> {
   const record: Recorder = (recorded, name, start) => {
     const dir = `${task.dir}-${name}`;
     const tracedTask = JSON.stringify({ ...engineTask, task: recorded, dir });
-    say(SUITE_RUNNING);
+    sendLineToParent(SUITE_RUNNING);
     try {
       return recordOnce(dir, [process.execPath, process.argv[1]!, tracedTask], start);
     } finally {
-      say(ENGINE_RUNNING);
+      sendLineToParent(ENGINE_RUNNING);
     }
   };
   const cases = await FaultCases.prepare({ module, ...task, record }, task.seed);
-  say(JSON.stringify(Object.fromEntries(FAULT_NAMES.map((name) => [name, cases.getScope(name)]))));
-  say(ENGINE_RUNNING);
+  sendLineToParent(
+    JSON.stringify(Object.fromEntries(FAULT_NAMES.map((name) => [name, cases.getScope(name)]))),
+  );
+  sendLineToParent(ENGINE_RUNNING);
   for await (const line of createInterface({ input: process.stdin })) {
     const request = JSON.parse(line) as CaseRequest;
     try {
@@ -57,7 +59,7 @@ async function serveCases(engineTask: EngineTask): Promise<void> {
 }
 
 function sendResponse(response: CaseResponse): void {
-  say(JSON.stringify(response));
+  sendLineToParent(JSON.stringify(response));
 }
 
 /**
@@ -66,11 +68,11 @@ function sendResponse(response: CaseResponse): void {
  */
 async function writeUntilKilled(task: EngineTask): Promise<void> {
   const fixture = new StoreFixture(await load(task), false);
-  say(ENGINE_RUNNING);
+  sendLineToParent(ENGINE_RUNNING);
   const engine = await fixture.open();
   for (let n = 1; n < 1e6; n++) {
     await applyWrite(engine, n);
-    say(String(n));
+    sendLineToParent(String(n));
   }
 }
 
@@ -93,15 +95,17 @@ async function recover(task: EngineTask): Promise<void> {
 
 async function runFaultyCycle(task: EngineTask): Promise<void> {
   const fixture = new StoreFixture(await load(task), false);
-  say(ENGINE_RUNNING);
+  sendLineToParent(ENGINE_RUNNING);
   const engine = await fixture.open();
-  say(OPENED);
-  say(JSON.stringify(await writeUnderFaults(engine, () => say(ENGINE_RUNNING))));
+  sendLineToParent(OPENED);
+  sendLineToParent(
+    JSON.stringify(await writeUnderFaults(engine, () => sendLineToParent(ENGINE_RUNNING))),
+  );
   process.exit(0);
 }
 
 function reportTracedProcess(): void {
-  say(`${ENGINE_RUNNING} by ${process.pid}`);
+  sendLineToParent(`${ENGINE_RUNNING} by ${process.pid}`);
 }
 
 /**
@@ -126,7 +130,7 @@ const TASKS = {
   "write in need": runFaultyCycle,
 } as const satisfies Readonly<Record<EngineTask["task"], unknown>>;
 
-answerToOwnName();
+registerSelfImports();
 // Ctrl-C in a terminal also reaches this process. Ignore it, because exiting would look like an
 // engine crash.
 process.on("SIGINT", () => {});

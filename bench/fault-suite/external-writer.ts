@@ -6,7 +6,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { ConformanceFailure } from "../../engines/conformance/expect.ts";
-import { HangFailure, launch } from "../../engines/conformance/process.ts";
+import { HangFailure, launchChild } from "../../engines/conformance/process.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
 import { Random } from "../../workloads/random.ts";
 import { EngineChild, type FaultSuiteLimits } from "./engine-child.ts";
@@ -119,7 +119,7 @@ export class ExternalWriterCases {
   #start(task: EngineTask["task"], commandPrefix: readonly string[] = []): EngineChild {
     const childTask = { ...this.#task, task, dir: this.#dir };
     return new EngineChild(
-      launch(childTask, this.#tempDir, ENGINE_PROCESS_PATH, commandPrefix),
+      launchChild(childTask, this.#tempDir, ENGINE_PROCESS_PATH, commandPrefix),
       this.#limits,
     );
   }

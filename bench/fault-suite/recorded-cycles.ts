@@ -9,13 +9,13 @@
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import path from "node:path";
-import { LINES_FD } from "../../engines/conformance/say.ts";
+import { LINES_FD } from "../../engines/conformance/parent-pipe.ts";
 import {
+  computeFilesAfterKill,
+  computeFilesAfterPowerLoss,
   type DiskEvent,
-  filesAfterKill,
-  filesAfterPowerLoss,
 } from "../../engines/power-loss/recorded-disk.ts";
-import { readTrace, straceArguments } from "../../engines/power-loss/strace-output.ts";
+import { buildStraceArgs, readTrace } from "../../engines/power-loss/strace-output.ts";
 import type { Random } from "../../workloads/random.ts";
 import type { Files } from "./damage.ts";
 import { STORE_FOLDER, writeFiles } from "./store-fixture.ts";
@@ -76,7 +76,7 @@ export class RecordedCycles {
     const { first, events } = this.#recoveries[random.nextBelow(RECOVERIES)]!;
     const end = random.nextBelow(events.length + 1);
     const files = extractStoreFiles(
-      filesAfterKill([...toCreationEvents(first.files), ...events.slice(0, end)]),
+      computeFilesAfterKill([...toCreationEvents(first.files), ...events.slice(0, end)]),
     );
     const what = `${first.what}, and again at call ${end} of ${events.length} of the recovery`;
     return { ...first, files, what };
@@ -85,7 +85,7 @@ export class RecordedCycles {
   #kill(random: Random): RecordedCrash {
     const { events, write, at } = this.#pickPrefixAfter("acknowledged", random);
     return {
-      files: extractStoreFiles(filesAfterKill(events)),
+      files: extractStoreFiles(computeFilesAfterKill(events)),
       lastRequiredWrite: write,
       what: `killed at ${at}`,
     };
@@ -94,7 +94,7 @@ export class RecordedCycles {
   /** Simulates a power loss at a random moment after the first write has become durable. */
   losePower(random: Random): RecordedCrash {
     const { events, write, at } = this.#pickPrefixAfter("sure", random);
-    const files = extractStoreFiles(filesAfterPowerLoss(events, random));
+    const files = extractStoreFiles(computeFilesAfterPowerLoss(events, random));
     return { files, lastRequiredWrite: write, what: `power lost at ${at}` };
   }
 
@@ -153,7 +153,7 @@ export function recordOnce(
   const trace = `${dir}.trace`;
   if (!fs.existsSync(trace)) {
     writeFiles(path.join(dir, STORE_FOLDER), start ?? new Map());
-    const args = [...straceArguments(`${trace}.tmp`), ...command];
+    const args = [...buildStraceArgs(`${trace}.tmp`), ...command];
     // The program sends its status lines directly to the parent of this process.
     const stdio = ["ignore", "ignore", "pipe", LINES_FD] as const;
     const { status, stderr } = spawnSync("strace", args, { encoding: "utf8", stdio: [...stdio] });

@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { ConformanceFailure } from "../../engines/conformance/expect.ts";
-import { EndFailure, HangFailure, launch } from "../../engines/conformance/process.ts";
+import { EndFailure, HangFailure, launchChild } from "../../engines/conformance/process.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
@@ -233,7 +233,7 @@ class EngineFaultRunner {
       return await this.#sendRequest(request);
     } catch (error) {
       if (!(error instanceof ConformanceFailure)) throw error;
-      if (error instanceof EndFailure && error.isAsked) return { notTried: INTERRUPTED };
+      if (error instanceof EndFailure && error.isInterrupted) return { notTried: INTERRUPTED };
       const outcome = error instanceof HangFailure ? "hang" : "crash";
       return { outcome, what: `case ${n}: ${error.message}` };
     }
@@ -262,7 +262,7 @@ class EngineFaultRunner {
     fs.rmSync(dir, { recursive: true, force: true });
     fs.mkdirSync(dir, { recursive: true });
     const task = { ...this.#createTask(dir), task: "try" };
-    this.#child = new EngineChild(launch(task, tempDir, ENGINE_PROCESS_PATH), limits);
+    this.#child = new EngineChild(launchChild(task, tempDir, ENGINE_PROCESS_PATH), limits);
     try {
       const scopes = await this.#child.readResponse(Math.min(leftMs, limits.startMs));
       this.#scopes = JSON.parse(scopes);

@@ -6,7 +6,7 @@
 
 import { EngineError } from "../../engines/errors.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
-import { nodeProblem } from "../../engines/storage/node-version.ts";
+import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import { findPlatformProblem } from "../../engines/storage/platform.ts";
 import { describeUnknownName } from "../../workloads/nearest.ts";
 import { systemTimer } from "../measure/timer.ts";
@@ -163,7 +163,8 @@ function checkOptions(options: unknown, known: readonly OptionName[]): void {
 }
 
 function checkPlatform(): void {
-  const problem = findPlatformProblem(process.platform) ?? nodeProblem(process.versions.node);
+  const problem =
+    findPlatformProblem(process.platform) ?? findNodeVersionProblem(process.versions.node);
   if (problem !== undefined) throw new EngineError("ENGINE_UNAVAILABLE", problem);
 }
 

@@ -13,8 +13,8 @@
 // 4. The last level holds every key. It does not grow, because each new value replaces an old one.
 
 import type { EngineStats } from "../../engines/engine.ts";
-import { falsePositiveRate } from "../../engines/lsm/filter.ts";
-import { fullRunsBytes } from "../../engines/lsm/policies/lazy-leveled.ts";
+import { estimateFalsePositiveRate } from "../../engines/lsm/filter.ts";
+import { computeRunMergeThresholdBytes } from "../../engines/lsm/policies/lazy-leveled.ts";
 import { completeLsmSettings } from "../../engines/lsm/settings.ts";
 import type { Row } from "../../reports/model/result.ts";
 
@@ -81,7 +81,7 @@ export function predictTree(row: Row, isUniform: boolean): NonNullable<Row["mode
   const { compress, filter, filterBitsPerKey, filterBitsByRun } = settings;
   const keysPerByte = records / shape.levelBytes.at(-1)!;
   const rates = listProbedTableSizes(row).map((bytes) => {
-    return falsePositiveRate(filter, bytes * keysPerByte, filterBitsPerKey);
+    return estimateFalsePositiveRate(filter, bytes * keysPerByte, filterBitsPerKey);
   });
   return {
     tableWriteAmplification: predictWriteAmplification(shape),
@@ -121,7 +121,7 @@ function computeTreeShape(
   }
   const levelBytes = levels.slice(1).flatMap(({ bytes }) => (bytes > 0 ? [bytes] : []));
   const isLazy = compaction === "lazy-leveled";
-  const minBytes = isLazy ? fullRunsBytes(levelBytes.at(-1) ?? 0, sizeRatio) : 0;
+  const minBytes = isLazy ? computeRunMergeThresholdBytes(levelBytes.at(-1) ?? 0, sizeRatio) : 0;
   const pushedDownBytes = Math.max(trigger * flushBytes, minBytes);
   return { flushBytes, trigger, pushedDownBytes, levelBytes };
 }

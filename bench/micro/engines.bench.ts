@@ -10,8 +10,8 @@ import { openEngine } from "../../engines/registry.ts";
 import { KeyIndex } from "../../engines/storage/key-index.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
-  newRecordBuffer,
   RecordKind,
   recordBytes,
   verifyRecord,
@@ -71,7 +71,7 @@ const FILE = 3;
 /** Encoding and verifying a log record of our engines, with 16 B of key and 100 B of value. */
 export async function createRecordBenchmarks(): Promise<MicroBenchmark[]> {
   const length = recordBytes(KEY.length, LOG_VALUE.length);
-  const buffer = newRecordBuffer(LOG_RECORDS * length);
+  const buffer = createRecordBuffer(LOG_RECORDS * length);
   const encodeAll = () => {
     for (let i = 0; i < LOG_RECORDS; i++) {
       const at = i * length;

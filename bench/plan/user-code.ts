@@ -1,7 +1,7 @@
 // Finds the user-supplied code in runs: an engine, an `lsm` compaction policy, or a database
 // adapter.
 
-import { policyNames } from "../../engines/lsm/policies/load.ts";
+import { listPolicyNames } from "../../engines/lsm/policies/load.ts";
 import { engineNames } from "../../engines/registry.ts";
 import { MODULE_ADDRESS_PATTERN } from "../stores/served/scheme.ts";
 import type { PlannedRun } from "./planned-run.ts";
@@ -16,7 +16,7 @@ export function listUserCode(engine: string, settings: EngineSettings = {}): str
   return [compaction]
     .flat()
     .map(String)
-    .filter((name) => !policyNames().includes(name));
+    .filter((name) => !listPolicyNames().includes(name));
 }
 
 /** Returns the module in an address such as `./mine.ts#mine://HOST:PORT`, if the run has one. */

@@ -13,7 +13,7 @@ import fs from "node:fs";
 import path from "node:path";
 import { EngineError } from "../../engines/errors.ts";
 import { type FolderLock, LOCK_NAME } from "../../engines/storage/filesystem.ts";
-import { bootOf } from "../../engines/storage/log-file.ts";
+import { getBootId } from "../../engines/storage/log-file.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
 import { hash64 } from "../../engines/storage/xxhash.ts";
@@ -252,7 +252,7 @@ function explainUnusable({ state, openSince }: Description): string {
 function isUsable({ state, openSince }: Description): boolean {
   // 0 means that the boot id is unknown.
   const isIntact =
-    openSince === undefined || (openSince > 0 && openSince === bootOf(nodeFileSystem));
+    openSince === undefined || (openSince > 0 && openSince === getBootId(nodeFileSystem));
   return isIntact && (state === "filled" || state === "updated");
 }
 
@@ -325,7 +325,7 @@ function remove(dir: string): void {
  * @param isSynced whether the data that the engine flushes survives a power loss
  */
 export function markStoreOpen({ dir, changes }: KeptFolder, isSynced: boolean): void {
-  const openSince = isSynced ? undefined : bootOf(nodeFileSystem);
+  const openSince = isSynced ? undefined : getBootId(nodeFileSystem);
   update(dir, ({ state }) => ({ state: changes === undefined ? "loading" : state, openSince }));
   if (changes === undefined) fs.rmSync(dir, { recursive: true, force: true });
 }

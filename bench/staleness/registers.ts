@@ -1,7 +1,7 @@
 // Checks whether the recorded history is linearizable, treating each record as a register.
 
 import { checkLinearizability } from "../../cluster/checking/linearizability.ts";
-import { shortestViolation } from "../../cluster/checking/shortest.ts";
+import { findMinimalViolation } from "../../cluster/checking/shortest.ts";
 import type { Linearizable } from "../../reports/model/result.ts";
 import type { HistoryLog } from "./history-log.ts";
 
@@ -18,14 +18,14 @@ export function checkRegisterHistory({ events }: Pick<HistoryLog, "events">): Li
   const keys = new Set(events.map(({ key }) => key)).size;
   const verdict = { verdict: linearizable, operations, keys };
   if (firstViolation === undefined) return verdict;
-  const example = shortestViolation(events.filter(({ key }) => key === firstViolation.key));
+  const example = findMinimalViolation(events.filter(({ key }) => key === firstViolation.key));
   return { ...verdict, example: example.map(describeOperation) };
 }
 
 function describeOperation({
   invoke,
   completion,
-}: ReturnType<typeof shortestViolation>[number]): string {
+}: ReturnType<typeof findMinimalViolation>[number]): string {
   const { f, key, value, process, time } = invoke;
   const seconds = (ns: number) => `${(ns / 1e9).toFixed(6)} s`;
   const end = completion?.type === "ok" ? seconds(completion.time) : "no response";

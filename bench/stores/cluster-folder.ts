@@ -2,7 +2,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { MARK_NAME, readIdentity } from "../../engines/storage/folder.ts";
+import { MARKER_NAME, readIdentity } from "../../engines/storage/folder.ts";
 import { quoteShellArg } from "../../reports/text/format.ts";
 import { UsageError } from "../system/usage.ts";
 import { formatClusterFlags, type MarkedCluster, parseClusterMark } from "./cluster-mark.ts";
@@ -13,7 +13,7 @@ import { type MeasuredCluster, sumCentreCounts } from "./measured-cluster.ts";
  * corrupt marker; opening the store reports the details.
  */
 export function readFolderMarker(dir: string): string | undefined {
-  const file = path.join(dir, MARK_NAME);
+  const file = path.join(dir, MARKER_NAME);
   return fs.existsSync(file) ? readIdentity(fs.readFileSync(file))?.engine : undefined;
 }
 

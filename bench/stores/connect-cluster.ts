@@ -1,7 +1,7 @@
 // Connects a program to a running cluster, using the system clock and timers.
 
 import { ClusterError } from "../../cluster/errors.ts";
-import { clientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
+import { createClientCredentials, type Identity } from "../../cluster/transport/grpc/access.ts";
 import {
   type Connection,
   type ConnectOptions,
@@ -42,6 +42,6 @@ export async function connectCluster(
     ...createRuntimeWithoutNetwork(`client-${process.pid}`, parts),
     turns: systemTimer,
   };
-  const credentials = tls && { credentials: clientCredentials(tls) };
+  const credentials = tls && { credentials: createClientCredentials(tls) };
   return connect(world, { ...options, ...credentials, addresses: list });
 }

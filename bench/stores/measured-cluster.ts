@@ -2,8 +2,8 @@
 // to it, clusters are created from it, and rows take their labels and settings from it.
 
 import { type ConflictMode, createKeyspace, type Keyspace } from "../../cluster/keyspace.ts";
-import type { Consistency, QuorumNeed } from "../../cluster/replication/consistency.ts";
-import { needOf } from "../../cluster/replication/quorum-count.ts";
+import type { Consistency, QuorumRequirement } from "../../cluster/replication/consistency.ts";
+import { computeQuorumRequirement } from "../../cluster/replication/quorum-count.ts";
 import { Topology } from "../../cluster/replication/topology.ts";
 import { fixedPartitions } from "../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../cluster/ring/plan.ts";
@@ -214,8 +214,8 @@ export function checkQuorums(
     localDc: Object.keys(nodes)[0]!,
     pending: [],
   };
-  needOf(read, { ...context, operation: "read" });
-  needOf(write, { ...context, operation: "write" });
+  computeQuorumRequirement(read, { ...context, operation: "read" });
+  computeQuorumRequirement(write, { ...context, operation: "write" });
 }
 
 /**
@@ -228,7 +228,7 @@ export function computeQuorumNeedInCentre(
   dc: string,
   consistency: Consistency,
   operation: "read" | "write",
-): QuorumNeed {
+): QuorumRequirement {
   const key = JSON.stringify(replicas);
   let placement = placements.get(key);
   if (placement === undefined) {
@@ -236,7 +236,13 @@ export function computeQuorumNeedInCentre(
     placements.set(key, placement);
   }
   const { keyspace, topology } = placement;
-  return needOf(consistency, { keyspace, topology, localDc: dc, pending: [], operation });
+  return computeQuorumRequirement(consistency, {
+    keyspace,
+    topology,
+    localDc: dc,
+    pending: [],
+    operation,
+  });
 }
 
 /**
@@ -305,14 +311,14 @@ export function countTolerableLosses(
   };
 }
 
-function countSpareNodes(replicas: ByCentre, { nodes, perDc }: QuorumNeed): number {
+function countSpareNodes(replicas: ByCentre, { nodes, perDc }: QuorumRequirement): number {
   const spare = perDc.map((need) => replicas[need.dc]! - need.nodes);
   return Math.min(sumCentreCounts(replicas) - nodes, ...spare);
 }
 
 function countSpareCentres(
   replicas: ByCentre,
-  { nodes, perDc }: QuorumNeed,
+  { nodes, perDc }: QuorumRequirement,
   clientCentre: string,
 ): number {
   const others = listClientCentres(replicas).filter((dc) => dc !== clientCentre);
@@ -390,7 +396,7 @@ export function quorumsAlwaysOverlap(
   });
 }
 
-function sumRequiredNodes(perDc: QuorumNeed["perDc"]): number {
+function sumRequiredNodes(perDc: QuorumRequirement["perDc"]): number {
   return perDc.reduce((sum, { nodes }) => sum + nodes, 0);
 }
 

@@ -4,7 +4,7 @@
 
 import type { EngineModule, EngineOptions } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";
-import { logBufferBytes } from "../../engines/storage/record.ts";
+import { computeLogBufferBytes } from "../../engines/storage/record.ts";
 
 const MEMORY = "memory";
 /** Range of the setting `memoryBytes`. */
@@ -32,6 +32,6 @@ export function fitSettingsToCache(
   explicit: EngineOptions["settings"] = {},
 ): EngineOptions["settings"] {
   if (engine !== MEMORY) return explicit;
-  const hotBytes = cacheBytes - logBufferBytes(cacheBytes);
+  const hotBytes = cacheBytes - computeLogBufferBytes(cacheBytes);
   return { memoryBytes: Math.min(HOT_BYTES_MAX, Math.max(HOT_BYTES_MIN, hotBytes)), ...explicit };
 }

@@ -17,7 +17,7 @@ import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.
 import type { EngineOptions } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
-import { absoluteModule } from "../../engines/user-module.ts";
+import { toAbsoluteSpecifier } from "../../engines/user-module.ts";
 import type { StartedNode } from "../../reports/model/cluster.ts";
 import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyOptions } from "../faults/tcp-proxy.ts";
@@ -76,7 +76,7 @@ const PORT = /(?<=127\.0\.0\.1:|"port": )\d+/g;
 /** Makes module paths absolute, since nodes may be restarted from another working directory. */
 function withAbsoluteModules(settings: EngineOptions["settings"]): EngineOptions["settings"] {
   const absolute = Object.entries(settings).map(([name, value]) => {
-    return [name, typeof value === "string" ? absoluteModule(value) : value];
+    return [name, typeof value === "string" ? toAbsoluteSpecifier(value) : value];
   });
   return Object.fromEntries(absolute);
 }

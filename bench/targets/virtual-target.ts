@@ -1,15 +1,15 @@
 // The run target for a simulated cluster, which runs in virtual time with modelled message
 // latencies.
 
-import { type ClientOptions, limitsOf } from "../../cluster/client/options.ts";
+import { type ClientOptions, resolveClientLimits } from "../../cluster/client/options.ts";
 import { ClusterClient } from "../../cluster/client.ts";
 import type { Keyspace } from "../../cluster/keyspace.ts";
 import { ClusterNode } from "../../cluster/node.ts";
 import type { Ring } from "../../cluster/ring/ring.ts";
-import { clientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";
+import { createSimulatedClientRuntime } from "../../cluster/simulation/cluster/client-runtime.ts";
 import { OracleLiveness } from "../../cluster/simulation/cluster/oracle.ts";
 import type { SimulatedFault } from "../../cluster/simulation/world/faults.ts";
-import type { DelayOf, DistanceOf } from "../../cluster/simulation/world/network.ts";
+import type { DelayModel, DistanceLookup } from "../../cluster/simulation/world/network.ts";
 import type { Scheduler } from "../../cluster/simulation/world/scheduler.ts";
 import { World } from "../../cluster/simulation/world/world.ts";
 import { Kind } from "../../cluster/wire/message.ts";
@@ -61,8 +61,8 @@ export async function createVirtualTarget(
     keyspace,
     ring,
     random,
-    delayOf: legs.sampleDelayUs,
-    distanceOf:
+    getDelayUs: legs.sampleDelayUs,
+    getDistance:
       cluster.wanMs === 0
         ? undefined
         : (from, to) => (isSameCentre(from, to) ? undefined : wanLatency),
@@ -70,7 +70,7 @@ export async function createVirtualTarget(
   const oneWayMs = cluster.wanMs + model.remoteMs;
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
-    const runtime = clientRuntime(world, id, random.split(id));
+    const runtime = createSimulatedClientRuntime(world, id, random.split(id));
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new ClusterStoreClient(client, keyspace, cluster);
   });
@@ -115,7 +115,7 @@ export async function createVirtualTarget(
  * otherwise fail. An attempt may take three round trips.
  */
 function scaleTimeouts(options: ClientOptions, oneWayMs: number): ClientOptions {
-  const { timeoutMs, attemptTimeoutMs } = limitsOf(options);
+  const { timeoutMs, attemptTimeoutMs } = resolveClientLimits(options);
   const factor = Math.max(1, (6 * oneWayMs) / attemptTimeoutMs);
   return { ...options, timeoutMs: factor * timeoutMs, attemptTimeoutMs: factor * attemptTimeoutMs };
 }
@@ -167,9 +167,9 @@ interface WorldOptions {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly random: Random;
-  readonly delayOf: DelayOf;
+  readonly getDelayUs: DelayModel;
   /** Additional latency between data centres; undefined if there is none. */
-  readonly distanceOf: DistanceOf | undefined;
+  readonly getDistance: DistanceLookup | undefined;
 }
 
 function createClusterWorld(
@@ -222,7 +222,7 @@ function createClusterWorld(
       return { start, stop: () => node.stop() };
     },
   });
-  world.probes.calm();
+  world.probes.disableBuggify();
   return { world, engines, ready: ready.promise };
 }
 
@@ -314,7 +314,7 @@ class MessageLegs {
     this.#sampledNs = Object.fromEntries(histograms) as Record<LegName, Histogram>;
   }
 
-  readonly sampleDelayUs: DelayOf = (from, to, datagram, random) => {
+  readonly sampleDelayUs: DelayModel = (from, to, datagram, random) => {
     if (this.#isClient(from) || this.#isClient(to)) return CLIENT_US;
     const name = LEG_BY_MESSAGE_KIND.get(datagram[0]);
     if (name === undefined) return undefined;

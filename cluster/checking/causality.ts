@@ -21,7 +21,7 @@
 
 import assert from "node:assert";
 import { HistoryError, type HistoryEvent } from "./history.ts";
-import { type Pair, pairEvents, shown } from "./operation.ts";
+import { type EventPair, pairEvents, quoteInput } from "./operation.ts";
 
 export interface RecordedWrite {
   /** The index of the write within its key, in invocation order. */
@@ -77,38 +77,44 @@ interface KeyBuilder extends KeyHistory {
  * Groups the writes and reads by key. Throws HISTORY_VALUE for a value that is missing or written
  * twice, and for an unknown context. Also throws the errors of `pairEvents`.
  */
-export function causalHistory(
+export function buildCausalHistory(
   events: readonly HistoryEvent[],
   pasts: "with pasts" | "without pasts" = "with pasts",
 ): Map<string, KeyHistory> {
-  const rules = { lineOf: (position: number) => position + 1, processesReturn: false };
+  const rules = { getLine: (position: number) => position + 1, reusesProcesses: false };
   const pairs = pairEvents(events, rules).filter(({ completion }) => completion?.type !== "fail");
   const keys = new Map<string, KeyBuilder>();
-  for (const [key, ofKey] of Map.groupBy(pairs, ({ invoke }) => invoke.key)) {
-    const isWrite = ({ invoke }: Pair<HistoryEvent>) => invoke.f !== "get";
-    const size = pasts === "with pasts" ? ofKey.filter(isWrite).length : 0;
-    const parts = { writes: [], reads: [], deletes: [], byValue: new Map(), contexts: new Map() };
-    keys.set(key, { key, size, ...parts });
+  for (const [key, keyPairs] of Map.groupBy(pairs, ({ invoke }) => invoke.key)) {
+    const isWrite = ({ invoke }: EventPair<HistoryEvent>) => invoke.f !== "get";
+    const size = pasts === "with pasts" ? keyPairs.filter(isWrite).length : 0;
+    const collections = {
+      writes: [],
+      reads: [],
+      deletes: [],
+      byValue: new Map(),
+      contexts: new Map(),
+    };
+    keys.set(key, { key, size, ...collections });
   }
-  const made = new Map<Pair<HistoryEvent>, RecordedWrite>();
-  for (const { pair, isCall } of inOrder(pairs, events.length)) {
+  const writesByPair = new Map<EventPair<HistoryEvent>, RecordedWrite>();
+  for (const { pair, isCall } of iterateInTimeOrder(pairs, events.length)) {
     const key = keys.get(pair.invoke.key)!;
     if (isCall) {
-      if (pair.invoke.f !== "get") made.set(pair, addWrite(key, pair));
+      if (pair.invoke.f !== "get") writesByPair.set(pair, addWrite(key, pair));
     } else if (pair.completion?.type === "ok") {
-      addAnswer(key, pair, made.get(pair));
+      addResponse(key, pair, writesByPair.get(pair));
     }
   }
   return keys;
 }
 
-function* inOrder(
-  pairs: readonly Pair<HistoryEvent>[],
-  events: number,
-): Generator<{ pair: Pair<HistoryEvent>; isCall: boolean }> {
+function* iterateInTimeOrder(
+  pairs: readonly EventPair<HistoryEvent>[],
+  eventCount: number,
+): Generator<{ pair: EventPair<HistoryEvent>; isCall: boolean }> {
   const calls = new Map(pairs.map((pair) => [pair.call, pair]));
   const ends = new Map(pairs.map((pair) => [pair.end, pair]));
-  for (let position = 0; position < events; position++) {
+  for (let position = 0; position < eventCount; position++) {
     const call = calls.get(position);
     if (call !== undefined) yield { pair: call, isCall: true };
     const end = ends.get(position);
@@ -118,17 +124,17 @@ function* inOrder(
 
 function addWrite(
   key: KeyBuilder,
-  { invoke, completion, call, end }: Pair<HistoryEvent>,
+  { invoke, completion, call, end }: EventPair<HistoryEvent>,
 ): RecordedWrite {
-  const value = writtenValue(invoke, call);
-  const session = sessionOf(invoke);
+  const value = getWrittenValue(invoke, call);
+  const session = getSession(invoke);
   const id = key.writes.length;
-  const past = emptyPast(key);
+  const past = createEmptyPast(key);
   if (key.size > 0) {
     assert(id < key.size, "a write id must be below the number of writes counted for its key");
     past.add(id);
   }
-  if (invoke.ctxIn !== undefined) past.addAll(contextOf(key, invoke.ctxIn, session, call));
+  if (invoke.ctxIn !== undefined) past.addAll(resolveContext(key, invoke.ctxIn, session, call));
   if (invoke.f === "cas") {
     const expected = key.byValue.get(String(invoke.value?.[0]));
     if (expected !== undefined) past.addAll(expected.past);
@@ -143,18 +149,18 @@ function addWrite(
     throw new HistoryError(
       "HISTORY_VALUE",
       call + 1,
-      `${shown(value)} was already written to key ${shown(key.key)} on line ${first}; ` +
+      `${quoteInput(value)} was already written to key ${quoteInput(key.key)} on line ${first}; ` +
         "written values must be unique, so that each identifies its write",
     );
   } else key.byValue.set(value, write);
   return write;
 }
 
-function emptyPast({ size }: KeyBuilder): WriteSet {
+function createEmptyPast({ size }: KeyBuilder): WriteSet {
   return size === 0 ? NO_PAST : new WriteSet(size);
 }
 
-function writtenValue({ f, value }: HistoryEvent, position: number): string | null {
+function getWrittenValue({ f, value }: HistoryEvent, position: number): string | null {
   if (f === "delete") return null;
   const written = f === "cas" ? value?.[1] : value;
   if (typeof written === "string" && (f === "cas") === Array.isArray(value)) return written;
@@ -167,35 +173,40 @@ function writtenValue({ f, value }: HistoryEvent, position: number): string | nu
 }
 
 /** Returns the writes that a client with this context has seen (I1 at the top of this file). */
-function contextOf(key: KeyBuilder, name: string, session: string, position: number): WriteSet {
+function resolveContext(
+  key: KeyBuilder,
+  name: string,
+  session: string,
+  position: number,
+): WriteSet {
   const context = key.contexts.get(name);
   if (context !== undefined) return context.bySession.get(session) ?? context.all;
   throw new HistoryError(
     "HISTORY_VALUE",
     position + 1,
-    `no earlier response for key ${shown(key.key)} returned the context ${shown(name)}; ` +
-      "record the response that the context came from",
+    `no earlier response for key ${quoteInput(key.key)} returned the context ` +
+      `${quoteInput(name)}; record the response that the context came from`,
   );
 }
 
-function addAnswer(
+function addResponse(
   key: KeyBuilder,
-  { invoke, completion, call, end }: Pair<HistoryEvent>,
-  own: RecordedWrite | undefined,
+  { invoke, completion, call, end }: EventPair<HistoryEvent>,
+  ownWrite: RecordedWrite | undefined,
 ): void {
-  const answer = completion!;
-  const values = returnedValues(answer);
+  const response = completion!;
+  const values = getReturnedValues(response);
   const writes = values.map((value) => key.byValue.get(value));
-  const past = emptyPast(key);
+  const past = createEmptyPast(key);
   for (const write of writes) if (write !== undefined) past.addAll(write.past);
-  const session = sessionOf(invoke);
+  const session = getSession(invoke);
   if (invoke.f === "get") key.reads.push({ session, call, end, values, writes, past });
-  if (answer.ctxOut === undefined) return;
-  if (own !== undefined) past.addAll(own.past);
-  const context = key.contexts.get(answer.ctxOut);
+  if (response.ctxOut === undefined) return;
+  if (ownWrite !== undefined) past.addAll(ownWrite.past);
+  const context = key.contexts.get(response.ctxOut);
   if (context === undefined) {
     const all = key.size === 0 ? past : past.clone();
-    key.contexts.set(answer.ctxOut, { all, bySession: new Map([[session, past]]) });
+    key.contexts.set(response.ctxOut, { all, bySession: new Map([[session, past]]) });
   } else {
     context.all.addAll(past);
     context.bySession.set(session, past);
@@ -203,12 +214,12 @@ function addAnswer(
 }
 
 /** Returns the values in an operation's response; for a put or delete, only its siblings. */
-function returnedValues({ f, value, siblings }: HistoryEvent): readonly string[] {
+function getReturnedValues({ f, value, siblings }: HistoryEvent): readonly string[] {
   if (siblings !== undefined) return siblings;
   return f === "get" && typeof value === "string" ? [value] : [];
 }
 
-function sessionOf({ session, process }: HistoryEvent): string {
+function getSession({ session, process }: HistoryEvent): string {
   return session ?? `process ${process}`;
 }
 
@@ -216,13 +227,17 @@ function sessionOf({ session, process }: HistoryEvent): string {
  * Finds the first write in `expected` that is missing from `actual`. Ignores writes in the past of
  * a delete that began before position `before` (I2 at the top of this file).
  */
-export function missingWrite(
+export function findMissingWrite(
   { writes, deletes }: KeyHistory,
-  wanted: WriteSet,
-  have: WriteSet,
+  expected: WriteSet,
+  actual: WriteSet,
   before: number,
 ): RecordedWrite | undefined {
-  for (let id = wanted.nextMissing(have, 0); id >= 0; id = wanted.nextMissing(have, id + 1)) {
+  for (
+    let id = expected.nextMissing(actual, 0);
+    id >= 0;
+    id = expected.nextMissing(actual, id + 1)
+  ) {
     if (!deletes.some(({ past, call }) => call < before && past.has(id))) return writes[id];
   }
   return undefined;
@@ -231,11 +246,11 @@ export function missingWrite(
 /** Describes a write for a message: `put "a:1" (line 3)`. */
 export function describeWrite({ value, call }: RecordedWrite): string {
   const line = call + 1;
-  return value === null ? `delete (line ${line})` : `put ${shown(value)} (line ${line})`;
+  return value === null ? `delete (line ${line})` : `put ${quoteInput(value)} (line ${line})`;
 }
 
 /** Returns the 1-based event numbers of the operations, for a `Violation`. */
-export function eventNumbers(operations: readonly { call: number; end: number }[]): number[] {
+export function listEventNumbers(operations: readonly { call: number; end: number }[]): number[] {
   const positions = operations.flatMap(({ call, end }) => [call, end]).filter(Number.isFinite);
   return [...new Set(positions)].sort((a, b) => a - b).map((position) => position + 1);
 }
@@ -276,8 +291,8 @@ export class WriteSet {
     const words = this.#words;
     let mask = -1 << (from & 31);
     for (let i = from >>> 5; i < words.length; i++) {
-      const left = words[i]! & ~other.#words[i]! & mask;
-      if (left !== 0) return 32 * i + (31 - Math.clz32(left & -left));
+      const missingBits = words[i]! & ~other.#words[i]! & mask;
+      if (missingBits !== 0) return 32 * i + (31 - Math.clz32(missingBits & -missingBits));
       mask = -1;
     }
     return -1;

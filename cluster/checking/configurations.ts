@@ -7,10 +7,10 @@
 // The two sets are the required and the optional operations (models.ts). Equal hashes are confirmed
 // by comparing the records. Using two growable arrays avoids a Set's limit of 2^24 entries.
 
-const LOAD_MAX = 0.7;
+const LOAD_FACTOR_MAX = 0.7;
 const HEADER_WORDS = 5;
 
-export class Memo {
+export class ConfigurationMemo {
   #slots = new Int32Array(2 * 1024);
   #arena = new Int32Array(4096);
   #used = 1;
@@ -27,7 +27,7 @@ export class Memo {
 
   /** Adds a configuration. Returns false if it was already present. */
   add(required: OperationSet, optional: OperationSet, state: number): boolean {
-    const hash = spread(spread(required.hash ^ Math.imul(state, 0x9e3779b1)) ^ optional.hash);
+    const hash = mixHash(mixHash(required.hash ^ Math.imul(state, 0x9e3779b1)) ^ optional.hash);
     const mask = this.#slots.length / 2 - 1;
     let slot = hash & mask;
     for (;;) {
@@ -41,13 +41,13 @@ export class Memo {
     this.#slots[2 * slot] = hash;
     this.#slots[2 * slot + 1] = this.#store(required, optional, state);
     this.#size++;
-    if (this.#size > (mask + 1) * LOAD_MAX) this.#grow();
+    if (this.#size > (mask + 1) * LOAD_FACTOR_MAX) this.#grow();
     return true;
   }
 
   #store(required: OperationSet, optional: OperationSet, state: number): number {
     const offset = this.#used;
-    const needed = HEADER_WORDS + span(required) + span(optional);
+    const needed = HEADER_WORDS + countActiveWords(required) + countActiveWords(optional);
     if (offset + needed > this.#arena.length) {
       const arena = new Int32Array(Math.max(2 * this.#arena.length, offset + needed));
       arena.set(this.#arena);
@@ -101,7 +101,7 @@ export class Memo {
 }
 
 /** Counts the words from `low` to `high`; 0 for an empty and for a full set. */
-function span({ low, high }: OperationSet): number {
+function countActiveWords({ low, high }: OperationSet): number {
   return Math.max(0, high - low + 1);
 }
 
@@ -136,7 +136,7 @@ export class OperationSet {
     const { words } = this;
     const word = i >>> 5;
     words[word]! |= 1 << (i & 31);
-    this.hash ^= spread(i);
+    this.hash ^= mixHash(i);
     if (word > this.high) this.high = word;
     while (words[this.low] === -1) this.low++;
   }
@@ -146,14 +146,14 @@ export class OperationSet {
     const { words } = this;
     const word = i >>> 5;
     words[word]! &= ~(1 << (i & 31));
-    this.hash ^= spread(i);
+    this.hash ^= mixHash(i);
     if (word < this.low) this.low = word;
     while (this.high >= 0 && words[this.high] === 0) this.high--;
   }
 }
 
 /** The finalizer of MurmurHash3, which gives similar values very different hashes. */
-function spread(value: number): number {
+function mixHash(value: number): number {
   let bits = Math.imul((value + 1) ^ ((value + 1) >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
   return bits ^ (bits >>> 16);

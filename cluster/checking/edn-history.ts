@@ -6,15 +6,15 @@
 import { EdnKeyword, EdnMap, EdnOther, type EdnValue, readEdn } from "./edn.ts";
 import { HistoryError } from "./history.ts";
 import {
-  eventType,
-  hasJudgedValue,
+  hasCheckedValue,
   type OperationName,
-  operationName,
+  parseEventType,
+  parseOperationName,
+  quoteInput,
   type RecordedEvent,
   type RecordedHistory,
   type RecordedValue,
   type Scalar,
-  shown,
 } from "./operation.ts";
 
 /** @param isIndependent whether values are `[key value]`, as in jepsen.independent */
@@ -33,7 +33,7 @@ export function parseEdnHistory(text: string, isIndependent: boolean): RecordedH
       "the history is empty; check that the file is complete",
     );
   }
-  return { events, failedCasRan: false, processesReturn: true, answersRepeat: false };
+  return { events, failedCasRan: false, reusesProcesses: true, completionsRepeatValue: false };
 }
 
 function addEvent(events: RecordedEvent[], form: EdnValue, keys?: IndependentKeys): void {
@@ -48,31 +48,37 @@ function addEvent(events: RecordedEvent[], form: EdnValue, keys?: IndependentKey
   const process = form.entries.get("process");
   if (process instanceof EdnKeyword && process.name === "nemesis") return;
   if (typeof process !== "number" || !Number.isSafeInteger(process)) {
-    throw missing(form, "process", "an integer below 2^53, or :nemesis");
+    throw createMissingFieldError(form, "process", "an integer below 2^53, or :nemesis");
   }
   const { line } = form;
-  const f = operationName(nameOf(form, "f"), line);
-  const type = eventType(nameOf(form, "type"), line);
-  const named = form.entries.has("key") ? String(scalarOf(form.entries.get("key"), line)) : "";
-  const given = { line, process, type, f };
-  const told = form.entries.get("value");
-  const { key, value } = keys?.split(given, told) ?? { key: named, value: told };
-  const isJudged = hasJudgedValue(type, f);
-  events.push({ ...given, key, value: isJudged ? ednValue(value, f, line) : undefined });
+  const f = parseOperationName(getKeywordName(form, "f"), line);
+  const type = parseEventType(getKeywordName(form, "type"), line);
+  const explicitKey = form.entries.has("key")
+    ? String(ednToScalar(form.entries.get("key"), line))
+    : "";
+  const header = { line, process, type, f };
+  const rawValue = form.entries.get("value");
+  const { key, value } = keys?.split(header, rawValue) ?? { key: explicitKey, value: rawValue };
+  const isChecked = hasCheckedValue(type, f);
+  events.push({
+    ...header,
+    key,
+    value: isChecked ? ednToRecordedValue(value, f, line) : undefined,
+  });
 }
 
-function nameOf(map: EdnMap, key: string): string {
+function getKeywordName(map: EdnMap, key: string): string {
   const value = map.entries.get(key);
   if (value instanceof EdnKeyword) return value.name;
   if (typeof value === "string") return value;
-  throw missing(map, key, "a keyword");
+  throw createMissingFieldError(map, key, "a keyword");
 }
 
-function missing(map: EdnMap, key: string, what: string): HistoryError {
+function createMissingFieldError(map: EdnMap, key: string, expected: string): HistoryError {
   return new HistoryError(
     "HISTORY_VALUE",
     map.line,
-    `the event requires :${key} (${what}); add it, or remove the event`,
+    `the event requires :${key} (${expected}); add it, or remove the event`,
   );
 }
 
@@ -81,13 +87,15 @@ function missing(map: EdnMap, key: string, what: string): HistoryError {
 /**
  * Converts the value of an event: a scalar, a pair of scalars, any list for a read, or undefined.
  */
-export function ednValue(
+export function ednToRecordedValue(
   value: EdnValue | undefined,
   f: OperationName,
   line: number,
 ): RecordedValue {
-  if (!Array.isArray(value)) return scalarOf(value as Exclude<EdnValue, readonly EdnValue[]>, line);
-  if (value.length === 2 || f === "read") return value.map((part) => pairPart(part, line));
+  if (!Array.isArray(value))
+    return ednToScalar(value as Exclude<EdnValue, readonly EdnValue[]>, line);
+  if (value.length === 2 || f === "read")
+    return value.map((element) => toListElement(element, line));
   throw new HistoryError(
     "HISTORY_VALUE",
     line,
@@ -96,13 +104,13 @@ export function ednValue(
   );
 }
 
-function pairPart(value: EdnValue | undefined, line: number): Scalar {
-  const scalar = scalarOf(value, line);
+function toListElement(value: EdnValue | undefined, line: number): Scalar {
+  const scalar = ednToScalar(value, line);
   return scalar === undefined ? null : scalar;
 }
 
 /** Converts an edn value to a scalar. Throws HISTORY_VALUE for values that cannot be compared. */
-export function scalarOf(value: EdnValue | undefined, line: number): Scalar | undefined {
+export function ednToScalar(value: EdnValue | undefined, line: number): Scalar | undefined {
   if (value instanceof EdnKeyword) return `:${value.name}`;
   if (value instanceof EdnMap || value instanceof EdnOther || Array.isArray(value)) {
     const form = value instanceof EdnMap ? "{...}" : "[...]";
@@ -110,7 +118,7 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `${shown(text)} is not supported as the value of a register; correct it, use ` +
+      `${quoteInput(text)} is not supported as the value of a register; correct it, use ` +
         "--independent if values are [key value], or use another checker",
     );
   }
@@ -125,15 +133,15 @@ export function scalarOf(value: EdnValue | undefined, line: number): Scalar | un
 
 export class IndependentKeys {
   /** The key in the last invocation of each process. */
-  readonly #asked = new Map<number, string>();
+  readonly #invokedKeys = new Map<number, string>();
 
   /** Splits an event's value into key and value. Throws HISTORY_VALUE if it is not a pair. */
   split(
     { line, process, type, f }: Pick<RecordedEvent, "line" | "process" | "type" | "f">,
     pair: EdnValue | undefined,
   ): { readonly key: string; readonly value: EdnValue | undefined } {
-    if (type !== "invoke" && !hasJudgedValue(type, f)) {
-      return { key: this.#asked.get(process) ?? "", value: undefined };
+    if (type !== "invoke" && !hasCheckedValue(type, f)) {
+      return { key: this.#invokedKeys.get(process) ?? "", value: undefined };
     }
     const isFlat = f === "cas" && Array.isArray(pair) && pair.length === 3;
     if (!Array.isArray(pair) || (pair.length !== 2 && !isFlat)) {
@@ -144,13 +152,13 @@ export class IndependentKeys {
           "remove --independent",
       );
     }
-    const key = keyText(pair[0], line);
-    if (type === "invoke") this.#asked.set(process, key);
+    const key = formatKey(pair[0], line);
+    if (type === "invoke") this.#invokedKeys.set(process, key);
     return { key, value: isFlat ? pair.slice(1) : pair[1] };
   }
 }
 
 /** Formats a key. Strings are quoted, so that "3" and 3 are different keys. */
-function keyText(key: EdnValue | undefined, line: number): string {
-  return typeof key === "string" ? JSON.stringify(key) : String(scalarOf(key, line));
+function formatKey(key: EdnValue | undefined, line: number): string {
+  return typeof key === "string" ? JSON.stringify(key) : String(ednToScalar(key, line));
 }

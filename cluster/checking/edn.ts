@@ -8,7 +8,7 @@
 // rejected.
 
 import { HistoryError } from "./history.ts";
-import { shown } from "./operation.ts";
+import { quoteInput } from "./operation.ts";
 
 const DEPTH_MAX = 200;
 const CLOSERS: Readonly<Record<string, string>> = { "[": "]", "(": ")", "{": "}" };
@@ -78,7 +78,7 @@ export function readEdn(text: string, firstLine = 1): EdnValue[] {
 
 class EdnReader {
   readonly #text: string;
-  #at = 0;
+  #offset = 0;
   #line: number;
 
   constructor(text: string, line: number) {
@@ -98,24 +98,26 @@ class EdnReader {
 
   #read(closer: string, openedLine: number, depth: number): EdnValue | typeof END {
     if (depth > DEPTH_MAX) {
-      throw this.#error(
+      throw this.#createSyntaxError(
         `values are nested more than ${DEPTH_MAX} levels deep; check that the file is a history`,
       );
     }
     for (;;) {
       this.#skipSpace();
-      const char = this.#text[this.#at];
+      const char = this.#text[this.#offset];
       if (char === undefined) {
         if (closer === "") return END;
-        const opened = `missing the ${shown(closer)} that closes line ${openedLine}`;
-        throw this.#error(`unexpected end of input, ${opened}; check that the file is complete`);
+        const detail = `missing the ${quoteInput(closer)} that closes line ${openedLine}`;
+        throw this.#createSyntaxError(
+          `unexpected end of input, ${detail}; check that the file is complete`,
+        );
       }
       if (char === closer) {
-        this.#at++;
+        this.#offset++;
         return END;
       }
       if (char !== "#") return this.#readForm(char, depth);
-      this.#at++;
+      this.#offset++;
       const value = this.#readDispatched(depth);
       if (value !== undefined) return value;
     }
@@ -123,38 +125,40 @@ class EdnReader {
 
   /** Reads the form after `#`. Returns undefined for a discarded form, and for a tag. */
   #readDispatched(depth: number): EdnValue | undefined {
-    const char = this.#text[this.#at];
+    const char = this.#text[this.#offset];
     if (char === "{") return this.#readForm("{", depth, true);
     if (char === '"') return new EdnOther(this.#skipTo('"'));
     if (char === "<") return new EdnOther(this.#skipTo(">"));
     if (char === "_") {
-      this.#at++;
+      this.#offset++;
       this.#readNext(depth);
       return undefined;
     }
-    const token = this.#token();
+    const token = this.#readToken();
     return token.startsWith("#") || token.startsWith("'") ? new EdnOther(`#${token}`) : undefined;
   }
 
   /** Returns the text up to and including the closing character, ignoring escaped ones. */
   #skipTo(last: string): string {
-    const from = this.#at;
+    const from = this.#offset;
     const line = this.#line;
-    for (this.#at++; this.#text[this.#at] !== last; this.#at++) {
-      if (this.#text[this.#at] === "\\") this.#at++;
-      if (this.#text[this.#at] === "\n") this.#line++;
-      if (this.#at < this.#text.length) continue;
-      const opened = `missing the ${shown(last)} that closes line ${line}`;
-      throw this.#error(`unexpected end of input, ${opened}; check that the file is complete`);
+    for (this.#offset++; this.#text[this.#offset] !== last; this.#offset++) {
+      if (this.#text[this.#offset] === "\\") this.#offset++;
+      if (this.#text[this.#offset] === "\n") this.#line++;
+      if (this.#offset < this.#text.length) continue;
+      const detail = `missing the ${quoteInput(last)} that closes line ${line}`;
+      throw this.#createSyntaxError(
+        `unexpected end of input, ${detail}; check that the file is complete`,
+      );
     }
-    return this.#text.slice(from, ++this.#at);
+    return this.#text.slice(from, ++this.#offset);
   }
 
   /** Reads a required value. */
   #readNext(depth: number): EdnValue {
     const value = this.#read("", this.#line, depth + 1);
     if (value === END)
-      throw this.#error(
+      throw this.#createSyntaxError(
         "unexpected end of input, expected a value; check that the file is complete",
       );
     return value;
@@ -165,7 +169,7 @@ class EdnReader {
     if (char === '"') return this.#readString();
     const closer = CLOSERS[char];
     if (closer === undefined) return this.#readAtom();
-    this.#at++;
+    this.#offset++;
     const values = this.readUntil(closer, line, depth + 1);
     return char === "{" && !isSet ? this.#toMap(values, line) : values;
   }
@@ -189,38 +193,40 @@ class EdnReader {
   #readString(): string {
     const line = this.#line;
     let result = "";
-    for (this.#at++; ; this.#at++) {
-      const char = this.#text[this.#at];
+    for (this.#offset++; ; this.#offset++) {
+      const char = this.#text[this.#offset];
       if (char === undefined) {
-        throw this.#error(
+        throw this.#createSyntaxError(
           "unexpected end of input in a string that starts on line " +
             `${line}; check that the file is complete`,
         );
       }
       if (char === '"') break;
       if (char === "\n") this.#line++;
-      result += char === "\\" ? this.#escape() : char;
+      result += char === "\\" ? this.#readEscape() : char;
     }
-    this.#at++;
+    this.#offset++;
     return result;
   }
 
   /** Decodes an escape sequence, and stops at its last character. */
-  #escape(): string {
-    const char = this.#text[++this.#at] ?? "";
+  #readEscape(): string {
+    const char = this.#text[++this.#offset] ?? "";
     if (char === "u") {
-      const digits = this.#text.slice(this.#at + 1, this.#at + 5);
+      const digits = this.#text.slice(this.#offset + 1, this.#offset + 5);
       if (/^[\da-fA-F]{4}$/.test(digits)) {
-        this.#at += 4;
+        this.#offset += 4;
         return String.fromCharCode(Number.parseInt(digits, 16));
       }
     } else if (Object.hasOwn(ESCAPES, char)) return ESCAPES[char]!;
-    throw this.#error(`unknown escape sequence ${shown(`\\${char}`)} in a string; correct it`);
+    throw this.#createSyntaxError(
+      `unknown escape sequence ${quoteInput(`\\${char}`)} in a string; correct it`,
+    );
   }
 
   #readAtom(): EdnValue {
-    if (this.#text[this.#at] === "\\") return this.#readCharacter();
-    const token = this.#token();
+    if (this.#text[this.#offset] === "\\") return this.#readCharacter();
+    const token = this.#readToken();
     if (token === "nil") return null;
     if (token === "true" || token === "false") return token === "true";
     if (token.length > 1 && token[0] === ":") return new EdnKeyword(token.slice(1));
@@ -230,45 +236,45 @@ class EdnReader {
       return token.replace(/^\+|N$/g, "");
     }
     if (OTHER.test(token)) return new EdnOther(token);
-    throw this.#error(`${shown(token)} is not a valid edn value; correct it`);
+    throw this.#createSyntaxError(`${quoteInput(token)} is not a valid edn value; correct it`);
   }
 
   /** Reads a character literal, such as `\a` or `\space`. */
   #readCharacter(): EdnOther {
-    const from = this.#at;
-    this.#at += 2;
-    TOKEN.lastIndex = this.#at;
-    this.#at += TOKEN.exec(this.#text)?.[0].length ?? 0;
-    return new EdnOther(this.#text.slice(from, this.#at));
+    const from = this.#offset;
+    this.#offset += 2;
+    TOKEN.lastIndex = this.#offset;
+    this.#offset += TOKEN.exec(this.#text)?.[0].length ?? 0;
+    return new EdnOther(this.#text.slice(from, this.#offset));
   }
 
-  #token(): string {
-    TOKEN.lastIndex = this.#at;
+  #readToken(): string {
+    TOKEN.lastIndex = this.#offset;
     const token = TOKEN.exec(this.#text)?.[0];
     if (token === undefined) {
-      throw this.#error(
-        `unexpected character ${shown(this.#text[this.#at] ?? "")}; correct or remove it`,
+      throw this.#createSyntaxError(
+        `unexpected character ${quoteInput(this.#text[this.#offset] ?? "")}; correct or remove it`,
       );
     }
-    this.#at += token.length;
+    this.#offset += token.length;
     return token;
   }
 
   #skipSpace(): void {
     for (;;) {
-      SPACE.lastIndex = this.#at;
+      SPACE.lastIndex = this.#offset;
       const space = SPACE.exec(this.#text)?.[0];
       if (space !== undefined) {
-        this.#at += space.length;
+        this.#offset += space.length;
         for (const char of space) if (char === "\n") this.#line++;
-      } else if (this.#text[this.#at] === ";") {
-        const end = this.#text.indexOf("\n", this.#at);
-        this.#at = end < 0 ? this.#text.length : end;
+      } else if (this.#text[this.#offset] === ";") {
+        const end = this.#text.indexOf("\n", this.#offset);
+        this.#offset = end < 0 ? this.#text.length : end;
       } else return;
     }
   }
 
-  #error(what: string): HistoryError {
-    return new HistoryError("HISTORY_SYNTAX", this.#line, what);
+  #createSyntaxError(message: string): HistoryError {
+    return new HistoryError("HISTORY_SYNTAX", this.#line, message);
   }
 }

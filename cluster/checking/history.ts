@@ -72,8 +72,8 @@ export class HistoryError extends Error {
   readonly line: number;
 
   /** @param message what is wrong, followed by advice on how to fix it */
-  constructor(code: HistoryErrorCode, line: number, what: string) {
-    super(`line ${line}: ${what}`);
+  constructor(code: HistoryErrorCode, line: number, message: string) {
+    super(`line ${line}: ${message}`);
     this.name = "HistoryError";
     this.code = code;
     this.line = line;

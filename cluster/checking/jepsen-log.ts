@@ -7,16 +7,16 @@
 // all.
 
 import { type EdnValue, readEdn } from "./edn.ts";
-import { ednValue, IndependentKeys } from "./edn-history.ts";
+import { ednToRecordedValue, IndependentKeys } from "./edn-history.ts";
 import { HistoryError } from "./history.ts";
 import {
-  eventType,
   type FailureKind,
-  hasJudgedValue,
-  operationName,
+  hasCheckedValue,
+  parseEventType,
+  parseOperationName,
+  quoteInput,
   type RecordedEvent,
   type RecordedHistory,
-  shown,
 } from "./operation.ts";
 
 const QUOTED = String.raw`"(?:[^"\\]|\\.)*"`;
@@ -32,7 +32,7 @@ const VALUE = new RegExp(
  */
 export function parseJepsenLog(text: string, isIndependent: boolean): RecordedHistory {
   const keys = isIndependent ? new IndependentKeys() : undefined;
-  const events = operationLines(text).map((line) => eventOf(line, keys));
+  const events = extractOperationLines(text).map((line) => toRecordedEvent(line, keys));
   if (events.length === 0) {
     throw new HistoryError(
       "HISTORY_EMPTY",
@@ -41,24 +41,24 @@ export function parseJepsenLog(text: string, isIndependent: boolean): RecordedHi
         "is complete, or use another --format",
     );
   }
-  return { events, failedCasRan: true, processesReturn: true, answersRepeat: false };
+  return { events, failedCasRan: true, reusesProcesses: true, completionsRepeatValue: false };
 }
 
-function eventOf(told: OperationLine, keys: IndependentKeys | undefined): RecordedEvent {
-  const { line, process, rest } = told;
-  const f = operationName(told.f, line);
-  const given = { line, process, type: eventType(told.type, line), f };
-  const isJudged = hasJudgedValue(given.type, f);
-  const isRead = isJudged || (keys !== undefined && given.type === "invoke");
-  const pair = isRead ? readValue(rest, line) : undefined;
-  const { key, value } = keys?.split(given, pair) ?? { key: "", value: pair };
+function toRecordedEvent(parsed: OperationLine, keys: IndependentKeys | undefined): RecordedEvent {
+  const { line, process, rest } = parsed;
+  const f = parseOperationName(parsed.f, line);
+  const header = { line, process, type: parseEventType(parsed.type, line), f };
+  const isChecked = hasCheckedValue(header.type, f);
+  const needsValue = isChecked || (keys !== undefined && header.type === "invoke");
+  const pair = needsValue ? readValue(rest, line) : undefined;
+  const { key, value } = keys?.split(header, pair) ?? { key: "", value: pair };
   // An operation without a response may have run, even if the log reports it as failed.
-  const failure = given.type === "fail" && f !== "read" ? failureIn(rest) : undefined;
+  const failure = header.type === "fail" && f !== "read" ? findFailureKind(rest) : undefined;
   return {
-    ...given,
-    type: failure === "unanswered" ? "info" : given.type,
+    ...header,
+    type: failure === "unanswered" ? "info" : header.type,
     key,
-    value: isJudged ? ednValue(value, f, line) : undefined,
+    value: isChecked ? ednToRecordedValue(value, f, line) : undefined,
     failure,
   };
 }
@@ -69,15 +69,16 @@ function readValue(text: string, line: number): EdnValue | undefined {
   throw new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `expected one value in the event, got ${values.length} in ${shown(text)}; correct the line`,
+    `expected one value in the event, got ${values.length} in ` +
+      `${quoteInput(text)}; correct the line`,
   );
 }
 
 /** Classifies the error that follows or replaces the value; undefined if there is no error. */
-function failureIn(text: string): FailureKind | undefined {
+function findFailureKind(text: string): FailureKind | undefined {
   const value = VALUE.exec(text)?.[0] ?? "";
   const error = text.slice(value.length).trim() || (value.startsWith(":") ? value : "");
-  return error === "" ? undefined : failureOf(error);
+  return error === "" ? undefined : classifyFailure(error);
 }
 
 // Finds the lines with operations in the output of Jepsen, such as `0 :invoke :read nil`, separated
@@ -114,55 +115,56 @@ const LAYOUTS = [
   new RegExp(`^${LEVEL}\\s+\\[${DATE}\\]\\s.*?\\s-\\s(\\S+)(?:\\s+(.*))?$`),
   new RegExp(`^(?:${DATE}\\s+)?${LEVEL}\\s+\\[[^\\]]*\\]\\s+(\\S+):(?:\\s+(.*))?$`),
 ];
-const BARE = /^(?:\d+|:nemesis)(?:\s|$)/;
+const BARE_LINE = /^(?:\d+|:nemesis)(?:\s|$)/;
 const OPERATION = /^(\d+)\s+:(\S+)\s+:(\S+)(?:\s+(.*))?$/;
 /** A line that starts like this is a new log entry, not a continuation. */
-const BEGINS = new RegExp(`^(?:${LEVEL}|\\d{4}-)`);
+const ENTRY_START = new RegExp(`^(?:${LEVEL}|\\d{4}-)`);
 const HAS_EVENT = /:(?:invoke|ok|fail|info)\s/;
 
 /** Logged by jepsen.core when the clients of a test start. */
-const RUN_BEGINS = /\sRelative time begins now$/;
+const RUN_START = /\sRelative time begins now$/;
 
 /** Which continuation lines may follow an entry: none, lines without an event, or any lines. */
-type More = "nothing" | "no event" | "anything";
+type AllowedContinuation = "nothing" | "no event" | "anything";
 
 /** Extracts the lines that describe operations. Throws HISTORY_SYNTAX. */
-function operationLines(text: string): OperationLine[] {
+function extractOperationLines(text: string): OperationLine[] {
   const lines = text.split("\n").map((line) => line.trimEnd());
-  const isBare = BARE.test(lines.find((line) => line !== "") ?? "");
+  const isBare = BARE_LINE.test(lines.find((line) => line !== "") ?? "");
   const found: OperationLine[] = [];
-  let more: More = isBare ? "nothing" : "no event";
-  for (const [i, whole] of lines.entries()) {
-    if (whole === "") continue;
-    const message = isBare ? bareMessage(whole) : loggedMessage(whole);
+  let allowed: AllowedContinuation = isBare ? "nothing" : "no event";
+  for (const [i, fullLine] of lines.entries()) {
+    if (fullLine === "") continue;
+    const message = isBare ? parseBareMessage(fullLine) : parseLoggedMessage(fullLine);
     if (message === undefined) {
-      if (mayBelong(whole, more)) continue;
-      throw syntax(i + 1, whole);
+      if (isAllowedContinuation(fullLine, allowed)) continue;
+      throw createSyntaxError(i + 1, fullLine);
     }
-    if (message === null && RUN_BEGINS.test(whole) && found.length > 0) throw secondRun(i + 1);
+    if (message === null && RUN_START.test(fullLine) && found.length > 0)
+      throw createSecondRunError(i + 1);
     // Another logger, or a prose message such as "Waiting for port 2379".
     if (message === null || /^[A-Za-z]/.test(message)) {
-      more = "anything";
+      allowed = "anything";
     } else if (message.startsWith(":nemesis")) {
-      more = "no event";
+      allowed = "no event";
     } else {
-      const operation = operationOf(i + 1, message);
-      if (operation === undefined) throw syntax(i + 1, whole);
+      const operation = parseOperation(i + 1, message);
+      if (operation === undefined) throw createSyntaxError(i + 1, fullLine);
       found.push(operation);
       // An error may contain line breaks.
-      more = ["fail", "info"].includes(operation.type) ? "no event" : "nothing";
+      allowed = ["fail", "info"].includes(operation.type) ? "no event" : "nothing";
     }
   }
   return found;
 }
 
 /** Returns a line of `history.txt` as the message, or undefined for a continuation line. */
-function bareMessage(line: string): string | undefined {
-  return BARE.test(line) ? line : undefined;
+function parseBareMessage(line: string): string | undefined {
+  return BARE_LINE.test(line) ? line : undefined;
 }
 
 /** Returns a log line's message: null for another logger, undefined for a continuation line. */
-function loggedMessage(line: string): string | null | undefined {
+function parseLoggedMessage(line: string): string | null | undefined {
   for (const layout of LAYOUTS) {
     const [, logger, message = ""] = layout.exec(line) ?? [];
     if (logger !== undefined) return logger === LOGGER ? message : null;
@@ -170,12 +172,12 @@ function loggedMessage(line: string): string | null | undefined {
   return undefined;
 }
 
-function mayBelong(line: string, more: More): boolean {
-  if (more === "nothing" || BEGINS.test(line)) return false;
-  return more === "anything" || !HAS_EVENT.test(line);
+function isAllowedContinuation(line: string, allowed: AllowedContinuation): boolean {
+  if (allowed === "nothing" || ENTRY_START.test(line)) return false;
+  return allowed === "anything" || !HAS_EVENT.test(line);
 }
 
-function operationOf(line: number, message: string): OperationLine | undefined {
+function parseOperation(line: number, message: string): OperationLine | undefined {
   const [, process, type, f, rest = ""] = OPERATION.exec(message) ?? [];
   // Larger numbers lose precision, which could merge two processes.
   if (!Number.isSafeInteger(Number(process))) return undefined;
@@ -186,7 +188,7 @@ function operationOf(line: number, message: string): OperationLine | undefined {
  * A second run starts with a new store, so checking both runs together would report false
  * violations.
  */
-function secondRun(line: number): HistoryError {
+function createSecondRunError(line: number): HistoryError {
   return new HistoryError(
     "HISTORY_SYNTAX",
     line,
@@ -195,12 +197,12 @@ function secondRun(line: number): HistoryError {
   );
 }
 
-function syntax(line: number, text: string): HistoryError {
+function createSyntaxError(line: number, text: string): HistoryError {
   return new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `cannot parse ${shown(text)}, expected a line such as "INFO  ${LOGGER} - 0 :invoke :read ` +
-      'nil"; correct the line, check that the log is complete, or use another --format',
+    `cannot parse ${quoteInput(text)}, expected a line such as "INFO  ${LOGGER} - 0 :invoke ` +
+      ':read nil"; correct the line, check that the log is complete, or use another --format',
   );
 }
 
@@ -215,7 +217,7 @@ function syntax(line: number, text: string): HistoryError {
  * Maelstrom's protocol. The other names come from the clients in Jepsen's tests: aerospike, etcd,
  * faunadb, hazelcast, mongodb and others.
  */
-const NAMES: Readonly<Record<Exclude<FailureKind, "unknown">, readonly string[]>> = {
+const ERROR_NAMES: Readonly<Record<Exclude<FailureKind, "unknown">, readonly string[]>> = {
   mismatch: [
     ...["22", "precondition-failed"],
     ...["mismatch", "value-mismatch", "cas-mismatch", "cas-value-mismatch"],
@@ -233,31 +235,31 @@ const NAMES: Readonly<Record<Exclude<FailureKind, "unknown">, readonly string[]>
   unanswered: ["0", "13", "crash", "conn-closed", "connection-closed", "connection-reset"],
 };
 const BY_NAME = new Map(
-  Object.entries(NAMES).flatMap(([failure, names]) =>
+  Object.entries(ERROR_NAMES).flatMap(([failure, names]) =>
     names.map((name) => [name, failure as FailureKind]),
   ),
 );
 
 /** A keyword, with or without a namespace, or a number, possibly as the first item of a vector. */
-const NAME = /^(?:\[\s*)?:(?:[^\s/\],]+\/)?([^\s\],]+)|^\[\s*(\d+)(?=[\s\]])/;
-const TEXT = /"(?:[^"\\]|\\.)*"/g;
+const ERROR_NAME = /^(?:\[\s*)?:(?:[^\s/\],]+\/)?([^\s\],]+)|^\[\s*(\d+)(?=[\s\]])/;
+const STRING_LITERAL = /"(?:[^"\\]|\\.)*"/g;
 const KEYWORDS = /:(?:[^\s/\]},:]+\/)?([^\s/\]},:]+)/g;
-const NO_ANSWER = /time-?out|timed[ -]out|deadline[ -]exceeded/i;
-const NO_START = /refused|unavailable/i;
+const TIMEOUT_ERROR = /time-?out|timed[ -]out|deadline[ -]exceeded/i;
+const REFUSED_ERROR = /refused|unavailable/i;
 const MISMATCH = /precondition[ -]failed|(?:value|cas)[ -]mismatch|(?:compare|cas)[ -]failed/i;
 
 /** @param error as printed by Jepsen: a keyword, a vector, a map or a string; not empty */
-function failureOf(error: string): FailureKind {
-  const [, keyword, code] = NAME.exec(error) ?? [];
+function classifyFailure(error: string): FailureKind {
+  const [, keyword, code] = ERROR_NAME.exec(error) ?? [];
   const name = keyword ?? code ?? error.toLowerCase().replaceAll(" ", "-");
   const known = BY_NAME.get(name);
   if (known !== undefined) return known;
-  if (NO_ANSWER.test(error)) return "unanswered";
-  if (NO_START.test(error)) return "refused";
+  if (TIMEOUT_ERROR.test(error)) return "unanswered";
+  if (REFUSED_ERROR.test(error)) return "refused";
   // A map has the name in one of its entries: `{:definite? true, :type :precondition-failed}`.
-  for (const [, inner] of error.replaceAll(TEXT, "").matchAll(KEYWORDS)) {
-    const told = BY_NAME.get(inner!);
-    if (told !== undefined) return told;
+  for (const [, inner] of error.replaceAll(STRING_LITERAL, "").matchAll(KEYWORDS)) {
+    const kind = BY_NAME.get(inner!);
+    if (kind !== undefined) return kind;
   }
   return MISMATCH.test(error) ? "mismatch" : "unknown";
 }

@@ -14,10 +14,10 @@
 
 import type { HistoryEvent, Verdict, Violation } from "./history.ts";
 import {
-  initialOf,
+  createSequentialObject,
   type ModelName,
-  machineOf,
-  refuseForeign,
+  requireSupportedOperation,
+  resolveInitialValue,
   type SequentialObject,
 } from "./models.ts";
 import {
@@ -25,20 +25,20 @@ import {
   describeValue,
   type RecordedHistory,
   type RecordedOperation,
-  recordedEvent,
-  recordedOperations,
   type Scalar,
+  toRecordedEvent,
+  toRecordedOperations,
 } from "./operation.ts";
-import { type DeadEnd, Search } from "./search.ts";
-import { describeContradiction, setContradiction } from "./sets.ts";
-import { contradictionOf } from "./zones.ts";
+import { type DeadEnd, LinearizationSearch } from "./search.ts";
+import { describeContradiction, findSetContradiction } from "./sets.ts";
+import { findRegisterContradiction } from "./zones.ts";
 
 /** The default limit on configurations per key; reaching it takes seconds, and under 2 GiB. */
 export const STATES_MAX = 10_000_000;
 const FIRST_BUDGET = 2000;
 const BUDGET_GROWTH = 8;
 /** The maximum number of operations listed as concurrent with a violation. */
-const OPEN_MAX = 12;
+const CONCURRENT_LISTED_MAX = 12;
 
 export interface LinearizabilityOptions {
   readonly model: ModelName;
@@ -59,124 +59,132 @@ export function checkLinearizability(
   events: readonly HistoryEvent[],
   options: LinearizabilityOptions,
 ): LinearizabilityResult {
-  const recorded = events.map((event, position) => recordedEvent(event, position + 1));
+  const recorded = events.map((event, position) => toRecordedEvent(event, position + 1));
   const history = {
     events: recorded,
     failedCasRan: false,
-    processesReturn: false,
-    answersRepeat: true,
+    reusesProcesses: false,
+    completionsRepeatValue: true,
   };
-  return judgeLinearizability(history, options);
+  return checkRecordedHistory(history, options);
 }
 
 /**
  * Checks a parsed history. Throws HistoryError if the history is malformed or incompatible with the
  * model, and RangeError for an initial value that the model does not allow.
  */
-export function judgeLinearizability(
+export function checkRecordedHistory(
   history: RecordedHistory,
   options: LinearizabilityOptions,
 ): LinearizabilityResult {
-  const operations = recordedOperations(history);
+  const operations = toRecordedOperations(history);
   const byKey = Map.groupBy(operations, ({ key }) => key);
-  if (options.model === "set") return judgeSets(operations, byKey, options);
+  if (options.model === "set") return checkSets(operations, byKey, options);
   const isRegister = options.model === "register" || options.model === "cas-register";
-  const initial = initialOf(options.model, options.initial);
-  const keys = [...byKey].map(([key, ofKey]) => {
-    const machine = machineOf(options.model, ofKey, options.initial);
-    const contradiction = isRegister ? contradictionOf(ofKey, initial) : undefined;
-    return { key, operations: ofKey, machine, contradiction, states: 0 };
+  const initial = resolveInitialValue(options.model, options.initial);
+  const keys = [...byKey].map(([key, formatKeyClause]) => {
+    const machine = createSequentialObject(options.model, formatKeyClause, options.initial);
+    const contradiction = isRegister
+      ? findRegisterContradiction(formatKeyClause, initial)
+      : undefined;
+    return { key, operations: formatKeyClause, machine, contradiction, states: 0 };
   });
   const statesMax = options.statesMax ?? STATES_MAX;
   const result = { checker: "linearizability", operations: operations.length };
   let undecided = keys.filter(({ contradiction }) => contradiction?.length !== 0);
   for (let budget = Math.min(FIRST_BUDGET, statesMax); undecided.length > 0; ) {
-    const left: typeof keys = [];
-    for (const one of undecided) {
-      const search = new Search(one.machine);
+    const remaining: typeof keys = [];
+    for (const entry of undecided) {
+      const search = new LinearizationSearch(entry.machine);
       const verdict = search.run(budget);
-      one.states = search.states;
-      if (verdict === undefined && one.contradiction === undefined) left.push(one);
-      if (verdict !== false && one.contradiction === undefined) continue;
+      entry.states = search.states;
+      if (verdict === undefined && entry.contradiction === undefined) remaining.push(entry);
+      if (verdict !== false && entry.contradiction === undefined) continue;
       const violation =
         verdict === false
-          ? explain(one.key, one.operations, search.deadEnd!, one.machine)
-          : explainTogether(one.key, one.contradiction!);
-      const states = sumOfStates(keys);
+          ? explainDeadEnd(entry.key, entry.operations, search.deadEnd!, entry.machine)
+          : explainContradiction(entry.key, entry.contradiction!);
+      const states = sumStates(keys);
       return { ...result, linearizable: false, states, violations: [violation], undecided: [] };
     }
-    undecided = left;
+    undecided = remaining;
     if (budget >= statesMax) break;
     budget = Math.min(budget * BUDGET_GROWTH, statesMax);
   }
   return {
     ...result,
     linearizable: undecided.length === 0 ? true : "unknown",
-    states: sumOfStates(keys),
+    states: sumStates(keys),
     violations: [],
     undecided: undecided.map(({ key }) => key),
   };
 }
 
-function judgeSets(
+function checkSets(
   operations: readonly RecordedOperation[],
   byKey: ReadonlyMap<string, readonly RecordedOperation[]>,
   { initial }: LinearizabilityOptions,
 ): LinearizabilityResult {
-  initialOf("set", initial);
-  for (const operation of operations) refuseForeign("set", operation);
-  const violations = [...byKey].flatMap(([key, ofKey]): Violation[] => {
-    const found = setContradiction(ofKey);
+  resolveInitialValue("set", initial);
+  for (const operation of operations) requireSupportedOperation("set", operation);
+  const violations = [...byKey].flatMap(([key, formatKeyClause]): Violation[] => {
+    const found = findSetContradiction(formatKeyClause);
     if (found === undefined) return [];
-    return [{ key, message: describeContradiction(found), events: linesOf(found.operations) }];
+    return [{ key, message: describeContradiction(found), events: listLines(found.operations) }];
   });
   const result = { checker: "linearizability", operations: operations.length, states: 0 };
   return { ...result, linearizable: violations.length === 0, violations, undecided: [] };
 }
 
-function sumOfStates(keys: readonly { readonly states: number }[]): number {
+function sumStates(keys: readonly { readonly states: number }[]): number {
   return keys.reduce((sum, { states }) => sum + states, 0);
 }
 
 /** Describes the operation that cannot be linearized, those before it, and the concurrent ones. */
-function explain(
+function explainDeadEnd(
   key: string,
   operations: readonly RecordedOperation[],
   { blocked, linearized, tail, state }: DeadEnd,
   machine: SequentialObject,
 ): Violation {
-  const open = operations.filter((other) => {
+  const concurrent = operations.filter((other) => {
     return other !== blocked && other.call < blocked.end && other.end > blocked.call;
   });
-  const left = describeValue(machine.valueOf(state));
+  const finalValue = describeValue(machine.valueOf(state));
   const lines = [
-    `no valid order of the operations${ofKey(key)} includes ${describeOperation(blocked)}`,
-    `the longest valid order has ${linearized} of the operations and ends with the value ${left}`,
+    `no valid order of the operations${formatKeyClause(key)} includes ` +
+      `${describeOperation(blocked)}`,
+    `the longest valid order has ${linearized} of the operations ` +
+      `and ends with the value ${finalValue}`,
     ...(tail.length === 0 ? [] : ["its last operations are:"]),
     ...tail.map((operation) => `  ${describeOperation(operation)}`),
-    ...(open.length === 0 ? [] : ["concurrent operations:"]),
-    ...open.slice(0, OPEN_MAX).map((operation) => `  ${describeOperation(operation)}`),
-    ...(open.length > OPEN_MAX ? [`  and ${open.length - OPEN_MAX} more`] : []),
+    ...(concurrent.length === 0 ? [] : ["concurrent operations:"]),
+    ...concurrent
+      .slice(0, CONCURRENT_LISTED_MAX)
+      .map((operation) => `  ${describeOperation(operation)}`),
+    ...(concurrent.length > CONCURRENT_LISTED_MAX
+      ? [`  and ${concurrent.length - CONCURRENT_LISTED_MAX} more`]
+      : []),
   ];
-  return { key, message: lines.join("\n"), events: linesOf([blocked, ...tail]) };
+  return { key, message: lines.join("\n"), events: listLines([blocked, ...tail]) };
 }
 
 /**
  * Lists the conflicting operations, when there are too many orders to find the longest valid one.
  */
-function explainTogether(key: string, operations: readonly RecordedOperation[]): Violation {
+function explainContradiction(key: string, operations: readonly RecordedOperation[]): Violation {
   const lines = [
-    `no valid order of the operations${ofKey(key)} includes all of these:`,
+    `no valid order of the operations${formatKeyClause(key)} includes all of these:`,
     ...operations.map((operation) => `  ${describeOperation(operation)}`),
   ];
-  return { key, message: lines.join("\n"), events: linesOf(operations) };
+  return { key, message: lines.join("\n"), events: listLines(operations) };
 }
 
-function ofKey(key: string): string {
+function formatKeyClause(key: string): string {
   return key === "" ? "" : ` of key ${JSON.stringify(key)}`;
 }
 
-function linesOf(operations: readonly RecordedOperation[]): number[] {
+function listLines(operations: readonly RecordedOperation[]): number[] {
   const lines = operations.flatMap(({ line, endLine }) => {
     return endLine === undefined ? [line] : [line, endLine];
   });

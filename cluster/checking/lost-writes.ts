@@ -9,11 +9,11 @@
 // as a lost update. A delete is lost if a value that it had seen reappears.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
+  findMissingWrite,
   type KeyHistory,
-  missingWrite,
+  listEventNumbers,
   type RecordedWrite,
   WriteSet,
 } from "./causality.ts";
@@ -61,15 +61,15 @@ interface Tally {
   excusedLosses: number;
 }
 
-/** Throws the same HistoryErrors as `causalHistory`. */
+/** Throws the same HistoryErrors as `buildCausalHistory`. */
 export function checkLostWrites(
   events: readonly HistoryEvent[],
   options: LostWritesOptions,
 ): LostWritesVerdict {
-  const excused = new Set((options.excused ?? []).map(({ key, value }) => pairName(key, value)));
+  const excused = new Set((options.excused ?? []).map(({ key, value }) => encodePair(key, value)));
   const counts = { operations: 0, lostUpdates: 0, excusedLosses: 0 };
   const tally: Tally = { options, excused, violations: [], ...counts };
-  for (const history of causalHistory(events).values()) checkKey(history, tally);
+  for (const history of buildCausalHistory(events).values()) checkKey(history, tally);
   const { violations, operations, lostUpdates, excusedLosses } = tally;
   const checker = "lost-writes";
   return { checker, operations, violations, undecided: [], lostUpdates, excusedLosses };
@@ -77,12 +77,12 @@ export function checkLostWrites(
 
 function checkKey(history: KeyHistory, tally: Tally): void {
   const states = tally.options.final.get(history.key) ?? [];
-  const pasts = states.map(({ siblings }) => pastOf(history, siblings));
+  const pasts = states.map(({ siblings }) => unitePasts(history, siblings));
   const surviving = new WriteSet(history.writes.length);
   for (const past of pasts) surviving.addAll(past);
   const acknowledged = history.writes.filter((write) => write.isAcknowledged);
   tally.operations += acknowledged.length;
-  const overwritten = overwrittenBy(history, acknowledged);
+  const overwritten = findOverwritten(history, acknowledged);
   for (const write of acknowledged) {
     if (write.value === null) {
       if (tally.options.mayStay !== true) checkDelete(history, write, states, tally);
@@ -90,18 +90,18 @@ function checkKey(history: KeyHistory, tally: Tally): void {
     }
     const lostAt = states.filter((state, i) => isLost(history, write, state, pasts[i]!, tally));
     const isLostEverywhere = states.length === 0 && isMissing(history, write, surviving);
-    const isExcused = tally.excused.has(pairName(history.key, write.value));
+    const isExcused = tally.excused.has(encodePair(history.key, write.value));
     if (!overwritten.has(write.id) && isMissing(history, write, surviving) && !isExcused) {
       tally.lostUpdates++;
     }
     if (lostAt.length === 0 && !isLostEverywhere) continue;
     if (isExcused) tally.excusedLosses++;
-    else tally.violations.push(loss(history.key, write, lostAt));
+    else tally.violations.push(createLossViolation(history.key, write, lostAt));
   }
 }
 
 /** Returns all writes in the causal past of another, acknowledged write. */
-function overwrittenBy({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
+function findOverwritten({ writes }: KeyHistory, acknowledged: readonly RecordedWrite[]): WriteSet {
   const seen = new WriteSet(writes.length);
   for (const { id, past } of acknowledged) {
     for (const older of past.ids()) if (older !== id) seen.add(older);
@@ -130,9 +130,9 @@ function isLost(
 /** Whether the write is in neither `past` nor the causal past of any delete. */
 function isMissing(history: KeyHistory, { id }: RecordedWrite, past: WriteSet): boolean {
   if (past.has(id)) return false;
-  const wanted = new WriteSet(history.writes.length);
-  wanted.add(id);
-  return missingWrite(history, wanted, past, Infinity) !== undefined;
+  const singleton = new WriteSet(history.writes.length);
+  singleton.add(id);
+  return findMissingWrite(history, singleton, past, Infinity) !== undefined;
 }
 
 function checkDelete(
@@ -142,23 +142,23 @@ function checkDelete(
   { violations }: Tally,
 ): void {
   for (const { replica, siblings } of states) {
-    const back = siblings
+    const resurrected = siblings
       .map((value) => byValue.get(value))
       .find((write) => {
         return write !== undefined && deletion.past.has(write.id);
       });
-    if (back === undefined) continue;
+    if (resurrected === undefined) continue;
     violations.push({
       key,
       message:
-        `replica ${replica} holds the ${describeWrite(back)}, although the acknowledged ` +
+        `replica ${replica} holds the ${describeWrite(resurrected)}, although the acknowledged ` +
         `${describeWrite(deletion)} deleted it`,
-      events: eventNumbers([back, deletion]),
+      events: listEventNumbers([resurrected, deletion]),
     });
   }
 }
 
-function pastOf({ writes, byValue }: KeyHistory, siblings: readonly string[]): WriteSet {
+function unitePasts({ writes, byValue }: KeyHistory, siblings: readonly string[]): WriteSet {
   const past = new WriteSet(writes.length);
   for (const value of siblings) {
     const write = byValue.get(value);
@@ -167,15 +167,19 @@ function pastOf({ writes, byValue }: KeyHistory, siblings: readonly string[]): W
   return past;
 }
 
-function loss(key: string, write: RecordedWrite, lostAt: readonly ReplicaState[]): Violation {
+function createLossViolation(
+  key: string,
+  write: RecordedWrite,
+  lostAt: readonly ReplicaState[],
+): Violation {
   const held = lostAt.map(({ replica, siblings }) => {
     return `replica ${replica} holds ${siblings.length === 0 ? "nothing" : siblings.join(", ")}`;
   });
   const where = held.length === 0 ? "no replica holds the key" : held.join("; ");
   const message = `the acknowledged ${describeWrite(write)} is lost: ${where}`;
-  return { key, message, events: eventNumbers([write]) };
+  return { key, message, events: listEventNumbers([write]) };
 }
 
-function pairName(key: string, value: string): string {
+function encodePair(key: string, value: string): string {
   return JSON.stringify([key, value]);
 }

@@ -16,29 +16,29 @@ interface Model {
   readonly operations: readonly OperationName[];
   readonly initial: Scalar;
   /** Whether values are strings that can be appended to; an absent value equals "". */
-  readonly isText: boolean;
+  readonly isString: boolean;
 }
 
 const MODELS: Readonly<Record<ModelName, Model>> = {
-  register: { operations: ["read", "write"], initial: null, isText: false },
-  "cas-register": { operations: ["read", "write", "cas"], initial: null, isText: false },
-  "kv-append": { operations: ["read", "write", "append"], initial: "", isText: true },
-  mutex: { operations: ["acquire", "release"], initial: "free", isText: false },
+  register: { operations: ["read", "write"], initial: null, isString: false },
+  "cas-register": { operations: ["read", "write", "cas"], initial: null, isString: false },
+  "kv-append": { operations: ["read", "write", "append"], initial: "", isString: true },
+  mutex: { operations: ["acquire", "release"], initial: "free", isString: false },
   // A set's state is not a scalar, so sets.ts checks sets without a search.
-  set: { operations: ["read", "add"], initial: null, isText: false },
+  set: { operations: ["read", "add"], initial: null, isString: false },
 };
 
 /**
  * Returns `given`, or the model's default. Throws RangeError if the model does not allow `given`.
  */
-export function initialOf(name: ModelName, given?: Scalar): Scalar {
-  const { initial, isText } = MODELS[name];
+export function resolveInitialValue(name: ModelName, given?: Scalar): Scalar {
+  const { initial, isString } = MODELS[name];
   if (given === undefined || given === initial) return initial;
   if (name === "mutex")
     throw new RangeError("a mutex cannot have an initial value; it always starts free");
   if (name === "set")
     throw new RangeError("a set cannot have an initial value; it always starts empty");
-  if (!isText || typeof given === "string") return given;
+  if (!isString || typeof given === "string") return given;
   if (given === null) return "";
   throw new RangeError(
     `the initial value of a ${name} must be a string, got ${describeValue(given)}`,
@@ -50,17 +50,17 @@ export function initialOf(name: ModelName, given?: Scalar): Scalar {
  * operation that the model does not support, HISTORY_VALUE for a missing value or one of the wrong
  * type, and RangeError for an invalid initial value.
  */
-export function machineOf(
+export function createSequentialObject(
   name: ModelName,
   operations: readonly RecordedOperation[],
   givenInitial?: Scalar,
 ): SequentialObject {
   const model = MODELS[name];
-  const initial = initialOf(name, givenInitial);
+  const initial = resolveInitialValue(name, givenInitial);
   const steps: MachineStep[] = [];
   for (const operation of operations) {
-    refuseForeign(name, operation);
-    const step = stepOf(model, operation);
+    requireSupportedOperation(name, operation);
+    const step = createStep(model, operation);
     // Operations that never happened, and reads without a response, impose no constraints.
     if (operation.outcome === "fail") continue;
     if (operation.outcome === "unknown" && operation.f === "read") continue;
@@ -72,47 +72,53 @@ export function machineOf(
 }
 
 /** Throws HISTORY_MODEL for an operation that the model does not support. */
-export function refuseForeign(name: ModelName, { f, line }: RecordedOperation): void {
+export function requireSupportedOperation(name: ModelName, { f, line }: RecordedOperation): void {
   const { operations } = MODELS[name];
   if (operations.includes(f)) return;
-  const fitting = HISTORY_MODELS.filter((model) => MODELS[model].operations.includes(f));
+  const supporting = HISTORY_MODELS.filter((model) => MODELS[model].operations.includes(f));
   throw new HistoryError(
     "HISTORY_MODEL",
     line,
     `the ${name} model does not support ${f}, only ${operations.join(", ")}; use another ` +
-      `--model (${fitting.join(", ")})`,
+      `--model (${supporting.join(", ")})`,
   );
 }
 
-function stepOf(model: Model, operation: RecordedOperation): MachineStep {
+function createStep(model: Model, operation: RecordedOperation): MachineStep {
   const { f, outcome, line } = operation;
   const optional = outcome === "unknown";
-  const one = (step: Step, from: Scalar, to: Scalar) => ({ operation, step, from, to, optional });
+  const makeStep = (step: Step, from: Scalar, to: Scalar) => ({
+    operation,
+    step,
+    from,
+    to,
+    optional,
+  });
   switch (f) {
     case "read": {
-      if (outcome !== "ok") return one(Step.read, null, null);
-      const value = scalarOf(model, operation, operation.result, operation.endLine ?? line);
-      return one(Step.read, value, value);
+      if (outcome !== "ok") return makeStep(Step.read, null, null);
+      const value = requireScalar(model, operation, operation.result, operation.endLine ?? line);
+      return makeStep(Step.read, value, value);
     }
     case "write":
-      return one(Step.write, null, scalarOf(model, operation, operation.value, line));
+      return makeStep(Step.write, null, requireScalar(model, operation, operation.value, line));
     case "append":
-      return one(Step.append, null, scalarOf(model, operation, operation.value, line));
+      return makeStep(Step.append, null, requireScalar(model, operation, operation.value, line));
     case "cas": {
-      const [from, to] = pairOf(operation);
-      const sawAnother = outcome === "mismatch" || outcome === "absent";
-      return one(sawAnother ? Step.mismatch : Step.cas, from, to);
+      const [from, to] = requirePair(operation);
+      const isMismatch = outcome === "mismatch" || outcome === "absent";
+      return makeStep(isMismatch ? Step.mismatch : Step.cas, from, to);
     }
     case "acquire":
-      return one(Step.cas, "free", "held");
+      return makeStep(Step.cas, "free", "held");
     case "release":
-      return one(Step.cas, "held", "free");
+      return makeStep(Step.cas, "held", "free");
     case "add":
       throw new RangeError("sets must be checked by sets.ts");
   }
 }
 
-function scalarOf(
+function requireScalar(
   model: Model,
   { f }: RecordedOperation,
   value: RecordedValue,
@@ -130,7 +136,7 @@ function scalarOf(
     );
   }
   const scalar = value as Scalar;
-  if (!model.isText || typeof scalar === "string") return scalar;
+  if (!model.isString || typeof scalar === "string") return scalar;
   if (scalar === null && f === "read") return "";
   throw new HistoryError(
     "HISTORY_VALUE",
@@ -139,7 +145,7 @@ function scalarOf(
   );
 }
 
-function pairOf({ value, line }: RecordedOperation): readonly [Scalar, Scalar] {
+function requirePair({ value, line }: RecordedOperation): readonly [Scalar, Scalar] {
   if (Array.isArray(value)) return value as unknown as readonly [Scalar, Scalar];
   throw new HistoryError(
     "HISTORY_VALUE",
@@ -184,14 +190,14 @@ interface MachineStep {
 
 /** Limits for appended strings: the number of Map entries, and their total length. */
 const STATES_MAX = 2 ** 23;
-const TEXT_MAX = 2 ** 29;
+const STRING_LENGTH_MAX = 2 ** 29;
 
 export class SequentialObject {
   readonly operations: readonly RecordedOperation[];
   readonly required: number;
   readonly initial: number;
   /** For each optional operation, the previous one with the same effect, or -1. */
-  readonly twins: Int32Array;
+  readonly previousEquivalent: Int32Array;
   readonly #steps: Uint8Array;
   readonly #from: Int32Array;
   readonly #to: Int32Array;
@@ -203,14 +209,14 @@ export class SequentialObject {
   constructor(initial: Scalar, given: readonly MachineStep[]) {
     this.initial = this.#intern(initial);
     const required = given.filter(({ optional }) => !optional);
-    const steps = [...required, ...usefulSteps(given)];
+    const steps = [...required, ...findRelevantSteps(given)];
     this.operations = steps.map(({ operation }) => operation);
     this.required = required.length;
     this.#steps = Uint8Array.from(steps, ({ step }) => step);
     this.#from = Int32Array.from(steps, ({ from }) => this.#intern(from));
     this.#to = Int32Array.from(steps, ({ to }) => this.#intern(to));
-    this.twins = new Int32Array(steps.length).fill(-1);
-    this.#findTwins();
+    this.previousEquivalent = new Int32Array(steps.length).fill(-1);
+    this.#findEquivalents();
   }
 
   /** Returns the next state, or -1 if the operation is illegal in this state. */
@@ -242,7 +248,7 @@ export class SequentialObject {
 
   /** Whether the limit on states has been reached, so that the search must stop. */
   get isFull(): boolean {
-    return this.#appended.size >= STATES_MAX || this.#textLength >= TEXT_MAX;
+    return this.#appended.size >= STATES_MAX || this.#textLength >= STRING_LENGTH_MAX;
   }
 
   valueOf(state: number): Scalar {
@@ -268,12 +274,12 @@ export class SequentialObject {
     return id;
   }
 
-  #findTwins(): void {
+  #findEquivalents(): void {
     const last = new Map<string, number>();
-    for (let i = this.required; i < this.twins.length; i++) {
-      const what = `${this.#steps[i]} ${this.#from[i]} ${this.#to[i]}`;
-      this.twins[i] = last.get(what) ?? -1;
-      last.set(what, i);
+    for (let i = this.required; i < this.previousEquivalent.length; i++) {
+      const effect = `${this.#steps[i]} ${this.#from[i]} ${this.#to[i]}`;
+      this.previousEquivalent[i] = last.get(effect) ?? -1;
+      last.set(effect, i);
     }
   }
 }
@@ -284,21 +290,23 @@ export class SequentialObject {
  * value until the next write. This holds only if every operation either ignores the value or
  * expects a specific value.
  */
-function usefulSteps(given: readonly MachineStep[]): MachineStep[] {
+function findRelevantSteps(given: readonly MachineStep[]): MachineStep[] {
   const optional = given.filter((step) => step.optional);
-  const looksElse = given.some(({ step }) => step === Step.mismatch || step === Step.append);
-  if (looksElse) return optional;
-  const wanted = new Set<Scalar>();
-  for (const { step, from, optional: may } of given) {
-    if (!may && (step === Step.read || step === Step.cas)) wanted.add(from);
+  const dependsOnAnyValue = given.some(
+    ({ step }) => step === Step.mismatch || step === Step.append,
+  );
+  if (dependsOnAnyValue) return optional;
+  const observed = new Set<Scalar>();
+  for (const { step, from, optional: isOptional } of given) {
+    if (!isOptional && (step === Step.read || step === Step.cas)) observed.add(from);
   }
   const useful = new Set<MachineStep>();
   for (let grew = true; grew; ) {
     grew = false;
     for (const step of optional) {
-      if (useful.has(step) || !wanted.has(step.to)) continue;
+      if (useful.has(step) || !observed.has(step.to)) continue;
       useful.add(step);
-      if (step.step === Step.cas) wanted.add(step.from);
+      if (step.step === Step.cas) observed.add(step.from);
       grew = true;
     }
   }

@@ -32,19 +32,19 @@ export interface RecordedOperation {
 }
 
 /** Returns the operations in invocation order. Throws the same HistoryErrors as `pairEvents`. */
-export function recordedOperations(history: RecordedHistory): RecordedOperation[] {
-  const { events, failedCasRan, processesReturn, answersRepeat } = history;
-  const lineOf = (position: number) => events[position]!.line;
-  return pairEvents(events, { lineOf, processesReturn }).map((pair) => {
+export function toRecordedOperations(history: RecordedHistory): RecordedOperation[] {
+  const { events, failedCasRan, reusesProcesses, completionsRepeatValue } = history;
+  const getLine = (position: number) => events[position]!.line;
+  return pairEvents(events, { getLine, reusesProcesses }).map((pair) => {
     const { invoke, completion, call, end } = pair;
-    if (answersRepeat) refuseContradiction(invoke, completion);
+    if (completionsRepeatValue) requireMatchingValue(invoke, completion);
     return {
       process: invoke.process,
       f: invoke.f,
       key: invoke.key,
       value: invoke.value,
       result: completion?.value,
-      outcome: outcomeOf(invoke, completion, failedCasRan),
+      outcome: classifyOutcome(invoke, completion, failedCasRan),
       call,
       end,
       line: invoke.line,
@@ -56,22 +56,22 @@ export function recordedOperations(history: RecordedHistory): RecordedOperation[
 /**
  * Throws if a write's completion has a different value than its invocation; it may omit the value.
  */
-function refuseContradiction(invoke: RecordedEvent, completion: RecordedEvent | undefined): void {
+function requireMatchingValue(invoke: RecordedEvent, completion: RecordedEvent | undefined): void {
   if (completion?.type !== "ok" || !["write", "cas", "append", "add"].includes(invoke.f)) return;
   const { value } = completion;
   if (value === undefined || value === null) return;
-  const asked = describeValue(invoke.value);
-  const answered = describeValue(value);
+  const invokedValue = describeValue(invoke.value);
+  const completedValue = describeValue(value);
   if (JSON.stringify(value) === JSON.stringify(invoke.value)) return;
   throw new HistoryError(
     "HISTORY_COMPLETION",
     completion.line,
-    `the completion has the value ${answered}, but the ${invoke.f} invoked on line ` +
-      `${invoke.line} has ${asked}; repeat the invocation's value, or omit it`,
+    `the completion has the value ${completedValue}, but the ${invoke.f} invoked on line ` +
+      `${invoke.line} has ${invokedValue}; repeat the invocation's value, or omit it`,
   );
 }
 
-function outcomeOf(
+function classifyOutcome(
   invoke: RecordedEvent,
   completion: RecordedEvent | undefined,
   failedCasRan: boolean,
@@ -87,10 +87,11 @@ function outcomeOf(
 export function describeOperation(operation: RecordedOperation): string {
   const { process, f, line, endLine, outcome } = operation;
   const value = f === "read" ? operation.result : operation.value;
-  const shown = value === undefined ? "" : ` ${describeValue(value)}`;
-  const to = endLine === undefined ? " onwards" : `-${endLine}`;
-  const how = outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
-  return `line ${line}${to}: process ${process} ${f}${shown}${how}`;
+  const quoteInput = value === undefined ? "" : ` ${describeValue(value)}`;
+  const endSuffix = endLine === undefined ? " onwards" : `-${endLine}`;
+  const outcomeSuffix =
+    outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
+  return `line ${line}${endSuffix}: process ${process} ${f}${quoteInput}${outcomeSuffix}`;
 }
 
 /** Longer lists are shortened in the middle. */
@@ -127,7 +128,7 @@ interface PairableEvent {
 }
 
 /** An operation of one client. `call` and `end` are the 0-based positions of its events. */
-export interface Pair<E> {
+export interface EventPair<E> {
   readonly invoke: E;
   /** Undefined when there was no completion. */
   readonly completion: E | undefined;
@@ -138,8 +139,8 @@ export interface Pair<E> {
 
 interface PairingRules {
   /** Returns the 1-based number by which messages refer to an event, such as its line. */
-  readonly lineOf: (position: number) => number;
-  readonly processesReturn: boolean;
+  readonly getLine: (position: number) => number;
+  readonly reusesProcesses: boolean;
 }
 
 interface Slot {
@@ -155,19 +156,19 @@ interface Slot {
 export function pairEvents<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
-): Pair<E>[] {
+): EventPair<E>[] {
   const slots: Slot[] = [];
   const last = new Map<number, Slot>();
   for (let position = 0; position < events.length; position++) {
     const event = events[position]!;
     const slot = last.get(event.process);
     if (event.type === "invoke") {
-      refuseBusy(events, rules, position, slot);
+      requireIdleProcess(events, rules, position, slot);
       const fresh = { call: position, end: -1 };
       last.set(event.process, fresh);
       slots.push(fresh);
     } else {
-      refuseStray(events, rules, position, slot);
+      requireMatchingInvocation(events, rules, position, slot);
       slot!.end = position;
     }
   }
@@ -178,7 +179,7 @@ export function pairEvents<E extends PairableEvent>(
   });
 }
 
-function refuseBusy<E extends PairableEvent>(
+function requireIdleProcess<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
   position: number,
@@ -186,8 +187,8 @@ function refuseBusy<E extends PairableEvent>(
 ): void {
   if (slot === undefined) return;
   const { process, f } = events[position]!;
-  const before = `${events[slot.call]!.f} on line ${rules.lineOf(slot.call)}`;
-  const line = rules.lineOf(position);
+  const before = `${events[slot.call]!.f} on line ${rules.getLine(slot.call)}`;
+  const line = rules.getLine(position);
   if (slot.end < 0) {
     throw new HistoryError(
       "HISTORY_BUSY",
@@ -196,7 +197,7 @@ function refuseBusy<E extends PairableEvent>(
         "completion, or assign the second operation to another process",
     );
   }
-  if (events[slot.end]!.type !== "info" || rules.processesReturn) return;
+  if (events[slot.end]!.type !== "info" || rules.reusesProcesses) return;
   throw new HistoryError(
     "HISTORY_BUSY",
     line,
@@ -205,14 +206,14 @@ function refuseBusy<E extends PairableEvent>(
   );
 }
 
-function refuseStray<E extends PairableEvent>(
+function requireMatchingInvocation<E extends PairableEvent>(
   events: readonly E[],
   rules: PairingRules,
   position: number,
   slot: Slot | undefined,
 ): void {
   const { process, type, f, key } = events[position]!;
-  const line = rules.lineOf(position);
+  const line = rules.getLine(position);
   if (slot === undefined) {
     throw new HistoryError(
       "HISTORY_COMPLETION",
@@ -225,18 +226,20 @@ function refuseStray<E extends PairableEvent>(
       "HISTORY_COMPLETION",
       line,
       `process ${process} completes a ${f} (${type}), but its last operation already ` +
-        `completed on line ${rules.lineOf(slot.end)}; remove one of the completions, or add an ` +
+        `completed on line ${rules.getLine(slot.end)}; remove one of the completions, or add an ` +
         "invocation between them",
     );
   }
-  const begun = events[slot.call]!;
-  if (begun.f === f && begun.key === key) return;
-  const name = (of: PairableEvent) => (of.key === "" ? of.f : `${of.f} of ${of.key}`);
+  const invocation = events[slot.call]!;
+  if (invocation.f === f && invocation.key === key) return;
+  const describeEvent = (event: PairableEvent) =>
+    event.key === "" ? event.f : `${event.f} of ${event.key}`;
   throw new HistoryError(
     "HISTORY_COMPLETION",
     line,
-    `process ${process} completes a ${name(events[position]!)}, but invoked a ${name(begun)} ` +
-      `on line ${rules.lineOf(slot.call)}; correct one of the two events`,
+    `process ${process} completes a ${describeEvent(events[position]!)}, but ` +
+      `invoked a ${describeEvent(invocation)} on line ` +
+      `${rules.getLine(slot.call)}; correct one of the two events`,
   );
 }
 
@@ -283,12 +286,12 @@ export interface RecordedHistory {
    */
   readonly failedCasRan: boolean;
   /** Whether a process may start another operation after one has ended with `info`. */
-  readonly processesReturn: boolean;
+  readonly reusesProcesses: boolean;
   /** Whether a write's completion repeats the written value; if not, it may have any value. */
-  readonly answersRepeat: boolean;
+  readonly completionsRepeatValue: boolean;
 }
 
-const NAMES: Readonly<Record<string, OperationName>> = {
+const OPERATION_NAMES: Readonly<Record<string, OperationName>> = {
   read: "read",
   get: "read",
   write: "write",
@@ -303,13 +306,14 @@ const NAMES: Readonly<Record<string, OperationName>> = {
 const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
 
 /** Throws HISTORY_OPERATION for an unknown name. */
-export function operationName(name: string, line: number): OperationName {
-  if (Object.hasOwn(NAMES, name)) return NAMES[name]!;
-  const known = Object.keys(NAMES).join(", ");
+export function parseOperationName(name: string, line: number): OperationName {
+  if (Object.hasOwn(OPERATION_NAMES, name)) return OPERATION_NAMES[name]!;
+  const known = Object.keys(OPERATION_NAMES).join(", ");
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown operation ${shown(name)}, expected one of ${known}; correct it, or remove the event`,
+    `unknown operation ${quoteInput(name)}, expected one of ` +
+      `${known}; correct it, or remove the event`,
   );
 }
 
@@ -317,34 +321,34 @@ export function operationName(name: string, line: number): OperationName {
  * Whether the checkers use the value of such an event. They use the value in a write's invocation
  * and in a read's completion. Other events may have any value, for example an error.
  */
-export function hasJudgedValue(type: EventType, f: OperationName): boolean {
+export function hasCheckedValue(type: EventType, f: OperationName): boolean {
   if (f === "acquire" || f === "release") return false;
   return type === (f === "read" ? "ok" : "invoke");
 }
 
-export function eventType(name: string, line: number): EventType {
+export function parseEventType(name: string, line: number): EventType {
   if (TYPES.includes(name)) return name as EventType;
   const known = TYPES.join(", ");
   throw new HistoryError(
     "HISTORY_OPERATION",
     line,
-    `unknown event type ${shown(name)}, expected one of ${known}; correct it`,
+    `unknown event type ${quoteInput(name)}, expected one of ${known}; correct it`,
   );
 }
 
 /** Quotes user input for a message, on one line and truncated to 60 characters. */
-export function shown(text: string): string {
+export function quoteInput(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 57)}...` : text);
 }
 
 /** Converts an event in ringbench's format. Throws HISTORY_MODEL for a get with several values. */
-export function recordedEvent(event: HistoryEvent, line: number): RecordedEvent {
+export function toRecordedEvent(event: HistoryEvent, line: number): RecordedEvent {
   const { process, type, f, key } = event;
-  const name = operationName(f, line);
-  return { line, process, type, f: name, key, value: valueOfEvent(event, line) };
+  const name = parseOperationName(f, line);
+  return { line, process, type, f: name, key, value: getEventValue(event, line) };
 }
 
-function valueOfEvent(event: HistoryEvent, line: number): RecordedValue {
+function getEventValue(event: HistoryEvent, line: number): RecordedValue {
   if (event.f === "delete") return null;
   const { value, siblings } = event;
   if (event.f !== "get" || event.type !== "ok" || siblings === undefined) return value;

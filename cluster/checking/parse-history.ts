@@ -5,12 +5,12 @@ import { parseEdnHistory } from "./edn-history.ts";
 import { HistoryError, type HistoryEvent } from "./history.ts";
 import { parseJepsenLog } from "./jepsen-log.ts";
 import {
-  eventType,
-  operationName,
+  parseEventType,
+  parseOperationName,
+  quoteInput,
   type RecordedEvent,
   type RecordedHistory,
-  recordedEvent,
-  shown,
+  toRecordedEvent,
 } from "./operation.ts";
 
 export const HISTORY_FORMATS = ["jepsen-log", "edn", "jsonl"] as const;
@@ -51,13 +51,15 @@ export function parseHistory(
 /** Throws HistoryError. */
 function parseJsonlHistory(text: string): RecordedHistory {
   const events: RecordedEvent[] = [];
-  const keys = new KeyNames();
+  const keys = new KeyNormalizer();
   let time = Number.NEGATIVE_INFINITY;
-  for (const { line, text: one } of /^\s*\[/.test(text) ? elementsOf(text) : linesOf(text)) {
-    if (one.trim() === "") continue;
-    const json = readJson(one, line);
+  for (const { line, text: eventText } of /^\s*\[/.test(text)
+    ? splitArrayElements(text)
+    : splitLines(text)) {
+    if (eventText.trim() === "") continue;
+    const json = readJson(eventText, line);
     if (json.process === "nemesis" || json.process === ":nemesis") continue;
-    const event = checkedEvent({ ...json, key: keys.textOf(json.key, line) }, line);
+    const event = validateEvent({ ...json, key: keys.normalize(json.key, line) }, line);
     if (event.time !== undefined && event.time < time) {
       throw new HistoryError(
         "HISTORY_ORDER",
@@ -67,7 +69,7 @@ function parseJsonlHistory(text: string): RecordedHistory {
       );
     }
     time = event.time ?? time;
-    events.push(recordedEvent(event, line));
+    events.push(toRecordedEvent(event, line));
   }
   if (events.length === 0) {
     throw new HistoryError(
@@ -76,7 +78,7 @@ function parseJsonlHistory(text: string): RecordedHistory {
       "the history is empty; check that the file is complete",
     );
   }
-  return { events, failedCasRan: false, processesReturn: false, answersRepeat: true };
+  return { events, failedCasRan: false, reusesProcesses: false, completionsRepeatValue: true };
 }
 
 interface EventText {
@@ -85,12 +87,12 @@ interface EventText {
   readonly text: string;
 }
 
-function linesOf(text: string): EventText[] {
+function splitLines(text: string): EventText[] {
   return text.split("\n").map((line, i) => ({ line: i + 1, text: line }));
 }
 
 /** Splits a JSON array into the text of each element, followed by any text after the array. */
-function elementsOf(text: string): EventText[] {
+function splitArrayElements(text: string): EventText[] {
   const elements: EventText[] = [];
   let [line, depth, start, startLine] = [1, 0, 0, 1];
   for (const { 0: token, index } of text.matchAll(/"(?:[^"\\\n]|\\.)*"|[[\]{},\n]/g)) {
@@ -113,10 +115,10 @@ function elementsOf(text: string): EventText[] {
 /**
  * Converts keys to strings. Rejects a mix such as 3 and "3", which could be two different objects.
  */
-class KeyNames {
+class KeyNormalizer {
   readonly #types = new Map<string, string>();
 
-  textOf(key: unknown, line: number): unknown {
+  normalize(key: unknown, line: number): unknown {
     if (key === undefined || key === null) return "";
     if (typeof key !== "string" && !Number.isSafeInteger(key)) return key;
     const text = String(key);
@@ -137,7 +139,7 @@ function readJson(text: string, line: number): Record<string, unknown> {
     throw new HistoryError(
       "HISTORY_SYNTAX",
       line,
-      `${shown(text.trim())} is invalid or incomplete JSON; check that the file is complete ` +
+      `${quoteInput(text.trim())} is invalid or incomplete JSON; check that the file is complete ` +
         "and has one event per line",
     );
   }
@@ -147,17 +149,17 @@ function readJson(text: string, line: number): Record<string, unknown> {
   throw new HistoryError(
     "HISTORY_SYNTAX",
     line,
-    `an event must be a JSON object, got ${shown(text.trim())}; write one object per line`,
+    `an event must be a JSON object, got ${quoteInput(text.trim())}; write one object per line`,
   );
 }
 
-function checkedEvent(json: Record<string, unknown>, line: number): HistoryEvent {
+function validateEvent(json: Record<string, unknown>, line: number): HistoryEvent {
   const { process, type, f, key = "", time } = json;
-  const check = (holds: boolean, name: string, what: string): void => {
+  const check = (holds: boolean, name: string, expected: string): void => {
     if (holds) return;
-    const mistake = name in json ? `"${name}" must be ${what}` : `the event has no "${name}"`;
-    const cure = name in json ? "correct the event" : `add ${what}`;
-    throw new HistoryError("HISTORY_VALUE", line, `${mistake}; ${cure}`);
+    const problem = name in json ? `"${name}" must be ${expected}` : `the event has no "${name}"`;
+    const advice = name in json ? "correct the event" : `add ${expected}`;
+    throw new HistoryError("HISTORY_VALUE", line, `${problem}; ${advice}`);
   };
   check(Number.isSafeInteger(process), "process", "an integer below 2^53");
   check(typeof type === "string", "type", "invoke, ok, fail or info");
@@ -168,22 +170,22 @@ function checkedEvent(json: Record<string, unknown>, line: number): HistoryEvent
   const values = "a string, a number, null, [expected, written], or a list for a read";
   check(isSet || isValue(json.value), "value", values);
   const siblings = json.siblings;
-  refuseInexact(json.value, line);
-  refuseInexact(siblings, line);
+  rejectUnsafeIntegers(json.value, line);
+  rejectUnsafeIntegers(siblings, line);
   check(siblings === undefined || isListOfScalars(siblings), "siblings", "a list of strings");
-  eventType(type as string, line);
-  operationName(f as string, line);
+  parseEventType(type as string, line);
+  parseOperationName(f as string, line);
   return { ...json, key } as unknown as HistoryEvent;
 }
 
 /** Rejects large integers, which may lose precision and become equal, invalidating the verdict. */
-function refuseInexact(value: unknown, line: number): void {
-  for (const one of Array.isArray(value) ? value : [value]) {
-    if (typeof one !== "number" || Math.abs(one) <= Number.MAX_SAFE_INTEGER) continue;
+function rejectUnsafeIntegers(value: unknown, line: number): void {
+  for (const item of Array.isArray(value) ? value : [value]) {
+    if (typeof item !== "number" || Math.abs(item) <= Number.MAX_SAFE_INTEGER) continue;
     throw new HistoryError(
       "HISTORY_VALUE",
       line,
-      `the number ${one} exceeds 2^53 - 1 and cannot be represented ` +
+      `the number ${item} exceeds 2^53 - 1 and cannot be represented ` +
         "exactly; write such values as strings",
     );
   }

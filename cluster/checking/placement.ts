@@ -13,7 +13,7 @@
 const POSITIONS = 2 ** 32;
 const MOVED_FACTOR = 1.25;
 
-interface JudgedNode {
+interface CheckedNode {
   readonly id: string;
   readonly capacity: number;
   readonly rack: string;
@@ -23,7 +23,7 @@ interface JudgedNode {
 /** A ring to be checked, as plain data. `owners[i]` is the index in `nodes` of vnode i's owner. */
 export interface JudgedRing {
   readonly epoch: number;
-  readonly nodes: readonly JudgedNode[];
+  readonly nodes: readonly CheckedNode[];
   readonly tokens: ArrayLike<number>;
   readonly owners: ArrayLike<number>;
   lookup(position: number): number;
@@ -85,29 +85,31 @@ export function checkLists(
 ): PlacementProblem[] {
   const owning = new Set(Array.from(ring.owners));
   const owners = ring.nodes.filter((_, node) => owning.has(node));
-  const nodeOf = new Map(ring.nodes.map((node) => [node.id, node]));
+  const nodesById = new Map(ring.nodes.map((node) => [node.id, node]));
   const problems: string[] = [];
   for (let vnode = 0; vnode < ring.tokens.length; vnode++) {
     const { nodes, missing } = listAt(vnode);
-    const fail = (what: string) => problems.push(`vnode ${vnode}: ${nodes.join(" ")}: ${what}`);
+    const fail = (detail: string) => problems.push(`vnode ${vnode}: ${nodes.join(" ")}: ${detail}`);
     if (new Set(nodes).size < nodes.length) fail("a node is listed twice");
-    const known = nodes.flatMap((id) => nodeOf.get(id) ?? []);
+    const known = nodes.flatMap((id) => nodesById.get(id) ?? []);
     if (known.length < nodes.length) fail("a listed node is not in the ring");
     const dcs = new Set([...Object.keys(rule), ...ring.nodes.map(({ dc }) => dc)]);
     for (const dc of dcs) {
-      const asked = Object.hasOwn(rule, dc) ? rule[dc]! : 0;
-      const there = owners.filter((node) => node.dc === dc);
+      const required = Object.hasOwn(rule, dc) ? rule[dc]! : 0;
+      const dcOwners = owners.filter((node) => node.dc === dc);
       const listed = known.filter((node) => node.dc === dc);
-      const wanted = Math.min(asked, there.length);
-      if (listed.length !== wanted)
-        fail(`the list has ${listed.length} nodes of ${dc}, expected ${wanted}`);
-      const racks = Math.min(asked, new Set(there.map(({ rack }) => rack)).size);
+      const expected = Math.min(required, dcOwners.length);
+      if (listed.length !== expected)
+        fail(`the list has ${listed.length} nodes of ${dc}, expected ${expected}`);
+      const racks = Math.min(required, new Set(dcOwners.map(({ rack }) => rack)).size);
       const listedRacks = new Set(listed.map(({ rack }) => rack)).size;
       if (listedRacks < racks)
         fail(`the list covers ${listedRacks} racks of ${dc}, expected ${racks}`);
-      const told = missing.find((each) => each.dc === dc)?.replicas ?? 0;
-      if (told !== asked - wanted)
-        fail(`${asked - wanted} replicas are missing in ${dc}, but the list reports ${told}`);
+      const reported = missing.find((entry) => entry.dc === dc)?.replicas ?? 0;
+      if (reported !== required - expected)
+        fail(
+          `${required - expected} replicas are missing in ${dc}, but the list reports ${reported}`,
+        );
     }
     const owner = ring.nodes[ring.owners[vnode]!]!;
     const isFirst = nodes[0] === owner.id || (rule[owner.dc] ?? 0) === 0;
@@ -135,22 +137,25 @@ export function checkMovement(
     if (from !== to) moved += end - last;
     last = end;
   }
-  const share = moved / POSITIONS;
-  const allowed = leastShare(before.nodes, after.nodes) * MOVED_FACTOR + slack;
-  if (share <= allowed) return [];
+  const movedFraction = moved / POSITIONS;
+  const allowed = computeMinimumMovement(before.nodes, after.nodes) * MOVED_FACTOR + slack;
+  if (movedFraction <= allowed) return [];
   const message =
-    `a fraction of ${share.toFixed(4)} of the ring moves, but at ` +
+    `a fraction of ${movedFraction.toFixed(4)} of the ring moves, but at ` +
     `most ${allowed.toFixed(4)} is allowed`;
   return [{ property: "P3", message }];
 }
 
 /** Returns the minimum fraction that must move: the sum of the capacity shares that nodes lose. */
-function leastShare(before: readonly JudgedNode[], after: readonly JudgedNode[]): number {
-  const total = (nodes: readonly JudgedNode[]) => nodes.reduce((sum, n) => sum + n.capacity, 0);
+function computeMinimumMovement(
+  before: readonly CheckedNode[],
+  after: readonly CheckedNode[],
+): number {
+  const total = (nodes: readonly CheckedNode[]) => nodes.reduce((sum, n) => sum + n.capacity, 0);
   const sumAfter = total(after);
   return before.reduce((lost, { id, capacity }) => {
-    const now = after.find((node) => node.id === id)?.capacity ?? 0;
-    return lost + Math.max(0, capacity / total(before) - now / sumAfter);
+    const capacityAfter = after.find((node) => node.id === id)?.capacity ?? 0;
+    return lost + Math.max(0, capacity / total(before) - capacityAfter / sumAfter);
   }, 0);
 }
 
@@ -162,20 +167,20 @@ export function checkAgreement(
   listOfB: (vnode: number) => JudgedList,
 ): PlacementProblem[] {
   if (a.epoch !== b.epoch) return [];
-  const problem = (what: string): PlacementProblem[] => {
-    return [{ property: "P4", message: `two rings of epoch ${a.epoch}: ${what}` }];
+  const reportProblem = (detail: string): PlacementProblem[] => {
+    return [{ property: "P4", message: `two rings of epoch ${a.epoch}: ${detail}` }];
   };
   if (JSON.stringify(Array.from(a.tokens)) !== JSON.stringify(Array.from(b.tokens))) {
-    return problem("their tokens differ");
+    return reportProblem("their tokens differ");
   }
   for (let vnode = 0; vnode < a.tokens.length; vnode++) {
     const listA = listOfA(vnode).nodes.join(" ");
     const listB = listOfB(vnode).nodes.join(" ");
     if (a.nodes[a.owners[vnode]!]?.id !== b.nodes[b.owners[vnode]!]?.id) {
-      return problem(`vnode ${vnode} has a different owner in each`);
+      return reportProblem(`vnode ${vnode} has a different owner in each`);
     }
     if (listA !== listB)
-      return problem(
+      return reportProblem(
         `vnode ${vnode} has the preference list ${listA} in one and ${listB} in the other`,
       );
   }

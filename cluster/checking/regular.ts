@@ -8,11 +8,11 @@
 // values.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
+  findMissingWrite,
   type KeyHistory,
-  missingWrite,
+  listEventNumbers,
   type RecordedRead,
   type RecordedWrite,
   WriteSet,
@@ -30,7 +30,7 @@ export function checkRegular(events: readonly HistoryEvent[], options: RegularOp
   let operations = 0;
   // For a register, only a value's write and its timing matter, not its causal past.
   const pasts = options.values === "one" ? "without pasts" : "with pasts";
-  for (const history of causalHistory(events, pasts).values()) {
+  for (const history of buildCausalHistory(events, pasts).values()) {
     operations += history.reads.length;
     if (options.values === "one") checkOneValue(history, violations);
     else checkSiblings(history, violations);
@@ -46,7 +46,7 @@ function checkOneValue(history: KeyHistory, violations: Violation[]): void {
     const before = latest.at(-1);
     latest.push(before === undefined || write.call > before.call ? write : before);
   }
-  const deleted = lastEnding(history.deletes);
+  const findLastDelete = createLastEndingLookup(history.deletes);
   for (const read of history.reads) {
     const line = read.end + 1;
     if (read.values.length > 1) {
@@ -58,19 +58,19 @@ function checkOneValue(history: KeyHistory, violations: Violation[]): void {
       );
     }
     const [value] = read.values;
-    const source = value === undefined ? deleted(read.end) : read.writes[0];
+    const source = value === undefined ? findLastDelete(read.end) : read.writes[0];
     if (value !== undefined && source === undefined) {
-      violations.push(strange(history.key, read, value));
+      violations.push(createUnwrittenValueViolation(history.key, read, value));
       continue;
     }
-    const newer = latest[lastBefore(ended, read.call)];
+    const newer = latest[findLastEndedBefore(ended, read.call)];
     if (newer === undefined || newer.call < (source?.end ?? -1)) continue;
-    violations.push(stale(history.key, read, newer));
+    violations.push(createStaleReadViolation(history.key, read, newer));
   }
 }
 
 /** Returns a function that finds the last write to end among those that began before a position. */
-function lastEnding(
+function createLastEndingLookup(
   writes: readonly RecordedWrite[],
 ): (before: number) => RecordedWrite | undefined {
   const best: RecordedWrite[] = [];
@@ -90,7 +90,7 @@ function lastEnding(
 }
 
 /** Returns the index of the last write that ended before a position, or -1. */
-function lastBefore(ended: readonly RecordedWrite[], position: number): number {
+function findLastEndedBefore(ended: readonly RecordedWrite[], position: number): number {
   let low = 0;
   for (let high = ended.length; low < high; ) {
     const middle = (low + high) >>> 1;
@@ -104,36 +104,42 @@ function checkSiblings(history: KeyHistory, violations: Violation[]): void {
   const { writes, reads } = history;
   const ended = writes.filter(({ isAcknowledged }) => isAcknowledged);
   ended.sort((a, b) => a.end - b.end);
-  const over = new WriteSet(writes.length);
-  const overDeletes: RecordedWrite[] = [];
+  const completedPuts = new WriteSet(writes.length);
+  const completedDeletes: RecordedWrite[] = [];
   let next = 0;
   for (const read of [...reads].sort((a, b) => a.call - b.call)) {
     for (; next < ended.length && ended[next]!.end < read.call; next++) {
       const write = ended[next]!;
-      if (write.value === null) overDeletes.push(write);
-      else over.add(write.id);
+      if (write.value === null) completedDeletes.push(write);
+      else completedPuts.add(write.id);
     }
-    const missing = missingWrite(history, over, read.past, read.end);
-    if (missing !== undefined) violations.push(stale(history.key, read, missing));
+    const missing = findMissingWrite(history, completedPuts, read.past, read.end);
+    if (missing !== undefined)
+      violations.push(createStaleReadViolation(history.key, read, missing));
     for (const write of read.writes) {
-      const gone = write && overDeletes.find(({ past }) => past.has(write.id));
-      if (gone !== undefined) violations.push(stale(history.key, read, gone));
+      const missedDelete = write && completedDeletes.find(({ past }) => past.has(write.id));
+      if (missedDelete !== undefined)
+        violations.push(createStaleReadViolation(history.key, read, missedDelete));
     }
   }
 }
 
-function stale(key: string, read: RecordedRead, missed: RecordedWrite): Violation {
+function createStaleReadViolation(
+  key: string,
+  read: RecordedRead,
+  missed: RecordedWrite,
+): Violation {
   const found = read.values.length === 0 ? "nothing" : read.values.join(", ");
   return {
     key,
     message:
       `the get on line ${read.call + 1} returned ${found} and missed the ` +
       `${describeWrite(missed)}, which was acknowledged before the get began`,
-    events: eventNumbers([missed, read]),
+    events: listEventNumbers([missed, read]),
   };
 }
 
-function strange(key: string, read: RecordedRead, value: string): Violation {
+function createUnwrittenValueViolation(key: string, read: RecordedRead, value: string): Violation {
   const message = `the get on line ${read.call + 1} returned ${value}, which had not been written`;
-  return { key, message, events: eventNumbers([read]) };
+  return { key, message, events: listEventNumbers([read]) };
 }

@@ -23,7 +23,7 @@
 //  optional operation: any configuration that a write leads to from there is also reached from the
 //  previous configuration, which is still on the stack.
 
-import { Memo, OperationSet } from "./configurations.ts";
+import { ConfigurationMemo, OperationSet } from "./configurations.ts";
 import type { SequentialObject } from "./models.ts";
 import type { RecordedOperation } from "./operation.ts";
 
@@ -43,9 +43,9 @@ export interface DeadEnd {
   readonly state: number;
 }
 
-export class Search {
+export class LinearizationSearch {
   readonly #machine: SequentialObject;
-  readonly #memo = new Memo();
+  readonly #memo = new ConfigurationMemo();
   /**
    * The history position of each list node. With r required and o optional operations, the nodes
    * are invocations (0 to r-1), completions (r to 2r-1) and optional invocations (2r to 2r+o-1).
@@ -62,7 +62,7 @@ export class Search {
   readonly #stackBound: Float64Array;
   #depth = 0;
   #state: number;
-  #done = 0;
+  #linearizedCount = 0;
   #deadEnd: DeadEnd | undefined;
 
   constructor(machine: SequentialObject) {
@@ -73,7 +73,7 @@ export class Search {
     this.#head = required + total;
     this.#optionalHead = this.#head + 1;
     this.#position = new Float64Array(this.#head);
-    for (let i = 0; i < total; i++) this.#position[this.#nodeOf(i)] = operations[i]!.call;
+    for (let i = 0; i < total; i++) this.#position[this.#getCallNode(i)] = operations[i]!.call;
     for (let i = 0; i < required; i++) this.#position[required + i] = operations[i]!.end;
     this.#next = new Int32Array(this.#head + 2);
     this.#previous = new Int32Array(this.#head + 2);
@@ -82,8 +82,8 @@ export class Search {
       this.#head,
       nodes.sort((a, b) => this.#position[a]! - this.#position[b]!),
     );
-    const may = Array.from({ length: total - required }, (_, i) => 2 * required + i);
-    this.#link(this.#optionalHead, may);
+    const optionalNodes = Array.from({ length: total - required }, (_, i) => 2 * required + i);
+    this.#link(this.#optionalHead, optionalNodes);
     this.#required = new OperationSet(required);
     this.#optional = new OperationSet(total - required);
     this.#stack = new Int32Array(total);
@@ -108,26 +108,26 @@ export class Search {
     const required = this.#machine.required;
     let node = this.#next[this.#head]!;
     let bound = 0;
-    while (this.#done < required) {
-      if (this.#isOver(statesMax)) return undefined;
+    while (this.#linearizedCount < required) {
+      if (this.#isOverLimit(statesMax)) return undefined;
       const isOptional = node >= 2 * required;
       if (!isOptional && node >= required) {
         bound = this.#position[node]!;
         node = this.#next[this.#optionalHead]!;
       } else if (isOptional && (node >= this.#head || this.#position[node]! > bound)) {
-        this.#noteDeadEnd();
-        const back = this.#backtrack();
-        if (back < 0) return false;
+        this.#recordDeadEnd();
+        const resumeNode = this.#backtrack();
+        if (resumeNode < 0) return false;
         bound = this.#stackBound[this.#depth]!;
-        node = this.#next[back]!;
-      } else if (this.#take(node, bound)) {
+        node = this.#next[resumeNode]!;
+      } else if (this.#tryLinearize(node, bound)) {
         node = this.#next[this.#head]!;
       } else node = this.#next[node]!;
     }
     return true;
   }
 
-  #isOver(statesMax: number): boolean {
+  #isOverLimit(statesMax: number): boolean {
     return (
       this.#memo.size >= statesMax || this.#memo.words > MEMO_WORDS_MAX || this.#machine.isFull
     );
@@ -137,7 +137,7 @@ export class Search {
    * Linearizes the operation of an invocation node, if it is legal and leads to a new
    * configuration.
    */
-  #take(node: number, bound: number): boolean {
+  #tryLinearize(node: number, bound: number): boolean {
     const machine = this.#machine;
     const { required } = machine;
     const isOptional = node >= 2 * required;
@@ -148,8 +148,9 @@ export class Search {
     const afterOptional = this.#depth > 0 && this.#stack[this.#depth - 1]! >= required;
     if (afterOptional && machine.isWrite(operation)) return false;
     if (isOptional) {
-      const twin = machine.twins[operation]!;
-      if (after === before || (twin >= 0 && !this.#optional.has(twin - required))) return false;
+      const equivalent = machine.previousEquivalent[operation]!;
+      if (after === before || (equivalent >= 0 && !this.#optional.has(equivalent - required)))
+        return false;
       this.#optional.add(operation - required);
     } else this.#required.add(operation);
     if (!this.#memo.add(this.#required, this.#optional, after)) {
@@ -165,7 +166,7 @@ export class Search {
     this.#unlink(node);
     if (isOptional) return true;
     this.#unlink(required + node);
-    this.#done++;
+    this.#linearizedCount++;
     return true;
   }
 
@@ -177,35 +178,35 @@ export class Search {
       this.#state = this.#stackState[this.#depth]!;
       if (operation >= required) {
         this.#optional.remove(operation - required);
-        this.#relink(this.#nodeOf(operation));
-        return this.#nodeOf(operation);
+        this.#relink(this.#getCallNode(operation));
+        return this.#getCallNode(operation);
       }
       this.#required.remove(operation);
       this.#relink(required + operation);
       this.#relink(operation);
-      this.#done--;
+      this.#linearizedCount--;
       if (!this.#machine.isPure(operation)) return operation;
     }
     return -1;
   }
 
-  #noteDeadEnd(): void {
+  #recordDeadEnd(): void {
     const best = this.#deadEnd?.linearized ?? -1;
-    if (this.#done <= best) return;
+    if (this.#linearizedCount <= best) return;
     const { operations, required } = this.#machine;
     let node = this.#next[this.#head]!;
     while (node < required) node = this.#next[node]!;
     const tail = this.#stack.subarray(Math.max(0, this.#depth - TAIL_LENGTH), this.#depth);
     this.#deadEnd = {
       blocked: operations[node - required]!,
-      linearized: this.#done,
+      linearized: this.#linearizedCount,
       tail: Array.from(tail, (operation) => operations[operation]!),
       state: this.#state,
     };
   }
 
   /** Returns the list node of an operation's invocation. */
-  #nodeOf(operation: number): number {
+  #getCallNode(operation: number): number {
     const { required } = this.#machine;
     return operation < required ? operation : operation + required;
   }

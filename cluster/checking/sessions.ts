@@ -13,11 +13,11 @@
 // claimed guarantees are reported as violations, because not all settings provide them.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
+  findMissingWrite,
   type KeyHistory,
-  missingWrite,
+  listEventNumbers,
   type RecordedRead,
   type RecordedWrite,
   WriteSet,
@@ -58,35 +58,38 @@ interface Tally {
   readonly violations: Violation[];
 }
 
-/** Throws the same HistoryErrors as `causalHistory`. */
+/** Throws the same HistoryErrors as `buildCausalHistory`. */
 export function checkSessions(
   events: readonly HistoryEvent[],
   options: SessionsOptions = {},
 ): SessionsVerdict {
   const tally: Tally = {
-    checked: noCounts(),
-    violated: noCounts(),
+    checked: createZeroCounts(),
+    violated: createZeroCounts(),
     claimed: options.claimed ?? GUARANTEES,
     violations: [],
   };
   let operations = 0;
-  for (const history of causalHistory(events).values()) {
+  for (const history of buildCausalHistory(events).values()) {
     operations += history.reads.length + history.writes.length;
-    const needed: (WriteSet | undefined)[] = history.writes.map(() => undefined);
+    const predecessors: (WriteSet | undefined)[] = history.writes.map(() => undefined);
     const all = [...history.writes, ...history.reads].sort((a, b) => a.call - b.call);
-    for (const ofSession of Map.groupBy(all, ({ session }) => session).values()) {
-      walkSession(history, ofSession, needed, tally);
+    for (const sessionOperations of Map.groupBy(all, ({ session }) => session).values()) {
+      walkSession(history, sessionOperations, predecessors, tally);
     }
-    checkMonotonicWrites(history, needed, tally);
+    checkMonotonicWrites(history, predecessors, tally);
   }
   const guarantees = Object.fromEntries(
-    GUARANTEES.map((name) => [name, countOf(tally.checked[name], tally.violated[name])]),
+    GUARANTEES.map((name) => [
+      name,
+      computeViolationRate(tally.checked[name], tally.violated[name]),
+    ]),
   ) as Record<Guarantee, GuaranteeCount>;
   const { violations } = tally;
   return { checker: "sessions", operations, violations, undecided: [], guarantees };
 }
 
-function noCounts(): Record<Guarantee, number> {
+function createZeroCounts(): Record<Guarantee, number> {
   return {
     "read-your-writes": 0,
     "monotonic-reads": 0,
@@ -99,11 +102,11 @@ function noCounts(): Record<Guarantee, number> {
 function walkSession(
   history: KeyHistory,
   operations: readonly (RecordedWrite | RecordedRead)[],
-  needed: (WriteSet | undefined)[],
+  predecessors: (WriteSet | undefined)[],
   tally: Tally,
 ): void {
   const size = history.writes.length;
-  const own = new WriteSet(size);
+  const ownWrites = new WriteSet(size);
   const seen = new WriteSet(size);
   const deletes: RecordedWrite[] = [];
   let hasWritten = false;
@@ -111,13 +114,13 @@ function walkSession(
   for (const operation of operations) {
     if ("values" in operation) {
       if (hasWritten) {
-        const missing = missingWrite(history, own, operation.past, operation.end);
-        const back = missing ?? deletes.find(({ past }) => returns(operation, past));
-        count(tally, "read-your-writes", history.key, operation, back);
+        const missing = findMissingWrite(history, ownWrites, operation.past, operation.end);
+        const missed = missing ?? deletes.find(({ past }) => returnsAnyWriteIn(operation, past));
+        recordCheck(tally, "read-your-writes", history.key, operation, missed);
       }
       if (hasRead) {
-        const missing = missingWrite(history, seen, operation.past, operation.end);
-        count(tally, "monotonic-reads", history.key, operation, missing);
+        const missing = findMissingWrite(history, seen, operation.past, operation.end);
+        recordCheck(tally, "monotonic-reads", history.key, operation, missing);
       }
       seen.addAll(operation.past);
       hasRead = true;
@@ -125,40 +128,40 @@ function walkSession(
     }
     if (operation.hasContext) {
       if (hasRead) {
-        const missing = missingWrite(history, seen, operation.past, operation.call);
-        count(tally, "writes-follow-reads", history.key, operation, missing);
+        const missing = findMissingWrite(history, seen, operation.past, operation.call);
+        recordCheck(tally, "writes-follow-reads", history.key, operation, missing);
       }
-      if (hasWritten) needed[operation.id] = own.clone();
+      if (hasWritten) predecessors[operation.id] = ownWrites.clone();
     }
     if (!operation.isAcknowledged) continue;
     hasWritten = true;
     if (operation.value === null) deletes.push(operation);
-    else own.add(operation.id);
+    else ownWrites.add(operation.id);
   }
 }
 
-function returns({ writes }: RecordedRead, past: WriteSet): boolean {
+function returnsAnyWriteIn({ writes }: RecordedRead, past: WriteSet): boolean {
   return writes.some((write) => write !== undefined && past.has(write.id));
 }
 
 function checkMonotonicWrites(
   history: KeyHistory,
-  needed: readonly (WriteSet | undefined)[],
+  predecessors: readonly (WriteSet | undefined)[],
   tally: Tally,
 ): void {
   for (const read of history.reads) {
-    const wanted = new WriteSet(history.writes.length);
+    const expected = new WriteSet(history.writes.length);
     for (const id of read.past.ids()) {
-      const before = needed[id];
-      if (before !== undefined) wanted.addAll(before);
+      const before = predecessors[id];
+      if (before !== undefined) expected.addAll(before);
     }
-    if (wanted.isEmpty) continue;
-    const missing = missingWrite(history, wanted, read.past, read.end);
-    count(tally, "monotonic-writes", history.key, read, missing);
+    if (expected.isEmpty) continue;
+    const missing = findMissingWrite(history, expected, read.past, read.end);
+    recordCheck(tally, "monotonic-writes", history.key, read, missing);
   }
 }
 
-function count(
+function recordCheck(
   { checked, violated, claimed, violations }: Tally,
   guarantee: Guarantee,
   key: string,
@@ -178,14 +181,14 @@ function count(
     message:
       `${guarantee}: ${name} does not reflect the ` +
       `${describeWrite(missing)} by ${missing.session}`,
-    events: eventNumbers([missing, operation]),
+    events: listEventNumbers([missing, operation]),
   });
 }
 
 /** The two-sided 95 % quantile of the normal distribution. */
 const Z = 1.959963984540054;
 
-function countOf(checked: number, violated: number): GuaranteeCount {
+function computeViolationRate(checked: number, violated: number): GuaranteeCount {
   if (checked === 0) return { checked, violated, rate: 0, interval: [0, 1] };
   const rate = violated / checked;
   const square = (Z * Z) / checked;

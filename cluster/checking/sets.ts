@@ -22,7 +22,7 @@ export interface SetContradiction {
   readonly operations: readonly RecordedOperation[];
 }
 
-interface Placed {
+interface LevelledOperation {
   readonly operation: RecordedOperation;
   readonly level: number;
 }
@@ -33,47 +33,47 @@ interface Placed {
  *
  * @param operations the operations on one set, in invocation order
  */
-export function setContradiction(
+export function findSetContradiction(
   operations: readonly RecordedOperation[],
 ): SetContradiction | undefined {
-  const adds = addsOf(operations);
-  const answers = operations
+  const adds = collectAdds(operations);
+  const reads = operations
     .filter(({ f, outcome }) => f === "read" && outcome === "ok")
-    .map((operation) => ({ operation, elements: elementsOf(operation) }))
+    .map((operation) => ({ operation, elements: getReadElements(operation) }))
     .sort((a, b) => a.elements.size - b.elements.size);
-  const placed: Placed[] = [];
+  const levelled: LevelledOperation[] = [];
   const levels = new Map<Scalar, number>();
-  let before: (typeof answers)[number] | undefined;
+  let previous: (typeof reads)[number] | undefined;
   let level = 0;
-  for (const answer of answers) {
-    const { operation, elements } = answer;
-    const lost = before && [...before.elements].find((element) => !elements.has(element));
-    if (before !== undefined && lost !== undefined) {
-      const why =
+  for (const read of reads) {
+    const { operation, elements } = read;
+    const lost = previous && [...previous.elements].find((element) => !elements.has(element));
+    if (previous !== undefined && lost !== undefined) {
+      const reason =
         `the first read contains ${describeValue(lost)}, but the ` +
         "second, which is at least as large, does not";
-      return { why, operations: [before.operation, operation] };
+      return { why: reason, operations: [previous.operation, operation] };
     }
-    if (before === undefined || elements.size > before.elements.size) level += 2;
+    if (previous === undefined || elements.size > previous.elements.size) level += 2;
     for (const element of elements) {
       if (levels.has(element)) continue;
       levels.set(element, level - 1);
       if (adds.has(element)) continue;
       return { why: `${describeValue(element)} was read but never added`, operations: [operation] };
     }
-    placed.push({ operation, level });
-    before = answer;
+    levelled.push({ operation, level });
+    previous = read;
   }
   for (const [element, operation] of adds) {
-    const own = levels.get(element);
-    if (own !== undefined) placed.push({ operation, level: own });
-    else if (operation.outcome === "ok") placed.push({ operation, level: level + 1 });
+    const addLevel = levels.get(element);
+    if (addLevel !== undefined) levelled.push({ operation, level: addLevel });
+    else if (operation.outcome === "ok") levelled.push({ operation, level: level + 1 });
   }
-  return inversionIn(placed);
+  return findInversion(levelled);
 }
 
 /** Returns the adds that may have happened, keyed by element. */
-function addsOf(operations: readonly RecordedOperation[]): Map<Scalar, RecordedOperation> {
+function collectAdds(operations: readonly RecordedOperation[]): Map<Scalar, RecordedOperation> {
   const adds = new Map<Scalar, RecordedOperation>();
   for (const operation of operations) {
     const { f, value, outcome, line } = operation;
@@ -86,15 +86,15 @@ function addsOf(operations: readonly RecordedOperation[]): Map<Scalar, RecordedO
     }
     const other = adds.get(value as Scalar);
     if (other !== undefined) {
-      const what = `${describeValue(value)} was already added on line ${other.line}`;
-      throw new HistoryError("HISTORY_VALUE", line, `${what}; add each element only once`);
+      const problem = `${describeValue(value)} was already added on line ${other.line}`;
+      throw new HistoryError("HISTORY_VALUE", line, `${problem}; add each element only once`);
     }
     adds.set(value as Scalar, operation);
   }
   return adds;
 }
 
-function elementsOf({ result, endLine, line }: RecordedOperation): ReadonlySet<Scalar> {
+function getReadElements({ result, endLine, line }: RecordedOperation): ReadonlySet<Scalar> {
   if (Array.isArray(result)) return new Set(result as readonly Scalar[]);
   // Some clients return null for an empty set.
   if (result === null) return new Set();
@@ -103,28 +103,28 @@ function elementsOf({ result, endLine, line }: RecordedOperation): ReadonlySet<S
 }
 
 /** Finds an operation that ended before another began, although its level orders it afterwards. */
-function inversionIn(placed: readonly Placed[]): SetContradiction | undefined {
-  const byCall = placed.toSorted((a, b) => a.operation.call - b.operation.call);
-  const byEnd = placed.toSorted((a, b) => a.operation.end - b.operation.end);
-  let highest: Placed | undefined;
+function findInversion(levelled: readonly LevelledOperation[]): SetContradiction | undefined {
+  const byCall = levelled.toSorted((a, b) => a.operation.call - b.operation.call);
+  const byEnd = levelled.toSorted((a, b) => a.operation.end - b.operation.end);
+  let highest: LevelledOperation | undefined;
   let ended = 0;
   for (const later of byCall) {
     for (; byEnd[ended]!.operation.end < later.operation.call; ended++) {
       if (highest === undefined || byEnd[ended]!.level > highest.level) highest = byEnd[ended];
     }
     if (highest === undefined || highest.level <= later.level) continue;
-    const why =
+    const reason =
       "the first operation ended before the second began, but the " +
       "values read require the opposite order";
-    return { why, operations: [highest.operation, later.operation] };
+    return { why: reason, operations: [highest.operation, later.operation] };
   }
   return undefined;
 }
 
 /** Formats a contradiction as the message of a violation. */
-export function describeContradiction({ why, operations }: SetContradiction): string {
+export function describeContradiction({ why: reason, operations }: SetContradiction): string {
   return [
-    `no valid order includes all of these operations: ${why}`,
-    ...operations.map((each) => `  ${describeOperation(each)}`),
+    `no valid order includes all of these operations: ${reason}`,
+    ...operations.map((operation) => `  ${describeOperation(operation)}`),
   ].join("\n");
 }

@@ -6,25 +6,25 @@
 
 import type { HistoryEvent } from "./history.ts";
 import { checkLinearizability } from "./linearizability.ts";
-import { type Pair, pairEvents } from "./operation.ts";
+import { type EventPair, pairEvents } from "./operation.ts";
 
 /** The search limit per attempt, which is enough for the few operations that remain at the end. */
 const STATES_MAX = 100_000;
 
-type Operation = Pair<HistoryEvent>;
+type Operation = EventPair<HistoryEvent>;
 
 /**
  * @param events a non-linearizable history of one key, with unique written values
  * @returns operations in invocation order, none of which can be removed
  */
-export function shortestViolation(events: readonly HistoryEvent[]): readonly Operation[] {
-  const rules = { lineOf: (position: number) => position + 1, processesReturn: false };
+export function findMinimalViolation(events: readonly HistoryEvent[]): readonly Operation[] {
+  const rules = { getLine: (position: number) => position + 1, reusesProcesses: false };
   let kept: readonly Operation[] = pairEvents(events, rules);
   for (let size = Math.ceil(kept.length / 2); size > 0; size = Math.floor(size / 2)) {
     let before: number;
     do {
       before = kept.length;
-      kept = withoutParts(kept, size);
+      kept = removeChunks(kept, size);
       // Repeat, because removing a write's reads allows the write to be removed too.
     } while (size === 1 && kept.length < before);
   }
@@ -32,32 +32,38 @@ export function shortestViolation(events: readonly HistoryEvent[]): readonly Ope
 }
 
 /** Removes each chunk of `size` operations that the violation does not depend on. */
-function withoutParts(operations: readonly Operation[], size: number): readonly Operation[] {
+function removeChunks(operations: readonly Operation[], size: number): readonly Operation[] {
   let kept = operations;
-  for (let at = 0; at < kept.length; ) {
-    const fewer = without(kept, at, at + size);
-    if (fewer.length < kept.length && isBroken(fewer)) kept = fewer;
-    else at += size;
+  for (let index = 0; index < kept.length; ) {
+    const fewer = removeRange(kept, index, index + size);
+    if (fewer.length < kept.length && isNonLinearizable(fewer)) kept = fewer;
+    else index += size;
   }
   return kept;
 }
 
 /** Removes the operations in [from, to), except writes whose value a remaining read returned. */
-function without(all: readonly Operation[], from: number, to: number): readonly Operation[] {
-  const isOutside = (at: number) => at < from || at >= to;
+function removeRange(all: readonly Operation[], from: number, to: number): readonly Operation[] {
+  const isOutside = (index: number) => index < from || index >= to;
   const isRead = ({ invoke }: Operation) => invoke.f === "get";
-  const found = new Set(
-    all.filter((each, at) => isOutside(at) && isRead(each)).map((read) => left(read.completion)),
+  const readValues = new Set(
+    all
+      .filter((operation, index) => isOutside(index) && isRead(operation))
+      .map((read) => getRegisterValue(read.completion)),
   );
-  return all.filter((each, at) => isOutside(at) || (!isRead(each) && found.has(left(each.invoke))));
+  return all.filter(
+    (operation, index) =>
+      isOutside(index) ||
+      (!isRead(operation) && readValues.has(getRegisterValue(operation.invoke))),
+  );
 }
 
 /** Returns the value that a write stored or a read returned. */
-function left(event: HistoryEvent | undefined): HistoryEvent["value"] {
+function getRegisterValue(event: HistoryEvent | undefined): HistoryEvent["value"] {
   return event?.value ?? null;
 }
 
-function isBroken(operations: readonly Operation[]): boolean {
+function isNonLinearizable(operations: readonly Operation[]): boolean {
   if (operations.length === 0) return false;
   const events = operations
     .flatMap(({ invoke, completion }) => (completion ? [invoke, completion] : [invoke]))

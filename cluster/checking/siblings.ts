@@ -12,16 +12,16 @@
 // clients observed.
 
 import {
-  causalHistory,
+  buildCausalHistory,
   describeWrite,
-  eventNumbers,
   type KeyHistory,
+  listEventNumbers,
   type RecordedRead,
   type RecordedWrite,
 } from "./causality.ts";
 import type { HistoryEvent, Verdict, Violation } from "./history.ts";
 import type { ReplicaState } from "./lost-writes.ts";
-import { shown } from "./operation.ts";
+import { quoteInput } from "./operation.ts";
 
 export type CausalOrder = "before" | "after" | "concurrent";
 
@@ -36,27 +36,28 @@ export interface SiblingsOptions {
   readonly serverOrder?: (key: string, a: string, b: string) => CausalOrder | undefined;
 }
 
-/** Throws HistoryError as `causalHistory` does. */
+/** Throws HistoryError as `buildCausalHistory` does. */
 export function checkSiblings(
   events: readonly HistoryEvent[],
   options: SiblingsOptions = {},
 ): Verdict {
   const violations: Violation[] = [];
   let operations = 0;
-  const histories = causalHistory(events);
+  const histories = buildCausalHistory(events);
   for (const history of histories.values()) {
     for (const read of history.reads) {
       operations++;
-      const where = `the get on line ${read.call + 1} returned`;
-      checkSet(history, where, read, options, violations);
+      const subject = `the get on line ${read.call + 1} returned`;
+      checkSet(history, subject, read, options, violations);
     }
-    const overwritten = overwrittenBy(history);
+    const overwritten = mapOverwrittenWrites(history);
     for (const { replica, siblings } of options.final?.get(history.key) ?? []) {
       operations++;
       const writes = siblings.map((value) => history.byValue.get(value));
-      const where = `replica ${replica} holds`;
-      checkSet(history, where, { values: siblings, writes }, options, violations);
-      if (options.mayStay !== true) checkBack(history, where, writes, overwritten, violations);
+      const subject = `replica ${replica} holds`;
+      checkSet(history, subject, { values: siblings, writes }, options, violations);
+      if (options.mayStay !== true)
+        checkNoResurrection(history, subject, writes, overwritten, violations);
     }
     if (options.serverOrder !== undefined) {
       checkClocks(history, options.serverOrder, violations);
@@ -65,58 +66,58 @@ export function checkSiblings(
   return { checker: "siblings", operations, violations, undecided: [] };
 }
 
-type Returned = Pick<RecordedRead, "values" | "writes"> &
+type SiblingSet = Pick<RecordedRead, "values" | "writes"> &
   Partial<Pick<RecordedRead, "call" | "end">>;
 
 function checkSet(
   { key }: KeyHistory,
-  where: string,
-  set: Returned,
+  subject: string,
+  set: SiblingSet,
   { mayStay = false }: SiblingsOptions,
   violations: Violation[],
 ): void {
   const { values, writes, call = Infinity, end = Infinity } = set;
-  const add = (message: string, shownBy: readonly RecordedWrite[]) => {
-    const events = eventNumbers([...shownBy, { call, end }]);
-    violations.push({ key, message: `${where} ${message}`, events });
+  const add = (message: string, involved: readonly RecordedWrite[]) => {
+    const events = listEventNumbers([...involved, { call, end }]);
+    violations.push({ key, message: `${subject} ${message}`, events });
   };
   for (const [i, value] of values.entries()) {
     const write = writes[i];
-    if (values.indexOf(value) < i) add(`${shown(value)} twice`, []);
-    else if (write === undefined) add(`${shown(value)}, which had not been written`, []);
+    if (values.indexOf(value) < i) add(`${quoteInput(value)} twice`, []);
+    else if (write === undefined) add(`${quoteInput(value)}, which had not been written`, []);
     else if (!mayStay) {
-      const above = writes.find((other) => other !== write && other?.past.has(write.id));
-      if (above === undefined) continue;
-      const names = `the ${describeWrite(write)} together with the ${describeWrite(above)}`;
-      add(`${names}, which overwrote it`, [write, above]);
+      const successor = writes.find((other) => other !== write && other?.past.has(write.id));
+      if (successor === undefined) continue;
+      const names = `the ${describeWrite(write)} together with the ${describeWrite(successor)}`;
+      add(`${names}, which overwrote it`, [write, successor]);
     }
   }
 }
 
 /** Maps the id of each overwritten write to an acknowledged write that had seen it. */
-function overwrittenBy({ writes }: KeyHistory): Map<number, RecordedWrite> {
-  const by = new Map<number, RecordedWrite>();
+function mapOverwrittenWrites({ writes }: KeyHistory): Map<number, RecordedWrite> {
+  const successors = new Map<number, RecordedWrite>();
   for (const write of writes) {
     if (!write.isAcknowledged) continue;
-    for (const older of write.past.ids()) if (older !== write.id) by.set(older, write);
+    for (const older of write.past.ids()) if (older !== write.id) successors.set(older, write);
   }
-  return by;
+  return successors;
 }
 
-function checkBack(
+function checkNoResurrection(
   { key }: KeyHistory,
-  where: string,
+  subject: string,
   writes: readonly (RecordedWrite | undefined)[],
   overwritten: ReadonlyMap<number, RecordedWrite>,
   violations: Violation[],
 ): void {
   for (const write of writes) {
-    const by = write && overwritten.get(write.id);
+    const successor = write && overwritten.get(write.id);
     // A pair within the same set was already reported.
-    if (write === undefined || by === undefined || writes.includes(by)) continue;
-    const names = `the ${describeWrite(write)}, which the acknowledged ${describeWrite(by)}`;
-    const message = `${where} ${names} overwrote`;
-    violations.push({ key, message, events: eventNumbers([write, by]) });
+    if (write === undefined || successor === undefined || writes.includes(successor)) continue;
+    const names = `the ${describeWrite(write)}, which the acknowledged ${describeWrite(successor)}`;
+    const message = `${subject} ${names} overwrote`;
+    violations.push({ key, message, events: listEventNumbers([write, successor]) });
   }
 }
 
@@ -129,17 +130,17 @@ function checkClocks(
   for (const [i, a] of puts.entries()) {
     for (const b of puts.slice(i + 1)) {
       const found = serverOrder(key, a.value!, b.value!);
-      const wanted = orderOf(a, b);
-      if (found === undefined || found === wanted) continue;
+      const observed = getCausalOrder(a, b);
+      if (found === undefined || found === observed) continue;
       const message =
         `the order of the ${describeWrite(a)} relative to the ${describeWrite(b)} is ` +
-        `"${found}" by the servers' clocks, but "${wanted}" by what clients observed`;
-      violations.push({ key, message, events: eventNumbers([a, b]) });
+        `"${found}" by the servers' clocks, but "${observed}" by what clients observed`;
+      violations.push({ key, message, events: listEventNumbers([a, b]) });
     }
   }
 }
 
-function orderOf(a: RecordedWrite, b: RecordedWrite): CausalOrder {
+function getCausalOrder(a: RecordedWrite, b: RecordedWrite): CausalOrder {
   if (b.past.has(a.id)) return "before";
   return a.past.has(b.id) ? "after" : "concurrent";
 }

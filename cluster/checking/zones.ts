@@ -32,56 +32,60 @@ interface Cluster {
  * linearizable. Returns undefined if this method does not apply: a value was written twice, or
  * there are operations other than reads and writes.
  */
-export function contradictionOf(
+export function findRegisterContradiction(
   operations: readonly RecordedOperation[],
   initial: Scalar,
 ): readonly RecordedOperation[] | undefined {
-  const clusters = clustersOf(operations, initial);
+  const clusters = createClusters(operations, initial);
   if (clusters === undefined) return undefined;
   for (const read of operations) {
     if (read.f !== "read" || read.outcome !== "ok") continue;
     const cluster = clusters.get(read.result);
     if (cluster === undefined || read.end < cluster.call) return [read];
     cluster.isSeen = true;
-    add(cluster, read);
+    addRead(cluster, read);
   }
-  const happened = [...clusters.values()].filter((each) => each.isSeen || !each.isOptional);
+  const happened = [...clusters.values()].filter(
+    (candidate) => candidate.isSeen || !candidate.isOptional,
+  );
   const fixed = happened
     .filter(({ firstEnd, lastCall }) => firstEnd < lastCall)
     .sort((a, b) => a.firstEnd - b.firstEnd);
   for (const [i, zone] of fixed.entries()) {
     const next = fixed[i + 1];
-    if (next !== undefined && next.firstEnd < zone.lastCall) return endsOf(zone, next);
+    if (next !== undefined && next.firstEnd < zone.lastCall)
+      return listBoundaryOperations(zone, next);
   }
   for (const zone of happened) {
     if (zone.firstEnd < zone.lastCall) continue;
-    const around = lastBefore(fixed, zone.lastCall);
-    if (around !== undefined && zone.firstEnd < around.lastCall) return endsOf(around, zone);
+    const enclosing = findLastZoneBefore(fixed, zone.lastCall);
+    if (enclosing !== undefined && zone.firstEnd < enclosing.lastCall)
+      return listBoundaryOperations(enclosing, zone);
   }
   return [];
 }
 
 /** Creates one cluster per written value, containing only its write so far. */
-function clustersOf(
+function createClusters(
   operations: readonly RecordedOperation[],
   initial: Scalar,
 ): Map<RecordedValue, Cluster> | undefined {
-  const before = { first: undefined, last: undefined, firstEnd: -1, lastCall: -1 };
+  const initialBounds = { first: undefined, last: undefined, firstEnd: -1, lastCall: -1 };
   const clusters = new Map<RecordedValue, Cluster>([
-    [initial, { call: -1, ...before, isSeen: false, isOptional: false }],
+    [initial, { call: -1, ...initialBounds, isSeen: false, isOptional: false }],
   ]);
   for (const operation of operations) {
     const { f, value, call, end, outcome } = operation;
     if (f !== "read" && f !== "write") return undefined;
     if (f === "read" || outcome === "fail") continue;
     if (clusters.has(value)) return undefined;
-    const only = { first: operation, last: operation, firstEnd: end, lastCall: call };
-    clusters.set(value, { call, ...only, isSeen: false, isOptional: outcome === "unknown" });
+    const bounds = { first: operation, last: operation, firstEnd: end, lastCall: call };
+    clusters.set(value, { call, ...bounds, isSeen: false, isOptional: outcome === "unknown" });
   }
   return clusters;
 }
 
-function add(cluster: Cluster, read: RecordedOperation): void {
+function addRead(cluster: Cluster, read: RecordedOperation): void {
   if (read.end < cluster.firstEnd) {
     cluster.first = read;
     cluster.firstEnd = read.end;
@@ -93,7 +97,7 @@ function add(cluster: Cluster, read: RecordedOperation): void {
 }
 
 /** Finds the last zone that begins before this position, by binary search. */
-function lastBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
+function findLastZoneBefore(zones: readonly Cluster[], position: number): Cluster | undefined {
   let [low, high] = [0, zones.length];
   while (low < high) {
     const middle = (low + high) >>> 1;
@@ -103,8 +107,8 @@ function lastBefore(zones: readonly Cluster[], position: number): Cluster | unde
   return zones[low - 1];
 }
 
-function endsOf(...clusters: readonly Cluster[]): RecordedOperation[] {
+function listBoundaryOperations(...clusters: readonly Cluster[]): RecordedOperation[] {
   const ends = clusters.flatMap(({ first, last }) => [first, last]);
-  const operations = ends.filter((each) => each !== undefined);
+  const operations = ends.filter((operation) => operation !== undefined);
   return [...new Set(operations)].sort((a, b) => a.call - b.call);
 }

@@ -92,7 +92,7 @@ export type ClientLimits = Required<
 >;
 
 /** The client's options for sending requests. */
-export type RequestHabits = ClientLimits & Pick<ClientOptions, "turns">;
+export type ClientSendOptions = ClientLimits & Pick<ClientOptions, "turns">;
 
 /** Limited by the size of the bit mask in which requests.ts tracks a request's attempts. */
 const ATTEMPTS_MAX = 16;
@@ -100,13 +100,15 @@ const ATTEMPTS_MAX = 16;
 export const TIMEOUT_MS_MAX = 86_400_000;
 
 /** Checks the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
-export function limitsOf(options: ClientOptions): ClientLimits {
+export function resolveClientLimits(options: ClientOptions): ClientLimits {
   const { timeoutMs = 5000, attemptTimeoutMs = 1000, attemptsMax = 4, backoffMs = 20 } = options;
   checkTimeout("timeoutMs", timeoutMs);
   checkTimeout("attemptTimeoutMs", attemptTimeoutMs);
   checkTimeout("backoffMs", backoffMs);
   if (!Number.isInteger(attemptsMax) || attemptsMax < 1 || attemptsMax > ATTEMPTS_MAX) {
-    throw wrong(`attemptsMax must be an integer from 1 to ${ATTEMPTS_MAX}, got ${attemptsMax}`);
+    throw createSettingsError(
+      `attemptsMax must be an integer from 1 to ${ATTEMPTS_MAX}, got ${attemptsMax}`,
+    );
   }
   return { timeoutMs, attemptTimeoutMs, attemptsMax, backoffMs };
 }
@@ -114,9 +116,9 @@ export function limitsOf(options: ClientOptions): ClientLimits {
 /** @throws ClusterError CLUSTER_SETTINGS */
 export function checkTimeout(name: string, ms: number): void {
   if (ms > 0 && ms <= TIMEOUT_MS_MAX) return;
-  throw wrong(`${name} must be above 0 and at most ${TIMEOUT_MS_MAX} ms, got ${ms}`);
+  throw createSettingsError(`${name} must be above 0 and at most ${TIMEOUT_MS_MAX} ms, got ${ms}`);
 }
 
-function wrong(message: string): ClusterError {
+function createSettingsError(message: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", message);
 }

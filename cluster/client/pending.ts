@@ -1,6 +1,6 @@
-// A client's pending requests and their attempts (`Pending`), the writes among them (`OpenWrites`),
-// the limit on concurrent requests per node (`ConcurrencyLimit`), and the queue of requests that
-// wait for that limit (`WaitingRoom`).
+// A client's pending requests and their attempts (`PendingClientRequest`), the writes among them
+// (`OpenWrites`), the limit on concurrent requests per node (`ConcurrencyLimit`), and the queue of
+// requests that wait for that limit (`SendQueue`).
 
 import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
@@ -14,28 +14,28 @@ import {
 
 const NO_NUMBERS: readonly number[] = [];
 
-export type DoneAnswer = AnswerMessage | ManyAnswerMessage;
+export type FinalResponse = AnswerMessage | ManyAnswerMessage;
 
 /** Converts the response to a successful request into its result. */
-export type ResultOf<T = unknown> = (
-  answer: DoneAnswer,
+export type ResultConverter<T = unknown> = (
+  response: FinalResponse,
   attempts: number,
   coordinator: NodeId,
 ) => T;
 
-export class Pending {
+export class PendingClientRequest {
   /** The message of the first attempt. Its timeout includes the time spent in the send queue. */
   message: ClientMessage;
-  readonly resultOf: ResultOf;
+  readonly toResult: ResultConverter;
   readonly resolve: (result: never) => void;
   readonly reject: (error: ClusterError) => void;
   readonly startedMs: number;
   readonly isLocal: boolean;
   /** The offset by which the order of the candidate coordinators is rotated. */
-  readonly turn: number;
+  readonly rotation: number;
   attempts = 0;
   /** The number of attempts made with the newest ring used so far, and the epoch of that ring. */
-  counted = 0;
+  attemptsInEpoch = 0;
   epoch = 0;
   /** The number of candidates that were tried or skipped. */
   tried = 0;
@@ -45,7 +45,7 @@ export class Pending {
   /** That node's concurrency limit, while the request counts towards it. */
   limit: ConcurrencyLimit | undefined = undefined;
   /** The attempt numbers (message ids) of all attempts after the first, in order. */
-  later: readonly number[] = NO_NUMBERS;
+  laterAttempts: readonly number[] = NO_NUMBERS;
   isOpen = true;
   /** A bit mask of the attempts of a write that may have been applied. */
   openAttempts = 0;
@@ -55,48 +55,52 @@ export class Pending {
   /** The error message from a coordinator that reported a timeout, for the final timeout error. */
   timeoutCause: string | undefined = undefined;
   /** The neighbours in the list of open writes (`OpenWrites`). */
-  previous: Pending | undefined = undefined;
-  next: Pending | undefined = undefined;
+  previous: PendingClientRequest | undefined = undefined;
+  next: PendingClientRequest | undefined = undefined;
 
   constructor(
     message: ClientMessage,
-    resultOf: ResultOf,
+    toResult: ResultConverter,
     resolve: (result: never) => void,
     reject: (error: ClusterError) => void,
     startedMs: number,
     isLocal: boolean,
-    turn: number,
+    rotation: number,
   ) {
     this.message = message;
-    this.resultOf = resultOf;
+    this.toResult = toResult;
     this.resolve = resolve;
     this.reject = reject;
     this.startedMs = startedMs;
     this.isLocal = isLocal;
-    this.turn = turn;
+    this.rotation = rotation;
   }
 
   get deadlineMs(): number {
     return this.startedMs + this.message.timeoutMs;
   }
 
-  attemptOf(number: number): number {
-    return number === this.message.attempt ? 0 : 1 + this.later.indexOf(number);
+  getAttemptIndex(number: number): number {
+    return number === this.message.attempt ? 0 : 1 + this.laterAttempts.indexOf(number);
   }
 
-  leave(): void {
-    this.limit?.leave();
+  release(): void {
+    this.limit?.release();
     this.limit = undefined;
   }
 }
 
 /** Formats the message of a timeout error, with advice. */
-export function timeoutText({ message, attempts, timeoutCause }: Pending): string {
-  const what =
+export function formatTimeoutMessage({
+  message,
+  attempts,
+  timeoutCause,
+}: PendingClientRequest): string {
+  const summary =
     `no response within ${message.timeoutMs} ms after ${attempts} ` +
     `${attempts === 1 ? "attempt" : "attempts"}`;
-  if (timeoutCause !== undefined) return `${what}; a coordinator reported: ${timeoutCause}`;
-  return `${what}; check which nodes are up, or increase the timeout`;
+  if (timeoutCause !== undefined) return `${summary}; a coordinator reported: ${timeoutCause}`;
+  return `${summary}; check which nodes are up, or increase the timeout`;
 }
 
 /**
@@ -107,22 +111,22 @@ export function timeoutText({ message, attempts, timeoutCause }: Pending): strin
  *  I1. Sequence numbers increase from each write to the next.
  */
 export class OpenWrites {
-  #first: Pending | undefined;
-  #last: Pending | undefined;
+  #first: PendingClientRequest | undefined;
+  #last: PendingClientRequest | undefined;
 
   /** Returns the lowest pending sequence number, counting a new write with the given number. */
-  from(number: number): number {
-    return this.#first === undefined ? number : numberOf(this.#first);
+  getLowestPending(number: number): number {
+    return this.#first === undefined ? number : getWriteSequence(this.#first);
   }
 
   /** Appends a write. Like `remove`, this ignores requests that are not writes. */
-  add(request: Pending): void {
-    if (numberOf(request) < 0) return;
+  add(request: PendingClientRequest): void {
+    if (getWriteSequence(request) < 0) return;
     const last = this.#last;
     if (last === undefined) this.#first = request;
     else {
       assert(
-        numberOf(last) < numberOf(request),
+        getWriteSequence(last) < getWriteSequence(request),
         "writes must be added in increasing order of sequence number (invariant I1)",
       );
       last.next = request;
@@ -131,8 +135,8 @@ export class OpenWrites {
     this.#last = request;
   }
 
-  remove(request: Pending): void {
-    if (numberOf(request) < 0) return;
+  remove(request: PendingClientRequest): void {
+    if (getWriteSequence(request) < 0) return;
     const { previous, next } = request;
     if (previous === undefined) this.#first = next;
     else previous.next = next;
@@ -144,16 +148,16 @@ export class OpenWrites {
 }
 
 /** Returns the sequence number of a write; negative for other requests. */
-function numberOf({ message }: Pending): number {
+function getWriteSequence({ message }: PendingClientRequest): number {
   const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
   return isWrite ? message.id.number : -1;
 }
 
-const OPEN_MIN = 16;
-const START = 256;
+const LIMIT_MIN = 16;
+const INITIAL_LIMIT = 256;
 /** The limit grows by a quarter, at most this often. */
 const GROWTH = 1.25;
-const GROWTH_EVERY_MS = 100;
+const GROWTH_INTERVAL_MS = 100;
 
 /**
  * The limit on a client's concurrent requests to one node, adapted to the node's capacity. Without
@@ -169,45 +173,45 @@ const GROWTH_EVERY_MS = 100;
  *
  * Invariants:
  *  I1. Responses to requests sent before the last change of the limit do not affect it.
- *  I2. OPEN_MIN requests are always allowed.
+ *  I2. LIMIT_MIN requests are always allowed.
  */
 export class ConcurrencyLimit {
-  #max = START;
-  #open = 0;
+  #max = INITIAL_LIMIT;
+  #inFlight = 0;
   #changedMs = Number.NEGATIVE_INFINITY;
 
   get isFull(): boolean {
-    return this.#open >= this.#max;
+    return this.#inFlight >= this.#max;
   }
 
   /** If this is false, `onSuccess` has no effect, so its caller need not read the clock. */
   get isHalfUsed(): boolean {
-    return 2 * this.#open >= this.#max;
+    return 2 * this.#inFlight >= this.#max;
   }
 
   /** Counts a request as in flight; must be followed by exactly one `release`. */
-  enter(): void {
-    this.#open++;
+  acquire(): void {
+    this.#inFlight++;
   }
 
-  leave(): void {
-    assert(this.#open > 0, "a concurrency slot was released without having been acquired");
-    this.#open--;
+  release(): void {
+    assert(this.#inFlight > 0, "a concurrency slot was released without having been acquired");
+    this.#inFlight--;
   }
 
   /** Called when the node completed a request that was sent at `sentMs`. */
-  answered(sentMs: number, nowMs: number): void {
+  onSuccess(sentMs: number, nowMs: number): void {
     if (!this.isHalfUsed || sentMs < this.#changedMs) return;
-    if (nowMs >= this.#changedMs + GROWTH_EVERY_MS) this.#change(this.#max * GROWTH, nowMs);
+    if (nowMs >= this.#changedMs + GROWTH_INTERVAL_MS) this.#change(this.#max * GROWTH, nowMs);
   }
 
   /** Called when the node was overloaded and rejected a request that was sent at `sentMs`. */
-  refused(sentMs: number, nowMs: number): void {
-    if (sentMs >= this.#changedMs) this.#change(this.#open / 2, nowMs);
+  onOverload(sentMs: number, nowMs: number): void {
+    if (sentMs >= this.#changedMs) this.#change(this.#inFlight / 2, nowMs);
   }
 
   #change(max: number, nowMs: number): void {
-    this.#max = Math.max(OPEN_MIN, max);
+    this.#max = Math.max(LIMIT_MIN, max);
     this.#changedMs = nowMs;
   }
 }
@@ -215,19 +219,19 @@ export class ConcurrencyLimit {
 /**
  * One error shared by all locally rejected requests: there may be many, and a stack is of no use.
  */
-export const BUSY = new ClusterError(
+export const CLIENT_OVERLOADED_ERROR = new ClusterError(
   "CLUSTER_OVERLOADED",
   "the nodes are overloaded, and the request would miss its deadline; retry later, or add nodes",
 );
-const PATIENCE = 0.25;
-const REFUSED_MAX = 1000;
+const QUEUE_TIMEOUT_FRACTION = 0.25;
+const REJECTIONS_PER_TICK_MAX = 1000;
 
-interface WaitingRoomParts {
+interface SendQueueDeps {
   /** Whether all nodes are at their concurrency limit. */
   readonly areFull: () => boolean;
   /** Sends the request. Returns false if all suitable nodes are at their concurrency limit. */
-  readonly trySend: (request: Pending, nowMs: number) => boolean;
-  readonly refuse: (request: Pending) => void;
+  readonly trySend: (request: PendingClientRequest, nowMs: number) => boolean;
+  readonly refuse: (request: PendingClientRequest) => void;
 }
 
 /**
@@ -240,43 +244,44 @@ interface WaitingRoomParts {
  *  3. The number of rejections per tick is limited. Rejected callers often retry immediately, and
  *     the responses that free up capacity must be read in between.
  */
-export class WaitingRoom {
-  readonly #parts: WaitingRoomParts;
-  #requests: Pending[] = [];
+export class SendQueue {
+  readonly #deps: SendQueueDeps;
+  #requests: PendingClientRequest[] = [];
   /** Requests that have waited for too long. */
-  #late: Pending[] = [];
+  #expired: PendingClientRequest[] = [];
 
-  constructor(parts: WaitingRoomParts) {
-    this.#parts = parts;
+  constructor(deps: SendQueueDeps) {
+    this.#deps = deps;
   }
 
   get isEmpty(): boolean {
     return this.#requests.length === 0;
   }
 
-  add(request: Pending): void {
+  add(request: PendingClientRequest): void {
     request.isPausing = true;
     request.dueMs = Number.POSITIVE_INFINITY;
     this.#requests.push(request);
   }
 
-  look(nowMs: number): void {
+  processQueue(nowMs: number): void {
     if (!this.isEmpty) this.#send(nowMs);
-    for (const request of this.#late.splice(0, REFUSED_MAX)) {
-      if (request.isOpen) this.#parts.refuse(request);
+    for (const request of this.#expired.splice(0, REJECTIONS_PER_TICK_MAX)) {
+      if (request.isOpen) this.#deps.refuse(request);
     }
   }
 
   #send(nowMs: number): void {
-    const { areFull, trySend } = this.#parts;
-    const kept: Pending[] = [];
+    const { areFull, trySend } = this.#deps;
+    const kept: PendingClientRequest[] = [];
     let seen = 0;
     for (const request of this.#requests) {
-      const isLate = nowMs >= request.startedMs + PATIENCE * request.message.timeoutMs;
+      const isLate =
+        nowMs >= request.startedMs + QUEUE_TIMEOUT_FRACTION * request.message.timeoutMs;
       if (!isLate && areFull()) break;
       seen++;
       if (!request.isOpen) continue;
-      if (isLate) this.#late.push(request);
+      if (isLate) this.#expired.push(request);
       else if (!trySend(request, nowMs)) kept.push(request);
     }
     this.#requests.splice(0, seen, ...kept);

@@ -4,9 +4,10 @@
 // Steps of a request:
 //  1. It is sent to the first candidate, with its full timeout.
 //  2. If all candidates are at their limit (`ConcurrencyLimit`), it is queued, and is rejected if
-//     it waits too long (`WaitingRoom`).
+//     it waits too long (`SendQueue`).
 //  3. When an attempt times out, the request is also sent to the next candidate; a late response to
-//     the earlier attempt still counts. Unresponsive nodes are skipped for a while (`SilentNodes`).
+//     the earlier attempt still counts. Unresponsive nodes are skipped for a while
+//     (`UnresponsiveNodes`).
 //  4. If the latest attempt is rejected for a reason that may not apply to another node, the next
 //     candidate is tried after a backoff. The backoff doubles each time, with random jitter over
 //     its upper half.
@@ -24,7 +25,7 @@
 //      was pending when this write began.
 //  I3. An error has the outcome `not-done` only if every attempt is known not to have been applied.
 //  I4. While requests are pending, a periodic tick runs; it is the only timer for requests
-//      (`Ticks`).
+//      (`RequestTicker`).
 
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import { SLOTS, SlotTable } from "../replication/request-table.ts";
@@ -32,17 +33,17 @@ import type { NodeId } from "../runtime.ts";
 import { decodeMessage, encodeMessage } from "../wire/codec.ts";
 import { type ClientMessage, Kind } from "../wire/message.ts";
 import { Coordinators } from "./coordinators.ts";
-import type { ClientRuntime, RequestHabits } from "./options.ts";
+import type { ClientRuntime, ClientSendOptions } from "./options.ts";
 import {
-  BUSY,
-  type DoneAnswer,
+  CLIENT_OVERLOADED_ERROR,
+  type FinalResponse,
+  formatTimeoutMessage,
   OpenWrites,
-  Pending,
-  type ResultOf,
-  timeoutText,
-  WaitingRoom,
+  PendingClientRequest,
+  type ResultConverter,
+  SendQueue,
 } from "./pending.ts";
-import { type KeyspaceRoutes, RingNews, type Routes } from "./routes.ts";
+import { ClientRingUpdater, type KeyspaceRoutes, type Routes } from "./routes.ts";
 
 /** The first sequence number is random but below this bound, to keep encoded numbers short. */
 const START_BOUND = 2 ** 26;
@@ -51,30 +52,30 @@ const ATTEMPTS_MAX = 32;
 /**
  * Errors that occur before the request has any effect, and may not apply to another coordinator.
  */
-const RETRIED: ReadonlySet<ClusterErrorCode> = new Set([
+const RETRYABLE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
   "CLUSTER_OVERLOADED",
   "CLUSTER_EPOCH",
   "CLUSTER_CLOSED",
 ]);
-const WRITES: ReadonlySet<number> = new Set([Kind.put, Kind.compareAndSet]);
+const WRITE_KINDS: ReadonlySet<number> = new Set([Kind.put, Kind.compareAndSet]);
 
 export class ClientRequests {
   readonly #runtime: ClientRuntime;
   readonly #routes: Routes;
-  readonly #limits: RequestHabits;
-  readonly #news: RingNews;
+  readonly #limits: ClientSendOptions;
+  readonly #ringUpdater: ClientRingUpdater;
   readonly writes = new OpenWrites();
   readonly #coordinators: Coordinators;
-  readonly #waiting: WaitingRoom;
-  readonly #ticks: Ticks;
+  readonly #sendQueue: SendQueue;
+  readonly #ticker: RequestTicker;
   /** Pending requests, by the number of each of their attempts. */
-  readonly #open: SlotTable<Pending>;
+  readonly #open: SlotTable<PendingClientRequest>;
   #size = 0;
   /** No request is due before this time. */
   #earliestMs = Number.POSITIVE_INFINITY;
   #isClosed = false;
 
-  constructor(runtime: ClientRuntime, routes: Routes, limits: RequestHabits) {
+  constructor(runtime: ClientRuntime, routes: Routes, limits: ClientSendOptions) {
     this.#runtime = runtime;
     this.#routes = routes;
     this.#limits = limits;
@@ -82,17 +83,17 @@ export class ClientRequests {
     // ignored (I1).
     this.#open = new SlotTable(1 + runtime.random.nextBelow(START_BOUND));
     this.#coordinators = new Coordinators(runtime.random, limits);
-    this.#news = new RingNews(runtime, routes);
-    this.#waiting = new WaitingRoom({
+    this.#ringUpdater = new ClientRingUpdater(runtime, routes);
+    this.#sendQueue = new SendQueue({
       areFull: () => this.#coordinators.areFull(routes.nodes.length),
       trySend: (request, nowMs) => this.#trySend(request, nowMs),
-      refuse: (request) => this.#refuse(request),
+      refuse: (request) => this.#rejectOverloaded(request),
     });
-    const tick = (nowMs: number, mayJudge: boolean): void => {
-      this.#waiting.look(nowMs);
-      if (mayJudge && nowMs >= this.#earliestMs) this.#wake(nowMs);
+    const tick = (nowMs: number, appliesTimeouts: boolean): void => {
+      this.#sendQueue.processQueue(nowMs);
+      if (appliesTimeouts && nowMs >= this.#earliestMs) this.#processDueRequests(nowMs);
     };
-    this.#ticks = new Ticks(runtime, tick, () => this.#open.size > 0);
+    this.#ticker = new RequestTicker(runtime, tick, () => this.#open.size > 0);
     runtime.network.onDatagram((from, datagram) => this.#receive(from, datagram));
   }
 
@@ -111,8 +112,8 @@ export class ClientRequests {
    * @throws ClusterError CLUSTER_CLOSED, CLUSTER_OVERLOADED
    */
   nextAttempt(): number {
-    if (this.#isClosed) throw new ClusterError("CLUSTER_CLOSED", CLOSED);
-    if (this.#open.isFull) throw new ClusterError("CLUSTER_OVERLOADED", FULL);
+    if (this.#isClosed) throw new ClusterError("CLUSTER_CLOSED", CLOSED_MESSAGE);
+    if (this.#open.isFull) throw new ClusterError("CLUSTER_OVERLOADED", FULL_MESSAGE);
     return this.#open.reserve();
   }
 
@@ -120,138 +121,155 @@ export class ClientRequests {
     routes: KeyspaceRoutes,
     message: ClientMessage,
     isLocal: boolean,
-    resultOf: ResultOf<T>,
+    toResult: ResultConverter<T>,
   ): Promise<T> {
     const { promise, resolve, reject } = Promise.withResolvers<never>();
     const nowMs = this.#runtime.clock.nowMs();
-    const turn = this.#coordinators.nextTurn(routes);
-    const request = new Pending(message, resultOf, resolve, reject, nowMs, isLocal, turn);
+    const rotation = this.#coordinators.nextRotation(routes);
+    const request = new PendingClientRequest(
+      message,
+      toResult,
+      resolve,
+      reject,
+      nowMs,
+      isLocal,
+      rotation,
+    );
     this.#open.set(message.attempt, request);
     this.#size++;
     this.writes.add(request);
     // A new request must not overtake waiting ones.
-    const node = this.#waiting.isEmpty && this.#coordinators.next(request, routes, nowMs);
-    if (!node) this.#waiting.add(request);
-    else this.#attempt(request, node, message, nowMs);
-    this.#ticks.start();
+    const node = this.#sendQueue.isEmpty && this.#coordinators.next(request, routes, nowMs);
+    if (!node) this.#sendQueue.add(request);
+    else this.#sendAttempt(request, node, message, nowMs);
+    this.#ticker.start();
     return promise;
   }
 
   close(): void {
     this.#isClosed = true;
-    this.#ticks.stop();
+    this.#ticker.stop();
     for (const request of this.#open.values()) {
-      if (request.isOpen) this.#fail(request, "CLUSTER_CLOSED", CLOSED);
+      if (request.isOpen) this.#fail(request, "CLUSTER_CLOSED", CLOSED_MESSAGE);
     }
   }
 
   /** Sends one attempt. `message` is the request's, with the number and timeout of this attempt. */
-  #attempt(request: Pending, node: NodeId, message: ClientMessage, nowMs: number): void {
-    request.leave();
-    request.limit = this.#coordinators.limitOf(node);
-    request.limit.enter();
+  #sendAttempt(
+    request: PendingClientRequest,
+    node: NodeId,
+    message: ClientMessage,
+    nowMs: number,
+  ): void {
+    request.release();
+    request.limit = this.#coordinators.getLimit(node);
+    request.limit.acquire();
     request.node = node;
     request.sentMs = nowMs;
-    if (WRITES.has(message.kind)) request.openAttempts |= 1 << request.attempts;
+    if (WRITE_KINDS.has(message.kind)) request.openAttempts |= 1 << request.attempts;
     request.attempts++;
-    request.counted = message.epoch > request.epoch ? 1 : request.counted + 1;
+    request.attemptsInEpoch = message.epoch > request.epoch ? 1 : request.attemptsInEpoch + 1;
     request.epoch = message.epoch;
     request.isPausing = false;
     this.#wakeAt(request, nowMs + this.aloneMs);
     this.#runtime.network.send(node, encodeMessage(message));
   }
 
-  #attemptAgain(request: Pending, nowMs: number): void {
+  #retry(request: PendingClientRequest, nowMs: number): void {
     if (this.#trySend(request, nowMs)) return;
-    if (request.isPausing) this.#waiting.add(request);
+    if (request.isPausing) this.#sendQueue.add(request);
     // The node of the last attempt may still respond.
     else this.#wakeAt(request, nowMs + this.#limits.attemptTimeoutMs);
   }
 
   /** Sends an attempt with a new number and the remaining time; false if no node has capacity. */
-  #trySend(request: Pending, nowMs: number): boolean {
+  #trySend(request: PendingClientRequest, nowMs: number): boolean {
     const { message, deadlineMs } = request;
     const isFirst = request.attempts === 0;
     if (this.#open.isFull && !isFirst) return false;
-    const node = this.#coordinators.next(request, this.#routes.of(message.keyspace), nowMs);
+    const node = this.#coordinators.next(
+      request,
+      this.#routes.getKeyspaceRoutes(message.keyspace),
+      nowMs,
+    );
     if (node === undefined) return false;
     // The reserved number was never sent, and is now so old that nodes would treat it as lost (I1).
     if (isFirst) this.#open.delete(message.attempt);
     const attempt = this.#open.reserve();
     this.#open.set(attempt, request);
     if (isFirst) request.message = { ...message, attempt };
-    else request.later = [...request.later, attempt];
+    else request.laterAttempts = [...request.laterAttempts, attempt];
     // The ring may have changed since the request began, so use the current epoch.
-    const again = {
+    const nextMessage = {
       ...message,
       attempt,
       epoch: this.#routes.epoch,
       timeoutMs: deadlineMs - nowMs,
       aloneMs: isFirst ? this.aloneMs : 0,
     };
-    this.#attempt(request, node, again, nowMs);
+    this.#sendAttempt(request, node, nextMessage, nowMs);
     return true;
   }
 
   /** Whether another attempt is allowed (step 5 above). With `attemptsMax` 1 there is no retry. */
-  #hasAttempt({ attempts, counted, epoch }: Pending): boolean {
+  #hasAttemptsLeft({ attempts, attemptsInEpoch, epoch }: PendingClientRequest): boolean {
     const { attemptsMax } = this.#limits;
     if (attempts === 0) return true;
     if (attemptsMax === 1 || attempts === ATTEMPTS_MAX) return false;
-    return counted < attemptsMax || this.#routes.epoch > epoch;
+    return attemptsInEpoch < attemptsMax || this.#routes.epoch > epoch;
   }
 
-  #wakeAt(request: Pending, ms: number): void {
+  #wakeAt(request: PendingClientRequest, ms: number): void {
     request.dueMs = Math.min(ms, request.deadlineMs);
     if (request.dueMs < this.#earliestMs) this.#earliestMs = request.dueMs;
   }
 
   #receive(from: NodeId, datagram: Uint8Array): void {
-    let answer: ReturnType<typeof decodeMessage>;
+    let response: ReturnType<typeof decodeMessage>;
     try {
-      answer = decodeMessage(datagram);
-      if (answer.kind === Kind.plan) this.#news.receive(answer.payload);
+      response = decodeMessage(datagram);
+      if (response.kind === Kind.plan) this.#ringUpdater.receive(response.payload);
     } catch (error) {
       if (error instanceof ClusterError) return;
       throw error;
     }
-    if (answer.kind !== Kind.answer && answer.kind !== Kind.manyAnswer) return;
-    const request = this.#open.get(answer.attempt);
-    this.#coordinators.silent.delete(from);
+    if (response.kind !== Kind.answer && response.kind !== Kind.manyAnswer) return;
+    const request = this.#open.get(response.attempt);
+    this.#coordinators.unresponsive.delete(from);
     if (request === undefined) return;
-    if (answer.error !== undefined) {
-      if (answer.error.code === "CLUSTER_EPOCH") this.#news.ask(from);
-      if (answer.error.code === "CLUSTER_CLOSED")
-        this.#coordinators.silent.addRefusing(from, this.#runtime.clock.nowMs());
-      this.#refused(request, request.attemptOf(answer.attempt), answer.error);
+    if (response.error !== undefined) {
+      if (response.error.code === "CLUSTER_EPOCH") this.#ringUpdater.fetchFrom(from);
+      if (response.error.code === "CLUSTER_CLOSED")
+        this.#coordinators.unresponsive.addNotServing(from, this.#runtime.clock.nowMs());
+      this.#onErrorResponse(request, request.getAttemptIndex(response.attempt), response.error);
       return;
     }
     const { kind } = request.message;
     const isMany = kind === Kind.getMany || kind === Kind.scan;
-    if (isMany !== (answer.kind === Kind.manyAnswer)) return;
+    if (isMany !== (response.kind === Kind.manyAnswer)) return;
     if (from === request.node && request.limit?.isHalfUsed) {
-      request.limit.answered(request.sentMs, this.#runtime.clock.nowMs());
+      request.limit.onSuccess(request.sentMs, this.#runtime.clock.nowMs());
     }
     this.#end(request);
-    request.resolve(request.resultOf(answer, request.attempts, from) as never);
+    request.resolve(request.toResult(response, request.attempts, from) as never);
   }
 
-  #refused(
-    request: Pending,
+  #onErrorResponse(
+    request: PendingClientRequest,
     attempt: number,
-    { code, text, fate }: NonNullable<DoneAnswer["error"]>,
+    { code, text, fate }: NonNullable<FinalResponse["error"]>,
   ): void {
     if (fate === "not-done") request.openAttempts &= ~(1 << attempt);
     if (code === "CLUSTER_TIMEOUT") request.timeoutCause = text;
     // A later attempt is in flight, or will follow.
     if (attempt < request.attempts - 1 || request.isPausing) return;
     const nowMs = this.#runtime.clock.nowMs();
-    if (code === "CLUSTER_OVERLOADED") request.limit?.refused(request.sentMs, nowMs);
-    request.leave();
-    const share = 0.5 + 0.5 * this.#runtime.random.nextDouble();
-    const pauseMs = this.#limits.backoffMs * 2 ** (request.counted - 1) * share;
+    if (code === "CLUSTER_OVERLOADED") request.limit?.onOverload(request.sentMs, nowMs);
+    request.release();
+    const jitter = 0.5 + 0.5 * this.#runtime.random.nextDouble();
+    const pauseMs = this.#limits.backoffMs * 2 ** (request.attemptsInEpoch - 1) * jitter;
     const hasTime = nowMs + pauseMs < request.deadlineMs;
-    if (!RETRIED.has(code) || !this.#hasAttempt(request) || !hasTime) {
+    if (!RETRYABLE_CODES.has(code) || !this.#hasAttemptsLeft(request) || !hasTime) {
       this.#fail(request, code, text);
       return;
     }
@@ -259,30 +277,30 @@ export class ClientRequests {
     this.#wakeAt(request, nowMs + pauseMs);
   }
 
-  #end(request: Pending): void {
+  #end(request: PendingClientRequest): void {
     request.isOpen = false;
-    request.leave();
+    request.release();
     this.writes.remove(request);
     this.#open.delete(request.message.attempt);
-    for (const number of request.later) this.#open.delete(number);
+    for (const number of request.laterAttempts) this.#open.delete(number);
     this.#size--;
   }
 
   /** Rejects a request locally, because no node has capacity for it. */
-  #refuse(request: Pending): void {
+  #rejectOverloaded(request: PendingClientRequest): void {
     if (request.openAttempts === 0) {
       this.#end(request);
-      request.reject(BUSY);
-    } else this.#fail(request, BUSY.code, BUSY.message);
+      request.reject(CLIENT_OVERLOADED_ERROR);
+    } else this.#fail(request, CLIENT_OVERLOADED_ERROR.code, CLIENT_OVERLOADED_ERROR.message);
   }
 
-  #fail(request: Pending, code: ClusterErrorCode, text: string): void {
+  #fail(request: PendingClientRequest, code: ClusterErrorCode, text: string): void {
     const fate = request.openAttempts === 0 ? "not-done" : "unknown";
     this.#end(request);
     request.reject(new ClusterError(code, text, { fate }));
   }
 
-  #wake(nowMs: number): void {
+  #processDueRequests(nowMs: number): void {
     this.#earliestMs = Number.POSITIVE_INFINITY;
     // A request with several attempts occurs several times.
     for (const request of this.#open.values()) {
@@ -292,18 +310,19 @@ export class ClientRequests {
         continue;
       }
       if (!request.isPausing) {
-        this.#coordinators.silent.add(request.node, nowMs);
-        this.#news.askOthers();
+        this.#coordinators.unresponsive.add(request.node, nowMs);
+        this.#ringUpdater.fetchFromOtherNodes();
       }
-      if (nowMs >= request.deadlineMs) this.#fail(request, "CLUSTER_TIMEOUT", timeoutText(request));
-      else if (this.#hasAttempt(request)) this.#attemptAgain(request, nowMs);
+      if (nowMs >= request.deadlineMs)
+        this.#fail(request, "CLUSTER_TIMEOUT", formatTimeoutMessage(request));
+      else if (this.#hasAttemptsLeft(request)) this.#retry(request, nowMs);
       else this.#wakeAt(request, nowMs + this.#limits.attemptTimeoutMs);
     }
   }
 }
 
-const CLOSED = "the client is closed; create a new client";
-const FULL =
+const CLOSED_MESSAGE = "the client is closed; create a new client";
+const FULL_MESSAGE =
   `the client has reached its limit of ${SLOTS} pending request ` +
   "attempts; wait for some to complete";
 
@@ -312,7 +331,7 @@ const TICK_MS = 10;
 /** A tick that is delayed by more than this counts as late. */
 const LATE_MS = 100;
 
-type OnTick = (nowMs: number, mayJudge: boolean) => void;
+type OnTick = (nowMs: number, appliesTimeouts: boolean) => void;
 
 /**
  * The only timer for a client's requests. It repeats while any request is pending.
@@ -322,7 +341,7 @@ type OnTick = (nowMs: number, mayJudge: boolean) => void;
  *  I2. No request times out merely because this process was too busy to read the response: when a
  *      tick is late, input is read first, and the next tick applies the timeouts.
  */
-class Ticks {
+class RequestTicker {
   readonly #runtime: Pick<ClientRuntime, "clock" | "timers">;
   readonly #onTick: OnTick;
   readonly #isNeeded: () => boolean;

@@ -12,16 +12,16 @@ import { describeNotBytes, isBytes } from "../../engines/check-bytes.ts";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import {
-  CLUSTER,
+  DEFAULT_CLUSTER_NAME,
   decodeOwnership,
   foundingOwnership,
+  getActiveRings,
   type Ownership,
-  ringsOf,
 } from "../ownership/ownership.ts";
 import { decodeOwnershipMessage, encodeOwnershipMessage } from "../ownership/ownership-messages.ts";
 import { PLAN_KEYSPACE } from "../ownership/plan-register.ts";
 import type { Consistency, Contact, Level } from "../replication/consistency.ts";
-import { needOf } from "../replication/quorum-count.ts";
+import { computeQuorumRequirement } from "../replication/quorum-count.ts";
 import { type Topology, topologyOf } from "../replication/topology.ts";
 import { RingError } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
@@ -49,11 +49,11 @@ class Candidates {
   }
 
   /** Returns the node to use after `tried` candidates. `rotation`, from 0, rotates the order. */
-  at(turn: number, tried: number, isLocal: boolean): NodeId {
+  at(rotation: number, tried: number, isLocal: boolean): NodeId {
     const { near, far } = this;
-    const place = tried % this.count(isLocal);
-    if (place < near.length) return near[(turn + place) % near.length]!;
-    return far[(turn + place) % far.length]!;
+    const index = tried % this.count(isLocal);
+    if (index < near.length) return near[(rotation + index) % near.length]!;
+    return far[(rotation + index) % far.length]!;
   }
 }
 
@@ -67,12 +67,12 @@ export class KeyspaceRoutes {
   readonly #dc: string | undefined;
   readonly #isReadOnly: boolean;
   /** All nodes of the ring. */
-  readonly #any: Candidates;
+  readonly #allNodes: Candidates;
   /** Candidates by vnode, created on first use; undefined when any node may coordinate. */
   readonly #byVnode: (Candidates | undefined)[] | undefined;
   /** The last read and write levels that passed `check`; most requests repeat them. */
-  #readable: Consistency | undefined;
-  #writable: Consistency | undefined;
+  #lastReadLevel: Consistency | undefined;
+  #lastWriteLevel: Consistency | undefined;
 
   constructor(ownership: Ownership, keyspace: Keyspace, options: ClientOptions) {
     const { dc, route = "replica", isReadOnly = false } = options;
@@ -84,19 +84,21 @@ export class KeyspaceRoutes {
     this.#isReadOnly = isReadOnly;
     const centres = Object.keys(keyspace.replicas);
     this.#localDc = dc ?? centres.find((name) => keyspace.replicas[name]! > 0)!;
-    this.#any = this.#sorted(ring.nodes.map((node) => ({ node: node.id, dc: node.dc })));
+    this.#allNodes = this.#splitByDistance(
+      ring.nodes.map((node) => ({ node: node.id, dc: node.dc })),
+    );
     this.#byVnode = route === "any" ? undefined : new Array(ring.tokens.length).fill(undefined);
   }
 
   /** Returns the possible coordinators for the key, or all nodes if there is no key. */
-  candidatesOf(key: Uint8Array | undefined): Candidates {
-    if (this.#byVnode === undefined || key === undefined) return this.#any;
+  getCandidates(key: Uint8Array | undefined): Candidates {
+    if (this.#byVnode === undefined || key === undefined) return this.#allNodes;
     const vnode = this.#topology.vnodeOf(key);
     let candidates = this.#byVnode[vnode];
     if (candidates === undefined) {
       const contacts = this.#topology.contactsOf(vnode);
       const primaries = contacts.filter(({ role }) => role === "primary");
-      candidates = primaries.length === 0 ? this.#any : this.#sorted(primaries);
+      candidates = primaries.length === 0 ? this.#allNodes : this.#splitByDistance(primaries);
       this.#byVnode[vnode] = candidates;
     }
     return candidates;
@@ -111,14 +113,15 @@ export class KeyspaceRoutes {
   checkKey(key: Uint8Array): void {
     requireBytes("key", key);
     const { keyBytesMax } = this.keyspace;
-    if (key.length > keyBytesMax) throw this.#tooLong("key", key.length, keyBytesMax);
+    if (key.length > keyBytesMax) throw this.#createTooLongError("key", key.length, keyBytesMax);
   }
 
   /** @throws ClusterError CLUSTER_SETTINGS or CLUSTER_LIMIT */
   checkValue(value: Uint8Array): void {
     requireBytes("value", value);
     const { valueBytesMax } = this.keyspace;
-    if (value.length > valueBytesMax) throw this.#tooLong("value", value.length, valueBytesMax);
+    if (value.length > valueBytesMax)
+      throw this.#createTooLongError("value", value.length, valueBytesMax);
   }
 
   /**
@@ -127,7 +130,7 @@ export class KeyspaceRoutes {
    */
   check(operation: "read" | "write", consistency: Consistency): void {
     const isRead = operation === "read";
-    if (consistency === (isRead ? this.#readable : this.#writable)) return;
+    if (consistency === (isRead ? this.#lastReadLevel : this.#lastWriteLevel)) return;
     if (!isRead && this.#isReadOnly) {
       const message =
         'this client has the read-only role "read"; use a client that is allowed to write';
@@ -141,24 +144,24 @@ export class KeyspaceRoutes {
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const topology = this.#topology;
-    const of = { keyspace: this.keyspace, topology, localDc: this.#localDc, operation };
-    needOf(consistency, { ...of, pending: NO_CONTACTS });
-    if (isRead) this.#readable = consistency;
-    else this.#writable = consistency;
+    const quorumContext = { keyspace: this.keyspace, topology, localDc: this.#localDc, operation };
+    computeQuorumRequirement(consistency, { ...quorumContext, pending: NO_CONTACTS });
+    if (isRead) this.#lastReadLevel = consistency;
+    else this.#lastWriteLevel = consistency;
   }
 
-  #tooLong(what: string, bytes: number, max: number): ClusterError {
+  #createTooLongError(field: string, bytes: number, max: number): ClusterError {
     const { name } = this.keyspace;
-    const message = `the ${what} has ${bytes} bytes, but keyspace ${name} allows at most ${max}`;
+    const message = `the ${field} has ${bytes} bytes, but keyspace ${name} allows at most ${max}`;
     return new ClusterError("CLUSTER_LIMIT", message);
   }
 
-  #sorted(nodes: readonly { readonly node: NodeId; readonly dc: string }[]): Candidates {
+  #splitByDistance(nodes: readonly { readonly node: NodeId; readonly dc: string }[]): Candidates {
     const isNear = (dc: string): boolean => this.#dc === undefined || dc === this.#dc;
-    const idsOf = (list: typeof nodes): NodeId[] => list.map(({ node }) => node);
+    const toIds = (list: typeof nodes): NodeId[] => list.map(({ node }) => node);
     return new Candidates(
-      idsOf(nodes.filter(({ dc }) => isNear(dc))),
-      idsOf(nodes.filter(({ dc }) => !isNear(dc))),
+      toIds(nodes.filter(({ dc }) => isNear(dc))),
+      toIds(nodes.filter(({ dc }) => !isNear(dc))),
     );
   }
 }
@@ -174,16 +177,16 @@ export class Routes {
   /** @throws ClusterError CLUSTER_SETTINGS for a data centre without nodes */
   constructor(options: ClientOptions) {
     this.#options = options;
-    this.cluster = options.cluster ?? CLUSTER;
-    this.use(foundingOwnership(this.cluster, options.ring, []));
+    this.cluster = options.cluster ?? DEFAULT_CLUSTER_NAME;
+    this.setOwnership(foundingOwnership(this.cluster, options.ring, []));
   }
 
   /**
    * Switches to another ring. Throws as the constructor does, in which case nothing has changed.
    */
-  use(ownership: Ownership): void {
+  setOwnership(ownership: Ownership): void {
     const { keyspaces, dc } = this.#options;
-    const ring = ringsOf(ownership).reads;
+    const ring = getActiveRings(ownership).reads;
     if (dc !== undefined && !ring.nodes.some((node) => node.dc === dc)) {
       const known = [...new Set(ring.nodes.map((node) => node.dc))].join(", ");
       const message =
@@ -191,14 +194,17 @@ export class Routes {
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     this.#byName = new Map(
-      keyspaces.map((each) => [each.name, new KeyspaceRoutes(ownership, each, this.#options)]),
+      keyspaces.map((keyspace) => [
+        keyspace.name,
+        new KeyspaceRoutes(ownership, keyspace, this.#options),
+      ]),
     );
     this.epoch = ownership.epoch;
     this.nodes = ring.nodes.map(({ id }) => id);
   }
 
   /** @throws ClusterError CLUSTER_KEYSPACE */
-  of(keyspace: string): KeyspaceRoutes {
+  getKeyspaceRoutes(keyspace: string): KeyspaceRoutes {
     const routes = this.#byName.get(keyspace);
     if (routes !== undefined) return routes;
     const known = [...this.#byName.keys()].join(", ");
@@ -208,23 +214,23 @@ export class Routes {
 }
 
 /** The minimum time between two requests for the ring, because epoch errors arrive in bursts. */
-const ASK_EVERY_MS = 10;
+const FETCH_INTERVAL_MS = 10;
 /** The number of nodes queried when a node is unresponsive; each replies with the complete ring. */
-const OTHERS = 3;
+const FALLBACK_NODES = 3;
 /** The minimum time between two such rounds of queries, because many requests time out at once. */
-const OTHERS_EVERY_MS = 100;
+const FALLBACK_INTERVAL_MS = 100;
 
 /**
  * Keeps the client's ring up to date. When a node rejects the client's epoch, the ring is requested
  * from that node. An unresponsive node may have left the ring, so then it is requested from other
  * nodes.
  */
-export class RingNews {
+export class ClientRingUpdater {
   readonly #runtime: ClientRuntime;
   readonly #routes: Routes;
-  #askedMs = Number.NEGATIVE_INFINITY;
-  #askedOthersMs = Number.NEGATIVE_INFINITY;
-  #turn = 0;
+  #lastFetchMs = Number.NEGATIVE_INFINITY;
+  #lastFallbackMs = Number.NEGATIVE_INFINITY;
+  #nextNodeIndex = 0;
 
   constructor(runtime: ClientRuntime, routes: Routes) {
     this.#runtime = runtime;
@@ -232,21 +238,21 @@ export class RingNews {
   }
 
   /** Requests the ring from the node that rejected the client's epoch. */
-  ask(node: NodeId): void {
+  fetchFrom(node: NodeId): void {
     const nowMs = this.#runtime.clock.nowMs();
-    if (nowMs - this.#askedMs < ASK_EVERY_MS) return;
-    this.#askedMs = nowMs;
+    if (nowMs - this.#lastFetchMs < FETCH_INTERVAL_MS) return;
+    this.#lastFetchMs = nowMs;
     this.#send(node);
   }
 
   /** Requests the ring from a few of its nodes, different ones each time. */
-  askOthers(): void {
+  fetchFromOtherNodes(): void {
     const nowMs = this.#runtime.clock.nowMs();
-    if (nowMs - this.#askedOthersMs < OTHERS_EVERY_MS) return;
-    this.#askedOthersMs = nowMs;
+    if (nowMs - this.#lastFallbackMs < FALLBACK_INTERVAL_MS) return;
+    this.#lastFallbackMs = nowMs;
     const { nodes } = this.#routes;
-    for (let i = 0; i < Math.min(OTHERS, nodes.length); i++) {
-      this.#send(nodes[this.#turn++ % nodes.length]!);
+    for (let i = 0; i < Math.min(FALLBACK_NODES, nodes.length); i++) {
+      this.#send(nodes[this.#nextNodeIndex++ % nodes.length]!);
     }
   }
 
@@ -266,7 +272,7 @@ export class RingNews {
     if (message.kind !== "tell" || message.cluster !== this.#routes.cluster) return;
     try {
       const ownership = decodeOwnership(message.text);
-      if (ownership.epoch > this.#routes.epoch) this.#routes.use(ownership);
+      if (ownership.epoch > this.#routes.epoch) this.#routes.setOwnership(ownership);
     } catch (error) {
       // The client cannot use this ring, so its requests will continue to be rejected, with the
       // reason.

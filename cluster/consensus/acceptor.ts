@@ -17,32 +17,32 @@
 import assert from "node:assert";
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { corruption, EngineError } from "../../engines/errors.ts";
-import { isFatal } from "../repair/store-keeper.ts";
+import { isFatalEngineError } from "../repair/store-keeper.ts";
 import type { NodeId, NodeProbes, Runtime } from "../runtime.ts";
-import { ByteReader, type ErrorMaker, keyText } from "../wire/bytes.ts";
+import { ByteReader, type DecodeErrorFactory, toMapKey } from "../wire/bytes.ts";
 import { checked, encodeAs, integer, record } from "../wire/description.ts";
 import { type Ballot, ballot, compareBallots, NO_BALLOT } from "./ballot.ts";
 import type { Electorate } from "./electorate.ts";
 import { RegisterState } from "./register-state.ts";
-import type { Standing } from "./standing.ts";
 import {
-  answerTo,
+  createVoteAnswer,
   type VoteAnswer,
-  type VoteMessageOf,
+  type VoteMessageByKind,
   type VoteRequest,
 } from "./vote-messages.ts";
+import type { VoterEligibility } from "./voter-eligibility.ts";
 
 /** The delay of a rejection when the simulation's buggify site fires. */
-const REFUSE_LATE_MS = 20;
+const DELAYED_REJECTION_MS = 20;
 
-interface AcceptorParts {
+interface AcceptorDeps {
   readonly runtime: Runtime;
   readonly records: RecordTable;
-  readonly standing: Standing;
-  readonly electorateOf: (key: Uint8Array) => Electorate;
+  readonly eligibility: VoterEligibility;
+  readonly getElectorate: (key: Uint8Array) => Electorate;
   readonly answer: (to: NodeId, answer: VoteAnswer) => void;
   /** Fetches a possibly lost record from the other voters. */
-  readonly recover: (text: string, key: Uint8Array) => void;
+  readonly recover: (keyString: string, key: Uint8Array) => void;
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -55,38 +55,38 @@ interface PendingVote<Request = VoteRequest> {
 }
 
 export class Acceptor {
-  readonly #parts: AcceptorParts;
+  readonly #deps: AcceptorDeps;
   /**
    * For each key whose record is being read, a promise that settles when its last reader is done.
    */
   readonly #reading = new Map<string, Promise<unknown>>();
 
-  constructor(parts: AcceptorParts) {
-    this.#parts = parts;
+  constructor(deps: AcceptorDeps) {
+    this.#deps = deps;
   }
 
   receive(from: NodeId, request: VoteRequest): void {
-    const { runtime, standing, electorateOf } = this.#parts;
-    const electorate = electorateOf(request.key);
+    const { runtime, eligibility, getElectorate } = this.#deps;
+    const electorate = getElectorate(request.key);
     if (electorate.plan !== request.plan || electorate.indexOf(runtime.nodeId) < 0) {
       runtime.probes.mark("consensus plans differ");
       this.#abstain(from, request);
       return;
     }
-    if (!standing.isKnownTo(electorate.members)) {
+    if (!eligibility.isKnownTo(electorate.members)) {
       runtime.probes.mark("consensus disk is not known yet");
       this.#abstain(from, request);
       return;
     }
-    const text = keyText(request.key);
-    const pending: PendingVote = { from, request, electorate, text };
-    if (this.#reading.has(text)) {
-      this.#inTurn(text, request.key, (record) => this.#voteLater(pending, record));
+    const keyString = toMapKey(request.key);
+    const pending: PendingVote = { from, request, electorate, text: keyString };
+    if (this.#reading.has(keyString)) {
+      this.#runSerialized(keyString, request.key, (record) => this.#voteAfterRead(pending, record));
       return;
     }
-    const record = this.#read(text, request.key);
+    const record = this.#read(keyString, request.key);
     if (record instanceof Promise)
-      this.#inTurn(text, request.key, (it) => this.#voteLater(pending, it));
+      this.#runSerialized(keyString, request.key, (it) => this.#voteAfterRead(pending, it));
     else this.#vote(pending, record);
   }
 
@@ -94,56 +94,56 @@ export class Acceptor {
    * Returns the newest record of a key; undefined if there is none or it needs an asynchronous
    * read.
    */
-  recordNow(text: string, key: Uint8Array): VoteRecord | undefined {
-    if (this.#reading.has(text)) return undefined;
-    const record = this.#read(text, key);
+  tryReadSync(keyString: string, key: Uint8Array): VoteRecord | undefined {
+    if (this.#reading.has(keyString)) return undefined;
+    const record = this.#read(keyString, key);
     return record instanceof Promise || record === UNREADABLE ? undefined : record;
   }
 
   /** Whether the key has a durable record. */
-  async keeps(text: string, key: Uint8Array): Promise<boolean> {
-    const record = await this.#read(text, key);
-    return record !== undefined && (await this.#parts.records.settled(text)) !== false;
+  async hasDurableRecord(keyString: string, key: Uint8Array): Promise<boolean> {
+    const record = await this.#read(keyString, key);
+    return record !== undefined && (await this.#deps.records.settled(keyString)) !== false;
   }
 
   /** Writes a record recovered from other voters, if the key still has no record. */
-  install(text: string, key: Uint8Array, record: VoteRecord): void {
-    this.#inTurn(text, key, (held) => {
-      if (held === undefined) this.#parts.records.write(text, key, record);
+  install(keyString: string, key: Uint8Array, record: VoteRecord): void {
+    this.#runSerialized(keyString, key, (stored) => {
+      if (stored === undefined) this.#deps.records.write(keyString, key, record);
     });
   }
 
   /** Removes the record of a key for which this node is not a voter. */
-  forget(text: string, key: Uint8Array): void {
-    const { records, electorateOf, runtime } = this.#parts;
-    this.#inTurn(text, key, (held) => {
-      if (held === undefined || electorateOf(key).indexOf(runtime.nodeId) >= 0) return;
-      records.remove(text, key);
+  forget(keyString: string, key: Uint8Array): void {
+    const { records, getElectorate, runtime } = this.#deps;
+    this.#runSerialized(keyString, key, (stored) => {
+      if (stored === undefined || getElectorate(key).indexOf(runtime.nodeId) >= 0) return;
+      records.remove(keyString, key);
       runtime.probes.mark("consensus forgot a key");
     });
   }
 
   /** Votes after an asynchronous read, or abstains if the plan changed during the read. */
-  #voteLater(pending: PendingVote, held: VoteRecord | undefined): void {
+  #voteAfterRead(pending: PendingVote, stored: VoteRecord | undefined): void {
     const { from, request } = pending;
-    if (this.#parts.electorateOf(request.key).plan === request.plan) this.#vote(pending, held);
+    if (this.#deps.getElectorate(request.key).plan === request.plan) this.#vote(pending, stored);
     else this.#abstain(from, request);
   }
 
-  #vote(pending: PendingVote, held: VoteRecord | undefined): void {
-    const { standing, recover, runtime } = this.#parts;
-    const { from, request, electorate, text } = pending;
-    if (held === UNREADABLE) {
+  #vote(pending: PendingVote, stored: VoteRecord | undefined): void {
+    const { eligibility, recover, runtime } = this.#deps;
+    const { from, request, electorate, text: keyString } = pending;
+    if (stored === UNREADABLE) {
       this.#abstain(from, request);
       return;
     }
-    if (held === undefined && !standing.trustsAbsence(electorate)) {
+    if (stored === undefined && !eligibility.canTrustAbsence(electorate)) {
       runtime.probes.mark("consensus record may be lost");
-      recover(text, request.key);
+      recover(keyString, request.key);
       this.#abstain(from, request);
       return;
     }
-    const record = held ?? NO_VOTES;
+    const record = stored ?? NO_VOTES;
     switch (request.kind) {
       case "peek":
         this.#confirm(pending, record);
@@ -157,9 +157,9 @@ export class Acceptor {
     }
   }
 
-  #promise(pending: PendingVote<VoteMessageOf<"prepare">>, record: VoteRecord): void {
-    const { records, runtime } = this.#parts;
-    const { request, text } = pending;
+  #promise(pending: PendingVote<VoteMessageByKind<"prepare">>, record: VoteRecord): void {
+    const { records, runtime } = this.#deps;
+    const { request, text: keyString } = pending;
     const order = compareBallots(request.ballot, record.promised);
     if (order < 0) {
       this.#refuse(pending, record);
@@ -172,11 +172,11 @@ export class Acceptor {
     }
     const promised = new VoteRecord(request.ballot, record.accepted, record.state);
     if (!runtime.probes.isPlanted("consensus-no-promise"))
-      records.write(text, request.key, promised);
+      records.write(keyString, request.key, promised);
     this.#confirm(pending, promised);
   }
 
-  #accept(pending: PendingVote<VoteMessageOf<"accept">>, record: VoteRecord): void {
+  #accept(pending: PendingVote<VoteMessageByKind<"accept">>, record: VoteRecord): void {
     const { ballot, key, state } = pending.request;
     if (compareBallots(ballot, record.promised) < 0) {
       this.#refuse(pending, record);
@@ -189,73 +189,94 @@ export class Acceptor {
       return;
     }
     const accepted = new VoteRecord(ballot, ballot, state);
-    this.#parts.records.write(pending.text, key, accepted);
+    this.#deps.records.write(pending.text, key, accepted);
     this.#confirm(pending, accepted);
   }
 
   /** Responds with the record once it is durable (I2). */
   #confirm(pending: PendingVote, record: VoteRecord): void {
-    const { records, watch } = this.#parts;
+    const { records, watch } = this.#deps;
     const settled = records.settled(pending.text);
-    if (settled === undefined) this.#tell(pending, record, records.isSound);
-    else watch(settled.then((isDurable) => this.#tell(pending, record, isDurable)));
+    if (settled === undefined) this.#sendVote(pending, record, records.isSound);
+    else watch(settled.then((isDurable) => this.#sendVote(pending, record, isDurable)));
   }
 
-  #tell({ from, request, electorate }: PendingVote, record: VoteRecord, isDurable: boolean): void {
+  #sendVote(
+    { from, request, electorate }: PendingVote,
+    record: VoteRecord,
+    isDurable: boolean,
+  ): void {
     if (!isDurable) {
       this.#abstain(from, request);
       return;
     }
-    const { standing, answer } = this.#parts;
+    const { eligibility, answer } = this.#deps;
     const { promised, accepted, state } = record;
-    const roll = electorate.roll(standing);
-    const shown = request.kind === "peek" && !request.wantsState ? undefined : state;
-    answer(from, answerTo(request, "done", { roll, promised, accepted, state: shown }));
+    const diskSetHash = electorate.computeRoll(eligibility);
+    const reportedState = request.kind === "peek" && !request.wantsState ? undefined : state;
+    answer(
+      from,
+      createVoteAnswer(request, "done", {
+        roll: diskSetHash,
+        promised,
+        accepted,
+        state: reportedState,
+      }),
+    );
   }
 
   #refuse({ from, request }: PendingVote, { promised }: VoteRecord): void {
-    const { runtime, answer } = this.#parts;
+    const { runtime, answer } = this.#deps;
     runtime.probes.mark("consensus refused a ballot");
-    const refused = answerTo(request, "refused", { promised });
+    const refused = createVoteAnswer(request, "refused", { promised });
     if (!runtime.probes.buggify("consensus refuses late")) {
       answer(from, refused);
       return;
     }
-    runtime.timers.after(REFUSE_LATE_MS, () => answer(from, refused));
+    runtime.timers.after(DELAYED_REJECTION_MS, () => answer(from, refused));
   }
 
   #abstain(from: NodeId, request: VoteRequest): void {
-    this.#parts.answer(from, answerTo(request, "noVote"));
+    this.#deps.answer(from, createVoteAnswer(request, "noVote"));
   }
 
   /** Serialises the reads and writes of a key (I3), even if reads are asynchronous. */
-  #inTurn(text: string, key: Uint8Array, use: (record: VoteRecord | undefined) => void): void {
-    const before = this.#reading.get(text) ?? Promise.resolve();
+  #runSerialized(
+    keyString: string,
+    key: Uint8Array,
+    use: (record: VoteRecord | undefined) => void,
+  ): void {
+    const before = this.#reading.get(keyString) ?? Promise.resolve();
     const done = before
-      .then(() => this.#read(text, key))
+      .then(() => this.#read(keyString, key))
       .then(use)
       .finally(() => {
-        if (this.#reading.get(text) === done) this.#reading.delete(text);
+        if (this.#reading.get(keyString) === done) this.#reading.delete(keyString);
       });
-    this.#reading.set(text, done);
-    this.#parts.watch(done);
+    this.#reading.set(keyString, done);
+    this.#deps.watch(done);
   }
 
-  #read(text: string, key: Uint8Array): VoteRecord | undefined | Promise<VoteRecord | undefined> {
+  #read(
+    keyString: string,
+    key: Uint8Array,
+  ): VoteRecord | undefined | Promise<VoteRecord | undefined> {
     try {
-      const record = this.#parts.records.read(text, key);
-      return record instanceof Promise ? record.catch((error) => this.#unreadable(error)) : record;
+      const record = this.#deps.records.read(keyString, key);
+      return record instanceof Promise
+        ? record.catch((error) => this.#handleReadError(error))
+        : record;
     } catch (error) {
-      return this.#unreadable(error);
+      return this.#handleReadError(error);
     }
   }
 
   /**
    * Handles a read error. This node then abstains, which is safe: other voters also hold the key.
    */
-  #unreadable(error: unknown): VoteRecord {
+  #handleReadError(error: unknown): VoteRecord {
     if (!(error instanceof EngineError)) throw error;
-    this.#parts.runtime.probes.mark("consensus record cannot be read");
+    this.#deps.runtime.probes.mark("consensus record cannot be read");
     return UNREADABLE;
   }
 }
@@ -269,7 +290,7 @@ export class Acceptor {
 //      unknown: no record is reported as durable any more, so this process sends no further votes.
 
 /** A record that is being written. */
-interface Unsettled {
+interface PendingWrite {
   /** The record to write; undefined while it is being removed. */
   readonly record: VoteRecord | undefined;
   /** Resolves to whether the write succeeded. */
@@ -281,7 +302,7 @@ export class RecordTable {
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #probes: NodeProbes;
   /** Writes in progress, keyed by `keyText`. */
-  readonly #unsettled = new Map<string, Unsettled>();
+  readonly #pendingWrites = new Map<string, PendingWrite>();
   #isBroken = false;
 
   /** Write errors are passed to `watch`, except for a full disk and errors fatal to the engine. */
@@ -297,29 +318,29 @@ export class RecordTable {
   }
 
   /** Returns the key's record, or undefined. `keyString` is `keyText(key)`. Throws EngineError. */
-  read(text: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
-    const unsettled = this.#unsettled.get(text);
-    if (unsettled !== undefined) return unsettled.record;
+  read(keyString: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
+    const pendingWrite = this.#pendingWrites.get(keyString);
+    if (pendingWrite !== undefined) return pendingWrite.record;
     const bytes = this.#engine.get(key);
     if (bytes === undefined) return undefined;
     if (!(bytes instanceof Promise)) return VoteRecord.decode(bytes);
     return bytes.then((found) => (found === undefined ? undefined : VoteRecord.decode(found)));
   }
 
-  write(text: string, key: Uint8Array, record: VoteRecord): void {
-    this.#store(text, record, () => this.#engine.put(key, record.encode()));
+  write(keyString: string, key: Uint8Array, record: VoteRecord): void {
+    this.#store(keyString, record, () => this.#engine.put(key, record.encode()));
   }
 
-  remove(text: string, key: Uint8Array): void {
-    this.#store(text, undefined, () => this.#engine.delete(key));
+  remove(keyString: string, key: Uint8Array): void {
+    this.#store(keyString, undefined, () => this.#engine.delete(key));
   }
 
   /** Resolves when every write so far is durable or has failed. */
   async allSettled(): Promise<void> {
-    await Promise.all([...this.#unsettled.values()].map(({ settled }) => settled));
+    await Promise.all([...this.#pendingWrites.values()].map(({ settled }) => settled));
   }
 
-  #store(text: string, record: VoteRecord | undefined, store: () => MaybePromise<void>): void {
+  #store(keyString: string, record: VoteRecord | undefined, store: () => MaybePromise<void>): void {
     let written: MaybePromise<void>;
     try {
       written = store();
@@ -327,33 +348,34 @@ export class RecordTable {
       written = Promise.reject(error);
     }
     if (!(written instanceof Promise)) {
-      this.#unsettled.delete(text);
+      this.#pendingWrites.delete(keyString);
       return;
     }
     const settled: Promise<boolean> = written.then(
-      () => this.#end(text, settled, true),
+      () => this.#end(keyString, settled, true),
       (error) => {
         this.#fail(error);
-        return this.#end(text, settled, false);
+        return this.#end(keyString, settled, false);
       },
     );
-    this.#unsettled.set(text, { record, settled });
+    this.#pendingWrites.set(keyString, { record, settled });
   }
 
   /**
    * Returns undefined if the key's newest record is durable, else a promise of whether its write
    * succeeds.
    */
-  settled(text: string): Promise<boolean> | undefined {
-    const unsettled = this.#unsettled.get(text);
-    if (unsettled === undefined || this.#probes.isPlanted("consensus-early-answer"))
+  settled(keyString: string): Promise<boolean> | undefined {
+    const pendingWrite = this.#pendingWrites.get(keyString);
+    if (pendingWrite === undefined || this.#probes.isPlanted("consensus-early-answer"))
       return undefined;
     this.#probes.mark("consensus waited for the disk");
-    return unsettled.settled;
+    return pendingWrite.settled;
   }
 
-  #end(text: string, settled: Promise<boolean>, isDurable: boolean): boolean {
-    if (this.#unsettled.get(text)?.settled === settled) this.#unsettled.delete(text);
+  #end(keyString: string, settled: Promise<boolean>, isDurable: boolean): boolean {
+    if (this.#pendingWrites.get(keyString)?.settled === settled)
+      this.#pendingWrites.delete(keyString);
     return isDurable && !this.#isBroken;
   }
 
@@ -365,7 +387,7 @@ export class RecordTable {
     this.#isBroken = true;
     // The engine's owner handles fatal errors, by reopening the engine and recreating the
     // registers.
-    if (!isFatal(error)) this.#watch(Promise.reject(error));
+    if (!isFatalEngineError(error)) this.#watch(Promise.reject(error));
   }
 }
 
@@ -378,7 +400,7 @@ export class RecordTable {
 //  I6. The accepted ballot is never above the promised one.
 
 const FORMAT = 1;
-const head = record({
+const recordHeader = record({
   format: checked(integer, (it) => it === FORMAT, "unknown format of vote record"),
   promised: ballot,
   accepted: ballot,
@@ -408,7 +430,7 @@ export class VoteRecord {
   encode(): Uint8Array {
     const { promised, accepted, state } = this;
     return encodeAs(
-      head,
+      recordHeader,
       { format: FORMAT, promised, accepted },
       state === undefined ? [] : [state],
     );
@@ -416,19 +438,20 @@ export class VoteRecord {
 
   /** The state is a view into `bytes`. Throws ENGINE_CORRUPTION if they are malformed. */
   static decode(bytes: Uint8Array): VoteRecord {
-    const reader = new ByteReader(bytes, 0, recordError);
-    const { promised, accepted } = head.read(reader);
+    const reader = new ByteReader(bytes, 0, createRecordError);
+    const { promised, accepted } = recordHeader.read(reader);
     if (compareBallots(accepted, promised) > 0)
       reader.fail("the accepted ballot exceeds the promised ballot");
     const state = accepted.counter === 0 ? undefined : bytes.subarray(reader.at);
     if (state === undefined && reader.at !== bytes.length)
       reader.fail("the record has a state but no accepted ballot");
-    if (state !== undefined) RegisterState.check(state, recordError);
+    if (state !== undefined) RegisterState.check(state, createRecordError);
     return new VoteRecord(promised, accepted, state);
   }
 }
 
-const recordError: ErrorMaker = (position, what) => corruption("a vote record", position, what);
+const createRecordError: DecodeErrorFactory = (position, detail) =>
+  corruption("a vote record", position, detail);
 
 /** The record of a key on which this disk never voted. */
 const NO_VOTES = new VoteRecord(NO_BALLOT, NO_BALLOT, undefined);

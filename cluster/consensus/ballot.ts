@@ -56,17 +56,17 @@ export function compareBallots(a: Ballot, b: Ballot): number {
 /** Creates the ballots of a node, for the lifetime of one process. */
 export class BallotSource {
   readonly #node: NodeId;
-  #last: number;
+  #lastAttempt: number;
 
   constructor(node: NodeId, random: RandomStream) {
     this.#node = node;
-    this.#last = random.nextBelow(START_BOUND);
+    this.#lastAttempt = random.nextBelow(START_BOUND);
   }
 
   /** Returns step 0 of a new attempt, higher than all ballots with counters up to `counter`. */
-  above(counter: number): Ballot {
+  createAbove(counter: number): Ballot {
     assert(counter >= 0 && counter <= COUNTER_MAX, "a ballot counter must be from 0 to 2^52");
-    return new Ballot(counter + 1, this.#node, ++this.#last, 0);
+    return new Ballot(counter + 1, this.#node, ++this.#lastAttempt, 0);
   }
 }
 

@@ -30,9 +30,9 @@ import assert from "node:assert";
 import type { NodeId, Runtime } from "../runtime.ts";
 
 const MEMBERS_MAX = 30;
-const MARK_BOUND = 2 ** 52;
+const HASH_BOUND = 2 ** 52;
 const HIGH_BITS = 20;
-const NOBODY: readonly NodeId[] = [];
+const NO_NODES: readonly NodeId[] = [];
 
 /** The voters of a key in a node's plan. */
 export interface VoterLists {
@@ -48,7 +48,7 @@ export interface VoterLists {
 
 /** Looks up the disk id of a node; 0 if it is unknown. */
 export interface DiskRegister {
-  diskOf(node: NodeId): number;
+  getDiskId(node: NodeId): number;
 }
 
 interface Group {
@@ -65,7 +65,7 @@ export class Electorate {
   /** The nodes of both groups that are not permanently lost, without duplicates, sorted by name. */
   readonly members: readonly NodeId[];
   /** The members, followed by the permanently lost nodes. */
-  readonly everybody: readonly NodeId[];
+  readonly allNodes: readonly NodeId[];
   /** The hash of the epoch and the voters (see the top of this file). */
   readonly plan: number;
   /** One group, or two while the plan changes. */
@@ -75,20 +75,23 @@ export class Electorate {
    * @param hasMinorityBug accepts one vote fewer than a majority: a deliberate bug that tests the
    *        checkers
    */
-  constructor({ voters, next = NOBODY, epoch = 0, gone = NOBODY }: VoterLists, isShort = false) {
+  constructor(
+    { voters, next = NO_NODES, epoch = 0, gone = NO_NODES }: VoterLists,
+    hasMinorityBug = false,
+  ) {
     const all = [...new Set([...voters, ...next])].sort();
     assert(all.length <= MEMBERS_MAX, `a key must have at most ${MEMBERS_MAX} voters`);
     assert(new Set(voters).size === voters.length, "the voters must be distinct nodes");
     assert(new Set(next).size === next.length, "the next voters must be distinct nodes");
     this.members = all.filter((name) => !gone.includes(name));
-    this.everybody = [...this.members, ...all.filter((name) => gone.includes(name))];
+    this.allNodes = [...this.members, ...all.filter((name) => gone.includes(name))];
     const groups = next.length === 0 ? [voters] : [voters, next];
-    this.#groups = groups.map((group) => this.#groupOf(group, isShort));
-    let plan = markOf("", epoch % 2 ** 32, Math.floor(epoch / 2 ** 32));
+    this.#groups = groups.map((group) => this.#createGroup(group, hasMinorityBug));
+    let plan = hashNode("", epoch % 2 ** 32, Math.floor(epoch / 2 ** 32));
     for (const name of all) {
       const isIn = (group: readonly NodeId[], bit: number) => (group.includes(name) ? bit : 0);
-      const places = isIn(voters, 1) | isIn(next, 2) | isIn(gone, 4);
-      plan = addMarks(plan, markOf(name, places, groups.length));
+      const roleBits = isIn(voters, 1) | isIn(next, 2) | isIn(gone, 4);
+      plan = addHashes(plan, hashNode(name, roleBits, groups.length));
     }
     this.plan = plan;
   }
@@ -110,46 +113,51 @@ export class Electorate {
     return true;
   }
 
-  #groupOf(group: readonly NodeId[], isShort: boolean): Group {
-    const mask = maskOf(this.members, group);
-    const all = maskOf(this.everybody, group);
-    const left = countBits(mask);
+  #createGroup(group: readonly NodeId[], hasMinorityBug: boolean): Group {
+    const mask = toMask(this.members, group);
+    const all = toMask(this.allNodes, group);
+    const remaining = countBits(mask);
     const majority = (group.length >>> 1) + 1;
-    const quorum = Math.min(left, majority - (isShort ? 1 : 0));
+    const quorum = Math.min(remaining, majority - (hasMinorityBug ? 1 : 0));
     // A majority that contains the member has majority - 1 other nodes, so any set of this many
     // other nodes includes one of them.
-    const others = group.length - majority + 1;
-    const isForsaken = group.length - left >= majority;
-    return { mask, all, quorum, others: isForsaken ? Math.min(others, left - 1) : others };
+    const intersectionSize = group.length - majority + 1;
+    const isMajorityLost = group.length - remaining >= majority;
+    return {
+      mask,
+      all,
+      quorum,
+      others: isMajorityLost ? Math.min(intersectionSize, remaining - 1) : intersectionSize,
+    };
   }
 
   /**
    * Whether the nodes of `mask`, excluding member `index`, intersect every quorum that contained
-   * that member. Bits are indexes into `everybody`, because a permanently lost node may have
+   * that member. Bits are indexes into `allNodes`, because a permanently lost node may have
    * responded earlier.
    */
-  outlasts(mask: number, index: number): boolean {
+  intersectsQuorumsWith(mask: number, index: number): boolean {
     assert(index >= 0 && index < this.members.length, "the index must refer to a member");
-    const own = 1 << index;
+    const memberBit = 1 << index;
     for (const group of this.#groups) {
-      if ((group.mask & own) === 0) continue;
-      if (countBits(mask & group.all & ~own) < group.others) return false;
+      if ((group.mask & memberBit) === 0) continue;
+      if (countBits(mask & group.all & ~memberBit) < group.others) return false;
     }
     return true;
   }
 
   /** Computes the `roll` hash (see the top of this file) from the disk ids in `register`. */
-  roll(register: DiskRegister): number {
+  computeRoll(register: DiskRegister): number {
     let roll = this.plan;
     for (const name of this.members) {
-      const disk = register.diskOf(name);
-      roll = addMarks(roll, markOf(name, disk % 2 ** 32, Math.floor(disk / 2 ** 32) + 4));
+      const disk = register.getDiskId(name);
+      roll = addHashes(roll, hashNode(name, disk % 2 ** 32, Math.floor(disk / 2 ** 32) + 4));
     }
     return roll;
   }
 }
 
-function maskOf(members: readonly NodeId[], group: readonly NodeId[]): number {
+function toMask(members: readonly NodeId[], group: readonly NodeId[]): number {
   let mask = 0;
   for (const node of group) {
     const index = members.indexOf(node);
@@ -165,12 +173,12 @@ function countBits(mask: number): number {
 }
 
 /** Combines hashes by addition, so that the order of the members does not matter. */
-function addMarks(a: number, b: number): number {
-  return (a + b) % MARK_BOUND;
+function addHashes(a: number, b: number): number {
+  return (a + b) % HASH_BOUND;
 }
 
 /** A 52-bit hash of a name and two numbers. */
-function markOf(name: NodeId, x: number, y: number): number {
+function hashNode(name: NodeId, x: number, y: number): number {
   let low = 0x811c9dc5;
   let high = 0x1b873593;
   for (let i = 0; i < name.length; i++) {
@@ -184,19 +192,19 @@ function markOf(name: NodeId, x: number, y: number): number {
 }
 
 /** The finalizer of MurmurHash3's 32-bit hash: every input bit affects all output bits. */
-function mix(word: number): number {
-  word = Math.imul(word ^ (word >>> 16), 0x85ebca6b);
-  word = Math.imul(word ^ (word >>> 13), 0xc2b2ae35);
-  return word ^ (word >>> 16);
+function mix(bits: number): number {
+  bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
+  bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
+  return bits ^ (bits >>> 16);
 }
 
 // Caches one electorate per `VoterLists` object: many keys share one.
 
-interface ElectoratesParts {
+interface ElectoratesDeps {
   readonly runtime: Runtime;
   /** The voters of a key. Returns the same object until something changes. */
-  readonly votersOf: (key: Uint8Array) => VoterLists;
-  /** All lists that `votersOf` may return. Returns the same array until something changes. */
+  readonly getVoters: (key: Uint8Array) => VoterLists;
+  /** All lists that `getVoters` may return. Returns the same array until something changes. */
   readonly lists: (() => readonly VoterLists[]) | undefined;
 }
 
@@ -210,50 +218,50 @@ interface Plan {
 }
 
 export class Electorates {
-  readonly #parts: ElectoratesParts;
-  readonly #known = new WeakMap<VoterLists, Electorate>();
+  readonly #deps: ElectoratesDeps;
+  readonly #cache = new WeakMap<VoterLists, Electorate>();
   #plan: Plan = { lists: [], own: [], peers: [] };
 
-  constructor(parts: ElectoratesParts) {
-    this.#parts = parts;
+  constructor(deps: ElectoratesDeps) {
+    this.#deps = deps;
   }
 
-  of(key: Uint8Array): Electorate {
-    return this.#from(this.#parts.votersOf(key));
+  getForKey(key: Uint8Array): Electorate {
+    return this.#getOrCreate(this.#deps.getVoters(key));
   }
 
   /** The electorates in which this node is a voter; undefined if the `lists` option is not set. */
   get own(): readonly Electorate[] | undefined {
-    return this.#now()?.own;
+    return this.#getCurrentPlan()?.own;
   }
 
   /** All nodes that share a key's electorate with this node; undefined if `lists` is not set. */
   get peers(): readonly NodeId[] | undefined {
-    return this.#now()?.peers;
+    return this.#getCurrentPlan()?.peers;
   }
 
-  #now(): Plan | undefined {
-    const lists = this.#parts.lists?.();
+  #getCurrentPlan(): Plan | undefined {
+    const lists = this.#deps.lists?.();
     if (lists === undefined || lists === this.#plan.lists) return lists && this.#plan;
-    const { nodeId } = this.#parts.runtime;
-    const own = lists.map((it) => this.#from(it)).filter((it) => it.indexOf(nodeId) >= 0);
+    const { nodeId } = this.#deps.runtime;
+    const own = lists.map((it) => this.#getOrCreate(it)).filter((it) => it.indexOf(nodeId) >= 0);
     const peers = new Set(own.flatMap(({ members }) => members));
     peers.delete(nodeId);
     this.#plan = { lists, own, peers: [...peers].sort() };
     return this.#plan;
   }
 
-  #from(lists: VoterLists): Electorate {
-    const known = this.#known.get(lists);
+  #getOrCreate(lists: VoterLists): Electorate {
+    const known = this.#cache.get(lists);
     if (known !== undefined) return known;
-    const { probes } = this.#parts.runtime;
-    let told = lists;
-    if (probes.isPlanted("consensus-one-majority")) told = { ...lists, next: [] };
+    const { probes } = this.#deps.runtime;
+    let effectiveLists = lists;
+    if (probes.isPlanted("consensus-one-majority")) effectiveLists = { ...lists, next: [] };
     if (probes.isPlanted("consensus-next-alone") && lists.next !== undefined) {
-      told = { ...lists, voters: lists.next, next: [] };
+      effectiveLists = { ...lists, voters: lists.next, next: [] };
     }
-    const made = new Electorate(told, probes.isPlanted("consensus-minority"));
-    this.#known.set(lists, made);
-    return made;
+    const electorate = new Electorate(effectiveLists, probes.isPlanted("consensus-minority"));
+    this.#cache.set(lists, electorate);
+    return electorate;
   }
 }

@@ -12,24 +12,24 @@ import { encodeVoteMessage, type VoteAnswer, type VoteRequest } from "./vote-mes
 
 const RESEND_MS = 60;
 /** The resend delay when the simulation's buggify site fires. */
-const EARLY_MS = 1;
+const EARLY_RESEND_MS = 1;
 const NUMBER_BOUND = 2 ** 40;
 
 export interface PollListener {
-  onAnswer(poll: Poll): void;
+  onResponse(poll: Poll): void;
   /** Called before the request is resent to voters that have not voted. May end the poll. */
-  onRound(poll: Poll): void;
+  onResend(poll: Poll): void;
   /** Called when the voters of the key have changed since the poll began. */
-  onOtherPlan(poll: Poll): void;
+  onPlanChange(poll: Poll): void;
 }
 
 /** A request without the fields that the poll adds. */
-export type PollQuestion = WithoutHead<VoteRequest>;
-type WithoutHead<Each> = Each extends unknown ? Omit<Each, "number" | "plan"> : never;
+export type PollRequest = WithoutHeader<VoteRequest>;
+type WithoutHeader<Each> = Each extends unknown ? Omit<Each, "number" | "plan"> : never;
 
 export interface PollOptions {
   readonly electorate: Electorate;
-  readonly question: PollQuestion;
+  readonly request: PollRequest;
   /** Sends the request to all voters except this node. */
   readonly skipsSelf?: boolean;
 }
@@ -37,9 +37,9 @@ export interface PollOptions {
 /** Shared by all polls of a node. */
 export interface PollContext {
   readonly runtime: Runtime;
-  electorateOf(key: Uint8Array): Electorate;
+  getElectorate(key: Uint8Array): Electorate;
   /** Delivers a request to this node's own acceptor. */
-  askHere(request: VoteRequest): void;
+  deliverLocally(request: VoteRequest): void;
   send(to: NodeId, payload: Uint8Array): void;
 }
 
@@ -56,13 +56,13 @@ export class Poll {
   #isOver = false;
 
   constructor(polls: Polls, number: number, options: PollOptions, listener: PollListener) {
-    const { electorate, question, skipsSelf = false } = options;
+    const { electorate, request, skipsSelf = false } = options;
     this.electorate = electorate;
     this.answers = new Array<VoteAnswer | undefined>(electorate.members.length).fill(undefined);
     this.#polls = polls;
     this.#listener = listener;
     this.#skipsSelf = skipsSelf;
-    this.#request = { ...question, number, plan: electorate.plan };
+    this.#request = { ...request, number, plan: electorate.plan };
   }
 
   get number(): number {
@@ -70,21 +70,21 @@ export class Poll {
   }
 
   start(): void {
-    this.#await();
+    this.#scheduleResend();
     this.#sendAll();
   }
 
   end(): void {
     this.#isOver = true;
     this.#cancelTimer?.();
-    this.#polls.forget(this);
+    this.#polls.remove(this);
   }
 
-  take(from: NodeId, answer: VoteAnswer): void {
+  handleResponse(from: NodeId, response: VoteAnswer): void {
     const index = this.electorate.indexOf(from);
     if (index < 0 || this.#isOver) return;
-    this.answers[index] = answer;
-    this.#listener.onAnswer(this);
+    this.answers[index] = response;
+    this.#listener.onResponse(this);
   }
 
   /**
@@ -92,12 +92,12 @@ export class Poll {
    * is none. If `ballot` is given, a member counts only if it accepted exactly this ballot and
    * promised no higher ballot.
    */
-  quorum(at?: Ballot): number {
+  findQuorum(ballot?: Ballot): number {
     const { answers } = this;
     for (let i = 0; i < answers.length; i++) {
       const { roll } = answers[i] ?? {};
       if (roll === undefined) continue;
-      const mask = this.agreeing(roll, at);
+      const mask = this.findAgreeing(roll, ballot);
       if (mask !== 0 && this.electorate.isQuorum(mask)) return mask;
     }
     return 0;
@@ -107,75 +107,78 @@ export class Poll {
    * Returns the mask of members that responded "done" with this roll; for `ballot`, see
    * `findQuorum`.
    */
-  agreeing(roll: number, at?: Ballot): number {
+  findAgreeing(roll: number, ballot?: Ballot): number {
     const { answers } = this;
     let mask = 0;
     for (let i = 0; i < answers.length; i++) {
-      const answer = answers[i];
-      if (answer?.outcome !== "done" || answer.roll !== roll) continue;
-      if (at === undefined || isJustAt(answer, at)) mask |= 1 << i;
+      const response = answers[i];
+      if (response?.outcome !== "done" || response.roll !== roll) continue;
+      if (ballot === undefined || isExactlyAtBallot(response, ballot)) mask |= 1 << i;
     }
     return mask;
   }
 
   /** Whether so many members rejected the request that no quorum is possible. */
-  get isLost(): boolean {
-    let left = 0;
-    for (const [i, answer] of this.answers.entries()) {
-      if (answer?.outcome !== "refused") left |= 1 << i;
+  get isRejected(): boolean {
+    let notRejecting = 0;
+    for (const [i, response] of this.answers.entries()) {
+      if (response?.outcome !== "refused") notRejecting |= 1 << i;
     }
-    return !this.electorate.isQuorum(left);
+    return !this.electorate.isQuorum(notRejecting);
   }
 
   /** The highest ballot counter in any response. */
-  get counter(): number {
+  get highestCounter(): number {
     let counter = 0;
-    for (const answer of this.answers) {
-      if (answer !== undefined) counter = Math.max(counter, answer.promised.counter);
+    for (const response of this.answers) {
+      if (response !== undefined) counter = Math.max(counter, response.promised.counter);
     }
     return counter;
   }
 
   /** Returns the response with the highest accepted ballot among the members of `mask`. */
-  newest(mask: number): VoteAnswer {
+  findNewestAccepted(mask: number): VoteAnswer {
     let newest: VoteAnswer | undefined;
-    for (const [i, answer] of this.answers.entries()) {
+    for (const [i, response] of this.answers.entries()) {
       if (((mask >>> i) & 1) === 0) continue;
-      if (newest !== undefined && compareBallots(answer!.accepted, newest.accepted) <= 0) continue;
-      newest = answer!;
+      if (newest !== undefined && compareBallots(response!.accepted, newest.accepted) <= 0)
+        continue;
+      newest = response!;
     }
     return newest!;
   }
 
   /** Returns the highest ballot that a member of `mask` promised. */
-  promised(mask: number): Ballot {
+  findHighestPromise(mask: number): Ballot {
     let promised = NO_BALLOT;
-    for (const [i, answer] of this.answers.entries()) {
+    for (const [i, response] of this.answers.entries()) {
       if (((mask >>> i) & 1) === 0) continue;
-      if (compareBallots(answer!.promised, promised) > 0) promised = answer!.promised;
+      if (compareBallots(response!.promised, promised) > 0) promised = response!.promised;
     }
     return promised;
   }
 
-  #await(): void {
+  #scheduleResend(): void {
     const { runtime } = this.#polls.context;
     const isEarly = runtime.probes.buggify("consensus asks again early");
-    this.#cancelTimer = runtime.timers.after(isEarly ? EARLY_MS : RESEND_MS, () => this.#onTimer());
+    this.#cancelTimer = runtime.timers.after(isEarly ? EARLY_RESEND_MS : RESEND_MS, () =>
+      this.#onTimer(),
+    );
   }
 
   #onTimer(): void {
     const { context } = this.#polls;
-    if (context.electorateOf(this.#request.key).plan !== this.electorate.plan) {
+    if (context.getElectorate(this.#request.key).plan !== this.electorate.plan) {
       context.runtime.probes.mark("consensus plan changed under way");
-      this.#listener.onOtherPlan(this);
+      this.#listener.onPlanChange(this);
       return;
     }
     // All members have voted, but too few with the same roll. Poll again; their rolls may agree by
     // now.
-    if (!this.answers.some((_, index) => this.#isOpen(index))) this.answers.fill(undefined);
-    this.#listener.onRound(this);
+    if (!this.answers.some((_, index) => this.#needsRequest(index))) this.answers.fill(undefined);
+    this.#listener.onResend(this);
     if (this.#isOver) return;
-    this.#await();
+    this.#scheduleResend();
     this.#sendAll();
   }
 
@@ -184,17 +187,17 @@ export class Poll {
     const { context } = this.#polls;
     const { members } = this.electorate;
     for (const [i, node] of members.entries()) {
-      if (node !== context.runtime.nodeId && this.#isOpen(i)) {
+      if (node !== context.runtime.nodeId && this.#needsRequest(i)) {
         this.#payload ??= encodeVoteMessage(this.#request);
         context.send(node, this.#payload);
       }
     }
-    const own = this.electorate.indexOf(context.runtime.nodeId);
-    if (own >= 0 && this.#isOpen(own)) context.askHere(this.#request);
+    const ownIndex = this.electorate.indexOf(context.runtime.nodeId);
+    if (ownIndex >= 0 && this.#needsRequest(ownIndex)) context.deliverLocally(this.#request);
   }
 
   /** Whether the request still has to be sent to the member. */
-  #isOpen(index: number): boolean {
+  #needsRequest(index: number): boolean {
     const { nodeId } = this.#polls.context.runtime;
     if (this.#skipsSelf && this.electorate.members[index] === nodeId) return false;
     const outcome = this.answers[index]?.outcome;
@@ -202,33 +205,33 @@ export class Poll {
   }
 }
 
-function isJustAt({ promised, accepted }: VoteAnswer, at: Ballot): boolean {
-  return compareBallots(accepted, at) === 0 && compareBallots(promised, at) === 0;
+function isExactlyAtBallot({ promised, accepted }: VoteAnswer, ballot: Ballot): boolean {
+  return compareBallots(accepted, ballot) === 0 && compareBallots(promised, ballot) === 0;
 }
 
 /** The open polls of this node. */
 export class Polls {
   readonly context: PollContext;
   readonly #open = new Map<number, Poll>();
-  #last: number;
+  #lastNumber: number;
 
   constructor(context: PollContext) {
     this.context = context;
     // Start at a random number, so that responses to an earlier process's polls are ignored.
-    this.#last = context.runtime.random.split("polls").nextBelow(NUMBER_BOUND);
+    this.#lastNumber = context.runtime.random.split("polls").nextBelow(NUMBER_BOUND);
   }
 
   begin(options: PollOptions, listener: PollListener): Poll {
-    const poll = new Poll(this, ++this.#last, options, listener);
+    const poll = new Poll(this, ++this.#lastNumber, options, listener);
     this.#open.set(poll.number, poll);
     return poll;
   }
 
-  take(from: NodeId, answer: VoteAnswer): void {
-    this.#open.get(answer.number)?.take(from, answer);
+  handleResponse(from: NodeId, response: VoteAnswer): void {
+    this.#open.get(response.number)?.handleResponse(from, response);
   }
 
-  forget(poll: Poll): void {
+  remove(poll: Poll): void {
     this.#open.delete(poll.number);
   }
 }

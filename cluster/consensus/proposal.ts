@@ -28,21 +28,21 @@
 
 import assert from "node:assert";
 import type { NodeId } from "../runtime.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import type { Acceptor, VoteRecord } from "./acceptor.ts";
 import { type Ballot, type BallotSource, compareBallots, NO_BALLOT } from "./ballot.ts";
 import type { Electorate } from "./electorate.ts";
-import type { Poll, PollListener, PollQuestion, Polls } from "./poll.ts";
+import type { Poll, PollListener, PollRequest, Polls } from "./poll.ts";
 import { EMPTY_STATE, RegisterState } from "./register-state.ts";
 import { applyAll, type RegisterRequest } from "./request.ts";
 
 const PAUSE_MIN_MS = 2;
 const PAUSE_DOUBLINGS_MAX = 6;
 /** A get repeats its peek this many times before it competes with the current proposer. */
-const LOOKS_MAX = 2;
+const PEEK_RETRIES_MAX = 2;
 
 /** Shared by all proposals of a node. */
-interface ProposalParts {
+interface ProposalDeps {
   readonly polls: Polls;
   readonly ballots: BallotSource;
   readonly prepared: PreparedBallots;
@@ -55,8 +55,8 @@ type Phase = "peek" | "offer" | "prepare" | "accept";
 class Proposal implements PollListener {
   /** The requests that share this proposal: either gets, or changes in their order. */
   readonly requests: RegisterRequest[];
-  readonly #parts: ProposalParts;
-  readonly #text: string;
+  readonly #deps: ProposalDeps;
+  readonly #keyString: string;
   readonly #key: Uint8Array;
   readonly #onEnd: () => void;
   #phase: Phase = "peek";
@@ -68,19 +68,19 @@ class Proposal implements PollListener {
   #state: RegisterState = EMPTY_STATE;
   /** The highest ballot counter seen in responses. */
   #counter = 0;
-  #refusals = 0;
-  #looks = 0;
+  #rejections = 0;
+  #peekRetries = 0;
 
   constructor(
-    parts: ProposalParts,
-    text: string,
+    deps: ProposalDeps,
+    keyString: string,
     key: Uint8Array,
     requests: RegisterRequest[],
     onEnd: () => void,
   ) {
     assert(requests.length > 0, "a proposal requires at least one request");
-    this.#parts = parts;
-    this.#text = text;
+    this.#deps = deps;
+    this.#keyString = keyString;
     this.#key = key;
     this.requests = requests;
     this.#onEnd = onEnd;
@@ -88,7 +88,7 @@ class Proposal implements PollListener {
 
   start(): void {
     if (this.#isGet) this.#peek(false);
-    else if (!this.#goOn()) this.#prepare();
+    else if (!this.#trySkipPrepare()) this.#prepare();
   }
 
   /** Cancels the current poll and backoff timer, so that nothing more is sent. */
@@ -97,7 +97,7 @@ class Proposal implements PollListener {
     this.#cancelPause?.();
   }
 
-  onAnswer(poll: Poll): void {
+  onResponse(poll: Poll): void {
     switch (this.#phase) {
       case "peek":
         this.#onPeek(poll);
@@ -112,9 +112,9 @@ class Proposal implements PollListener {
     }
   }
 
-  onRound(): void {}
+  onResend(): void {}
 
-  onOtherPlan(): void {
+  onPlanChange(): void {
     if (this.#isGet) this.#peek(false);
     else this.#prepare();
   }
@@ -124,41 +124,46 @@ class Proposal implements PollListener {
   }
 
   get #electorate(): Electorate {
-    return this.#parts.polls.context.electorateOf(this.#key);
+    return this.#deps.polls.context.getElectorate(this.#key);
   }
 
   #mark(name: string): void {
-    this.#parts.polls.context.runtime.probes.mark(name);
+    this.#deps.polls.context.runtime.probes.mark(name);
   }
 
-  #ask(phase: Phase, question: PollQuestion, electorate = this.#electorate): void {
+  #startPoll(phase: Phase, request: PollRequest, electorate = this.#electorate): void {
     this.stop();
     this.#phase = phase;
-    this.#poll = this.#parts.polls.begin({ electorate, question }, this);
+    this.#poll = this.#deps.polls.begin({ electorate, request }, this);
     this.#poll.start();
   }
 
   /** Starts a peek. `wantsState` requests the state from every voter, even if this node has it. */
   #peek(wantsState: boolean): void {
     const electorate = this.#electorate;
-    const { probes, nodeId } = this.#parts.polls.context.runtime;
+    const { probes, nodeId } = this.#deps.polls.context.runtime;
     // A voter usually has the state locally, so only a non-voter always requests it.
-    const isFar = electorate.indexOf(nodeId) < 0 || probes.isPlanted("consensus-stale-get");
-    const question = { kind: "peek", key: this.#key, wantsState: wantsState || isFar } as const;
-    this.#ask("peek", question, electorate);
+    const needsRemoteState =
+      electorate.indexOf(nodeId) < 0 || probes.isPlanted("consensus-stale-get");
+    const request = {
+      kind: "peek",
+      key: this.#key,
+      wantsState: wantsState || needsRemoteState,
+    } as const;
+    this.#startPoll("peek", request, electorate);
   }
 
   #onPeek(poll: Poll): void {
-    const { probes } = this.#parts.polls.context.runtime;
+    const { probes } = this.#deps.polls.context.runtime;
     if (probes.isPlanted("consensus-stale-get")) {
-      this.#answerMinority(poll);
+      this.#finishFromMinority(poll);
       return;
     }
-    const seen = poll.quorum();
-    if (seen === 0) return;
-    const { accepted, state } = poll.newest(seen);
-    const agreed = poll.quorum(accepted);
-    const bytes = state ?? this.#ownState(accepted);
+    const responded = poll.findQuorum();
+    if (responded === 0) return;
+    const { accepted, state } = poll.findNewestAccepted(responded);
+    const agreed = poll.findQuorum(accepted);
+    const bytes = state ?? this.#getLocalState(accepted);
     const isMissing = bytes === undefined && accepted.counter > 0;
     if (agreed !== 0 && !probes.buggify("consensus no quick read")) {
       if (isMissing) {
@@ -166,11 +171,14 @@ class Proposal implements PollListener {
         return;
       }
       this.#mark("consensus read at once");
-      this.#finish(poll, agreed, stateOf(bytes));
+      this.#finish(poll, agreed, decodeState(bytes));
       return;
     }
-    if (compareBallots(poll.promised(seen), accepted) > 0 || accepted.counter === 0) {
-      this.#onCrowd(poll);
+    if (
+      compareBallots(poll.findHighestPromise(responded), accepted) > 0 ||
+      accepted.counter === 0
+    ) {
+      this.#onContention(poll);
       return;
     }
     if (isMissing) {
@@ -178,65 +186,67 @@ class Proposal implements PollListener {
       return;
     }
     this.#mark("consensus read finished a write");
-    this.#offer(accepted, stateOf(bytes));
+    this.#writeBack(accepted, decodeState(bytes));
   }
 
   /** Returns the state in this node's record, if it was accepted with the given ballot. */
-  #ownState(accepted: Ballot): Uint8Array | undefined {
-    const record = this.#parts.acceptor.recordNow(this.#text, this.#key);
+  #getLocalState(accepted: Ballot): Uint8Array | undefined {
+    const record = this.#deps.acceptor.tryReadSync(this.#keyString, this.#key);
     if (record === undefined || compareBallots(record.accepted, accepted) !== 0) return undefined;
     return record.state;
   }
 
-  #onCrowd(poll: Poll): void {
-    this.#counter = Math.max(this.#counter, poll.counter);
+  #onContention(poll: Poll): void {
+    this.#counter = Math.max(this.#counter, poll.highestCounter);
     this.#mark("consensus read met a proposal");
-    if (++this.#looks > LOOKS_MAX) {
+    if (++this.#peekRetries > PEEK_RETRIES_MAX) {
       this.#prepare();
       return;
     }
-    this.#pause(this.#looks, () => this.#peek(true));
+    this.#pause(this.#peekRetries, () => this.#peek(true));
   }
 
-  #answerMinority(poll: Poll): void {
-    const agreeing = poll.answers.findIndex((answer) => answer !== undefined && answer.roll !== 0);
+  #finishFromMinority(poll: Poll): void {
+    const agreeing = poll.answers.findIndex(
+      (response) => response !== undefined && response.roll !== 0,
+    );
     if (agreeing < 0) return;
-    this.#finish(poll, 1 << agreeing, stateOf(poll.answers[agreeing]!.state));
+    this.#finish(poll, 1 << agreeing, decodeState(poll.answers[agreeing]!.state));
   }
 
   /**
    * Proposes without a prepare if the promises for the last change still hold; returns whether it
    * did.
    */
-  #goOn(): boolean {
-    const { prepared, acceptor, polls } = this.#parts;
-    const record = acceptor.recordNow(this.#text, this.#key);
+  #trySkipPrepare(): boolean {
+    const { prepared, acceptor, polls } = this.#deps;
+    const record = acceptor.tryReadSync(this.#keyString, this.#key);
     this.#counter = record?.promised.counter ?? 0;
-    const lead = prepared.take(this.#text, this.#electorate.plan, record);
-    if (lead === undefined) return false;
+    const cached = prepared.take(this.#keyString, this.#electorate.plan, record);
+    if (cached === undefined) return false;
     if (polls.context.runtime.probes.buggify("consensus forgets its lead")) return false;
     this.#mark("consensus went on from its lead");
-    this.#propose(lead.nextStep(), stateOf(record!.state));
+    this.#propose(cached.nextStep(), decodeState(record!.state));
     return true;
   }
 
   #prepare(): void {
-    this.#ballot = this.#parts.ballots.above(this.#counter);
-    this.#ask("prepare", { kind: "prepare", ballot: this.#ballot, key: this.#key });
+    this.#ballot = this.#deps.ballots.createAbove(this.#counter);
+    this.#startPoll("prepare", { kind: "prepare", ballot: this.#ballot, key: this.#key });
   }
 
   #onPromise(poll: Poll): void {
-    const promised = poll.quorum();
+    const promised = poll.findQuorum();
     if (promised !== 0) {
-      const { state } = poll.newest(promised);
-      this.#propose(this.#ballot.nextStep(), stateOf(state));
+      const { state } = poll.findNewestAccepted(promised);
+      this.#propose(this.#ballot.nextStep(), decodeState(state));
       return;
     }
-    if (poll.isLost) this.#onRefusal(poll);
+    if (poll.isRejected) this.#onRejection(poll);
   }
 
   #propose(ballot: Ballot, before: RegisterState): void {
-    const { clock, probes } = this.#parts.polls.context.runtime;
+    const { clock, probes } = this.#deps.polls.context.runtime;
     this.#state = applyAll(this.requests, before, clock.nowMs(), probes);
     if (this.requests.length > 0) this.#send("accept", ballot);
     else {
@@ -245,7 +255,7 @@ class Proposal implements PollListener {
     }
   }
 
-  #offer(ballot: Ballot, state: RegisterState): void {
+  #writeBack(ballot: Ballot, state: RegisterState): void {
     this.#state = state;
     this.#send("offer", ballot);
   }
@@ -253,38 +263,38 @@ class Proposal implements PollListener {
   #send(phase: Phase, ballot: Ballot): void {
     this.#ballot = ballot;
     const state = this.#state.encode();
-    this.#ask(phase, { kind: "accept", ballot, state, key: this.#key });
+    this.#startPoll(phase, { kind: "accept", ballot, state, key: this.#key });
   }
 
   #onAccept(poll: Poll): void {
-    const accepted = poll.quorum(this.#ballot);
+    const accepted = poll.findQuorum(this.#ballot);
     if (accepted === 0) {
-      if (poll.isLost) this.#onRefusal(poll);
+      if (poll.isRejected) this.#onRejection(poll);
       return;
     }
     const { electorate } = poll;
-    const { nodeId } = this.#parts.polls.context.runtime;
+    const { nodeId } = this.#deps.polls.context.runtime;
     if (this.#phase === "accept" && electorate.indexOf(nodeId) >= 0) {
-      this.#parts.prepared.keep(this.#text, this.#ballot, electorate.plan);
+      this.#deps.prepared.store(this.#keyString, this.#ballot, electorate.plan);
     }
     this.#finish(poll, accepted, this.#state);
   }
 
-  #onRefusal(poll: Poll): void {
-    this.#counter = Math.max(this.#counter, poll.counter);
+  #onRejection(poll: Poll): void {
+    this.#counter = Math.max(this.#counter, poll.highestCounter);
     this.#mark("consensus duel");
-    this.#refusals++;
+    this.#rejections++;
     // The first rejection needs no backoff: it only reveals the current ballot counter.
-    this.#pause(this.#refusals - 1, () => this.#prepare());
+    this.#pause(this.#rejections - 1, () => this.#prepare());
   }
 
-  #pause(doublings: number, then: () => void): void {
+  #pause(doublings: number, callback: () => void): void {
     this.stop();
     this.#poll = undefined;
-    const { timers, random } = this.#parts.polls.context.runtime;
+    const { timers, random } = this.#deps.polls.context.runtime;
     const meanMs = PAUSE_MIN_MS * 2 ** Math.min(doublings, PAUSE_DOUBLINGS_MAX);
     const delayMs = doublings === 0 ? 0 : meanMs * (0.5 + random.nextDouble());
-    this.#cancelPause = timers.after(delayMs, then);
+    this.#cancelPause = timers.after(delayMs, callback);
   }
 
   /**
@@ -302,7 +312,7 @@ class Proposal implements PollListener {
   }
 }
 
-function stateOf(bytes: Uint8Array | undefined): RegisterState {
+function decodeState(bytes: Uint8Array | undefined): RegisterState {
   return bytes === undefined ? EMPTY_STATE : RegisterState.decode(bytes);
 }
 
@@ -320,12 +330,12 @@ interface Queue {
 }
 
 export class RequestQueues {
-  readonly #proposing: ProposalParts;
+  readonly #deps: ProposalDeps;
   /** The queues, keyed by `keyText`. */
   readonly #queues = new Map<string, Queue>();
 
-  constructor(proposing: ProposalParts) {
-    this.#proposing = proposing;
+  constructor(deps: ProposalDeps) {
+    this.#deps = deps;
   }
 
   /** Rejects open requests with CLUSTER_CLOSED. */
@@ -338,55 +348,60 @@ export class RequestQueues {
   }
 
   add(key: Uint8Array, request: RegisterRequest, timeoutMs: number): void {
-    const text = keyText(key);
-    let queue = this.#queues.get(text);
+    const keyString = toMapKey(key);
+    let queue = this.#queues.get(keyString);
     if (queue === undefined) {
       queue = { running: undefined, waiting: [] };
-      this.#queues.set(text, queue);
+      this.#queues.set(keyString, queue);
     }
-    const { timers } = this.#proposing.polls.context.runtime;
-    const onTimeout = (): void => this.#onTimeout(text, key, request, timeoutMs);
+    const { timers } = this.#deps.polls.context.runtime;
+    const onTimeout = (): void => this.#onTimeout(keyString, key, request, timeoutMs);
     request.cancelTimer = timers.after(timeoutMs, onTimeout);
     queue.waiting.push(request);
-    if (queue.running === undefined) this.#next(text, key, queue);
+    if (queue.running === undefined) this.#startNextProposal(keyString, key, queue);
   }
 
   /** Starts one proposal for all waiting changes, or for all waiting gets (I3). */
-  #next(text: string, key: Uint8Array, queue: Queue): void {
+  #startNextProposal(keyString: string, key: Uint8Array, queue: Queue): void {
     queue.running = undefined;
     const first = queue.waiting[0];
     if (first === undefined) {
-      this.#queues.delete(text);
+      this.#queues.delete(keyString);
       return;
     }
     const isGet = first.change === undefined;
-    const isTaken = (it: RegisterRequest): boolean => (it.change === undefined) === isGet;
-    const taken = queue.waiting.filter(isTaken);
-    queue.waiting = queue.waiting.filter((it) => !isTaken(it));
-    const { probes } = this.#proposing.polls.context.runtime;
-    if (taken.length > 1) {
+    const isInBatch = (it: RegisterRequest): boolean => (it.change === undefined) === isGet;
+    const batch = queue.waiting.filter(isInBatch);
+    queue.waiting = queue.waiting.filter((it) => !isInBatch(it));
+    const { probes } = this.#deps.polls.context.runtime;
+    if (batch.length > 1) {
       probes.mark(`consensus ${isGet ? "gets" : "changes"} shared a proposal`);
     }
-    const onEnd = (): void => this.#next(text, key, queue);
-    queue.running = new Proposal(this.#proposing, text, key, taken, onEnd);
+    const onEnd = (): void => this.#startNextProposal(keyString, key, queue);
+    queue.running = new Proposal(this.#deps, keyString, key, batch, onEnd);
     queue.running.start();
   }
 
-  #onTimeout(text: string, key: Uint8Array, request: RegisterRequest, timeoutMs: number): void {
-    const queue = this.#queues.get(text);
+  #onTimeout(
+    keyString: string,
+    key: Uint8Array,
+    request: RegisterRequest,
+    timeoutMs: number,
+  ): void {
+    const queue = this.#queues.get(keyString);
     if (queue === undefined) return;
-    this.#proposing.polls.context.runtime.probes.mark("consensus request timed out");
+    this.#deps.polls.context.runtime.probes.mark("consensus request timed out");
     request.timeOut(timeoutMs);
     const { running } = queue;
-    const at = running?.requests.indexOf(request) ?? -1;
-    if (running === undefined || at < 0) {
+    const index = running?.requests.indexOf(request) ?? -1;
+    if (running === undefined || index < 0) {
       queue.waiting = queue.waiting.filter((it) => it !== request);
       return;
     }
-    running.requests.splice(at, 1);
+    running.requests.splice(index, 1);
     if (running.requests.length > 0) return;
     running.stop();
-    this.#next(text, key, queue);
+    this.#startNextProposal(keyString, key, queue);
   }
 }
 
@@ -398,26 +413,26 @@ export class RequestQueues {
 //      ballot.
 //  I6. The caller that takes a ballot proposes at most one state at the ballot's next step.
 
-const LEADS_MAX = 4096;
+const PREPARED_BALLOTS_MAX = 4096;
 
-interface Lead {
+interface PreparedBallot {
   readonly ballot: Ballot;
   readonly plan: number;
 }
 
 export class PreparedBallots {
   /** The ballots, keyed by `keyText`. The oldest entry is evicted first. */
-  readonly #prepared = new Map<string, Lead>();
+  readonly #prepared = new Map<string, PreparedBallot>();
 
-  keep(text: string, ballot: Ballot, plan: number): void {
-    this.#prepared.delete(text);
-    if (this.#prepared.size >= LEADS_MAX) {
+  store(keyString: string, ballot: Ballot, plan: number): void {
+    this.#prepared.delete(keyString);
+    if (this.#prepared.size >= PREPARED_BALLOTS_MAX) {
       for (const oldest of this.#prepared.keys()) {
         this.#prepared.delete(oldest);
         break;
       }
     }
-    this.#prepared.set(text, { ballot, plan });
+    this.#prepared.set(keyString, { ballot, plan });
   }
 
   /**
@@ -425,12 +440,12 @@ export class PreparedBallots {
    * changed, or if this node's record is no longer at that ballot. Otherwise that record has the
    * newest state.
    */
-  take(text: string, plan: number, record: VoteRecord | undefined): Ballot | undefined {
-    const lead = this.#prepared.get(text);
-    if (lead === undefined) return undefined;
-    this.#prepared.delete(text);
-    const { ballot } = lead;
-    if (lead.plan !== plan || record === undefined) return undefined;
+  take(keyString: string, plan: number, record: VoteRecord | undefined): Ballot | undefined {
+    const cached = this.#prepared.get(keyString);
+    if (cached === undefined) return undefined;
+    this.#prepared.delete(keyString);
+    const { ballot } = cached;
+    if (cached.plan !== plan || record === undefined) return undefined;
     if (compareBallots(record.promised, ballot) !== 0) return undefined;
     return compareBallots(record.accepted, ballot) === 0 ? ballot : undefined;
   }

@@ -10,12 +10,12 @@
 
 import type { Engine, ScanOptions } from "../../engines/engine.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import { type Acceptor, VoteRecord } from "./acceptor.ts";
 import type { Electorate, Electorates } from "./electorate.ts";
 import type { Poll, PollListener, Polls } from "./poll.ts";
-import type { Standing, VoterFile } from "./standing.ts";
-import type { VoteMessageOf } from "./vote-messages.ts";
+import type { VoteMessageByKind } from "./vote-messages.ts";
+import type { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
 /** Limit of concurrent recoveries; further keys are recovered when they are requested again. */
 const RECOVERIES_MAX = 256;
@@ -24,51 +24,53 @@ const ROUNDS_MAX = 30;
 
 interface RecoveriesParts {
   readonly polls: Polls;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
 }
 
 export class Recoveries {
   readonly #parts: RecoveriesParts;
   /** The recoveries in progress, indexed by the string form of their key (`keyText`). */
-  readonly #open = new Map<string, Recovery>();
+  readonly #inProgress = new Map<string, Recovery>();
 
   constructor(parts: RecoveriesParts) {
     this.#parts = parts;
   }
 
   stop(): void {
-    for (const recovery of [...this.#open.values()]) recovery.end();
+    for (const recovery of [...this.#inProgress.values()]) recovery.end();
   }
 
   /** Starts to recover a key, unless its recovery is already in progress. */
-  begin(text: string, key: Uint8Array): void {
-    if (this.#open.has(text) || this.#open.size >= RECOVERIES_MAX) return;
+  begin(keyString: string, key: Uint8Array): void {
+    if (this.#inProgress.has(keyString) || this.#inProgress.size >= RECOVERIES_MAX) return;
     const { context } = this.#parts.polls;
-    if (context.electorateOf(key).indexOf(context.runtime.nodeId) < 0) return;
-    const recovery = new Recovery(this.#parts, text, key, () => this.#open.delete(text));
-    this.#open.set(text, recovery);
+    if (context.getElectorate(key).indexOf(context.runtime.nodeId) < 0) return;
+    const recovery = new Recovery(this.#parts, keyString, key, () =>
+      this.#inProgress.delete(keyString),
+    );
+    this.#inProgress.set(keyString, recovery);
     recovery.start();
   }
 }
 
 class Recovery implements PollListener {
   readonly #parts: RecoveriesParts;
-  readonly #text: string;
+  readonly #keyString: string;
   readonly #key: Uint8Array;
   readonly #onEnd: () => void;
   readonly #poll: Poll;
   #rounds = 0;
 
-  constructor(parts: RecoveriesParts, text: string, key: Uint8Array, onEnd: () => void) {
+  constructor(parts: RecoveriesParts, keyString: string, key: Uint8Array, onEnd: () => void) {
     this.#parts = parts;
-    this.#text = text;
+    this.#keyString = keyString;
     this.#key = key;
     this.#onEnd = onEnd;
     const { polls } = parts;
-    const electorate = polls.context.electorateOf(key);
+    const electorate = polls.context.getElectorate(key);
     const question = { kind: "peek", key, wantsState: true } as const;
-    this.#poll = polls.begin({ electorate, question, skipsSelf: true }, this);
+    this.#poll = polls.begin({ electorate, request: question, skipsSelf: true }, this);
   }
 
   start(): void {
@@ -80,24 +82,24 @@ class Recovery implements PollListener {
     this.#onEnd();
   }
 
-  onAnswer(poll: Poll): void {
-    const { polls, standing, acceptor } = this.#parts;
+  onResponse(poll: Poll): void {
+    const { polls, eligibility, acceptor } = this.#parts;
     const { electorate } = poll;
     const { nodeId, probes } = polls.context.runtime;
-    const agreeing = poll.agreeing(electorate.roll(standing));
-    if (!electorate.outlasts(agreeing, electorate.indexOf(nodeId))) return;
-    const { accepted, state } = poll.newest(agreeing);
-    const record = new VoteRecord(poll.promised(agreeing), accepted, state);
+    const agreeing = poll.findAgreeing(electorate.computeRoll(eligibility));
+    if (!electorate.intersectsQuorumsWith(agreeing, electorate.indexOf(nodeId))) return;
+    const { accepted, state } = poll.findNewestAccepted(agreeing);
+    const record = new VoteRecord(poll.findHighestPromise(agreeing), accepted, state);
     this.end();
-    acceptor.install(this.#text, this.#key, record);
+    acceptor.install(this.#keyString, this.#key, record);
     probes.mark("consensus recovered a key");
   }
 
-  onRound(): void {
+  onResend(): void {
     if (++this.#rounds > ROUNDS_MAX) this.end();
   }
 
-  onOtherPlan(): void {
+  onPlanChange(): void {
     this.end();
   }
 }
@@ -119,49 +121,49 @@ class Recovery implements PollListener {
 
 const STEP_MS = 100;
 /** The pause after a pass over all peers. Passes repeat, because a new plan may add peers. */
-const REST_MS = 2000;
+const PASS_INTERVAL_MS = 2000;
 /** After this many unanswered requests for a page, the walk moves on to the next peer. */
-const ASKS_MAX = 30;
-const NUMBER_BOUND = 2 ** 40;
+const PAGE_ATTEMPTS_MAX = 30;
+const REQUEST_NUMBER_BOUND = 2 ** 40;
 
-interface WalkParts {
+interface RecoveryWalkDeps {
   readonly runtime: Runtime;
   readonly file: VoterFile;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
   readonly electorates: Electorates;
-  readonly recover: (text: string, key: Uint8Array) => void;
-  readonly tell: (to: NodeId, message: VoteMessageOf<"list">) => void;
+  readonly recover: (keyString: string, key: Uint8Array) => void;
+  readonly send: (to: NodeId, message: VoteMessageByKind<"list">) => void;
   readonly watch: (work: Promise<unknown>) => void;
 }
 
 /** The progress of the walk over one peer's keys. */
-interface Stage {
+interface PeerProgress {
   readonly peer: NodeId;
   /** Identifies the page; repeated requests use the same number. */
   number: number;
-  asks: number;
+  attempts: number;
   after: Uint8Array | undefined;
   /** Keys of the current page that are missing from this disk. */
   missing: Uint8Array[];
   /** The peer reported complete records with every page so far. */
-  wasWhole: boolean;
+  wasPeerComplete: boolean;
   /** The page was requested and has not arrived yet. */
   isWaiting: boolean;
-  isLooking: boolean;
+  isChecking: boolean;
 }
 
-export class Walk {
-  readonly #parts: WalkParts;
-  #stage: Stage | undefined;
+export class RecoveryWalk {
+  readonly #parts: RecoveryWalkDeps;
+  #progress: PeerProgress | undefined;
   /** Peers already visited in the current pass, whether or not the visit was successful. */
-  readonly #seen = new Set<NodeId>();
+  readonly #visitedPeers = new Set<NodeId>();
   #lastNumber: number;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(parts: WalkParts) {
+  constructor(parts: RecoveryWalkDeps) {
     this.#parts = parts;
-    this.#lastNumber = parts.runtime.random.split("walk").nextBelow(NUMBER_BOUND);
+    this.#lastNumber = parts.runtime.random.split("walk").nextBelow(REQUEST_NUMBER_BOUND);
   }
 
   start(): void {
@@ -170,103 +172,108 @@ export class Walk {
 
   stop(): void {
     this.#cancelTimer?.();
-    this.#stage = undefined;
+    this.#progress = undefined;
   }
 
-  listed(from: NodeId, { number, keys, next, isWhole }: VoteMessageOf<"listed">): void {
-    const stage = this.#stage;
-    if (stage === undefined || stage.peer !== from || stage.number !== number) return;
-    if (!stage.isWaiting) return;
-    stage.isWaiting = false;
-    stage.wasWhole &&= isWhole;
-    stage.after = next;
-    stage.missing = [...keys];
-    this.#lookAgain(stage);
+  handleKeyPage(
+    from: NodeId,
+    { number, keys, next, isComplete }: VoteMessageByKind<"listed">,
+  ): void {
+    const progress = this.#progress;
+    if (progress === undefined || progress.peer !== from || progress.number !== number) return;
+    if (!progress.isWaiting) return;
+    progress.isWaiting = false;
+    progress.wasPeerComplete &&= isComplete;
+    progress.after = next;
+    progress.missing = [...keys];
+    this.#checkMissing(progress);
   }
 
   #step(): void {
-    const { file, standing, electorates, runtime } = this.#parts;
-    const others = electorates.peers!;
-    const isKnown = standing.isKnownTo(others);
-    if (file.isSuccessor && !standing.isWhole(others)) this.#walk(others);
-    const isResting = this.#stage === undefined;
-    const delayMs = isResting && isKnown ? REST_MS : STEP_MS;
+    const { file, eligibility, electorates, runtime } = this.#parts;
+    const peers = electorates.peers!;
+    const isKnown = eligibility.isKnownTo(peers);
+    if (file.isSuccessor && !eligibility.isComplete(peers)) this.#walk(peers);
+    const isIdle = this.#progress === undefined;
+    const delayMs = isIdle && isKnown ? PASS_INTERVAL_MS : STEP_MS;
     this.#cancelTimer = runtime.timers.after(delayMs, () => this.#step());
   }
 
-  #walk(others: readonly NodeId[]): void {
-    if (this.#stage !== undefined) {
-      this.#goOn(this.#stage);
+  #walk(peers: readonly NodeId[]): void {
+    if (this.#progress !== undefined) {
+      this.#resume(this.#progress);
       return;
     }
     const { file } = this.#parts;
-    const open = others.filter((node) => {
-      const peer = file.peer(node);
-      return peer?.knowsUs === true && !peer.isWalked;
+    const unfinished = peers.filter((node) => {
+      const peer = file.getPeer(node);
+      return peer?.hasStoredOurDisk === true && !peer.isWalked;
     });
-    const peer = open.find((node) => !this.#seen.has(node));
+    const peer = unfinished.find((node) => !this.#visitedPeers.has(node));
     // All peers have been visited. After a pause, the next pass retries the unfinished peers.
     if (peer === undefined) {
-      this.#seen.clear();
+      this.#visitedPeers.clear();
       return;
     }
-    const flags = { wasWhole: true, isWaiting: true, isLooking: false };
-    this.#stage = { peer, number: 0, asks: 0, after: undefined, missing: [], ...flags };
-    this.#nextPage(this.#stage);
+    const flags = { wasPeerComplete: true, isWaiting: true, isChecking: false };
+    this.#progress = { peer, number: 0, attempts: 0, after: undefined, missing: [], ...flags };
+    this.#startNextPage(this.#progress);
   }
 
-  #goOn(stage: Stage): void {
-    if (!stage.isWaiting) this.#lookAgain(stage);
-    else if (stage.asks < ASKS_MAX) this.#askPage(stage);
-    else this.#end(stage);
+  #resume(progress: PeerProgress): void {
+    if (!progress.isWaiting) this.#checkMissing(progress);
+    else if (progress.attempts < PAGE_ATTEMPTS_MAX) this.#requestPage(progress);
+    else this.#end(progress);
   }
 
-  #nextPage(stage: Stage): void {
-    stage.isWaiting = true;
-    stage.number = ++this.#lastNumber;
-    stage.asks = 0;
-    this.#askPage(stage);
+  #startNextPage(progress: PeerProgress): void {
+    progress.isWaiting = true;
+    progress.number = ++this.#lastNumber;
+    progress.attempts = 0;
+    this.#requestPage(progress);
   }
 
-  #askPage(stage: Stage): void {
-    stage.asks++;
-    const { number, after } = stage;
-    this.#parts.tell(stage.peer, { kind: "list", number, after });
+  #requestPage(progress: PeerProgress): void {
+    progress.attempts++;
+    const { number, after } = progress;
+    this.#parts.send(progress.peer, { kind: "list", number, after });
   }
 
-  #lookAgain(stage: Stage): void {
-    if (!stage.isLooking) this.#parts.watch(this.#recoverMissing(stage));
+  #checkMissing(progress: PeerProgress): void {
+    if (!progress.isChecking) this.#parts.watch(this.#recoverMissing(progress));
   }
 
   /** Recovers the page's missing keys, or moves on if none is missing. Each step calls it again. */
-  async #recoverMissing(stage: Stage): Promise<void> {
+  async #recoverMissing(progress: PeerProgress): Promise<void> {
     const { acceptor, electorates, recover, file, runtime } = this.#parts;
-    stage.isLooking = true;
+    progress.isChecking = true;
     const missing: Uint8Array[] = [];
-    for (const key of stage.missing) {
-      const text = keyText(key);
+    for (const key of progress.missing) {
+      const keyString = toMapKey(key);
       // Skip keys on which this node has no vote. If a later plan makes it a voter, the handover
       // transfers them.
-      if (electorates.of(key).indexOf(runtime.nodeId) < 0) continue;
-      if (await acceptor.keeps(text, key)) continue;
+      if (electorates.getForKey(key).indexOf(runtime.nodeId) < 0) continue;
+      if (await acceptor.hasDurableRecord(keyString, key)) continue;
       missing.push(key);
-      recover(text, key);
+      recover(keyString, key);
     }
-    stage.isLooking = false;
-    stage.missing = missing;
-    if (missing.length > 0 || this.#stage !== stage) return;
-    if (stage.after !== undefined) {
-      this.#nextPage(stage);
+    progress.isChecking = false;
+    progress.missing = missing;
+    if (missing.length > 0 || this.#progress !== progress) return;
+    if (progress.after !== undefined) {
+      this.#startNextPage(progress);
       return;
     }
-    runtime.probes.mark(stage.wasWhole ? "consensus walked a peer" : "consensus walked a part");
-    if (stage.wasWhole) file.learnWalked(stage.peer);
-    this.#end(stage);
+    runtime.probes.mark(
+      progress.wasPeerComplete ? "consensus walked a peer" : "consensus walked a part",
+    );
+    if (progress.wasPeerComplete) file.recordWalked(progress.peer);
+    this.#end(progress);
   }
 
-  #end(stage: Stage): void {
-    this.#stage = undefined;
-    this.#seen.add(stage.peer);
+  #end(progress: PeerProgress): void {
+    this.#progress = undefined;
+    this.#visitedPeers.add(progress.peer);
   }
 }
 
@@ -283,7 +290,7 @@ export interface KeyPage {
 }
 
 /** Reads the page of keys after `after`, or the first page if undefined. Throws EngineError. */
-export async function keysAfter(engine: Engine, after: Uint8Array | undefined): Promise<KeyPage> {
+export async function readKeyPage(engine: Engine, after: Uint8Array | undefined): Promise<KeyPage> {
   const options: ScanOptions = { keysOnly: true, limit: PAGE_RECORDS };
   const cursor = engine.scan(after === undefined ? options : { ...options, gt: after });
   const keys: Uint8Array[] = [];
@@ -294,30 +301,30 @@ export async function keysAfter(engine: Engine, after: Uint8Array | undefined): 
   return { keys, next: keys.length < PAGE_RECORDS ? undefined : keys.at(-1) };
 }
 
-interface KeyListParts {
+interface KeyListerDeps {
   readonly engine: Engine;
-  readonly electorateOf: (key: Uint8Array) => Electorate;
+  readonly getElectorate: (key: Uint8Array) => Electorate;
   /** Whether this disk has recovered every vote record of the node's earlier disks. */
-  readonly isWhole: () => boolean;
+  readonly isComplete: () => boolean;
 }
 
-export class KeyList {
-  readonly #parts: KeyListParts;
+export class KeyLister {
+  readonly #parts: KeyListerDeps;
 
-  constructor(parts: KeyListParts) {
+  constructor(parts: KeyListerDeps) {
     this.#parts = parts;
   }
 
   /** Returns the next page of keys that node `from` also votes on. Throws EngineError. */
-  async page(
+  async listPage(
     from: NodeId,
-    { number, after }: VoteMessageOf<"list">,
-  ): Promise<VoteMessageOf<"listed">> {
-    const { engine, electorateOf } = this.#parts;
+    { number, after }: VoteMessageByKind<"list">,
+  ): Promise<VoteMessageByKind<"listed">> {
+    const { engine, getElectorate } = this.#parts;
     // Check before reading: if recovery finished during the read, the page could be missing keys.
-    const isWhole = this.#parts.isWhole();
-    const page = await keysAfter(engine, after);
-    const keys = page.keys.filter((key) => electorateOf(key).indexOf(from) >= 0);
-    return { kind: "listed", number, keys, next: page.next, isWhole };
+    const isComplete = this.#parts.isComplete();
+    const page = await readKeyPage(engine, after);
+    const keys = page.keys.filter((key) => getElectorate(key).indexOf(from) >= 0);
+    return { kind: "listed", number, keys, next: page.next, isComplete };
   }
 }

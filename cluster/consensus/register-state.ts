@@ -24,9 +24,9 @@
 // Downside: a key that very many clients have written keeps about 3 kB of such entries forever.
 
 import assert from "node:assert";
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
-import { ByteReader, ByteWriter, type ErrorMaker } from "../wire/bytes.ts";
+import { ByteReader, ByteWriter, type DecodeErrorFactory } from "../wire/bytes.ts";
 
 export const CLIENTS_MAX = 256;
 const OUTCOMES_MAX = 1024;
@@ -38,7 +38,7 @@ interface Outcome {
   readonly isRefused: boolean;
 }
 
-interface KnownClient {
+interface ClientEntry {
   readonly client: number;
   /** The client has no open request with a lower number. */
   readonly openFrom: number;
@@ -47,7 +47,7 @@ interface KnownClient {
 }
 
 /** Identifies a request whose outcome is being recorded. */
-export interface Decided {
+export interface DecidedRequest {
   readonly id: RequestId;
   /** The client's lowest open request number at the time it sent this request. */
   readonly openFrom: number;
@@ -57,22 +57,22 @@ export interface Decided {
 export class RegisterState {
   readonly value: Uint8Array | undefined;
   /** The number of times that a client's entry was evicted to stay within the limit. */
-  readonly forgotten: number;
+  readonly evictions: number;
   /** Clients in the order of their last decided request, newest first. */
-  readonly #clients: readonly KnownClient[];
+  readonly #clients: readonly ClientEntry[];
 
-  constructor(value: Uint8Array | undefined, clients: readonly KnownClient[] = [], forgotten = 0) {
+  constructor(value: Uint8Array | undefined, clients: readonly ClientEntry[] = [], evictions = 0) {
     this.value = value;
     this.#clients = clients;
-    this.forgotten = forgotten;
+    this.evictions = evictions;
   }
 
   /**
    * Returns the request's outcome, or "over" if its client has already closed the request. Returns
    * undefined if the request has not been decided, or if the client's entry was evicted.
    */
-  outcomeOf({ client, number }: RequestId): "written" | "refused" | "over" | undefined {
-    const known = this.#clientOf(client);
+  findOutcome({ client, number }: RequestId): "written" | "refused" | "over" | undefined {
+    const known = this.#findClient(client);
     if (known === undefined) return undefined;
     if (number < known.openFrom) return "over";
     const outcome = known.outcomes.find((it) => it.number === number);
@@ -80,31 +80,35 @@ export class RegisterState {
     return outcome.isRefused ? "refused" : "written";
   }
 
-  knows(client: number): boolean {
-    return this.#clientOf(client) !== undefined;
+  hasClient(client: number): boolean {
+    return this.#findClient(client) !== undefined;
   }
 
   /** Returns the state after the request wrote `value`; undefined deletes the value. */
-  written(value: Uint8Array | undefined, by: Decided, clientsMax = CLIENTS_MAX): RegisterState {
-    return this.#after(value, by, false, clientsMax);
+  withWrite(
+    value: Uint8Array | undefined,
+    request: DecidedRequest,
+    clientsMax = CLIENTS_MAX,
+  ): RegisterState {
+    return this.#withOutcome(value, request, false, clientsMax);
   }
 
   /** Returns the state after a compare-and-set whose expected value did not match. */
-  refused(by: Decided, clientsMax = CLIENTS_MAX): RegisterState {
-    return this.#after(this.value, by, true, clientsMax);
+  withRefusal(request: DecidedRequest, clientsMax = CLIENTS_MAX): RegisterState {
+    return this.#withOutcome(this.value, request, true, clientsMax);
   }
 
-  #clientOf(client: number): KnownClient | undefined {
+  #findClient(client: number): ClientEntry | undefined {
     return this.#clients.find((it) => it.client === client);
   }
 
-  #after(
+  #withOutcome(
     value: Uint8Array | undefined,
-    { id: { client, number }, openFrom }: Decided,
+    { id: { client, number }, openFrom }: DecidedRequest,
     isRefused: boolean,
     clientsMax: number,
   ): RegisterState {
-    const known = this.#clientOf(client);
+    const known = this.#findClient(client);
     let from = Math.max(openFrom, known?.openFrom ?? 0);
     assert(
       from <= number,
@@ -116,44 +120,44 @@ export class RegisterState {
     if (outcomes.length > OUTCOMES_MAX) from = outcomes.shift()!.number + 1;
     const others = this.#clients.filter((it) => it !== known);
     const clients = [{ client, openFrom: from, outcomes }, ...others.slice(0, clientsMax - 1)];
-    const forgotten = this.forgotten + others.length + 1 - clients.length;
-    return new RegisterState(value, clients, forgotten);
+    const evictions = this.evictions + others.length + 1 - clients.length;
+    return new RegisterState(value, clients, evictions);
   }
 
   encode(): Uint8Array {
     const { value } = this;
-    let numbers = 4;
-    for (const { outcomes } of this.#clients) numbers += 3 + outcomes.length;
-    writer.begin(NUMBER_BYTES_MAX * numbers + (value?.length ?? 0));
+    let numberCount = 4;
+    for (const { outcomes } of this.#clients) numberCount += 3 + outcomes.length;
+    writer.begin(NUMBER_BYTES_MAX * numberCount + (value?.length ?? 0));
     if (value === undefined) writer.number(0);
     else {
       writer.number(value.length + 1);
       writer.copy(value, 0, value.length);
     }
     writer.number(this.#clients.length);
-    writer.number(this.forgotten);
+    writer.number(this.evictions);
     for (const { client, openFrom, outcomes } of this.#clients) {
       writer.number(client);
       writer.number(openFrom);
       writer.number(outcomes.length);
-      let before = openFrom;
+      let previousNumber = openFrom;
       for (const { number, isRefused } of outcomes) {
-        writer.number(2 * (number - before) + (isRefused ? 1 : 0));
-        before = number;
+        writer.number(2 * (number - previousNumber) + (isRefused ? 1 : 0));
+        previousNumber = number;
       }
     }
     return writer.take();
   }
 
   /** Decodes a state, whose value is a view into `bytes`. Throws if `bytes` is malformed. */
-  static decode(bytes: Uint8Array, error: ErrorMaker = messageError): RegisterState {
-    const clients: KnownClient[] = [];
-    const { value, forgotten } = readState(bytes, error, clients);
-    return new RegisterState(value, clients, forgotten);
+  static decode(bytes: Uint8Array, error: DecodeErrorFactory = createMessageError): RegisterState {
+    const clients: ClientEntry[] = [];
+    const { value, evictions } = readState(bytes, error, clients);
+    return new RegisterState(value, clients, evictions);
   }
 
   /** Validates `bytes` without building a state. Throws the same errors as `decode`. */
-  static check(bytes: Uint8Array, error: ErrorMaker): void {
+  static check(bytes: Uint8Array, error: DecodeErrorFactory): void {
     readState(bytes, error, undefined);
   }
 }
@@ -161,17 +165,17 @@ export class RegisterState {
 /** Parses an encoded state, and appends its clients to `clients` if that is given. */
 function readState(
   bytes: Uint8Array,
-  error: ErrorMaker,
-  clients: KnownClient[] | undefined,
-): { readonly value: Uint8Array | undefined; readonly forgotten: number } {
+  error: DecodeErrorFactory,
+  clients: ClientEntry[] | undefined,
+): { readonly value: Uint8Array | undefined; readonly evictions: number } {
   const reader = new ByteReader(bytes, 0, error);
   const length = reader.number();
   const start = reader.skip(Math.max(0, length - 1));
   const value = length === 0 ? undefined : bytes.subarray(start, reader.at);
   const count = reader.number();
   if (count > CLIENTS_MAX) reader.fail("the state has more clients than the limit");
-  const forgotten = reader.number();
-  if (forgotten > 0 && count === 0)
+  const evictions = reader.number();
+  if (evictions > 0 && count === 0)
     reader.fail("the state counts evicted clients but has no client");
   const known = new Set<number>();
   for (let i = 0; i < count; i++) {
@@ -183,24 +187,28 @@ function readState(
     clients?.push({ client, openFrom, outcomes });
   }
   if (reader.at !== bytes.length) reader.fail("trailing bytes after the state");
-  return { value, forgotten };
+  return { value, evictions };
 }
 
-const NONE: readonly Outcome[] = [];
+const NO_OUTCOMES: readonly Outcome[] = [];
 
-function readOutcomes(reader: ByteReader, openFrom: number, isWanted: boolean): readonly Outcome[] {
+function readOutcomes(
+  reader: ByteReader,
+  openFrom: number,
+  shouldCollect: boolean,
+): readonly Outcome[] {
   const count = reader.number();
   if (count > OUTCOMES_MAX) reader.fail("a client has more outcomes than the limit");
   const outcomes: Outcome[] = [];
   let number = openFrom;
   for (let i = 0; i < count; i++) {
-    const mark = reader.number();
-    if (i > 0 && mark < 2) reader.fail("duplicate request number");
-    number += Math.floor(mark / 2);
+    const encoded = reader.number();
+    if (i > 0 && encoded < 2) reader.fail("duplicate request number");
+    number += Math.floor(encoded / 2);
     if (number > Number.MAX_SAFE_INTEGER) reader.fail("request number exceeds 2^53 - 1");
-    if (isWanted) outcomes.push({ number, isRefused: mark % 2 === 1 });
+    if (shouldCollect) outcomes.push({ number, isRefused: encoded % 2 === 1 });
   }
-  return isWanted ? outcomes : NONE;
+  return shouldCollect ? outcomes : NO_OUTCOMES;
 }
 
 const writer = new ByteWriter();

@@ -29,15 +29,14 @@ import { BallotSource } from "./ballot.ts";
 import { Electorates, type VoterLists } from "./electorate.ts";
 import { Polls } from "./poll.ts";
 import { PreparedBallots, RequestQueues } from "./proposal.ts";
-import { KeyList, Recoveries, Walk } from "./recovery.ts";
+import { KeyLister, Recoveries, RecoveryWalk } from "./recovery.ts";
 import {
-  ONLY_TRY,
+  NO_RETRIES,
   type RegisterAnswer,
   type RegisterChange,
   RegisterRequest,
-  type TryOrder,
+  type RetryInfo,
 } from "./request.ts";
-import { Standing, VoterFile } from "./standing.ts";
 import { Sweep } from "./sweep.ts";
 import {
   decodeVoteMessage,
@@ -45,6 +44,7 @@ import {
   type VoteAnswer,
   type VoteMessage,
 } from "./vote-messages.ts";
+import { VoterEligibility, VoterFile } from "./voter-eligibility.ts";
 
 export interface RegistersParts {
   readonly runtime: Runtime;
@@ -54,9 +54,9 @@ export interface RegistersParts {
    * Returns the voters of a key, as the same object until they change. While the plan changes, a
    * majority of both groups is needed. For a given epoch, the result is the same on all nodes.
    */
-  readonly votersOf: (key: Uint8Array) => VoterLists;
+  readonly getVoters: (key: Uint8Array) => VoterLists;
   /**
-   * Returns every list that `votersOf` may return, as the same array until the plan changes. If it
+   * Returns every list that `getVoters` may return, as the same array until the plan changes. If it
    * is given, a replacement disk is refilled in the background; otherwise keys are recovered on
    * demand.
    */
@@ -79,12 +79,12 @@ export interface RegistersParts {
 }
 
 /** The components that exist between `start` and `stop`. */
-interface Running {
+interface RunningComponents {
   readonly acceptor: Acceptor;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly recoveries: Recoveries;
-  readonly walk: Walk | undefined;
-  readonly list: KeyList;
+  readonly walk: RecoveryWalk | undefined;
+  readonly list: KeyLister;
   readonly queues: RequestQueues;
   readonly sweep: Sweep;
 }
@@ -94,21 +94,21 @@ export class Registers {
   readonly #electorates: Electorates;
   readonly #polls: Polls;
   readonly #votersMin: number;
-  #running: Running | undefined;
+  #running: RunningComponents | undefined;
 
   constructor(parts: RegistersParts) {
-    const { runtime, keyspace, engine, votersOf, lists, send } = parts;
+    const { runtime, keyspace, engine, getVoters, lists, send } = parts;
     assert(keyspace.conflicts === "linearizable", "registers require a linearizable keyspace");
     assert(["group", "sync"].includes(engine.durability), "votes require durability group or sync");
     this.#parts = parts;
     const n = Object.values(keyspace.replicas).reduce((sum, replicas) => sum + replicas, 0);
     this.#votersMin = Math.floor(n / 2) + 1;
-    this.#electorates = new Electorates({ runtime, votersOf, lists });
+    this.#electorates = new Electorates({ runtime, getVoters, lists });
     this.#polls = new Polls({
       runtime,
       send,
-      electorateOf: (key) => this.#electorates.of(key),
-      askHere: (ask) => this.#running?.acceptor.receive(runtime.nodeId, ask),
+      getElectorate: (key) => this.#electorates.getForKey(key),
+      deliverLocally: (ask) => this.#running?.acceptor.receive(runtime.nodeId, ask),
     });
   }
 
@@ -127,7 +127,7 @@ export class Registers {
     running.walk?.stop();
     running.sweep.stop();
     running.recoveries.stop();
-    running.standing.stop();
+    running.eligibility.stop();
     running.queues.stop();
   }
 
@@ -137,29 +137,29 @@ export class Registers {
   }
 
   /** Starts to delete the records of keys on which this node no longer votes. */
-  forget(): void {
+  dropFormerKeys(): void {
     this.#running?.sweep.begin("forget");
   }
 
   /** Returns why the handover is not complete yet, or undefined if it is complete. */
-  whyBusy(): string | undefined {
+  getBusyReason(): string | undefined {
     return this.#running === undefined
       ? "its registers are not open"
-      : this.#running.sweep.whyBusy();
+      : this.#running.sweep.busyReason();
   }
 
   /**
    * Whether this disk has recovered every vote record of the node's earlier disks, so that the
    * cluster can survive the loss of another disk. Always false without `lists`.
    */
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     const { peers } = this.#electorates;
-    return peers !== undefined && this.#running?.standing.isWhole(peers) === true;
+    return peers !== undefined && this.#running?.eligibility.isComplete(peers) === true;
   }
 
   /** Reads a value. In all requests, `key` must not be modified until the promise settles. */
   get(key: Uint8Array, timeoutMs: number): Promise<RegisterAnswer> {
-    return this.#request(key, undefined, timeoutMs, ONLY_TRY);
+    return this.#request(key, undefined, timeoutMs, NO_RETRIES);
   }
 
   /** Writes the value, or removes it when undefined. A retry has the id of the original request. */
@@ -168,9 +168,9 @@ export class Registers {
     value: Uint8Array | undefined,
     id: RequestId,
     timeoutMs: number,
-    order: TryOrder = ONLY_TRY,
+    retryInfo: RetryInfo = NO_RETRIES,
   ): Promise<RegisterAnswer> {
-    return this.#request(key, { kind: "put", id, value }, timeoutMs, order);
+    return this.#request(key, { kind: "put", id, value }, timeoutMs, retryInfo);
   }
 
   /** Writes `value` if the current value is `expected`. For both, undefined means no value. */
@@ -180,10 +180,10 @@ export class Registers {
     value: Uint8Array | undefined,
     id: RequestId,
     timeoutMs: number,
-    order: TryOrder = ONLY_TRY,
+    retryInfo: RetryInfo = NO_RETRIES,
   ): Promise<RegisterAnswer> {
     const change: RegisterChange = { kind: "compare-and-set", id, expected, value };
-    return this.#request(key, change, timeoutMs, order);
+    return this.#request(key, change, timeoutMs, retryInfo);
   }
 
   /** @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing */
@@ -198,16 +198,16 @@ export class Registers {
         running.acceptor.receive(from, message);
         return;
       case "answer":
-        this.#polls.take(from, message);
+        this.#polls.handleResponse(from, message);
         return;
       case "list":
-        this.#parts.watch(this.#list(from, running.list.page(from, message)));
+        this.#parts.watch(this.#list(from, running.list.listPage(from, message)));
         return;
       case "listed":
-        running.walk?.listed(from, message);
+        running.walk?.handleKeyPage(from, message);
         return;
       default:
-        running.standing.receive(from, message);
+        running.eligibility.receive(from, message);
         return;
     }
   }
@@ -216,15 +216,15 @@ export class Registers {
     key: Uint8Array,
     change: RegisterChange | undefined,
     timeoutMs: number,
-    order: TryOrder,
+    retryInfo: RetryInfo,
   ): Promise<RegisterAnswer> {
     const { clock } = this.#parts.runtime;
-    const request = new RegisterRequest(change, order, clock.nowMs());
+    const request = new RegisterRequest(change, retryInfo, clock.nowMs());
     if (this.#running === undefined) {
       request.close();
       return request.answer;
     }
-    const { voters } = this.#parts.votersOf(key);
+    const { voters } = this.#parts.getVoters(key);
     if (voters.length < this.#votersMin) {
       const message =
         `the key has ${voters.length} voters, but requires at ` +
@@ -236,7 +236,7 @@ export class Registers {
     return request.answer;
   }
 
-  async #list(from: NodeId, listing: ReturnType<KeyList["page"]>): Promise<void> {
+  async #list(from: NodeId, listing: ReturnType<KeyLister["listPage"]>): Promise<void> {
     try {
       const listed = await listing;
       if (this.#running !== undefined) this.#parts.send(from, encodeVoteMessage(listed));
@@ -247,7 +247,7 @@ export class Registers {
     }
   }
 
-  #open(): Running {
+  #open(): RunningComponents {
     const { runtime, engine, dir, send, watch, pace = () => undefined } = this.#parts;
     const { nodeId, files, random, clock, probes } = runtime;
     const file = new VoterFile({
@@ -258,28 +258,38 @@ export class Registers {
       nowWallMs: clock.wallMs(),
     });
     probes.mark(file.isNew ? "consensus disk is new" : "consensus disk is known");
-    const tell = (to: NodeId, message: VoteMessage): void => send(to, encodeVoteMessage(message));
+    const sendMessage = (to: NodeId, message: VoteMessage): void =>
+      send(to, encodeVoteMessage(message));
     const answer = (to: NodeId, it: VoteAnswer): void => {
-      if (to === nodeId) this.#polls.take(to, it);
+      if (to === nodeId) this.#polls.handleResponse(to, it);
       else if (this.#running !== undefined) send(to, encodeVoteMessage(it));
     };
     const electorates = this.#electorates;
-    const electorateOf = (key: Uint8Array) => electorates.of(key);
+    const getElectorate = (key: Uint8Array) => electorates.getForKey(key);
     const records = new RecordTable(engine, watch, probes);
-    const standing = new Standing({ runtime, file, tell });
-    const recover = (text: string, key: Uint8Array): void => recoveries.begin(text, key);
-    const voting = { records, standing, electorateOf, answer, recover, watch };
-    const acceptor = new Acceptor({ runtime, ...voting });
-    const recoveries = new Recoveries({ polls: this.#polls, standing, acceptor });
-    const walking = { runtime, file, standing, acceptor, electorates, recover, tell, watch };
-    const walk = this.#parts.lists === undefined ? undefined : new Walk(walking);
-    const list = new KeyList({ engine, electorateOf, isWhole: () => this.isWhole });
+    const eligibility = new VoterEligibility({ runtime, file, send: sendMessage });
+    const recover = (keyString: string, key: Uint8Array): void => recoveries.begin(keyString, key);
+    const acceptorDeps = { records, eligibility, getElectorate, answer, recover, watch };
+    const acceptor = new Acceptor({ runtime, ...acceptorDeps });
+    const recoveries = new Recoveries({ polls: this.#polls, eligibility, acceptor });
+    const walkDeps = {
+      runtime,
+      file,
+      eligibility,
+      acceptor,
+      electorates,
+      recover,
+      send: sendMessage,
+      watch,
+    };
+    const walk = this.#parts.lists === undefined ? undefined : new RecoveryWalk(walkDeps);
+    const list = new KeyLister({ engine, getElectorate, isComplete: () => this.isComplete });
     const ballots = new BallotSource(nodeId, random.split("ballots"));
-    const proposing = { polls: this.#polls, ballots, prepared: new PreparedBallots(), acceptor };
-    const queues = new RequestQueues(proposing);
+    const queueDeps = { polls: this.#polls, ballots, prepared: new PreparedBallots(), acceptor };
+    const queues = new RequestQueues(queueDeps);
     const read = (key: Uint8Array, timeoutMs: number) => this.get(key, timeoutMs);
-    const moving = { runtime, engine, records, electorates, standing, acceptor };
-    const sweep = new Sweep({ ...moving, read, pace, watch });
-    return { acceptor, standing, recoveries, walk, list, queues, sweep };
+    const sweepDeps = { runtime, engine, records, electorates, eligibility, acceptor };
+    const sweep = new Sweep({ ...sweepDeps, read, pace, watch });
+    return { acceptor, eligibility, recoveries, walk, list, queues, sweep };
   }
 }

@@ -35,10 +35,10 @@ export interface RegisterAnswer {
  * The fraction of the retry interval during which the first attempt counts as the only attempt. The
  * remainder is reserved for its delivery.
  */
-const ALONE_SHARE = 0.75;
+const EXCLUSIVE_FRACTION = 0.75;
 
 /** The client's guarantees about its retries, which nodes use for deduplication. */
-export interface TryOrder {
+export interface RetryInfo {
   /** The client has no open request with a lower number, so lower numbers are never retried. */
   readonly openFrom: number;
   /** The client sends no retry for this long, unless this attempt is refused. 0 for a retry. */
@@ -46,7 +46,7 @@ export interface TryOrder {
 }
 
 /** For a change that is never retried. */
-export const ONLY_TRY: TryOrder = { openFrom: 0, aloneMs: Number.POSITIVE_INFINITY };
+export const NO_RETRIES: RetryInfo = { openFrom: 0, aloneMs: Number.POSITIVE_INFINITY };
 
 /** The change that a request makes to the state. */
 export type RegisterChange =
@@ -70,19 +70,19 @@ export class RegisterRequest {
   /** The value right after this change, before the next change of the same proposal. */
   valueAfter: Uint8Array | undefined;
   cancelTimer: (() => void) | undefined;
-  readonly #settle: PromiseWithResolvers<RegisterAnswer>;
+  readonly #resolvers: PromiseWithResolvers<RegisterAnswer>;
   readonly #openFrom: number;
   /** No other attempt can have been applied before this time, by this node's clock. */
-  readonly #othersFromMs: number;
+  readonly #earliestRetryMs: number;
   /** The state's eviction count when this attempt first proposed its change. */
-  #forgottenBefore: number | undefined;
+  #evictionsAtFirstProposal: number | undefined;
 
-  constructor(change: RegisterChange | undefined, { openFrom, aloneMs }: TryOrder, nowMs: number) {
+  constructor(change: RegisterChange | undefined, { openFrom, aloneMs }: RetryInfo, nowMs: number) {
     this.change = change;
-    this.#settle = Promise.withResolvers();
-    this.answer = this.#settle.promise;
+    this.#resolvers = Promise.withResolvers();
+    this.answer = this.#resolvers.promise;
     this.#openFrom = openFrom;
-    this.#othersFromMs = nowMs + ALONE_SHARE * aloneMs;
+    this.#earliestRetryMs = nowMs + EXCLUSIVE_FRACTION * aloneMs;
   }
 
   /**
@@ -90,15 +90,19 @@ export class RegisterRequest {
    * and undefined if it is unknown whether the request was applied before.
    */
   applyTo(state: RegisterState, nowMs: number, probes: NodeProbes): RegisterState | undefined {
-    const after = this.#after(state, nowMs, probes);
+    const after = this.#computeNextState(state, nowMs, probes);
     this.valueAfter = after?.value;
     return after;
   }
 
-  #after(state: RegisterState, nowMs: number, probes: NodeProbes): RegisterState | undefined {
+  #computeNextState(
+    state: RegisterState,
+    nowMs: number,
+    probes: NodeProbes,
+  ): RegisterState | undefined {
     const { change } = this;
     if (change === undefined) return state;
-    const outcome = state.outcomeOf(change.id);
+    const outcome = state.findOutcome(change.id);
     if (outcome === "over") {
       probes.mark("consensus request was over");
       return undefined;
@@ -108,63 +112,64 @@ export class RegisterRequest {
       this.isSwapped = outcome === "written";
       return state;
     }
-    const isDoubtful = this.#mayBeForgotten(state, change.id.client, nowMs);
-    if (isDoubtful && !probes.isPlanted("consensus-does-doubtful")) return undefined;
-    this.#forgottenBefore ??= state.forgotten;
+    const isOutcomeUnknown = this.#mayBeEvicted(state, change.id.client, nowMs);
+    if (isOutcomeUnknown && !probes.isPlanted("consensus-does-doubtful")) return undefined;
+    this.#evictionsAtFirstProposal ??= state.evictions;
     this.isSwapped = change.kind === "put" || isSameValue(state.value, change.expected);
     if (!this.isSwapped && probes.isPlanted("consensus-forgets-refusal")) return state;
     const clientsMax = probes.buggify("consensus forgets clients") ? 1 : CLIENTS_MAX;
     const decided = { id: change.id, openFrom: this.#openFrom };
-    if (!this.isSwapped) return state.refused(decided, clientsMax);
+    if (!this.isSwapped) return state.withRefusal(decided, clientsMax);
     this.mayWrite = true;
-    return state.written(change.value, decided, clientsMax);
+    return state.withWrite(change.value, decided, clientsMax);
   }
 
-  #mayBeForgotten(state: RegisterState, client: number, nowMs: number): boolean {
-    if (state.forgotten === 0 || state.knows(client)) return false;
-    if (this.#forgottenBefore !== undefined) return state.forgotten > this.#forgottenBefore;
-    return nowMs >= this.#othersFromMs;
+  #mayBeEvicted(state: RegisterState, client: number, nowMs: number): boolean {
+    if (state.evictions === 0 || state.hasClient(client)) return false;
+    if (this.#evictionsAtFirstProposal !== undefined)
+      return state.evictions > this.#evictionsAtFirstProposal;
+    return nowMs >= this.#earliestRetryMs;
   }
 
   succeed(value: Uint8Array | undefined, answeredBy: readonly NodeId[]): void {
     this.cancelTimer?.();
-    this.#settle.resolve({ value, isSwapped: this.isSwapped, answeredBy });
+    this.#resolvers.resolve({ value, isSwapped: this.isSwapped, answeredBy });
   }
 
   timeOut(timeoutMs: number): void {
-    const message = `no quorum of voters agreed within ${timeoutMs} ms; ${this.#cure()}`;
-    this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
+    const message = `no quorum of voters agreed within ${timeoutMs} ms; ${this.#getRetryAdvice()}`;
+    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
   }
 
   /**
    * Fails the request without applying it, because an earlier attempt may have been applied. As
    * always, the error's `fate` describes this attempt only.
    */
-  endUnknown(probes: NodeProbes): void {
+  failWithUnknownOutcome(probes: NodeProbes): void {
     probes.mark("consensus may have forgotten a request");
     this.cancelTimer?.();
     const message =
       "another attempt of this request may have been applied, but the key has had too many " +
       "clients since then to keep its outcome; read the key to check";
-    this.#settle.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#fate() }));
+    this.#resolvers.reject(new ClusterError("CLUSTER_TIMEOUT", message, { fate: this.#getFate() }));
   }
 
   close(): void {
     this.cancelTimer?.();
-    const message = `the node is closed; use another node; ${this.#cure()}`;
-    this.#settle.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#fate() }));
+    const message = `the node is closed; use another node; ${this.#getRetryAdvice()}`;
+    this.#resolvers.reject(new ClusterError("CLUSTER_CLOSED", message, { fate: this.#getFate() }));
   }
 
   fail(error: unknown): void {
     this.cancelTimer?.();
-    this.#settle.reject(error);
+    this.#resolvers.reject(error);
   }
 
-  #fate(): "unknown" | "not-done" {
+  #getFate(): "unknown" | "not-done" {
     return this.mayWrite ? "unknown" : "not-done";
   }
 
-  #cure(): string {
+  #getRetryAdvice(): string {
     if (!this.mayWrite) return "nothing was changed, so it is safe to retry";
     return (
       "the write may have been applied or may still be applied, " +
@@ -188,7 +193,7 @@ export function applyAll(
     if (after !== undefined) state = after;
     else {
       requests.splice(requests.indexOf(request), 1);
-      request.endUnknown(probes);
+      request.failWithUnknownOutcome(probes);
     }
   }
   return state;

@@ -30,12 +30,12 @@ import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import type { Runtime } from "../runtime.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import type { Acceptor, RecordTable } from "./acceptor.ts";
 import type { Electorates } from "./electorate.ts";
-import { type KeyPage, keysAfter } from "./recovery.ts";
+import { type KeyPage, readKeyPage } from "./recovery.ts";
 import type { RegisterAnswer } from "./request.ts";
-import type { Standing } from "./standing.ts";
+import type { VoterEligibility } from "./voter-eligibility.ts";
 
 const READ_TIMEOUT_MS = 2000;
 const RETRY_MS = 200;
@@ -51,7 +51,7 @@ export interface SweepParts {
   readonly engine: Engine;
   readonly records: RecordTable;
   readonly electorates: Electorates;
-  readonly standing: Standing;
+  readonly eligibility: VoterEligibility;
   readonly acceptor: Acceptor;
   readonly read: (key: Uint8Array, timeoutMs: number) => Promise<RegisterAnswer>;
   /** Returns undefined if the bytes may be sent now, else a promise that resolves when they may. */
@@ -62,12 +62,12 @@ export interface SweepParts {
 export class Sweep {
   readonly #parts: SweepParts;
   /** The sequence number of the current or last sweep. Incrementing it cancels a running sweep. */
-  #turn = 0;
+  #generation = 0;
   /**
    * Why the current sweep is still running; undefined once it has finished. The text is sent to
    * other nodes, so it is part of simulation digests.
    */
-  #whyBusy: string | undefined;
+  #busyReason: string | undefined;
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
@@ -76,92 +76,93 @@ export class Sweep {
   /** Cancels the current task and starts the given task. */
   begin(task: SweepTask): void {
     this.stop();
-    this.#whyBusy = "it has only just started to hand over keys";
-    const turn = this.#turn;
-    this.#parts.watch(task === "forget" ? this.#forget(turn) : this.#handOver(turn));
+    this.#busyReason = "it has only just started to hand over keys";
+    const generation = this.#generation;
+    this.#parts.watch(task === "forget" ? this.#forget(generation) : this.#handOver(generation));
   }
 
   /** Returns why the last sweep is still running, or undefined if it is complete. */
-  whyBusy(): string | undefined {
-    return this.#whyBusy;
+  busyReason(): string | undefined {
+    return this.#busyReason;
   }
 
   stop(): void {
-    this.#turn++;
+    this.#generation++;
   }
 
-  async #handOver(turn: number): Promise<void> {
+  async #handOver(generation: number): Promise<void> {
     const { records, electorates, runtime } = this.#parts;
     if (runtime.probes.isPlanted("consensus-unread-keys")) {
-      this.#whyBusy = undefined;
+      this.#busyReason = undefined;
       return;
     }
     // A scan may miss writes that are still pending.
     await records.allSettled();
-    while (!this.#coversAll()) {
-      this.#whyBusy = "it lost its disk, and has not got back all keys that it votes on";
+    while (!this.#coversAllKeys()) {
+      this.#busyReason = "it lost its disk, and has not got back all keys that it votes on";
       await this.#pause();
-      if (this.#turn !== turn) return;
+      if (this.#generation !== generation) return;
     }
     let read = 0;
-    const isDone = await this.#eachPage(turn, async (keys) => {
-      const moving = keys.filter((key) => electorates.of(key).isChanging);
+    const isDone = await this.#forEachPage(generation, async (keys) => {
+      const moving = keys.filter((key) => electorates.getForKey(key).isChanging);
       const readers = Array.from({ length: READERS }, async (_, first) => {
-        for (let i = first; i < moving.length; i += READERS) await this.#readOnce(turn, moving[i]!);
+        for (let i = first; i < moving.length; i += READERS)
+          await this.#readOnce(generation, moving[i]!);
       });
       await Promise.all(readers);
       read += moving.length;
-      this.#whyBusy = `it is handing over keys to their next voters (${read} done so far)`;
+      this.#busyReason = `it is handing over keys to their next voters (${read} done so far)`;
     });
     if (!isDone) return;
-    this.#whyBusy = undefined;
+    this.#busyReason = undefined;
     runtime.probes.mark("consensus handed all keys over");
   }
 
-  async #forget(turn: number): Promise<void> {
+  async #forget(generation: number): Promise<void> {
     const { acceptor, electorates, pace, runtime } = this.#parts;
-    await this.#eachPage(turn, async (keys) => {
+    await this.#forEachPage(generation, async (keys) => {
       for (const key of keys) {
-        if (electorates.of(key).indexOf(runtime.nodeId) >= 0) continue;
+        if (electorates.getForKey(key).indexOf(runtime.nodeId) >= 0) continue;
         await pace(key.length);
-        if (this.#turn !== turn) return;
-        acceptor.forget(keyText(key), key);
+        if (this.#generation !== generation) return;
+        acceptor.forget(toMapKey(key), key);
       }
     });
   }
 
   /** Whether this disk can vote on every key on which an earlier disk of this node voted. */
-  #coversAll(): boolean {
-    const { standing, electorates } = this.#parts;
+  #coversAllKeys(): boolean {
+    const { eligibility, electorates } = this.#parts;
     const { own, peers } = electorates;
     // Whether the node had an earlier disk is known only after the handshake with every peer.
-    if (own === undefined || peers === undefined || !standing.isKnownTo(peers)) return false;
-    return own.every((electorate) => standing.trustsAbsence(electorate));
+    if (own === undefined || peers === undefined || !eligibility.isKnownTo(peers)) return false;
+    return own.every((electorate) => eligibility.canTrustAbsence(electorate));
   }
 
   /** Calls `visit` for each page of keys. Resolves to false if the sweep was cancelled. */
-  async #eachPage(
-    turn: number,
-    use: (keys: readonly Uint8Array[]) => Promise<void>,
+  async #forEachPage(
+    generation: number,
+    visit: (keys: readonly Uint8Array[]) => Promise<void>,
   ): Promise<boolean> {
     let after: Uint8Array | undefined;
-    while (this.#turn === turn) {
-      const page = await this.#page(after);
+    while (this.#generation === generation) {
+      const page = await this.#readPage(after);
       if (page === undefined) {
         await this.#pause();
         continue;
       }
-      await use(page.keys);
+      await visit(page.keys);
       after = page.next;
-      if (after === undefined) return this.#turn === turn;
+      if (after === undefined) return this.#generation === generation;
     }
     return false;
   }
 
   /** Reads a page of keys. Returns undefined if the engine cannot read at the moment. */
-  async #page(after: Uint8Array | undefined): Promise<KeyPage | undefined> {
+  async #readPage(after: Uint8Array | undefined): Promise<KeyPage | undefined> {
     try {
-      return await keysAfter(this.#parts.engine, after);
+      return await readKeyPage(this.#parts.engine, after);
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
       this.#parts.runtime.probes.mark("consensus could not list");
@@ -169,9 +170,9 @@ export class Sweep {
     }
   }
 
-  async #readOnce(turn: number, key: Uint8Array): Promise<void> {
+  async #readOnce(generation: number, key: Uint8Array): Promise<void> {
     const { read, pace } = this.#parts;
-    while (this.#turn === turn) {
+    while (this.#generation === generation) {
       try {
         const { value } = await read(key, READ_TIMEOUT_MS);
         await pace(GET_BYTES + key.length + (value?.length ?? 0));

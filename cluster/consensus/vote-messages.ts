@@ -6,20 +6,20 @@
 // Downside: every accept and promise carries the entire state, even after a small change.
 
 import { KEY_BYTES_MAX } from "../../engines/engine.ts";
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import {
   bytes,
   checked,
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   flag,
   integer,
   list,
   oneOfKinds,
   oneOfNames,
   optionalBytes,
-  type ValueOf,
 } from "../wire/description.ts";
 import { ballot, NO_BALLOT } from "./ballot.ts";
 import { RegisterState } from "./register-state.ts";
@@ -34,14 +34,18 @@ const disk = checked(integer, (it) => it > 0, "disk id must not be 0");
  * Wraps a field that holds an encoded RegisterState. Voters store the bytes unchanged, so they are
  * validated here.
  */
-function stateIn<Run extends Uint8Array | undefined>(run: Field<Run>): Field<Run> {
+function createStateField<Bytes extends Uint8Array | undefined>(
+  bytesField: Field<Bytes>,
+): Field<Bytes> {
   return {
-    write: (writer, state) => run.write(writer, state),
+    write: (writer, state) => bytesField.write(writer, state),
     read(reader) {
-      const state = run.read(reader);
+      const state = bytesField.read(reader);
       if (state === undefined) return state;
       const start = reader.at - state.length;
-      RegisterState.check(state, (position, what) => messageError(start + position, what));
+      RegisterState.check(state, (position, problem) =>
+        createMessageError(start + position, problem),
+      );
       return state;
     },
   };
@@ -70,7 +74,7 @@ const voteMessage = oneOfKinds("a vote message", {
     {
       ...request,
       ballot: checked(ballot, (it) => it.counter > 0 && it.step > 0, WRONG_BALLOT),
-      state: stateIn(bytes),
+      state: createStateField(bytes),
     },
   ],
   answer: [
@@ -88,7 +92,7 @@ const voteMessage = oneOfKinds("a vote message", {
       promised: ballot,
       accepted: ballot,
       /** The accepted state; undefined when there is none, or it was not requested. */
-      state: stateIn(optionalBytes),
+      state: createStateField(optionalBytes),
     },
   ],
   hello: [5, { disk }],
@@ -109,20 +113,20 @@ const voteMessage = oneOfKinds("a vote message", {
       /** The next page begins after this key; undefined at the end. */
       next: optionalBytes,
       /** The sender's records are complete, so the list omits no key shared with the receiver. */
-      isWhole: flag,
+      isComplete: flag,
     },
   ],
 });
 
-export type VoteMessage = ValueOf<typeof voteMessage>;
-export type VoteMessageOf<Kind extends VoteMessage["kind"]> = Extract<
+export type VoteMessage = FieldValue<typeof voteMessage>;
+export type VoteMessageByKind<Kind extends VoteMessage["kind"]> = Extract<
   VoteMessage,
   { readonly kind: Kind }
 >;
-export type VoteRequest = VoteMessageOf<"peek" | "prepare" | "accept">;
-export type VoteAnswer = VoteMessageOf<"answer">;
+export type VoteRequest = VoteMessageByKind<"peek" | "prepare" | "accept">;
+export type VoteAnswer = VoteMessageByKind<"answer">;
 /** The messages of the handshake that registers a disk with another node. */
-export type DiskMessage = VoteMessageOf<"hello" | "challenge" | "join" | "welcome">;
+export type DiskMessage = VoteMessageByKind<"hello" | "challenge" | "join" | "welcome">;
 
 export function encodeVoteMessage(message: VoteMessage): Uint8Array {
   return encodeAs(voteMessage, message);
@@ -137,11 +141,11 @@ export function decodeVoteMessage(payload: Uint8Array): VoteMessage {
 }
 
 /** Creates the response to a request. Fields that are not in `fields` are left empty. */
-export function answerTo(
+export function createVoteAnswer(
   { number }: Pick<VoteRequest, "number">,
   outcome: VoteAnswer["outcome"],
-  told: Partial<VoteAnswer> = {},
+  fields: Partial<VoteAnswer> = {},
 ): VoteAnswer {
-  const nothing = { roll: 0, promised: NO_BALLOT, accepted: NO_BALLOT, state: undefined };
-  return { kind: "answer", number, outcome, ...nothing, ...told };
+  const defaults = { roll: 0, promised: NO_BALLOT, accepted: NO_BALLOT, state: undefined };
+  return { kind: "answer", number, outcome, ...defaults, ...fields };
 }

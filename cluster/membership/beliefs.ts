@@ -31,12 +31,12 @@ import {
   encodeAlive,
   encodeBelief,
   encodePart,
-  type PartOf,
+  type PartByKind,
 } from "./member-messages.ts";
-import { suspicionTimeoutMs } from "./settings.ts";
+import { computeSuspicionTimeoutMs } from "./settings.ts";
 
-export type AliveWord = Omit<PartOf<"alive">, "kind">;
-export type Accusation = Omit<PartOf<"suspect">, "kind">;
+export type AliveMessage = Omit<PartByKind<"alive">, "kind">;
+export type Accusation = Omit<PartByKind<"suspect">, "kind">;
 
 export interface BeliefsParts {
   readonly context: MemberContext;
@@ -45,11 +45,11 @@ export interface BeliefsParts {
   readonly onMeta: (node: NodeId, meta: Uint8Array) => void;
   readonly onUp: (node: NodeId, isUp: boolean) => void;
   /** Called when a member itself reports a new incarnation. */
-  readonly onNews: (member: Member) => void;
+  readonly onIncarnation: (member: Member) => void;
   /** Called when a member that was believed dead reports that it is alive. */
   readonly onReturn: (member: Member) => void;
   /** Called when another process uses this node's name with a higher incarnation. */
-  readonly onRival: (boot: number) => void;
+  readonly onDuplicateName: (boot: number) => void;
 }
 
 export class Beliefs {
@@ -59,8 +59,8 @@ export class Beliefs {
   constructor(parts: BeliefsParts) {
     const { context, file, meta } = parts;
     this.#parts = parts;
-    const isAnew = context.runtime.probes.isPlanted("incarnation-anew");
-    const first = isAnew ? 1 : file.first;
+    const ignoresFile = context.runtime.probes.isPlanted("incarnation-anew");
+    const first = ignoresFile ? 1 : file.first;
     this.self = new Member(context.self, first, context.boot, meta, context.runtime.clock.nowMs());
     context.list.add(this.self);
   }
@@ -70,8 +70,9 @@ export class Beliefs {
     if (this.self.state === "left") return;
     this.self.meta = meta;
     const { context } = this.#parts;
-    if (!context.runtime.probes.isPlanted("meta-unraised")) this.#raise(this.self.incarnation + 1);
-    this.#spread(this.self);
+    if (!context.runtime.probes.isPlanted("meta-unraised"))
+      this.#raiseIncarnation(this.self.incarnation + 1);
+    this.#broadcast(this.self);
   }
 
   /** Gossips that this node is leaving. `onDone` is called after the last retransmission. */
@@ -79,7 +80,7 @@ export class Beliefs {
     const { self } = this;
     self.state = "left";
     self.accuser = self.node;
-    this.#parts.context.outbox.spread(self.node, encodeAccusation(self), onDone);
+    this.#parts.context.outbox.broadcast(self.node, encodeAccusation(self), onDone);
   }
 
   stop(): void {
@@ -87,67 +88,67 @@ export class Beliefs {
   }
 
   /** Handles an alive message. With `isQuiet` it is not gossiped, as all other members have it. */
-  hearAlive(word: AliveWord, from: NodeId, isQuiet = false): void {
-    if (word.node === this.self.node) {
-      this.#hearOfSelf(word, from);
+  handleAlive(message: AliveMessage, from: NodeId, isQuiet = false): void {
+    if (message.node === this.self.node) {
+      this.#handleOwnAlive(message, from);
       return;
     }
-    const member = this.#parts.context.list.get(word.node);
-    if (member === undefined) this.#meet(word, isQuiet);
-    else if (word.incarnation > member.incarnation) this.#revive(member, word, from, isQuiet);
-    else this.#correct(member, word, from);
+    const member = this.#parts.context.list.get(message.node);
+    if (member === undefined) this.#addMember(message, isQuiet);
+    else if (message.incarnation > member.incarnation) this.#revive(member, message, from, isQuiet);
+    else this.#correctSender(member, message, from);
   }
 
-  hearSuspect(word: Accusation, from: NodeId): void {
-    if (word.node === this.self.node) {
-      this.#refute(word, from);
+  handleSuspect(message: Accusation, from: NodeId): void {
+    if (message.node === this.self.node) {
+      this.#refute(message, from);
       return;
     }
-    const member = this.#parts.context.list.get(word.node);
+    const member = this.#parts.context.list.get(message.node);
     if (member === undefined) return;
-    if (member.state === "suspect" && word.incarnation === member.incarnation) {
-      if (member.suspicion!.confirm(word.by)) this.#spread(member, word.by);
-    } else if (this.#overrides(word, "suspect", member)) {
-      this.#become(member, "suspect", word);
-      member.suspicion = this.#suspicionOf(member);
-      this.#spread(member);
+    if (member.state === "suspect" && message.incarnation === member.incarnation) {
+      if (member.suspicion!.confirm(message.by)) this.#broadcast(member, message.by);
+    } else if (this.#overrides(message, "suspect", member)) {
+      this.#setState(member, "suspect", message);
+      member.suspicion = this.#createSuspicion(member);
+      this.#broadcast(member);
     }
   }
 
   /** Handles a dead message. `by` is the accuser; a member that accuses itself has left. */
-  hearDead(word: Accusation, from: NodeId): void {
-    if (word.node === this.self.node) {
-      this.#refute(word, from);
+  handleDead(message: Accusation, from: NodeId): void {
+    if (message.node === this.self.node) {
+      this.#refute(message, from);
       return;
     }
     const { context } = this.#parts;
-    const member = context.list.get(word.node);
-    const isLeft = word.by === word.node && !context.runtime.probes.isPlanted("left-as-dead");
+    const member = context.list.get(message.node);
+    const isLeft = message.by === message.node && !context.runtime.probes.isPlanted("left-as-dead");
     const state = isLeft ? "left" : "dead";
-    if (member === undefined || !this.#overrides(word, state, member)) return;
-    this.#become(member, state, word);
-    this.#spread(member);
+    if (member === undefined || !this.#overrides(message, state, member)) return;
+    this.#setState(member, state, message);
+    this.#broadcast(member);
   }
 
   /**
    * Handles an entry of another node's member list. A member listed as dead only becomes suspect
    * here, so that it can refute.
    */
-  hearState(word: PartOf<"state">, from: NodeId, isQuiet: boolean): void {
-    const { node, state, incarnation } = word;
+  handleState(message: PartByKind<"state">, from: NodeId, isQuiet: boolean): void {
+    const { node, state, incarnation } = message;
     const { probes } = this.#parts.context.runtime;
     if (node === this.self.node && probes.isPlanted("stale-ignored")) return;
     const known = this.#parts.context.list.get(node);
     if (state === "alive" || (state === "suspect" && known === undefined)) {
-      this.hearAlive(word, from, isQuiet);
+      this.handleAlive(message, from, isQuiet);
     }
     const accusation = { node, incarnation, by: state === "left" ? node : from };
-    const isBlunt = probes.isPlanted("push-pull-kills");
-    const isAgreed = known?.isGone === true || isBlunt;
-    if (state === "left" || (state === "dead" && isAgreed)) {
-      this.hearDead(accusation, from);
+    const skipsSuspicion = probes.isPlanted("push-pull-kills");
+    const acceptsDeath = known?.isGone === true || skipsSuspicion;
+    if (state === "left" || (state === "dead" && acceptsDeath)) {
+      this.handleDead(accusation, from);
     } else if (state !== "alive") {
-      this.hearSuspect(accusation, from);
+      this.handleSuspect(accusation, from);
     }
   }
 
@@ -158,16 +159,16 @@ export class Beliefs {
     onEvent({ kind: "reaped", atMs: runtime.clock.nowMs(), node: member.node });
   }
 
-  #hearOfSelf({ boot, incarnation }: AliveWord, from: NodeId): void {
+  #handleOwnAlive({ boot, incarnation }: AliveMessage, from: NodeId): void {
     const { self } = this;
     if (boot === self.boot || self.state === "left") return;
     if (incarnation < self.incarnation) {
-      this.#tell(from, encodeAlive(self));
+      this.#send(from, encodeAlive(self));
       return;
     }
-    this.#raise(incarnation + 1);
-    this.#spread(self);
-    this.#parts.onRival(boot);
+    this.#raiseIncarnation(incarnation + 1);
+    this.#broadcast(self);
+    this.#parts.onDuplicateName(boot);
   }
 
   #refute({ incarnation, by }: Accusation, from: NodeId): void {
@@ -175,17 +176,17 @@ export class Beliefs {
     const { context } = this.#parts;
     if (self.state === "left" || context.runtime.probes.isPlanted("no-refutation")) return;
     if (incarnation < self.incarnation) {
-      this.#tell(from, encodeAlive(self));
+      this.#send(from, encodeAlive(self));
       return;
     }
-    this.#raise(incarnation + 1);
+    this.#raiseIncarnation(incarnation + 1);
     context.awareness.apply(1);
-    context.onEvent({ kind: "refuted", ...this.#stamp(self), by });
-    this.#tell(from, encodeAlive(self));
-    this.#spread(self);
+    context.onEvent({ kind: "refuted", ...this.#createEventFields(self), by });
+    this.#send(from, encodeAlive(self));
+    this.#broadcast(self);
   }
 
-  #raise(incarnation: number): void {
+  #raiseIncarnation(incarnation: number): void {
     const { file, context } = this.#parts;
     assert(incarnation > this.self.incarnation, "I1: an incarnation must not go backwards");
     if (!file.reserve(incarnation))
@@ -194,52 +195,54 @@ export class Beliefs {
     this.self.heartbeat = 0;
   }
 
-  #meet({ node, incarnation, boot, meta }: AliveWord, isQuiet: boolean): void {
-    const { context, onMeta, onUp, onNews } = this.#parts;
+  #addMember({ node, incarnation, boot, meta }: AliveMessage, isQuiet: boolean): void {
+    const { context, onMeta, onUp, onIncarnation } = this.#parts;
     const nowMs = context.runtime.clock.nowMs();
     // Copy `meta`: byte fields of a message are views that would retain the entire datagram.
     const member = new Member(node, incarnation, boot, meta.slice(), nowMs);
     context.list.add(member);
-    context.onEvent({ kind: "alive", ...this.#stamp(member), by: node });
-    if (!isQuiet) this.#spread(member);
-    onNews(member);
+    context.onEvent({ kind: "alive", ...this.#createEventFields(member), by: node });
+    if (!isQuiet) this.#broadcast(member);
+    onIncarnation(member);
     onMeta(node, member.meta);
     onUp(node, true);
   }
 
-  #revive(member: Member, word: AliveWord, from: NodeId, isQuiet: boolean): void {
-    const { onMeta, onNews, onReturn } = this.#parts;
+  #revive(member: Member, message: AliveMessage, from: NodeId, isQuiet: boolean): void {
+    const { onMeta, onIncarnation, onReturn } = this.#parts;
     const wasDead = member.state === "dead";
-    const isChanged = Buffer.compare(member.meta, word.meta) !== 0;
-    member.boot = word.boot;
-    if (isChanged) member.meta = word.meta.slice();
-    this.#become(member, "alive", { ...word, by: word.node });
-    if (!isQuiet) this.#spread(member);
-    onNews(member);
+    const isChanged = Buffer.compare(member.meta, message.meta) !== 0;
+    member.boot = message.boot;
+    if (isChanged) member.meta = message.meta.slice();
+    this.#setState(member, "alive", { ...message, by: message.node });
+    if (!isQuiet) this.#broadcast(member);
+    onIncarnation(member);
     if (isChanged) onMeta(member.node, member.meta);
     if (wasDead && from === member.node) onReturn(member);
   }
 
   /** Replies to a stale message with this node's belief, if the member itself sent the message. */
-  #correct(member: Member, word: AliveWord, from: NodeId): void {
-    if (from !== word.node || this.#parts.context.runtime.probes.isPlanted("stale-ignored")) return;
-    const isNews = member.state !== "alive" || word.boot !== member.boot;
-    if (isNews || word.incarnation < member.incarnation) this.#tell(from, encodeBelief(member));
+  #correctSender(member: Member, message: AliveMessage, from: NodeId): void {
+    if (from !== message.node || this.#parts.context.runtime.probes.isPlanted("stale-ignored"))
+      return;
+    const isDifferent = member.state !== "alive" || message.boot !== member.boot;
+    if (isDifferent || message.incarnation < member.incarnation)
+      this.#send(from, encodeBelief(member));
   }
 
-  #overrides(word: Accusation, state: MemberState, member: Member): boolean {
-    const { incarnation } = word;
+  #overrides(message: Accusation, state: MemberState, member: Member): boolean {
+    const { incarnation } = message;
     const { runtime } = this.#parts.context;
     if (state === "dead" && runtime.probes.isPlanted("dead-wins")) return !member.isGone;
     if (incarnation !== member.incarnation) return incarnation > member.incarnation;
     return MEMBER_STATES[state] > MEMBER_STATES[member.state];
   }
 
-  #become(member: Member, state: MemberState, { incarnation, by }: Accusation): void {
+  #setState(member: Member, state: MemberState, { incarnation, by }: Accusation): void {
     const { context, onUp } = this.#parts;
-    const isMistaken = context.runtime.probes.isPlanted("dead-wins");
+    const isBugPlanted = context.runtime.probes.isPlanted("dead-wins");
     assert(
-      incarnation >= member.incarnation || isMistaken,
+      incarnation >= member.incarnation || isBugPlanted,
       "I1: an incarnation must not go backwards",
     );
     const wasUp = member.isUp;
@@ -252,16 +255,16 @@ export class Beliefs {
     if (state === "alive") member.isSilent = false;
     if (state === wasState && wasUp === member.isUp) return;
     member.sinceMs = context.runtime.clock.nowMs();
-    context.onEvent({ kind: member.view().state, ...this.#stamp(member), by });
+    context.onEvent({ kind: member.toView().state, ...this.#createEventFields(member), by });
     if (member.isUp !== wasUp) onUp(member.node, member.isUp);
   }
 
-  #suspicionOf(member: Member): Suspicion {
+  #createSuspicion(member: Member): Suspicion {
     const { settings, list, runtime, timers } = this.#parts.context;
     const { suspicionMult, suspicionMaxMult, probeIntervalMs } = settings;
-    const minMs = suspicionTimeoutMs(suspicionMult, list.length, probeIntervalMs);
-    const wanted = suspicionMult - 2;
-    const needed = list.length - 2 < wanted ? 0 : wanted;
+    const minMs = computeSuspicionTimeoutMs(suspicionMult, list.length, probeIntervalMs);
+    const targetConfirmations = suspicionMult - 2;
+    const needed = list.length - 2 < targetConfirmations ? 0 : targetConfirmations;
     return new Suspicion({
       clock: runtime.clock,
       timers,
@@ -274,7 +277,7 @@ export class Beliefs {
   #onSuspicionTimeout(member: Member): void {
     const { self, settings, runtime, timers, outbox, nextNumber } = this.#parts.context;
     if (runtime.probes.isPlanted("suspicion-stays")) return;
-    const sinceStallMs = runtime.clock.nowMs() - timers.lastMs;
+    const sinceStallMs = runtime.clock.nowMs() - timers.lastStallMs;
     if (sinceStallMs < settings.probeIntervalMs) {
       // This process stalled recently, which may have delayed the suspect's refutation.
       runtime.probes.mark("membership gave a suspect more time after a stall");
@@ -283,12 +286,12 @@ export class Beliefs {
     }
     const { node, incarnation } = member;
     if (member.suspicion!.wasWarned) {
-      this.hearDead({ node, incarnation, by: self }, self);
+      this.handleDead({ node, incarnation, by: self }, self);
       return;
     }
     member.suspicion!.wasWarned = true;
     member.suspicion!.extend(settings.probeTimeoutMs);
-    outbox.tell(node, encodePart({ kind: "ping", number: nextNumber() }));
+    outbox.sendWithRumours(node, encodePart({ kind: "ping", number: nextNumber() }));
   }
 
   #clearSuspicion(member: Member): void {
@@ -296,17 +299,17 @@ export class Beliefs {
     member.suspicion = undefined;
   }
 
-  #spread(member: Member, by = member.accuser): void {
+  #broadcast(member: Member, by = member.accuser): void {
     const isAlive = member.state === "alive";
-    const word = isAlive ? encodeAlive(member) : encodeAccusation(member, by);
-    this.#parts.context.outbox.spread(member.node, word);
+    const message = isAlive ? encodeAlive(member) : encodeAccusation(member, by);
+    this.#parts.context.outbox.broadcast(member.node, message);
   }
 
-  #tell(to: NodeId, word: Uint8Array): void {
-    if (to !== this.self.node) this.#parts.context.outbox.tell(to, word);
+  #send(to: NodeId, message: Uint8Array): void {
+    if (to !== this.self.node) this.#parts.context.outbox.sendWithRumours(to, message);
   }
 
-  #stamp({ node, incarnation }: Member) {
+  #createEventFields({ node, incarnation }: Member) {
     return { atMs: this.#parts.context.runtime.clock.nowMs(), node, incarnation };
   }
 }

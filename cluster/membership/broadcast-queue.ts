@@ -41,7 +41,7 @@ export class BroadcastQueue {
     if (this.#byName.size === 0) return [];
     const taken: Uint8Array[] = [];
     let freeBytes = limitBytes;
-    for (const broadcast of this.ordered()) {
+    for (const broadcast of this.listInSendOrder()) {
       const bytes = broadcast.bytes.length + overheadBytes;
       if (bytes > freeBytes) continue;
       freeBytes -= bytes;
@@ -54,11 +54,11 @@ export class BroadcastQueue {
   /** Drops the rumours that would be sent last, until at most `max` are left. */
   prune(max: number): void {
     if (this.#byName.size <= max) return;
-    for (const broadcast of this.ordered().slice(max)) this.#drop(broadcast);
+    for (const broadcast of this.listInSendOrder().slice(max)) this.#drop(broadcast);
   }
 
   /** All rumours in the order in which they are sent. */
-  ordered(): Broadcast[] {
+  listInSendOrder(): Broadcast[] {
     return [...this.#byName.values()].sort(
       (a, b) => a.transmits - b.transmits || b.bytes.length - a.bytes.length || b.number - a.number,
     );

@@ -10,8 +10,8 @@ import assert from "node:assert";
 import type { NodeId, NodeTimers, Runtime } from "../runtime.ts";
 import { BroadcastQueue } from "./broadcast-queue.ts";
 import type { Member, MemberList } from "./member.ts";
-import { encodeAccusation, encodeDatagram, HEAD_BYTES_MAX } from "./member-messages.ts";
-import { retransmitLimit, type SwimSettings } from "./settings.ts";
+import { DATAGRAM_HEADER_BYTES_MAX, encodeAccusation, encodeDatagram } from "./member-messages.ts";
+import { computeRetransmitLimit, type SwimSettings } from "./settings.ts";
 
 interface OutboxParts {
   readonly runtime: Pick<Runtime, "clock" | "random" | "probes">;
@@ -42,14 +42,14 @@ export class Outbox {
   }
 
   /** Sends one datagram with the parts, and with as many rumours as fit. */
-  tell(to: NodeId, ...parts: Uint8Array[]): void {
-    const all = [...this.#accusation(to), ...parts];
-    const bytes = all.reduce((sum, part) => sum + part.length, HEAD_BYTES_MAX);
-    this.#send(to, [...all, ...this.#rumours(this.#parts.settings.datagramBytes - bytes)]);
+  sendWithRumours(to: NodeId, ...parts: Uint8Array[]): void {
+    const all = [...this.#encodeAccusationParts(to), ...parts];
+    const bytes = all.reduce((sum, part) => sum + part.length, DATAGRAM_HEADER_BYTES_MAX);
+    this.#send(to, [...all, ...this.#takeRumours(this.#parts.settings.datagramBytes - bytes)]);
   }
 
   /** Sends a part to a node that is not a member, without rumours. */
-  tellStranger(to: NodeId, part: Uint8Array): void {
+  sendToNonMember(to: NodeId, part: Uint8Array): void {
     this.#send(to, [part]);
   }
 
@@ -57,15 +57,15 @@ export class Outbox {
    * Sends one or more items in as few datagrams as possible. The first datagram begins with
    * `heads.first`, and each further datagram with `heads.others`.
    */
-  tellMany(to: NodeId, heads: ListHeads, items: Iterable<Uint8Array>): void {
+  sendList(to: NodeId, heads: ListHeaders, items: Iterable<Uint8Array>): void {
     const { datagramBytes } = this.#parts.settings;
-    let parts = [...heads.first, ...this.#accusation(to)];
-    let bytes = parts.reduce((sum, part) => sum + part.length, HEAD_BYTES_MAX);
+    let parts = [...heads.first, ...this.#encodeAccusationParts(to)];
+    let bytes = parts.reduce((sum, part) => sum + part.length, DATAGRAM_HEADER_BYTES_MAX);
     for (const item of items) {
       if (bytes + item.length > datagramBytes) {
         this.#send(to, parts);
         parts = [...heads.others];
-        bytes = parts.reduce((sum, part) => sum + part.length, HEAD_BYTES_MAX);
+        bytes = parts.reduce((sum, part) => sum + part.length, DATAGRAM_HEADER_BYTES_MAX);
       }
       parts.push(item);
       bytes += item.length;
@@ -74,7 +74,7 @@ export class Outbox {
   }
 
   /** Gossips a rumour to all members. It replaces any queued rumour with the same name. */
-  spread(name: string, rumour: Uint8Array, onDone?: () => void): void {
+  broadcast(name: string, rumour: Uint8Array, onDone?: () => void): void {
     if (this.#isStopped) return;
     const { settings, runtime, timers } = this.#parts;
     this.#queue.add(name, rumour, onDone);
@@ -84,41 +84,43 @@ export class Outbox {
     }
     // A random delay keeps members from gossiping in lockstep.
     const delayMs = runtime.random.nextDouble() * settings.gossipIntervalMs;
-    this.#cancelRound ??= timers.after(delayMs, () => this.#round());
+    this.#cancelRound ??= timers.after(delayMs, () => this.#runRound());
   }
 
-  #round(): void {
+  #runRound(): void {
     const { settings, list, timers } = this.#parts;
-    for (const { node } of list.draw(settings.gossipNodes, (it) => this.#isReached(it))) {
-      const parts = this.#accusation(node);
-      const bytes = parts.reduce((sum, part) => sum + part.length, HEAD_BYTES_MAX);
-      const rumours = this.#rumours(settings.datagramBytes - bytes);
+    for (const { node } of list.pickRandom(settings.gossipNodes, (it) =>
+      this.#isGossipTarget(it),
+    )) {
+      const parts = this.#encodeAccusationParts(node);
+      const bytes = parts.reduce((sum, part) => sum + part.length, DATAGRAM_HEADER_BYTES_MAX);
+      const rumours = this.#takeRumours(settings.datagramBytes - bytes);
       if (rumours.length === 0) break;
       this.#send(node, [...parts, ...rumours]);
     }
     this.#cancelRound =
       this.#queue.length === 0
         ? undefined
-        : timers.after(settings.gossipIntervalMs, () => this.#round());
+        : timers.after(settings.gossipIntervalMs, () => this.#runRound());
   }
 
   /** A member that died recently still gets gossip, since it may be alive. */
-  #isReached(member: Member): boolean {
+  #isGossipTarget(member: Member): boolean {
     if (member.isUp) return true;
     if (member.state === "left") return false;
     const { runtime, settings } = this.#parts;
     return runtime.clock.nowMs() - member.sinceMs < settings.gossipToTheDeadMs;
   }
 
-  #rumours(freeBytes: number): Uint8Array[] {
+  #takeRumours(freeBytes: number): Uint8Array[] {
     const { settings, list, runtime } = this.#parts;
     if (this.#queue.length === 0) return [];
-    const isOnce = runtime.probes.isPlanted("rumours-once");
-    const limit = retransmitLimit(settings.retransmitMult, list.length);
-    return this.#queue.take(0, freeBytes, isOnce ? 1 : limit);
+    const sendsOnlyOnce = runtime.probes.isPlanted("rumours-once");
+    const limit = computeRetransmitLimit(settings.retransmitMult, list.length);
+    return this.#queue.take(0, freeBytes, sendsOnlyOnce ? 1 : limit);
   }
 
-  #accusation(to: NodeId): Uint8Array[] {
+  #encodeAccusationParts(to: NodeId): Uint8Array[] {
     const member = this.#parts.list.get(to);
     const isAccused = member?.state === "suspect" || member?.state === "dead";
     return isAccused ? [encodeAccusation(member!)] : [];
@@ -134,7 +136,7 @@ export class Outbox {
 }
 
 /** The header parts of the datagrams that carry a list. */
-interface ListHeads {
+interface ListHeaders {
   readonly first: readonly Uint8Array[];
   readonly others: readonly Uint8Array[];
 }

@@ -5,7 +5,7 @@ export class IntervalWindow {
   readonly #capacity: number;
   readonly #intervals: number[] = [];
   /** The index that the next interval replaces, once the window is full. */
-  #at = 0;
+  #nextIndex = 0;
   #sum = 0;
   #sumOfSquares = 0;
 
@@ -20,12 +20,12 @@ export class IntervalWindow {
 
   add(interval: number): void {
     if (this.#intervals.length === this.#capacity) {
-      const oldest = this.#intervals[this.#at]!;
+      const oldest = this.#intervals[this.#nextIndex]!;
       this.#sum -= oldest;
       this.#sumOfSquares -= oldest * oldest;
     }
-    this.#intervals[this.#at] = interval;
-    this.#at = (this.#at + 1) % this.#capacity;
+    this.#intervals[this.#nextIndex] = interval;
+    this.#nextIndex = (this.#nextIndex + 1) % this.#capacity;
     this.#sum += interval;
     this.#sumOfSquares += interval * interval;
   }
@@ -43,7 +43,10 @@ export class IntervalWindow {
 
   /** The intervals, oldest first. */
   toArray(): number[] {
-    return [...this.#intervals.slice(this.#at), ...this.#intervals.slice(0, this.#at)];
+    return [
+      ...this.#intervals.slice(this.#nextIndex),
+      ...this.#intervals.slice(0, this.#nextIndex),
+    ];
   }
 }
 
@@ -52,7 +55,7 @@ export class IntervalWindow {
  * logistic curve approximates the integral with an error below 0.0002 (Bowling, Khasawneh,
  * Kaewkuekool, Cho, "A logistic approximation to the cumulative normal distribution", 2009).
  */
-export function normalPhi(elapsed: number, mean: number, deviation: number): number {
+export function computeNormalPhi(elapsed: number, mean: number, deviation: number): number {
   const y = (elapsed - mean) / deviation;
   const e = Math.exp(-y * (1.5976 + 0.070566 * y * y));
   // The two forms are equivalent; each is accurate in the range where the other loses precision.

@@ -15,21 +15,26 @@
 import type { NodeId } from "../runtime.ts";
 import type { Member } from "./member.ts";
 import type { MemberContext } from "./member-context.ts";
-import { type Beat, encodePart, HEAD_BYTES_MAX, type PartOf } from "./member-messages.ts";
+import {
+  type Beat,
+  DATAGRAM_HEADER_BYTES_MAX,
+  encodePart,
+  type PartByKind,
+} from "./member-messages.ts";
 import { ExponentialArrivals, type HeartbeatArrivals, NormalArrivals } from "./phi-accrual.ts";
 
 /**
  * In probe intervals. Longer gaps between heartbeats count as outages and are ignored. The first
  * heartbeat counts as a gap of this length.
  */
-const LONGEST_INTERVALS = 2;
+const GAP_MAX_INTERVALS = 2;
 /** Akka's settings for the normal model, for an interval of one second. */
 const NORMAL_DEVIATION_MIN_INTERVALS = 0.1;
 const NORMAL_PAUSE_INTERVALS = 3;
 /** The bytes reserved for the kind, flag and count of a heartbeat message. */
 const BEATS_HEAD_BYTES = 8;
 /** The maximum number of unknown members per request, so that the responses cause no burst. */
-const WANTED_MAX = 16;
+const UNKNOWN_MEMBERS_MAX = 16;
 
 export class Heartbeats {
   readonly #context: MemberContext;
@@ -46,7 +51,7 @@ export class Heartbeats {
   start(): void {
     const { timers, runtime, settings } = this.#context;
     const delayMs = runtime.random.nextDouble() * settings.probeIntervalMs;
-    this.#cancelRound = timers.after(delayMs, () => this.#round());
+    this.#cancelRound = timers.after(delayMs, () => this.#runRound());
   }
 
   stop(): void {
@@ -54,66 +59,67 @@ export class Heartbeats {
   }
 
   /** Records a new incarnation as a sign of life, and resets the member's heartbeat counter. */
-  heard(member: Member): void {
+  recordIncarnation(member: Member): void {
     member.heartbeat = 0;
-    member.arrivals ??= this.#arrivals();
-    member.arrivals.beat(this.#nowMs());
+    member.arrivals ??= this.#createArrivals();
+    member.arrivals.recordBeat(this.#nowMs());
   }
 
-  take(from: NodeId, { beats, wantsAnswer }: PartOf<"beats">): void {
-    const better: Beat[] = [];
-    const wanted: NodeId[] = [];
+  handleBeats(from: NodeId, { beats, wantsAnswer }: PartByKind<"beats">): void {
+    const newer: Beat[] = [];
+    const unknown: NodeId[] = [];
     for (const beat of beats) {
       const member = this.#context.list.get(beat.node);
-      if (member === undefined || beat.incarnation > member.incarnation) wanted.push(beat.node);
+      if (member === undefined || beat.incarnation > member.incarnation) unknown.push(beat.node);
       else if (member === this.#self) continue;
       else if (beat.incarnation === member.incarnation && beat.heartbeat > member.heartbeat) {
-        if (!member.isGone) this.#beat(member, beat.heartbeat);
-      } else if (isBetter(member, beat)) better.push(member);
+        if (!member.isGone) this.#recordBeat(member, beat.heartbeat);
+      } else if (isNewer(member, beat)) newer.push(member);
     }
-    if (wantsAnswer && better.length > 0) this.#tell(from, better, false);
-    if (wanted.length === 0) return;
-    const nodes = wanted.slice(0, WANTED_MAX);
-    this.#context.outbox.tell(from, encodePart({ kind: "want", nodes }));
+    if (wantsAnswer && newer.length > 0) this.#sendBeats(from, newer, false);
+    if (unknown.length === 0) return;
+    const nodes = unknown.slice(0, UNKNOWN_MEMBERS_MAX);
+    this.#context.outbox.sendWithRumours(from, encodePart({ kind: "want", nodes }));
   }
 
-  #round(): void {
+  #runRound(): void {
     const { list, timers, settings, runtime } = this.#context;
     this.#self.heartbeat++;
     const others = [...list.all()].filter((it) => it !== this.#self && !it.isGone);
     const silent = others.filter((it) => it.isSilent);
-    const up = others.length - silent.length;
-    for (const { node } of list.draw(1, (it) => it.isUp)) this.#tell(node, this.#all(), true);
-    if (runtime.random.nextDouble() < silent.length / (up + 1)) {
+    const upCount = others.length - silent.length;
+    for (const { node } of list.pickRandom(1, (it) => it.isUp))
+      this.#sendBeats(node, this.#listBeats(), true);
+    if (runtime.random.nextDouble() < silent.length / (upCount + 1)) {
       const { node } = silent[runtime.random.nextBelow(silent.length)]!;
-      this.#tell(node, this.#all(), true);
+      this.#sendBeats(node, this.#listBeats(), true);
     }
-    this.#judge(others);
-    this.#cancelRound = timers.after(settings.probeIntervalMs, () => this.#round());
+    this.#detectFailures(others);
+    this.#cancelRound = timers.after(settings.probeIntervalMs, () => this.#runRound());
   }
 
-  #judge(others: readonly Member[]): void {
+  #detectFailures(others: readonly Member[]): void {
     const { settings, timers, runtime } = this.#context;
     const nowMs = this.#nowMs();
     const pauseMs = settings.phiPauseIntervals * settings.probeIntervalMs;
-    if (nowMs - timers.lastMs < pauseMs) {
+    if (nowMs - timers.lastStallMs < pauseMs) {
       runtime.probes.mark("membership reached no verdict after a stall");
       return;
     }
     for (const member of others) {
       if (member.isSilent || member.arrivals === undefined) continue;
-      if (member.arrivals.phi(nowMs) > settings.phiThreshold) this.#turn(member, true);
+      if (member.arrivals.phi(nowMs) > settings.phiThreshold) this.#setSilent(member, true);
     }
   }
 
-  #beat(member: Member, heartbeat: number): void {
+  #recordBeat(member: Member, heartbeat: number): void {
     member.heartbeat = heartbeat;
-    member.arrivals ??= this.#arrivals();
-    member.arrivals.beat(this.#nowMs());
-    if (member.isSilent) this.#turn(member, false);
+    member.arrivals ??= this.#createArrivals();
+    member.arrivals.recordBeat(this.#nowMs());
+    if (member.isSilent) this.#setSilent(member, false);
   }
 
-  #turn(member: Member, isSilent: boolean): void {
+  #setSilent(member: Member, isSilent: boolean): void {
     const { node, incarnation } = member;
     member.isSilent = isSilent;
     member.sinceMs = this.#nowMs();
@@ -124,33 +130,33 @@ export class Heartbeats {
   }
 
   /** Yields the heartbeats of all members that have neither died nor left. */
-  *#all(): Generator<Beat> {
+  *#listBeats(): Generator<Beat> {
     for (const member of this.#context.list.all()) if (!member.isGone) yield member;
   }
 
-  #tell(to: NodeId, beats: Iterable<Beat>, wantsAnswer: boolean): void {
+  #sendBeats(to: NodeId, beats: Iterable<Beat>, wantsAnswer: boolean): void {
     const { outbox, settings } = this.#context;
-    const limitBytes = settings.datagramBytes - HEAD_BYTES_MAX - BEATS_HEAD_BYTES;
+    const limitBytes = settings.datagramBytes - DATAGRAM_HEADER_BYTES_MAX - BEATS_HEAD_BYTES;
     let page: Beat[] = [];
     let bytes = 0;
     const send = (): void => {
-      outbox.tell(to, encodePart({ kind: "beats", wantsAnswer, beats: page }));
+      outbox.sendWithRumours(to, encodePart({ kind: "beats", wantsAnswer, beats: page }));
       page = [];
       bytes = 0;
     };
     for (const beat of beats) {
-      const more = beatBytes(beat);
-      if (bytes + more > limitBytes) send();
+      const size = countBeatBytes(beat);
+      if (bytes + size > limitBytes) send();
       page.push(beat);
-      bytes += more;
+      bytes += size;
     }
     send();
   }
 
-  #arrivals(): HeartbeatArrivals {
+  #createArrivals(): HeartbeatArrivals {
     const { phiModel, phiWindow: window, phiThreshold, probeIntervalMs } = this.#context.settings;
     if (phiModel === "exponential") {
-      const longestMs = LONGEST_INTERVALS * probeIntervalMs;
+      const longestMs = GAP_MAX_INTERVALS * probeIntervalMs;
       return new ExponentialArrivals({ window, firstMs: longestMs, longestMs });
     }
     return new NormalArrivals({
@@ -167,16 +173,16 @@ export class Heartbeats {
   }
 }
 
-function isBetter(a: Beat, b: Beat): boolean {
+function isNewer(a: Beat, b: Beat): boolean {
   if (a.incarnation !== b.incarnation) return a.incarnation > b.incarnation;
   return a.heartbeat > b.heartbeat;
 }
 
-function beatBytes({ node, incarnation, heartbeat }: Beat): number {
-  return 1 + node.length + numberBytes(incarnation) + numberBytes(heartbeat);
+function countBeatBytes({ node, incarnation, heartbeat }: Beat): number {
+  return 1 + node.length + countVarintBytes(incarnation) + countVarintBytes(heartbeat);
 }
 
-function numberBytes(value: number): number {
+function countVarintBytes(value: number): number {
   let bytes = 1;
   for (let rest = value; rest >= 128; rest /= 128) bytes++;
   return bytes;

@@ -14,18 +14,18 @@
 // higher incarnation for it reply with that number, and the node moves above it (beliefs.ts).
 
 import path from "node:path";
-import { EngineError, ioError, unknownFormat } from "../../engines/errors.ts";
+import { createUnknownFormatError, EngineError, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
 import type { NodeId } from "../runtime.ts";
 
-const NAME = "INCARNATION";
+const FILE_NAME = "INCARNATION";
 const MAGIC = 0x4e496272;
 const FORMAT = 1;
 const FILE_BYTES = 28;
-const CHECKSUM_AT = FILE_BYTES - 4;
-const LEASE = 65_536;
+const CHECKSUM_OFFSET = FILE_BYTES - 4;
+const LEASE_LENGTH = 65_536;
 
 export interface IncarnationFileOptions {
   readonly files: FileSystem;
@@ -44,14 +44,14 @@ export class IncarnationFile {
   constructor(options: IncarnationFileOptions) {
     this.#options = options;
     this.first = this.#read();
-    this.#leaseEnd = this.#extend(this.first);
+    this.#leaseEnd = this.#extendLease(this.first);
   }
 
   /** Must be called before an incarnation is used. Returns false if the lease cannot be written. */
   reserve(incarnation: number): boolean {
     if (incarnation < this.#leaseEnd) return true;
     try {
-      this.#leaseEnd = this.#extend(incarnation);
+      this.#leaseEnd = this.#extendLease(incarnation);
       return true;
     } catch (error) {
       if (error instanceof EngineError) return false;
@@ -59,28 +59,28 @@ export class IncarnationFile {
     }
   }
 
-  #extend(incarnation: number): number {
+  #extendLease(incarnation: number): number {
     const { files, dir, node } = this.#options;
-    const leaseEnd = incarnation + LEASE;
+    const leaseEnd = incarnation + LEASE_LENGTH;
     const bytes = new Uint8Array(FILE_BYTES);
     const view = new DataView(bytes.buffer);
     view.setUint32(0, MAGIC, true);
     view.setUint32(4, FORMAT, true);
     view.setUint32(8, hashName(node), true);
     view.setFloat64(16, leaseEnd, true);
-    view.setUint32(CHECKSUM_AT, checksumBytes(bytes.subarray(0, CHECKSUM_AT), 0), true);
+    view.setUint32(CHECKSUM_OFFSET, checksumBytes(bytes.subarray(0, CHECKSUM_OFFSET), 0), true);
     try {
       makeFolder(files, dir);
-      replaceFile(files, dir, NAME, bytes);
+      replaceFile(files, dir, FILE_NAME, bytes);
     } catch (error) {
-      throw ioError(error, "cannot write the incarnation file", path.join(dir, NAME));
+      throw ioError(error, "cannot write the incarnation file", path.join(dir, FILE_NAME));
     }
     return leaseEnd;
   }
 
   #read(): number {
     const { files, dir, node } = this.#options;
-    const file = path.join(dir, NAME);
+    const file = path.join(dir, FILE_NAME);
     let bytes: Uint8Array;
     try {
       if (!files.existsSync(file)) return 1;
@@ -90,11 +90,11 @@ export class IncarnationFile {
     }
     if (bytes.length !== FILE_BYTES) return 1;
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const checksum = checksumBytes(bytes.subarray(0, CHECKSUM_AT), 0);
-    if (view.getUint32(CHECKSUM_AT, true) !== checksum) return 1;
+    const checksum = checksumBytes(bytes.subarray(0, CHECKSUM_OFFSET), 0);
+    if (view.getUint32(CHECKSUM_OFFSET, true) !== checksum) return 1;
     if (view.getUint32(0, true) !== MAGIC) return 1;
     const format = view.getUint32(4, true);
-    if (format !== FORMAT) throw unknownFormat(file, 4, format);
+    if (format !== FORMAT) throw createUnknownFormatError(file, 4, format);
     return view.getUint32(8, true) === hashName(node) ? view.getFloat64(16, true) : 1;
   }
 }

@@ -19,17 +19,17 @@ import {
   type Detector,
   encodeAlive,
   encodePart,
-  type PartOf,
+  type PartByKind,
 } from "./member-messages.ts";
 import type { PushPull } from "./push-pull.ts";
 
-type Reason = PartOf<"refused">["reason"];
+type Reason = PartByKind<"refused">["reason"];
 
 /** The number of seeds contacted per attempt. */
-const SEEDS_AT_A_TIME = 3;
+const SEEDS_PER_ATTEMPT = 3;
 /** The shortest time between two refusals of the same foreign node. */
-const STRANGER_EVERY_MS = 10_000;
-const STRANGERS_MAX = 1000;
+const FOREIGN_REFUSAL_INTERVAL_MS = 10_000;
+const FOREIGN_NODES_MAX = 1000;
 
 interface JoiningParts {
   readonly context: MemberContext;
@@ -54,27 +54,27 @@ interface Challenge {
 
 export class Joining {
   readonly #parts: JoiningParts;
-  readonly #rivals = new Rivals();
+  readonly #duplicates = new DuplicateDetector();
   readonly #challenges = new Map<number, Challenge>();
-  readonly #strangers = new Map<NodeId, number>();
+  readonly #lastRefusalMsByNode = new Map<NodeId, number>();
   #isJoined = false;
   /** The member count in the last welcome; reset to 0 once this node sees that many members up. */
-  #members = 0;
+  #expectedMembers = 0;
   #nextSeed = 0;
-  #asked = 0;
-  #cancelAsking: (() => void) | undefined;
+  #attempts = 0;
+  #cancelRetry: (() => void) | undefined;
 
   constructor(parts: JoiningParts) {
     this.#parts = parts;
   }
 
   start(): void {
-    if (this.#otherSeeds().length === 0) this.#joined(this.#parts.context.self);
-    this.#ask();
+    if (this.#listOtherSeeds().length === 0) this.#markJoined(this.#parts.context.self);
+    this.#sendJoinRequests();
   }
 
   stop(): void {
-    this.#cancelAsking?.();
+    this.#cancelRetry?.();
     for (const { cancelTimeout } of this.#challenges.values()) cancelTimeout();
     this.#challenges.clear();
   }
@@ -85,22 +85,23 @@ export class Joining {
   }
 
   /** Handles a join request. `admit` is called if it is accepted, either now or later. */
-  takeJoin(from: NodeId, boot: number, part: PartOf<"join">, admit: () => void): void {
+  handleJoin(from: NodeId, boot: number, part: PartByKind<"join">, admit: () => void): void {
     const { context, detector, cluster } = this.#parts;
-    const isTrusting = context.runtime.probes.isPlanted("foreign-taken");
-    if (part.cluster !== cluster && !isTrusting) this.#refuse(from, boot, "cluster", part.cluster);
-    else if (!this.#isInTime(part.wallMs)) this.#refuse(from, boot, "clock", part.wallMs);
+    const acceptsForeign = context.runtime.probes.isPlanted("foreign-taken");
+    if (part.cluster !== cluster && !acceptsForeign)
+      this.#refuse(from, boot, "cluster", part.cluster);
+    else if (!this.#isClockSkewAllowed(part.wallMs)) this.#refuse(from, boot, "clock", part.wallMs);
     else if (part.detector !== detector) this.#refuse(from, boot, "detector");
     else {
-      const known = context.list.get(from);
-      const isTaken = known !== undefined && !known.isGone && known.boot !== boot;
-      if (isTaken) this.#challenge(from, known.boot, boot, admit);
+      const existing = context.list.get(from);
+      const isTaken = existing !== undefined && !existing.isGone && existing.boot !== boot;
+      if (isTaken) this.#challenge(from, existing.boot, boot, admit);
       else this.#admit(from, admit);
     }
   }
 
   /** Handles an ack. Returns false if it does not answer a ping sent by this class. */
-  takeAck(number: number, boot: number): boolean {
+  handleAck(number: number, boot: number): boolean {
     const challenge = this.#challenges.get(number);
     if (challenge === undefined) return false;
     this.#challenges.delete(number);
@@ -111,79 +112,87 @@ export class Joining {
   }
 
   /** Handles a welcome. Returns false if the sender's clock is too far from this node's clock. */
-  takeWelcome(from: NodeId, { wallMs, members }: PartOf<"welcome">): boolean {
-    if (!this.#isInTime(wallMs)) {
-      this.#tellRefusal(this.#parts.context.self, from, "clock", wallMs);
+  handleWelcome(from: NodeId, { wallMs, members }: PartByKind<"welcome">): boolean {
+    if (!this.#isClockSkewAllowed(wallMs)) {
+      this.#reportRefusal(this.#parts.context.self, from, "clock", wallMs);
       return false;
     }
-    this.#members = members;
-    this.#joined(from);
+    this.#expectedMembers = members;
+    this.#markJoined(from);
     return true;
   }
 
-  takeRefused(from: NodeId, { boot, reason, cluster, wallMs }: PartOf<"refused">): void {
+  handleRefused(from: NodeId, { boot, reason, cluster, wallMs }: PartByKind<"refused">): void {
     const { context, onBanned } = this.#parts;
     if (boot !== context.boot) return;
-    this.#tellRefusal(context.self, from, reason, reason === "cluster" ? cluster : wallMs);
+    this.#reportRefusal(context.self, from, reason, reason === "cluster" ? cluster : wallMs);
     if (reason === "duplicate") onBanned();
   }
 
   /** Handles a datagram from another cluster: processes a refusal, and refuses anything else. */
-  takeForeign(from: NodeId, { boot, parts }: Datagram): void {
+  handleForeign(from: NodeId, { boot, parts }: Datagram): void {
     for (const part of parts) {
       if (part.kind !== "refused") continue;
-      this.takeRefused(from, part);
+      this.handleRefused(from, part);
       return;
     }
     const nowMs = this.#parts.context.runtime.clock.nowMs();
-    if (nowMs - (this.#strangers.get(from) ?? Number.NEGATIVE_INFINITY) < STRANGER_EVERY_MS) return;
-    if (this.#strangers.size >= STRANGERS_MAX) this.#strangers.clear();
-    this.#strangers.set(from, nowMs);
+    if (
+      nowMs - (this.#lastRefusalMsByNode.get(from) ?? Number.NEGATIVE_INFINITY) <
+      FOREIGN_REFUSAL_INTERVAL_MS
+    )
+      return;
+    if (this.#lastRefusalMsByNode.size >= FOREIGN_NODES_MAX) this.#lastRefusalMsByNode.clear();
+    this.#lastRefusalMsByNode.set(from, nowMs);
     const join = parts.find((part) => part.kind === "join");
     this.#refuse(from, boot, "cluster", join?.cluster);
   }
 
   /** Handles an alive message from another process that has this node's name. */
-  takeRival(boot: number): void {
+  handleDuplicateName(boot: number): void {
     const { context, onBanned } = this.#parts;
-    if (!this.#rivals.claim(boot)) return;
+    if (!this.#duplicates.recordClaim(boot)) return;
     context.runtime.probes.mark("membership met a rival");
-    this.#tellRefusal(context.self, context.self, "duplicate");
+    this.#reportRefusal(context.self, context.self, "duplicate");
     if (context.boot > boot) onBanned();
   }
 
-  #ask(): void {
+  #sendJoinRequests(): void {
     const { context, cluster, detector, beliefs } = this.#parts;
     const { settings, timers, outbox, list } = context;
     // Reaching the expected count once is enough, since members may die later.
-    if (this.#membersUp() >= this.#members) this.#members = 0;
-    const isLacking = !this.#isJoined || this.#members > 0;
+    if (this.#countMembersUp() >= this.#expectedMembers) this.#expectedMembers = 0;
+    const isIncomplete = !this.#isJoined || this.#expectedMembers > 0;
     // Contact all seeds while the member list is incomplete, and afterwards only unknown seeds.
-    const seeds = this.#otherSeeds().filter((it) => isLacking || list.get(it) === undefined);
+    const seeds = this.#listOtherSeeds().filter((it) => isIncomplete || list.get(it) === undefined);
     const wallMs = this.#wallMs();
     const part = encodePart({ kind: "join", cluster, wallMs, detector });
-    for (let i = 0; i < Math.min(SEEDS_AT_A_TIME, seeds.length); i++) {
-      outbox.tell(seeds[this.#nextSeed++ % seeds.length]!, part, encodeAlive(beliefs.self));
+    for (let i = 0; i < Math.min(SEEDS_PER_ATTEMPT, seeds.length); i++) {
+      outbox.sendWithRumours(
+        seeds[this.#nextSeed++ % seeds.length]!,
+        part,
+        encodeAlive(beliefs.self),
+      );
     }
     // Back off exponentially, but never stop: an unknown seed may start at any time.
-    const doublings = isLacking ? this.#asked++ : Number.POSITIVE_INFINITY;
+    const doublings = isIncomplete ? this.#attempts++ : Number.POSITIVE_INFINITY;
     const backOffMs = settings.probeIntervalMs * 2 ** doublings;
     const delayMs = Math.min(backOffMs, settings.reconnectIntervalMs);
-    this.#cancelAsking = timers.after(delayMs, () => this.#ask());
+    this.#cancelRetry = timers.after(delayMs, () => this.#sendJoinRequests());
   }
 
-  #otherSeeds(): NodeId[] {
+  #listOtherSeeds(): NodeId[] {
     return this.#parts.seeds.filter((it) => it !== this.#parts.context.self);
   }
 
-  #joined(by: NodeId): void {
+  #markJoined(by: NodeId): void {
     if (this.#isJoined) return;
     this.#isJoined = true;
     const { self, onEvent, runtime } = this.#parts.context;
     onEvent({ kind: "joined", atMs: runtime.clock.nowMs(), node: self, by });
   }
 
-  #challenge(node: NodeId, known: number, boot: number, admit: () => void): void {
+  #challenge(node: NodeId, existing: number, boot: number, admit: () => void): void {
     for (const it of this.#challenges.values()) if (it.boot === boot) return;
     const { nextNumber, timers, settings, outbox } = this.#parts.context;
     const number = nextNumber();
@@ -191,31 +200,31 @@ export class Joining {
       this.#challenges.delete(number);
       this.#admit(node, admit);
     });
-    this.#challenges.set(number, { node, known, boot, admit, cancelTimeout });
-    outbox.tell(node, encodePart({ kind: "ping", number }));
+    this.#challenges.set(number, { node, known: existing, boot, admit, cancelTimeout });
+    outbox.sendWithRumours(node, encodePart({ kind: "ping", number }));
   }
 
   #admit(node: NodeId, admit: () => void): void {
     admit();
-    const [wallMs, members] = [this.#wallMs(), this.#membersUp()];
+    const [wallMs, members] = [this.#wallMs(), this.#countMembersUp()];
     this.#parts.pushPull.welcome(node, encodePart({ kind: "welcome", wallMs, members }));
   }
 
-  #membersUp(): number {
+  #countMembersUp(): number {
     let count = 0;
     for (const member of this.#parts.context.list.all()) if (member.isUp) count++;
     return count;
   }
 
-  #refuse(node: NodeId, boot: number, reason: Reason, theirs?: string | number): void {
+  #refuse(node: NodeId, boot: number, reason: Reason, remoteValue?: string | number): void {
     const { context, cluster } = this.#parts;
-    this.#tellRefusal(node, context.self, reason, theirs);
+    this.#reportRefusal(node, context.self, reason, remoteValue);
     const wallMs = this.#wallMs();
     const part = encodePart({ kind: "refused", boot, reason, cluster, wallMs });
-    context.outbox.tellStranger(node, part);
+    context.outbox.sendToNonMember(node, part);
   }
 
-  #isInTime(wallMs: number): boolean {
+  #isClockSkewAllowed(wallMs: number): boolean {
     const { settings } = this.#parts.context;
     return Math.abs(wallMs - this.#wallMs()) <= settings.clockApartMaxMs;
   }
@@ -225,30 +234,30 @@ export class Joining {
   }
 
   /** Emits a refusal event. `remoteValue` is the other side's value of the setting that differs. */
-  #tellRefusal(node: NodeId, by: NodeId, reason: Reason, theirs?: string | number): void {
+  #reportRefusal(node: NodeId, by: NodeId, reason: Reason, remoteValue?: string | number): void {
     const { onEvent, runtime } = this.#parts.context;
-    const message = `${node} was refused by ${by}: ${this.#explain(reason, theirs)}`;
+    const message = `${node} was refused by ${by}: ${this.#explainRefusal(reason, remoteValue)}`;
     onEvent({ kind: "refused", atMs: runtime.clock.nowMs(), node, by, reason, message });
   }
 
-  #explain(reason: Reason, theirs: string | number | undefined): string {
+  #explainRefusal(reason: Reason, remoteValue: string | number | undefined): string {
     const { context, cluster } = this.#parts;
     switch (reason) {
       case "cluster": {
-        const other = theirs === undefined ? "another cluster" : `cluster "${theirs}"`;
-        const cure =
+        const other = remoteValue === undefined ? "another cluster" : `cluster "${remoteValue}"`;
+        const advice =
           "use the same cluster name on both nodes, or remove the other node from the seeds";
         return (
           `this node belongs to cluster "${cluster}", but the other ` +
-          `node belongs to ${other}; ${cure}`
+          `node belongs to ${other}; ${advice}`
         );
       }
       case "clock": {
-        const aheadMs = Number(theirs) - this.#wallMs();
-        const where = aheadMs > 0 ? "ahead of" : "behind";
+        const aheadMs = Number(remoteValue) - this.#wallMs();
+        const direction = aheadMs > 0 ? "ahead of" : "behind";
         const { clockApartMaxMs } = context.settings;
         return (
-          `the other node's clock is ${Math.abs(aheadMs)} ms ${where} this node's clock, and ` +
+          `the other node's clock is ${Math.abs(aheadMs)} ms ${direction} this node's clock, and ` +
           `the limit is ${clockApartMaxMs} ms; correct the clock that is wrong`
         );
       }
@@ -268,18 +277,18 @@ export class Joining {
 // exceeds our latest incarnation must be alive.
 
 /** A process that exceeds our incarnation this many times must be alive. */
-const CLAIMS_OF_THE_LIVING = 3;
+const LIVE_PROCESS_CLAIMS_MIN = 3;
 /** The table of claims is cleared at this size. */
-const RIVALS_MAX = 64;
+const TRACKED_PROCESSES_MAX = 64;
 
-class Rivals {
+class DuplicateDetector {
   readonly #claims = new Map<number, number>();
 
   /** Counts an alive message from process `boot`. Returns true if that process must be alive. */
-  claim(boot: number): boolean {
+  recordClaim(boot: number): boolean {
     const claims = (this.#claims.get(boot) ?? 0) + 1;
-    if (this.#claims.size >= RIVALS_MAX) this.#claims.clear();
+    if (this.#claims.size >= TRACKED_PROCESSES_MAX) this.#claims.clear();
     this.#claims.set(boot, claims);
-    return claims >= CLAIMS_OF_THE_LIVING;
+    return claims >= LIVE_PROCESS_CLAIMS_MIN;
   }
 }

@@ -52,17 +52,17 @@ export interface StallWatchParts {
 
 export class StallWatch implements NodeTimers {
   readonly #parts: StallWatchParts;
-  #lastMs = Number.NEGATIVE_INFINITY;
+  #lastStallMs = Number.NEGATIVE_INFINITY;
   /** Timers due before this time are late because of a stall that was already counted. */
-  #seenUntilMs = Number.NEGATIVE_INFINITY;
+  #countedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: StallWatchParts) {
     this.#parts = parts;
   }
 
   /** The time at which the last stall was detected. */
-  get lastMs(): number {
-    return this.#lastMs;
+  get lastStallMs(): number {
+    return this.#lastStallMs;
   }
 
   /** Sets a timer as `NodeTimers` does, and detects stalls when it fires. */
@@ -70,19 +70,19 @@ export class StallWatch implements NodeTimers {
     const { clock, timers } = this.#parts;
     const dueMs = clock.nowMs() + delayMs;
     return timers.after(delayMs, () => {
-      this.#look(dueMs);
+      this.#checkForStall(dueMs);
       callback();
     });
   }
 
-  #look(dueMs: number): void {
+  #checkForStall(dueMs: number): void {
     const { clock, limitMs, onStall } = this.#parts;
     const nowMs = clock.nowMs();
     const lateMs = nowMs - dueMs;
     if (lateMs <= limitMs) return;
-    this.#lastMs = nowMs;
-    if (dueMs <= this.#seenUntilMs) return;
-    this.#seenUntilMs = nowMs;
+    this.#lastStallMs = nowMs;
+    if (dueMs <= this.#countedUntilMs) return;
+    this.#countedUntilMs = nowMs;
     onStall(lateMs);
   }
 }

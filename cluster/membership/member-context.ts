@@ -27,7 +27,7 @@ export interface MemberContext {
   readonly nextNumber: () => number;
 }
 
-interface MemberSiteParts {
+interface MemberContextDeps {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random" | "probes">;
   readonly onEvent: (event: MembershipEvent) => void;
   send(to: NodeId, payload: Uint8Array): void;
@@ -35,11 +35,11 @@ interface MemberSiteParts {
 
 /** A boot id consists of the process's start time in milliseconds and a random part. */
 const BOOT_TIME_BOUND = 2 ** 40;
-const BOOT_CHANCE_BOUND = 2 ** 12;
+const BOOT_RANDOM_BOUND = 2 ** 12;
 
 /** @param cluster a hash of the cluster's name */
-export function createContext(
-  { runtime, onEvent, send }: MemberSiteParts,
+export function createMemberContext(
+  { runtime, onEvent, send }: MemberContextDeps,
   settings: SwimSettings,
   cluster: number,
 ): MemberContext {
@@ -57,13 +57,13 @@ export function createContext(
       onEvent({ kind: "stalled", atMs: clock.nowMs(), node: self, lateMs });
     },
   });
-  const isBygone = (member: Member): boolean =>
+  const isLongGone = (member: Member): boolean =>
     member.isGone && clock.nowMs() - member.sinceMs >= settings.gossipToTheDeadMs;
   const keepsOrder = probes.isPlanted("order-kept");
-  const list = new MemberList({ self, random: random.split("order"), isBygone, keepsOrder });
+  const list = new MemberList({ self, random: random.split("order"), isLongGone, keepsOrder });
   const boot =
-    (Math.max(0, Math.floor(clock.wallMs())) % BOOT_TIME_BOUND) * BOOT_CHANCE_BOUND +
-    random.split("boot").nextBelow(BOOT_CHANCE_BOUND);
+    (Math.max(0, Math.floor(clock.wallMs())) % BOOT_TIME_BOUND) * BOOT_RANDOM_BOUND +
+    random.split("boot").nextBelow(BOOT_RANDOM_BOUND);
   const gossip = { runtime: { clock, probes, random: random.split("gossip") } };
   const outbox = new Outbox({ ...gossip, settings, timers, list, self, cluster, boot, send });
   let number = random.nextBelow(2 ** 32);

@@ -10,6 +10,7 @@ import {
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   flag,
   integer,
   list,
@@ -17,14 +18,13 @@ import {
   oneOfKinds,
   oneOfNames,
   record,
-  type ValueOf,
 } from "../wire/description.ts";
 import { MEMBER_STATES, type Member } from "./member.ts";
 
 /** The maximum size of a node's metadata. */
 export const META_BYTES_MAX = 128;
 /** An upper bound for the size of a datagram's header. */
-export const HEAD_BYTES_MAX = 1 + 5 + 8 + 7;
+export const DATAGRAM_HEADER_BYTES_MAX = 1 + 5 + 8 + 7;
 /** An exclusive limit for received incarnations, so that a node can always exceed them. */
 const INCARNATION_BOUND = 2 ** 48;
 
@@ -35,7 +35,7 @@ const incarnation = checked(
 );
 const meta = checked(bytes, ({ length }) => length <= META_BYTES_MAX, "node metadata is too long");
 /** The fields that a node publishes about itself; `boot` is the id of its process. */
-const itself = { incarnation, boot: integer, meta };
+const selfFields = { incarnation, boot: integer, meta };
 const accusation = {
   node: nodeName,
   incarnation,
@@ -52,7 +52,7 @@ const memberPart = oneOfKinds("a membership message", {
   /** The target of a ping request has not responded yet, but the sender is alive (Lifeguard). */
   nack: [4, { number: integer }],
   /** A node's statement that it is alive. */
-  alive: [5, { node: nodeName, ...itself }],
+  alive: [5, { node: nodeName, ...selfFields }],
   suspect: [6, accusation],
   dead: [7, accusation],
   /** A new process asks to join. `wallMs` is its clock in milliseconds since 1970. */
@@ -97,7 +97,7 @@ const memberPart = oneOfKinds("a membership message", {
     {
       node: nodeName,
       state: oneOfNames(MEMBER_STATES, "unknown member state"),
-      ...itself,
+      ...selfFields,
     },
   ],
   /** The heartbeats known to the sender. With `wantsAnswer`, the receiver returns newer ones. */
@@ -112,10 +112,10 @@ const memberPart = oneOfKinds("a membership message", {
   want: [14, { nodes: list(nodeName) }],
 });
 
-export type Part = ValueOf<typeof memberPart>;
-export type PartOf<Kind extends Part["kind"]> = Extract<Part, { readonly kind: Kind }>;
-export type Detector = PartOf<"join">["detector"];
-export type Beat = PartOf<"beats">["beats"][number];
+export type Part = FieldValue<typeof memberPart>;
+export type PartByKind<Kind extends Part["kind"]> = Extract<Part, { readonly kind: Kind }>;
+export type Detector = PartByKind<"join">["detector"];
+export type Beat = PartByKind<"beats">["beats"][number];
 
 /** Each datagram begins with the version of this format. */
 const format = checked(
@@ -124,7 +124,7 @@ const format = checked(
   "unsupported membership format version",
 );
 
-const head = {
+const headerFields = {
   format,
   /** A hash of the cluster's name. */
   cluster: checked(integer, (hash) => hash < 2 ** 32, "cluster hash exceeds 32 bits"),
@@ -132,7 +132,7 @@ const head = {
   boot: integer,
   incarnation,
 };
-const datagramHead = record(head);
+const datagramHeader = record(headerFields);
 
 /** At least one part, up to the end of the datagram. */
 const parts: Field<readonly Part[]> = {
@@ -146,8 +146,8 @@ const parts: Field<readonly Part[]> = {
     return all;
   },
 };
-const datagram = record({ ...head, parts });
-export type Datagram = ValueOf<typeof datagram>;
+const datagram = record({ ...headerFields, parts });
+export type Datagram = FieldValue<typeof datagram>;
 
 export function encodePart(part: Part): Uint8Array {
   return encodeAs(memberPart, part);
@@ -155,10 +155,10 @@ export function encodePart(part: Part): Uint8Array {
 
 /** Encodes a datagram. `encoded` holds at least one part, encoded by `encodePart`. */
 export function encodeDatagram(
-  from: Omit<ValueOf<typeof datagramHead>, "format">,
+  from: Omit<FieldValue<typeof datagramHeader>, "format">,
   encoded: readonly Uint8Array[],
 ): Uint8Array {
-  return encodeAs(datagramHead, { format: 1, ...from }, encoded);
+  return encodeAs(datagramHeader, { format: 1, ...from }, encoded);
 }
 
 /**
@@ -170,7 +170,7 @@ export function decodeDatagram(payload: Uint8Array): Datagram {
 }
 
 /** Encodes a member's statement that it is alive, in order to send or relay it. */
-export function encodeAlive(member: Omit<PartOf<"alive">, "kind">): Uint8Array {
+export function encodeAlive(member: Omit<PartByKind<"alive">, "kind">): Uint8Array {
   const { node, incarnation, boot, meta } = member;
   return encodePart({ kind: "alive", node, incarnation, boot, meta });
 }

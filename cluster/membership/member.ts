@@ -2,7 +2,7 @@
 
 import type { NodeClock, NodeId, NodeTimers, RandomStream } from "../runtime.ts";
 import type { HeartbeatArrivals } from "./phi-accrual.ts";
-import { remainingSuspicionMs, type SuspicionSpan } from "./settings.ts";
+import { computeRemainingSuspicionMs, type SuspicionTimeouts } from "./settings.ts";
 
 /**
  * The precedence of states at the same incarnation: the higher number wins. A higher incarnation
@@ -58,7 +58,7 @@ export class Member {
     return this.state === "dead" || this.state === "left";
   }
 
-  view(): MemberView {
+  toView(): MemberView {
     const { node, incarnation, boot, meta, sinceMs } = this;
     const state = this.isSilent && !this.isGone ? "dead" : this.state;
     return { node, state, incarnation, boot, meta, sinceMs };
@@ -79,7 +79,7 @@ interface MemberListParts {
   readonly self: NodeId;
   readonly random: RandomStream;
   /** Whether the member is removed from the order at the next round. */
-  readonly isBygone: (member: Member) => boolean;
+  readonly isLongGone: (member: Member) => boolean;
   /**
    * A bug planted to test the simulator: the order is never shuffled, and new members come last.
    */
@@ -87,7 +87,7 @@ interface MemberListParts {
 }
 
 /** The number of random draws per requested member. */
-const DRAWS = 8;
+const DRAWS_PER_MEMBER = 8;
 
 export class MemberList {
   readonly #parts: MemberListParts;
@@ -115,33 +115,33 @@ export class MemberList {
 
   add(member: Member): void {
     this.#byNode.set(member.node, member);
-    this.#place(member);
+    this.#insertAtRandom(member);
   }
 
   /** Puts a member that is alive again back into the probe order, if it was removed. */
   revive(member: Member): void {
-    if (!this.#order.includes(member)) this.#place(member);
+    if (!this.#order.includes(member)) this.#insertAtRandom(member);
   }
 
-  #place(member: Member): void {
+  #insertAtRandom(member: Member): void {
     const { random, keepsOrder } = this.#parts;
     const order = this.#order;
     order.push(member);
     if (keepsOrder) return;
-    const place = random.nextBelow(order.length);
-    order[order.length - 1] = order[place]!;
-    order[place] = member;
+    const index = random.nextBelow(order.length);
+    order[order.length - 1] = order[index]!;
+    order[index] = member;
   }
 
   remove(member: Member): void {
     this.#byNode.delete(member.node);
-    const at = this.#order.indexOf(member);
-    if (at >= 0) this.#order.splice(at, 1);
+    const index = this.#order.indexOf(member);
+    if (index >= 0) this.#order.splice(index, 1);
   }
 
   /** Returns the next member to probe, or undefined if there is none. */
   nextToProbe(): Member | undefined {
-    for (let looks = this.#order.length; looks >= 0; looks--) {
+    for (let remaining = this.#order.length; remaining >= 0; remaining--) {
       if (this.#next >= this.#order.length) this.#beginRound();
       const member = this.#order[this.#next++];
       if (member !== undefined && !member.isGone && member.node !== this.#parts.self) {
@@ -152,35 +152,35 @@ export class MemberList {
   }
 
   /** Returns up to `count` random other members that satisfy `filter`; at least one if any does. */
-  draw(count: number, isMeant: (member: Member) => boolean): Member[] {
+  pickRandom(count: number, filter: (member: Member) => boolean): Member[] {
     const { random, self } = this.#parts;
     const order = this.#order;
-    const isOne = (it: Member): boolean => it.node !== self && isMeant(it);
+    const isCandidate = (it: Member): boolean => it.node !== self && filter(it);
     const drawn: Member[] = [];
     // Random draws may miss, so a short list is searched completely.
-    const drawsMax = order.length <= DRAWS * count ? 0 : DRAWS * count;
+    const drawsMax = order.length <= DRAWS_PER_MEMBER * count ? 0 : DRAWS_PER_MEMBER * count;
     for (let draws = 0; draws < drawsMax && drawn.length < count; draws++) {
       const member = order[random.nextBelow(order.length)]!;
-      if (isOne(member) && !drawn.includes(member)) drawn.push(member);
+      if (isCandidate(member) && !drawn.includes(member)) drawn.push(member);
     }
     if (drawn.length > 0) return drawn;
-    const meant = order.filter(isOne);
-    shuffle(meant, random);
-    return meant.slice(0, count);
+    const candidates = order.filter(isCandidate);
+    shuffle(candidates, random);
+    return candidates.slice(0, count);
   }
 
   #beginRound(): void {
     this.#next = 0;
-    this.#order.length = moveLast(this.#order, this.#parts.isBygone);
+    this.#order.length = moveToEnd(this.#order, this.#parts.isLongGone);
     if (!this.#parts.keepsOrder) shuffle(this.#order, this.#parts.random);
   }
 }
 
 /** Moves matching items to the end, and returns the index of the first of them. */
-function moveLast<Item>(items: Item[], isBygone: (item: Item) => boolean): number {
+function moveToEnd<Item>(items: Item[], shouldMove: (item: Item) => boolean): number {
   let end = items.length;
   for (let i = 0; i < end; ) {
-    if (!isBygone(items[i]!)) {
+    if (!shouldMove(items[i]!)) {
       i++;
       continue;
     }
@@ -216,7 +216,7 @@ interface SuspicionParts {
   readonly timers: NodeTimers;
   /** The first accuser. */
   readonly by: NodeId;
-  readonly span: SuspicionSpan;
+  readonly span: SuspicionTimeouts;
   readonly onTimeout: () => void;
 }
 
@@ -245,7 +245,7 @@ export class Suspicion {
     this.#confirmedBy.add(by);
     if (this.#isExtended) return true;
     const elapsedMs = clock.nowMs() - this.#sinceMs;
-    const leftMs = remainingSuspicionMs(confirmations + 1, elapsedMs, span);
+    const leftMs = computeRemainingSuspicionMs(confirmations + 1, elapsedMs, span);
     this.#cancelTimer();
     // `onTimeout` never runs within this call, as the caller is in the middle of a change.
     this.#cancelTimer = timers.after(Math.max(0, leftMs), onTimeout);

@@ -25,7 +25,7 @@ import { Heartbeats } from "./heartbeats.ts";
 import { hashName, IncarnationFile } from "./incarnation-file.ts";
 import { Joining } from "./joining.ts";
 import type { MemberView } from "./member.ts";
-import { createContext, type MemberContext } from "./member-context.ts";
+import { createMemberContext, type MemberContext } from "./member-context.ts";
 import {
   type Datagram,
   type Detector,
@@ -37,7 +37,7 @@ import {
 } from "./member-messages.ts";
 import { Prober } from "./prober.ts";
 import { PushPull } from "./push-pull.ts";
-import { membershipSettings, type Profile, type SwimSettings } from "./settings.ts";
+import { type Profile, resolveMembershipSettings, type SwimSettings } from "./settings.ts";
 
 export interface MembershipParts {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random" | "files" | "probes">;
@@ -63,12 +63,18 @@ export interface MembershipParts {
 }
 
 /** The parts handled before admission. All other parts refer to members not yet known. */
-const FOR_OUTSIDERS = new Set<Part["kind"]>(["ping", "ack", "welcome", "refused", "exchange"]);
+const KINDS_BEFORE_ADMISSION = new Set<Part["kind"]>([
+  "ping",
+  "ack",
+  "welcome",
+  "refused",
+  "exchange",
+]);
 /** A leaving node waits at most this many probe intervals for its departure to spread. */
 const LEAVE_INTERVALS = 5;
 
 /** The components that exist between `start` and `stop`. */
-interface Running {
+interface RunningComponents {
   readonly context: MemberContext;
   readonly beliefs: Beliefs;
   readonly pushPull: PushPull;
@@ -83,7 +89,7 @@ export class Membership implements Liveness {
   readonly #detector: Detector;
   readonly #cluster: number;
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
-  #running: Running | undefined;
+  #running: RunningComponents | undefined;
   #wasStarted = false;
   /** Ends the wait of a node that is leaving. */
   #endLeave: (() => void) | undefined;
@@ -92,7 +98,7 @@ export class Membership implements Liveness {
   constructor(parts: MembershipParts) {
     assert(NODE_NAME.test(parts.cluster), "a cluster name must be letters, digits and ._-");
     this.#parts = parts;
-    this.#settings = membershipSettings(parts.profile);
+    this.#settings = resolveMembershipSettings(parts.profile);
     this.#detector = parts.detector ?? "swim";
     this.#cluster = hashName(parts.cluster);
   }
@@ -157,7 +163,7 @@ export class Membership implements Liveness {
 
   /** Returns all known members, including this node; empty before `start` and after `stop`. */
   members(): readonly MemberView[] {
-    return [...(this.#running?.context.list.all() ?? [])].map((member) => member.view());
+    return [...(this.#running?.context.list.all() ?? [])].map((member) => member.toView());
   }
 
   /** Gossips new metadata. */
@@ -172,87 +178,98 @@ export class Membership implements Liveness {
     if (running === undefined) return;
     const isForeign = datagram.cluster !== this.#cluster;
     if (isForeign && !this.#parts.runtime.probes.isPlanted("foreign-taken")) {
-      running.joining.takeForeign(from, datagram);
+      running.joining.handleForeign(from, datagram);
       return;
     }
     const [first] = datagram.parts;
     if (first?.kind === "join") {
-      const admit = (): void => this.#take(running, from, datagram, true);
-      running.joining.takeJoin(from, datagram.boot, first, admit);
+      const admit = (): void => this.#handleDatagram(running, from, datagram, true);
+      running.joining.handleJoin(from, datagram.boot, first, admit);
       return;
     }
-    this.#take(running, from, datagram, running.joining.isJoined);
+    this.#handleDatagram(running, from, datagram, running.joining.isJoined);
   }
 
-  #take(running: Running, from: NodeId, datagram: Datagram, isHeard: boolean): void {
+  #handleDatagram(
+    running: RunningComponents,
+    from: NodeId,
+    datagram: Datagram,
+    isAdmitted: boolean,
+  ): void {
     let isQuiet = false;
     for (const part of datagram.parts) {
       // The previous part may have stopped this process.
       if (this.#running !== running) return;
-      if (!isHeard && !FOR_OUTSIDERS.has(part.kind)) continue;
+      if (!isAdmitted && !KINDS_BEFORE_ADMISSION.has(part.kind)) continue;
       switch (part.kind) {
         case "exchange":
           isQuiet = part.list === "welcome";
-          if (part.list === "request") running.pushPull.answer(from);
+          if (part.list === "request") running.pushPull.respond(from);
           break;
         case "welcome":
-          if (!running.joining.takeWelcome(from, part)) return;
-          isHeard = true;
+          if (!running.joining.handleWelcome(from, part)) return;
+          isAdmitted = true;
           break;
         case "state":
-          running.beliefs.hearState(part, from, isQuiet);
+          running.beliefs.handleState(part, from, isQuiet);
           break;
         default:
-          this.#takePart(running, from, datagram, part);
+          this.#handlePart(running, from, datagram, part);
       }
     }
   }
 
-  #takePart(running: Running, from: NodeId, datagram: Datagram, part: Part): void {
+  #handlePart(running: RunningComponents, from: NodeId, datagram: Datagram, part: Part): void {
     const { beliefs, prober, joining, heartbeats, context } = running;
     switch (part.kind) {
       case "ping":
         this.#answerPing(running, from, datagram, part.number);
         break;
       case "pingRequest":
-        prober.takeRequest(from, part.number, part.target);
+        prober.handlePingRequest(from, part.number, part.target);
         break;
       case "ack":
-        if (!prober.takeAck(part.number)) joining.takeAck(part.number, datagram.boot);
+        if (!prober.handleAck(part.number)) joining.handleAck(part.number, datagram.boot);
         break;
       case "nack":
-        prober.takeNack(part.number);
+        prober.handleNack(part.number);
         break;
       case "alive":
-        beliefs.hearAlive(part, from);
+        beliefs.handleAlive(part, from);
         break;
       case "suspect":
-        beliefs.hearSuspect(part, from);
+        beliefs.handleSuspect(part, from);
         break;
       case "dead":
-        beliefs.hearDead(part, from);
+        beliefs.handleDead(part, from);
         break;
       case "refused":
-        joining.takeRefused(from, part);
+        joining.handleRefused(from, part);
         break;
       case "beats":
-        heartbeats?.take(from, part);
+        heartbeats?.handleBeats(from, part);
         break;
       case "want": {
         const known = part.nodes.map((it) => context.list.get(it));
-        const words = known.flatMap((it) => (it === undefined ? [] : [encodeBelief(it)]));
-        if (words.length > 0) context.outbox.tellMany(from, { first: [], others: [] }, words);
+        const states = known.flatMap((it) => (it === undefined ? [] : [encodeBelief(it)]));
+        if (states.length > 0) context.outbox.sendList(from, { first: [], others: [] }, states);
       }
     }
   }
 
   /** Acknowledges a ping, and requests the sender's state if its boot id or incarnation is new. */
-  #answerPing({ context }: Running, from: NodeId, datagram: Datagram, number: number): void {
+  #answerPing(
+    { context }: RunningComponents,
+    from: NodeId,
+    datagram: Datagram,
+    number: number,
+  ): void {
     const ack = encodePart({ kind: "ack", number });
     const known = context.list.get(from);
-    const isNews = known?.boot !== datagram.boot || datagram.incarnation > known.incarnation;
-    if (isNews) context.outbox.tell(from, ack, encodePart({ kind: "want", nodes: [from] }));
-    else context.outbox.tell(from, ack);
+    const isOutdated = known?.boot !== datagram.boot || datagram.incarnation > known.incarnation;
+    if (isOutdated)
+      context.outbox.sendWithRumours(from, ack, encodePart({ kind: "want", nodes: [from] }));
+    else context.outbox.sendWithRumours(from, ack);
   }
 
   #meta(): Uint8Array {
@@ -261,21 +278,21 @@ export class Membership implements Liveness {
     return meta.slice();
   }
 
-  #open(): Running {
+  #open(): RunningComponents {
     const { runtime, dir } = this.#parts;
     const { nodeId, files } = runtime;
     const file = new IncarnationFile({ files, dir, node: nodeId });
-    const context = createContext(this.#parts, this.#settings, this.#cluster);
-    const onUp = (node: NodeId, isUp: boolean): void => this.#changed(node, isUp);
+    const context = createMemberContext(this.#parts, this.#settings, this.#cluster);
+    const onUp = (node: NodeId, isUp: boolean): void => this.#handleLivenessChange(node, isUp);
     const beliefs: Beliefs = new Beliefs({
       context,
       file,
       onUp,
       meta: this.#meta(),
       onMeta: this.#parts.onMeta,
-      onNews: (member) => heartbeats?.heard(member),
-      onReturn: (member) => pushPull.reunite(member),
-      onRival: (boot) => joining.takeRival(boot),
+      onIncarnation: (member) => heartbeats?.recordIncarnation(member),
+      onReturn: (member) => pushPull.syncWithRevived(member),
+      onDuplicateName: (boot) => joining.handleDuplicateName(boot),
     });
     const isPhi = this.#detector === "phi";
     const heartbeats = isPhi ? new Heartbeats(context, beliefs.self, onUp) : undefined;
@@ -296,17 +313,17 @@ export class Membership implements Liveness {
     return { context, beliefs, pushPull, joining, prober, heartbeats };
   }
 
-  #changed(node: NodeId, isUp: boolean): void {
+  #handleLivenessChange(node: NodeId, isUp: boolean): void {
     for (const listener of this.#listeners) listener(node, isUp);
     const running = this.#running;
     if (!this.#endLeave || !running || isUp) return;
     // A member that is leaving too gets no more gossip, and may be waiting for this node. Notify it
     // directly that this node is leaving.
-    running.context.outbox.tell(node, encodeBelief(running.beliefs.self));
+    running.context.outbox.sendWithRumours(node, encodeBelief(running.beliefs.self));
     // If that member was the last one up, there is nothing left to wait for.
     if (isAlone(running)) this.#endLeave?.();
   }
 }
 
-const isAlone = ({ context }: Running): boolean =>
-  context.list.draw(1, (it) => it.isUp).length === 0;
+const isAlone = ({ context }: RunningComponents): boolean =>
+  context.list.pickRandom(1, (it) => it.isUp).length === 0;

@@ -7,10 +7,10 @@
 //  - normal, as in Akka, with a logistic curve in place of the integral. It suits heartbeats that a
 //    node sends directly.
 
-import { IntervalWindow, normalPhi } from "./heartbeat-intervals.ts";
+import { computeNormalPhi, IntervalWindow } from "./heartbeat-intervals.ts";
 
 export interface HeartbeatArrivals {
-  beat(nowMs: number): void;
+  recordBeat(nowMs: number): void;
   /** Returns the suspicion level, which is 0 before the first heartbeat. */
   phi(nowMs: number): number;
 }
@@ -33,7 +33,7 @@ export class ExponentialArrivals implements HeartbeatArrivals {
     this.#intervals = new IntervalWindow(settings.window);
   }
 
-  beat(nowMs: number): void {
+  recordBeat(nowMs: number): void {
     const { firstMs, longestMs } = this.#settings;
     const intervalMs = Number.isNaN(this.#lastMs) ? firstMs : nowMs - this.#lastMs;
     if (intervalMs <= longestMs) this.#intervals.add(intervalMs);
@@ -67,7 +67,7 @@ export class NormalArrivals implements HeartbeatArrivals {
     this.#intervals = new IntervalWindow(settings.window);
   }
 
-  beat(nowMs: number): void {
+  recordBeat(nowMs: number): void {
     const { firstMs, threshold } = this.#settings;
     if (Number.isNaN(this.#lastMs)) {
       this.#intervals.add(firstMs - firstMs / 4);
@@ -82,6 +82,6 @@ export class NormalArrivals implements HeartbeatArrivals {
     if (Number.isNaN(this.#lastMs)) return 0;
     const { deviationMinMs, pauseMs } = this.#settings;
     const deviationMs = Math.max(Math.sqrt(this.#intervals.variance), deviationMinMs);
-    return normalPhi(nowMs - this.#lastMs, this.#intervals.mean + pauseMs, deviationMs);
+    return computeNormalPhi(nowMs - this.#lastMs, this.#intervals.mean + pauseMs, deviationMs);
   }
 }

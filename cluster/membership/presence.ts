@@ -15,13 +15,13 @@ import { ByteReader } from "../wire/bytes.ts";
 import { encodeAs, integer } from "../wire/description.ts";
 import type { Liveness, MembershipEvent } from "./events.ts";
 import { Membership, type MembershipParts } from "./membership.ts";
-import { membershipSettings } from "./settings.ts";
+import { resolveMembershipSettings } from "./settings.ts";
 
 /** The time allowed for discovering the other nodes, in probe intervals. */
-const MEETING_INTERVALS = 10;
+const DISCOVERY_INTERVALS = 10;
 
 /** The time that a refused new node waits to be admitted by another member. */
-const PATIENCE_MS = 1000;
+const ADMISSION_TIMEOUT_MS = 1000;
 
 export interface PresenceParts extends Omit<MembershipParts, "meta" | "onMeta" | "seeds"> {
   /** The nodes to contact first, in addition to the nodes of the ring. */
@@ -32,7 +32,7 @@ export interface PresenceParts extends Omit<MembershipParts, "meta" | "onMeta" |
   /** Called when a member reports which epoch it uses. */
   readonly onEpoch: (node: NodeId, epoch: number) => void;
   /** Called when the cluster has refused this node, which must then stop. */
-  readonly onBarred: (error: ClusterError) => void;
+  readonly onRejected: (error: ClusterError) => void;
 }
 
 export class Presence implements Liveness {
@@ -46,8 +46,8 @@ export class Presence implements Liveness {
   #isNew = false;
   /** The message of the last refusal. */
   #refusal = "";
-  #stopLooking: (() => void) | undefined;
-  #stopWaiting: (() => void) | undefined;
+  #cancelLivenessCheck: (() => void) | undefined;
+  #cancelAdmissionTimeout: (() => void) | undefined;
 
   /** @throws ClusterError CLUSTER_SETTINGS */
   constructor(parts: PresenceParts) {
@@ -58,21 +58,21 @@ export class Presence implements Liveness {
         return [...new Set([...parts.seeds, ...parts.nodes()])];
       },
       onEvent: (event) => this.#onEvent(event),
-      onBanned: () => this.#bar(),
-      meta: () => metaOf(parts.epoch()),
+      onBanned: () => this.#reportRejection(),
+      meta: () => encodeEpoch(parts.epoch()),
       onMeta: (node, meta) => {
-        const epoch = epochOf(meta);
+        const epoch = decodeEpoch(meta);
         if (epoch !== undefined) parts.onEpoch(node, epoch);
       },
     });
-    this.#membership.onChange((node, isUp) => this.#believe(node, isUp));
+    this.#membership.onChange((node, isUp) => this.#setLiveness(node, isUp));
   }
 
   /** Throws EngineError. */
   async start({ isNew = false } = {}): Promise<void> {
     this.#isNew = isNew;
     await this.#membership.start();
-    this.#lookLater();
+    this.#scheduleLivenessCheck();
   }
 
   /** Starts, and waits until a member has admitted this node. Throws EngineError, ClusterError. */
@@ -82,8 +82,8 @@ export class Presence implements Liveness {
   }
 
   stop(): void {
-    this.#stopLooking?.();
-    this.#stopWaiting?.();
+    this.#cancelLivenessCheck?.();
+    this.#cancelAdmissionTimeout?.();
     this.#joined.promise.catch(() => {});
     this.#joined.reject(
       new ClusterError("CLUSTER_CLOSED", "the node was stopped before it had joined the cluster"),
@@ -93,7 +93,7 @@ export class Presence implements Liveness {
 
   /** Notifies the other members that this node is leaving, permanently or for a long time. */
   async leave(): Promise<void> {
-    this.#stopLooking?.();
+    this.#cancelLivenessCheck?.();
     await this.#membership.leave();
   }
 
@@ -106,7 +106,7 @@ export class Presence implements Liveness {
   }
 
   /** Gossips the epoch after it has changed. */
-  tellEpoch(): void {
+  announceEpoch(): void {
     this.#membership.updateMeta();
   }
 
@@ -124,26 +124,26 @@ export class Presence implements Liveness {
     }
     if (event.kind !== "refused" || event.node !== runtime.nodeId) return;
     this.#refusal = event.message;
-    if (!this.#isNew || this.#stopWaiting !== undefined) return;
-    this.#stopWaiting = runtime.timers.after(PATIENCE_MS, () => {
-      if (!this.#isJoined) this.#bar();
+    if (!this.#isNew || this.#cancelAdmissionTimeout !== undefined) return;
+    this.#cancelAdmissionTimeout = runtime.timers.after(ADMISSION_TIMEOUT_MS, () => {
+      if (!this.#isJoined) this.#reportRejection();
     });
   }
 
-  #bar(): void {
-    this.#parts.onBarred(new ClusterError("CLUSTER_REFUSED", this.#refusal));
+  #reportRejection(): void {
+    this.#parts.onRejected(new ClusterError("CLUSTER_REFUSED", this.#refusal));
   }
 
-  #lookLater(): void {
+  #scheduleLivenessCheck(): void {
     const { runtime, profile, nodes } = this.#parts;
-    const delayMs = MEETING_INTERVALS * membershipSettings(profile).probeIntervalMs;
-    this.#stopLooking = runtime.timers.after(delayMs, () => {
-      for (const node of nodes()) this.#believe(node, this.#membership.isUp(node));
-      this.#lookLater();
+    const delayMs = DISCOVERY_INTERVALS * resolveMembershipSettings(profile).probeIntervalMs;
+    this.#cancelLivenessCheck = runtime.timers.after(delayMs, () => {
+      for (const node of nodes()) this.#setLiveness(node, this.#membership.isUp(node));
+      this.#scheduleLivenessCheck();
     });
   }
 
-  #believe(node: NodeId, isUp: boolean): void {
+  #setLiveness(node: NodeId, isUp: boolean): void {
     if (node === this.#parts.runtime.nodeId || isUp === !this.#down.has(node)) return;
     if (isUp) this.#down.delete(node);
     else this.#down.add(node);
@@ -151,14 +151,14 @@ export class Presence implements Liveness {
   }
 }
 
-function metaOf(epoch: number): Uint8Array {
+function encodeEpoch(epoch: number): Uint8Array {
   return encodeAs(integer, epoch);
 }
 
 /** Decodes a member's epoch. Returns undefined for metadata in an unknown format. */
-function epochOf(meta: Uint8Array): number | undefined {
+function decodeEpoch(meta: Uint8Array): number | undefined {
   try {
-    return new ByteReader(meta, 0, (_at, what) => new RangeError(what)).number();
+    return new ByteReader(meta, 0, (_at, problem) => new RangeError(problem)).number();
   } catch (error) {
     if (error instanceof RangeError) return undefined;
     throw error;

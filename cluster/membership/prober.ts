@@ -20,10 +20,10 @@ import type { MemberContext } from "./member-context.ts";
 import { encodePart } from "./member-messages.ts";
 
 /** The label under which the simulator counts probes that got no ack, direct or indirect. */
-export const UNANSWERED = "membership got no answer to a probe";
+export const UNANSWERED_PROBE_LABEL = "membership got no answer to a probe";
 
 /** A nack is sent after this fraction of the timeout, so that it arrives before the probe ends. */
-const NACK_SHARE = 0.8;
+const NACK_FRACTION = 0.8;
 
 interface Probe {
   readonly member: Member;
@@ -37,7 +37,7 @@ interface Probe {
 }
 
 /** A ping on behalf of another member. */
-interface Errand {
+interface IndirectPing {
   readonly origin: NodeId;
   readonly number: number;
   readonly cancelNack: () => void;
@@ -46,7 +46,7 @@ interface Errand {
 export class Prober {
   readonly #context: MemberContext;
   readonly #beliefs: Beliefs;
-  readonly #errands = new Map<number, Errand>();
+  readonly #indirectPings = new Map<number, IndirectPing>();
   #probe: Probe | undefined;
   #cancelTick: (() => void) | undefined;
 
@@ -65,12 +65,12 @@ export class Prober {
   stop(): void {
     this.#cancelTick?.();
     this.#probe?.cancelTimeout();
-    for (const { cancelNack } of this.#errands.values()) cancelNack();
-    this.#errands.clear();
+    for (const { cancelNack } of this.#indirectPings.values()) cancelNack();
+    this.#indirectPings.clear();
   }
 
   /** Handles an ack. Returns false if it does not answer a ping sent by this class. */
-  takeAck(number: number): boolean {
+  handleAck(number: number): boolean {
     const probe = this.#probe;
     if (probe?.number === number) {
       if (!probe.isAnswered) this.#context.awareness.apply(-1);
@@ -78,38 +78,38 @@ export class Prober {
       probe.cancelTimeout();
       return true;
     }
-    const errand = this.#errands.get(number);
-    if (errand === undefined) return false;
-    errand.cancelNack();
-    this.#errands.delete(number);
-    this.#answer(errand.origin, "ack", errand.number);
+    const indirectPing = this.#indirectPings.get(number);
+    if (indirectPing === undefined) return false;
+    indirectPing.cancelNack();
+    this.#indirectPings.delete(number);
+    this.#reply(indirectPing.origin, "ack", indirectPing.number);
     return true;
   }
 
-  takeNack(number: number): void {
+  handleNack(number: number): void {
     if (this.#probe?.number === number) this.#probe.nacks++;
   }
 
-  takeRequest(origin: NodeId, number: number, target: NodeId): void {
+  handlePingRequest(origin: NodeId, number: number, target: NodeId): void {
     const { outbox, nextNumber, timers, settings } = this.#context;
-    const own = nextNumber();
-    const cancelNack = timers.after(settings.probeTimeoutMs * NACK_SHARE, () => {
-      this.#errands.delete(own);
-      this.#answer(origin, "nack", number);
+    const ownNumber = nextNumber();
+    const cancelNack = timers.after(settings.probeTimeoutMs * NACK_FRACTION, () => {
+      this.#indirectPings.delete(ownNumber);
+      this.#reply(origin, "nack", number);
     });
-    this.#errands.set(own, { origin, number, cancelNack });
-    outbox.tell(target, encodePart({ kind: "ping", number: own }));
+    this.#indirectPings.set(ownNumber, { origin, number, cancelNack });
+    outbox.sendWithRumours(target, encodePart({ kind: "ping", number: ownNumber }));
   }
 
   #tick(): void {
-    this.#conclude();
+    this.#finishProbe();
     const { settings, timers, awareness } = this.#context;
-    this.#begin();
+    this.#startProbe();
     const delayMs = awareness.scale(settings.probeIntervalMs);
     this.#cancelTick = timers.after(delayMs, () => this.#tick());
   }
 
-  #begin(): void {
+  #startProbe(): void {
     const { list, outbox, nextNumber, timers, settings, runtime } = this.#context;
     const member = list.nextToProbe();
     if (member === undefined) return;
@@ -119,43 +119,43 @@ export class Prober {
       incarnation: member.incarnation,
       number,
       beganMs: runtime.clock.nowMs(),
-      cancelTimeout: timers.after(settings.probeTimeoutMs, () => this.#askOthers()),
+      cancelTimeout: timers.after(settings.probeTimeoutMs, () => this.#requestIndirectPings()),
       isAnswered: false,
       helpers: 0,
       nacks: 0,
     };
-    outbox.tell(member.node, encodePart({ kind: "ping", number }));
+    outbox.sendWithRumours(member.node, encodePart({ kind: "ping", number }));
   }
 
-  #askOthers(): void {
+  #requestIndirectPings(): void {
     const probe = this.#probe;
     if (probe === undefined) return;
     const { list, outbox, settings } = this.#context;
     const { member, number } = probe;
     const isHelper = (it: Member): boolean => it.isUp && it !== member;
-    const helpers = list.draw(settings.indirectChecks, isHelper);
+    const helpers = list.pickRandom(settings.indirectChecks, isHelper);
     probe.helpers = helpers.length;
     const request = encodePart({ kind: "pingRequest", number, target: member.node });
-    for (const { node } of helpers) outbox.tell(node, request);
+    for (const { node } of helpers) outbox.sendWithRumours(node, request);
   }
 
-  #conclude(): void {
+  #finishProbe(): void {
     const probe = this.#probe;
     this.#probe = undefined;
     if (probe === undefined || probe.isAnswered) return;
     const { self, awareness, timers, runtime } = this.#context;
     probe.cancelTimeout();
-    if (timers.lastMs >= probe.beganMs) {
+    if (timers.lastStallMs >= probe.beganMs) {
       runtime.probes.mark("membership dropped a probe after a stall");
       return;
     }
-    runtime.probes.mark(UNANSWERED);
+    runtime.probes.mark(UNANSWERED_PROBE_LABEL);
     const { member, incarnation, helpers, nacks } = probe;
     awareness.apply(helpers === 0 ? 1 : Math.max(0, helpers - nacks));
-    this.#beliefs.hearSuspect({ node: member.node, incarnation, by: self }, self);
+    this.#beliefs.handleSuspect({ node: member.node, incarnation, by: self }, self);
   }
 
-  #answer(to: NodeId, kind: "ack" | "nack", number: number): void {
-    this.#context.outbox.tell(to, encodePart({ kind, number }));
+  #reply(to: NodeId, kind: "ack" | "nack", number: number): void {
+    this.#context.outbox.sendWithRumours(to, encodePart({ kind, number }));
   }
 }

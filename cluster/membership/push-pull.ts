@@ -16,13 +16,13 @@ import type { NodeId } from "../runtime.ts";
 import type { Beliefs } from "./beliefs.ts";
 import type { Member } from "./member.ts";
 import type { MemberContext } from "./member-context.ts";
-import { encodePart, encodeState, type PartOf } from "./member-messages.ts";
-import { pushPullIntervalOf } from "./settings.ts";
+import { encodePart, encodeState, type PartByKind } from "./member-messages.ts";
+import { computePushPullInterval } from "./settings.ts";
 
 /** The number of dead members contacted at a time. */
-const LOOKS = 3;
+const RECONNECTS_PER_ROUND = 3;
 
-function headOf(list: PartOf<"exchange">["list"]): Uint8Array {
+function encodeListHeader(list: PartByKind<"exchange">["list"]): Uint8Array {
   return encodePart({ kind: "exchange", list });
 }
 
@@ -30,11 +30,11 @@ export class PushPull {
   readonly #context: MemberContext;
   readonly #beliefs: Beliefs;
   #cancelExchange: (() => void) | undefined;
-  #cancelLook: (() => void) | undefined;
+  #cancelReconnect: (() => void) | undefined;
   /** The index of the next dead member to contact. */
   #nextDead = 0;
   /** The time of the last exchange after a member returned. */
-  #lastReunionMs = Number.NEGATIVE_INFINITY;
+  #lastRevivalSyncMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: MemberContext, beliefs: Beliefs) {
     this.#context = context;
@@ -43,43 +43,43 @@ export class PushPull {
 
   start(): void {
     const { runtime } = this.#context;
-    this.#await(runtime.random.nextDouble());
-    this.#awaitLook(runtime.random.nextDouble());
+    this.#scheduleExchange(runtime.random.nextDouble());
+    this.#scheduleReconnect(runtime.random.nextDouble());
   }
 
   stop(): void {
     this.#cancelExchange?.();
-    this.#cancelLook?.();
+    this.#cancelReconnect?.();
   }
 
   /** Sends our list to a member, which answers with its own. */
   request(to: NodeId): void {
-    const heads = { first: [headOf("request")], others: [headOf("plain")] };
-    this.#context.outbox.tellMany(to, heads, this.#states());
+    const heads = { first: [encodeListHeader("request")], others: [encodeListHeader("plain")] };
+    this.#context.outbox.sendList(to, heads, this.#encodeStates());
   }
 
-  answer(to: NodeId): void {
-    const head = [headOf("plain")];
-    this.#context.outbox.tellMany(to, { first: head, others: head }, this.#states());
+  respond(to: NodeId): void {
+    const head = [encodeListHeader("plain")];
+    this.#context.outbox.sendList(to, { first: head, others: head }, this.#encodeStates());
   }
 
   /** Sends the list to a joining node. Any datagram may arrive first, so each has the welcome. */
   welcome(to: NodeId, part: Uint8Array): void {
-    const head = [headOf("welcome"), part];
-    this.#context.outbox.tellMany(to, { first: head, others: head }, this.#states());
+    const head = [encodeListHeader("welcome"), part];
+    this.#context.outbox.sendList(to, { first: head, others: head }, this.#encodeStates());
   }
 
   /** Exchanges lists with a member that is alive again, as it may list others that are back too. */
-  reunite(member: Member): void {
+  syncWithRevived(member: Member): void {
     const { runtime, settings } = this.#context;
     const nowMs = runtime.clock.nowMs();
-    if (nowMs - this.#lastReunionMs < settings.probeIntervalMs) return;
-    this.#lastReunionMs = nowMs;
+    if (nowMs - this.#lastRevivalSyncMs < settings.probeIntervalMs) return;
+    this.#lastRevivalSyncMs = nowMs;
     runtime.probes.mark("membership reunited");
     this.request(member.node);
   }
 
-  *#states(): Generator<Uint8Array> {
+  *#encodeStates(): Generator<Uint8Array> {
     for (const member of this.#context.list.all()) yield encodeState(member);
   }
 
@@ -89,45 +89,45 @@ export class PushPull {
    * @param fraction the fraction of the interval to wait
    * @param waitedMs the time that has already passed
    */
-  #await(share: number, waitedMs = 0): void {
+  #scheduleExchange(fraction: number, waitedMs = 0): void {
     const { settings, list, timers } = this.#context;
-    const dueMs = share * pushPullIntervalOf(settings.pushPullIntervalMs, list.length);
+    const dueMs = fraction * computePushPullInterval(settings.pushPullIntervalMs, list.length);
     if (dueMs > waitedMs) {
-      const wait = (): void => this.#await(share, dueMs);
+      const wait = (): void => this.#scheduleExchange(fraction, dueMs);
       this.#cancelExchange = timers.after(dueMs - waitedMs, wait);
       return;
     }
-    for (const { node } of list.draw(1, (it) => it.isUp)) this.request(node);
-    this.#await(1);
+    for (const { node } of list.pickRandom(1, (it) => it.isUp)) this.request(node);
+    this.#scheduleExchange(1);
   }
 
-  #awaitLook(share: number): void {
+  #scheduleReconnect(fraction: number): void {
     const { settings, timers } = this.#context;
-    this.#cancelLook = timers.after(share * settings.reconnectIntervalMs, () => {
+    this.#cancelReconnect = timers.after(fraction * settings.reconnectIntervalMs, () => {
       this.#reap();
-      this.#look();
-      this.#awaitLook(1);
+      this.#pingDeadMembers();
+      this.#scheduleReconnect(1);
     });
   }
 
-  #look(): void {
+  #pingDeadMembers(): void {
     const { list, outbox, nextNumber, runtime } = this.#context;
     if (runtime.probes.isPlanted("dead-forgotten")) return;
     const dead = [...list.all()].filter(({ state }) => state === "dead");
-    for (let i = 0; i < Math.min(LOOKS, dead.length); i++) {
+    for (let i = 0; i < Math.min(RECONNECTS_PER_ROUND, dead.length); i++) {
       const { node } = dead[this.#nextDead++ % dead.length]!;
-      outbox.tell(node, encodePart({ kind: "ping", number: nextNumber() }));
+      outbox.sendWithRumours(node, encodePart({ kind: "ping", number: nextNumber() }));
     }
   }
 
   #reap(): void {
     const { list, runtime, settings, self } = this.#context;
-    const beforeMs = runtime.clock.nowMs() - settings.reapMs;
+    const cutoffMs = runtime.clock.nowMs() - settings.reapMs;
     for (const member of [...list.all()]) {
-      if (member.isUp || member.sinceMs > beforeMs) continue;
+      if (member.isUp || member.sinceMs > cutoffMs) continue;
       const { node, incarnation } = member;
       if (member.isGone) this.#beliefs.reap(member);
-      else this.#beliefs.hearDead({ node, incarnation, by: self }, self);
+      else this.#beliefs.handleDead({ node, incarnation, by: self }, self);
     }
   }
 }

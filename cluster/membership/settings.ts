@@ -117,35 +117,37 @@ export type Profile = keyof typeof PROFILES | Partial<SwimSettings>;
  * Completes a profile; missing settings are those of "lan".
  * @throws ClusterError CLUSTER_SETTINGS for a number out of range
  */
-export function membershipSettings(profile: Profile = "lan"): SwimSettings {
+export function resolveMembershipSettings(profile: Profile = "lan"): SwimSettings {
   const settings = typeof profile === "string" ? PROFILES[profile] : { ...LAN, ...profile };
   for (const [name, value] of Object.entries(settings)) {
     if (typeof value !== "number") continue;
-    if (!(value > 0)) refuse(`${name} must be greater than 0, got ${value}`);
+    if (!(value > 0)) throwSettingsError(`${name} must be greater than 0, got ${value}`);
   }
   const { probeIntervalMs, probeTimeoutMs, datagramBytes, stallShare, phiModel } = settings;
   if (probeTimeoutMs >= probeIntervalMs) {
-    refuse(`probeTimeoutMs must be less than probeIntervalMs, got ${probeTimeoutMs}`);
+    throwSettingsError(`probeTimeoutMs must be less than probeIntervalMs, got ${probeTimeoutMs}`);
   }
   // A stall that delays the ack of a ping must be detected before the probe ends.
   const stallShareMax = 1 - probeTimeoutMs / probeIntervalMs;
   if (stallShare >= stallShareMax) {
-    refuse(
+    throwSettingsError(
       `stallShare must be less than ${stallShareMax} (1 - ` +
         `probeTimeoutMs / probeIntervalMs), got ${stallShare}`,
     );
   }
   if (datagramBytes < DATAGRAM_BYTES_MIN) {
-    refuse(`datagramBytes must be at least ${DATAGRAM_BYTES_MIN}, got ${datagramBytes}`);
+    throwSettingsError(
+      `datagramBytes must be at least ${DATAGRAM_BYTES_MIN}, got ${datagramBytes}`,
+    );
   }
   if (phiModel !== "exponential" && phiModel !== "normal") {
-    refuse(`phiModel must be "exponential" or "normal", got ${phiModel}`);
+    throwSettingsError(`phiModel must be "exponential" or "normal", got ${phiModel}`);
   }
   return settings;
 }
 
-function refuse(what: string): never {
-  throw new ClusterError("CLUSTER_SETTINGS", `membership: ${what}`);
+function throwSettingsError(problem: string): never {
+  throw new ClusterError("CLUSTER_SETTINGS", `membership: ${problem}`);
 }
 
 // The formulas of SWIM and Lifeguard, as memberlist computes them: the timeout of a suspicion, the
@@ -157,24 +159,28 @@ function refuse(what: string): never {
 const PUSH_PULL_MEMBERS = 32;
 
 /** The minimum timeout of a suspicion among `members`; the factor is truncated to thousandths. */
-export function suspicionTimeoutMs(mult: number, members: number, intervalMs: number): number {
+export function computeSuspicionTimeoutMs(
+  mult: number,
+  members: number,
+  intervalMs: number,
+): number {
   const scale = Math.max(1, Math.log10(Math.max(1, members)));
   return (mult * Math.floor(scale * 1000) * intervalMs) / 1000;
 }
 
 /** The number of times that each member sends a rumour. */
-export function retransmitLimit(mult: number, members: number): number {
+export function computeRetransmitLimit(mult: number, members: number): number {
   return mult * Math.ceil(Math.log10(members + 1));
 }
 
 /** The interval between exchanges of complete lists, which grows with the size of the list. */
-export function pushPullIntervalOf(intervalMs: number, members: number): number {
+export function computePushPullInterval(intervalMs: number, members: number): number {
   if (members <= PUSH_PULL_MEMBERS) return intervalMs;
   const doublings = Math.ceil(Math.log2(members) - Math.log2(PUSH_PULL_MEMBERS));
   return intervalMs * (doublings + 1);
 }
 
-export interface SuspicionSpan {
+export interface SuspicionTimeouts {
   readonly minMs: number;
   readonly maxMs: number;
   /** The number of confirmations that reduce the time to the minimum; with 0 it starts there. */
@@ -184,13 +190,13 @@ export interface SuspicionSpan {
 /**
  * The remaining time of a suspicion after `elapsedMs`, by Lifeguard; negative if it has expired.
  */
-export function remainingSuspicionMs(
+export function computeRemainingSuspicionMs(
   confirmations: number,
   elapsedMs: number,
-  { needed, minMs, maxMs }: SuspicionSpan,
+  { needed, minMs, maxMs }: SuspicionTimeouts,
 ): number {
   if (needed < 1) return minMs - elapsedMs;
-  const share = Math.log(confirmations + 1) / Math.log(needed + 1);
-  const timeoutMs = Math.floor(maxMs - share * (maxMs - minMs));
+  const fraction = Math.log(confirmations + 1) / Math.log(needed + 1);
+  const timeoutMs = Math.floor(maxMs - fraction * (maxMs - minMs));
   return Math.max(timeoutMs, minMs) - elapsedMs;
 }

@@ -14,7 +14,7 @@
 //
 // The texts of refusals are sent to other nodes, so they are part of simulation digests.
 
-import { ClusterError, messageError } from "../errors.ts";
+import { ClusterError, createMessageError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { RefusedEvent } from "../membership/events.ts";
 import type { Ring } from "../ring/ring.ts";
@@ -29,14 +29,14 @@ import {
 
 type Reason = Extract<OwnershipMessage, { readonly kind: "refused" }>["reason"];
 
-const GREET_EVERY_MS = 250;
-const GREETINGS_AT_A_TIME = 3;
-const PATIENCE_MS = 1000;
+const GREETING_INTERVAL_MS = 250;
+const GREETINGS_PER_ATTEMPT = 3;
+const ADMISSION_TIMEOUT_MS = 1000;
 /** A node without a ring gives up if no seed has responded within this time. */
-const SEEDS_PATIENCE_MS = 30_000;
+const SEED_TIMEOUT_MS = 30_000;
 /** The shortest time between two reported refusals of the same node. */
-const TELL_EVERY_MS = 10_000;
-const TOLD_MAX = 1000;
+const REPORT_INTERVAL_MS = 10_000;
+const REPORTED_NODES_MAX = 1000;
 
 interface AdmissionParts {
   readonly runtime: Pick<Runtime, "nodeId" | "clock" | "timers" | "random">;
@@ -46,27 +46,27 @@ interface AdmissionParts {
   readonly current: () => Ownership | undefined;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
   /** Called for each message from a node of this cluster, or from a client. */
-  readonly take: (from: NodeId, message: OwnershipMessage) => void;
+  readonly onMessage: (from: NodeId, message: OwnershipMessage) => void;
   readonly onRefused: (event: RefusedEvent) => void;
   /** Called if this node started alone and was refused later. */
-  readonly onBarred: (error: ClusterError) => void;
+  readonly onRejected: (error: ClusterError) => void;
 }
 
 /** The state of a new node until it is admitted. */
-interface Entry {
+interface PendingAdmission {
   readonly sinceMs: number;
   readonly others: readonly NodeId[];
   readonly refusedBy: Set<NodeId>;
   refusedMs: number;
   text: string;
-  /** Settles the promise of `enter`; undefined once the node has started alone. */
+  /** Settles the promise of `requestAdmission`; undefined once the node has started alone. */
   settle: ((error?: ClusterError) => void) | undefined;
 }
 
 export class Admission {
   readonly #parts: AdmissionParts;
-  readonly #toldMs = new Map<NodeId, number>();
-  #entry: Entry | undefined;
+  readonly #lastReportMsByNode = new Map<NodeId, number>();
+  #pending: PendingAdmission | undefined;
   #greetings = 0;
   #stopGreeting: (() => void) | undefined;
 
@@ -79,7 +79,7 @@ export class Admission {
    * @throws ClusterError CLUSTER_REFUSED; CLUSTER_TIMEOUT if it has no ring and no seed responds;
    *         CLUSTER_SETTINGS if it has neither a ring nor seeds; CLUSTER_CLOSED
    */
-  enter(nodes: readonly NodeId[]): Promise<void> {
+  requestAdmission(nodes: readonly NodeId[]): Promise<void> {
     const { runtime, seeds, current } = this.#parts;
     const others = [...new Set([...seeds, ...nodes])].filter((node) => node !== runtime.nodeId);
     if (others.length === 0) {
@@ -95,7 +95,7 @@ export class Admission {
         if (error === undefined) resolve();
         else reject(error);
       };
-      this.#entry = { sinceMs, others, refusedBy: new Set(), refusedMs: 0, text: "", settle };
+      this.#pending = { sinceMs, others, refusedBy: new Set(), refusedMs: 0, text: "", settle };
       this.#greet();
     });
   }
@@ -112,115 +112,122 @@ export class Admission {
   /** @throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing */
   receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeOwnershipMessage(payload);
-    const { cluster, current, take } = this.#parts;
+    const { cluster, current, onMessage } = this.#parts;
     const { founding = 0 } = current() ?? {};
-    const isKin = message.founding === 0 || founding === 0 || message.founding === founding;
-    if (message.kind === "refused") this.#refused(from, message.reason, message.text);
+    const isSameFounding =
+      message.founding === 0 || founding === 0 || message.founding === founding;
+    if (message.kind === "refused") this.#handleRefusal(from, message.reason, message.text);
     else if (message.cluster !== cluster) {
-      const names = `it belongs to cluster ${message.cluster}, not ${cluster}`;
-      const cure = "use the same cluster name on both nodes, or remove one from the other's seeds";
-      this.#refuse(from, "cluster", `${names}: ${cure}`);
-    } else if (message.kind === "greet") this.#judge(from, decodeIntroduction(message.text), isKin);
-    else if (!isKin) this.#refuse(from, "founding", FOUNDING);
+      const mismatch = `it belongs to cluster ${message.cluster}, not ${cluster}`;
+      const advice =
+        "use the same cluster name on both nodes, or remove one from the other's seeds";
+      this.#refuse(from, "cluster", `${mismatch}: ${advice}`);
+    } else if (message.kind === "greet")
+      this.#checkIntroduction(from, decodeIntroduction(message.text), isSameFounding);
+    else if (!isSameFounding) this.#refuse(from, "founding", FOUNDING_MISMATCH);
     else {
-      take(from, message);
+      onMessage(from, message);
       if (message.kind === "welcome") this.#end();
     }
   }
 
-  #judge(from: NodeId, theirs: Introduction, isKin: boolean): void {
+  #checkIntroduction(from: NodeId, theirs: Introduction, isSameFounding: boolean): void {
     const { runtime, keyspaces, current } = this.#parts;
     const ownership = current();
     // A node that has no ownership yet cannot admit other nodes.
     if (ownership === undefined) return;
-    const ours = introductionOf(runtime.nodeId, ownership.ring, keyspaces);
-    const difference = keyspaceDifference(theirs.keyspaces, ours.keyspaces);
+    const ours = createIntroduction(runtime.nodeId, ownership.ring, keyspaces);
+    const difference = describeKeyspaceDifference(theirs.keyspaces, ours.keyspaces);
     if (theirs.ring !== "" && theirs.ring !== ours.ring) {
-      this.#refuse(from, "ring", `its ring has ${theirs.ring}, not ${ours.ring}: ${JOIN_ANEW}`);
-    } else if (!isKin) this.#refuse(from, "founding", FOUNDING);
+      this.#refuse(from, "ring", `its ring has ${theirs.ring}, not ${ours.ring}: ${REJOIN_ADVICE}`);
+    } else if (!isSameFounding) this.#refuse(from, "founding", FOUNDING_MISMATCH);
     else if (difference !== undefined) {
-      const cure = "configure it with the cluster's keyspaces";
-      this.#refuse(from, "keyspaces", `${difference}: ${cure}`);
+      const advice = "configure it with the cluster's keyspaces";
+      this.#refuse(from, "keyspaces", `${difference}: ${advice}`);
     } else this.send(from, { kind: "welcome", text: encodeOwnership(ownership) });
   }
 
   #refuse(node: NodeId, reason: Reason, text: string): void {
-    this.#tell(node, this.#parts.runtime.nodeId, reason, text);
+    this.#reportRefusal(node, this.#parts.runtime.nodeId, reason, text);
     this.send(node, { kind: "refused", reason, text });
   }
 
   /** Handles a refusal of this node. If the node was already admitted, it is only reported. */
-  #refused(by: NodeId, reason: Reason, text: string): void {
-    this.#tell(by, by, reason, text);
-    const entry = this.#entry;
-    if (entry === undefined || !entry.others.includes(by)) return;
-    if (entry.refusedBy.size === 0) entry.refusedMs = this.#parts.runtime.clock.nowMs();
-    entry.refusedBy.add(by);
-    entry.text = text;
-    if (entry.refusedBy.size === entry.others.length) this.#bar(entry);
+  #handleRefusal(by: NodeId, reason: Reason, text: string): void {
+    this.#reportRefusal(by, by, reason, text);
+    const pending = this.#pending;
+    if (pending === undefined || !pending.others.includes(by)) return;
+    if (pending.refusedBy.size === 0) pending.refusedMs = this.#parts.runtime.clock.nowMs();
+    pending.refusedBy.add(by);
+    pending.text = text;
+    if (pending.refusedBy.size === pending.others.length) this.#failAdmission(pending);
   }
 
   /** Reports a refusal, rate-limited per `other`, the node on the other side of the refusal. */
-  #tell(other: NodeId, by: NodeId, reason: Reason, text: string): void {
+  #reportRefusal(other: NodeId, by: NodeId, reason: Reason, text: string): void {
     const { runtime, onRefused } = this.#parts;
     const atMs = runtime.clock.nowMs();
-    if (atMs - (this.#toldMs.get(other) ?? Number.NEGATIVE_INFINITY) < TELL_EVERY_MS) return;
-    if (this.#toldMs.size >= TOLD_MAX) this.#toldMs.clear();
-    this.#toldMs.set(other, atMs);
+    if (
+      atMs - (this.#lastReportMsByNode.get(other) ?? Number.NEGATIVE_INFINITY) <
+      REPORT_INTERVAL_MS
+    )
+      return;
+    if (this.#lastReportMsByNode.size >= REPORTED_NODES_MAX) this.#lastReportMsByNode.clear();
+    this.#lastReportMsByNode.set(other, atMs);
     const node = by === runtime.nodeId ? other : runtime.nodeId;
     const message = `${node} was refused by ${by}: ${text}`;
     onRefused({ kind: "refused", atMs, node, by, reason, message });
   }
 
   #greet(): void {
-    const entry = this.#entry;
-    if (entry === undefined) return;
+    const pending = this.#pending;
+    if (pending === undefined) return;
     const { runtime, current, keyspaces } = this.#parts;
     const nowMs = runtime.clock.nowMs();
-    const waitedMs = nowMs - entry.sinceMs;
+    const waitedMs = nowMs - pending.sinceMs;
     const ring = current()?.ring;
-    if (entry.refusedBy.size > 0 && nowMs - entry.refusedMs >= PATIENCE_MS) {
-      this.#bar(entry);
+    if (pending.refusedBy.size > 0 && nowMs - pending.refusedMs >= ADMISSION_TIMEOUT_MS) {
+      this.#failAdmission(pending);
       return;
     }
-    if (ring === undefined && waitedMs >= SEEDS_PATIENCE_MS) {
-      const seedNames = entry.others.join(", ");
+    if (ring === undefined && waitedMs >= SEED_TIMEOUT_MS) {
+      const seedNames = pending.others.join(", ");
       const text = `no response from the seeds ${seedNames}; start one of them, or use other seeds`;
       this.#end(new ClusterError("CLUSTER_TIMEOUT", text));
       return;
     }
-    if (ring !== undefined && entry.refusedBy.size === 0 && waitedMs >= PATIENCE_MS) {
-      entry.settle?.();
-      entry.settle = undefined;
+    if (ring !== undefined && pending.refusedBy.size === 0 && waitedMs >= ADMISSION_TIMEOUT_MS) {
+      pending.settle?.();
+      pending.settle = undefined;
     }
-    const text = encodeIntroduction(introductionOf(runtime.nodeId, ring, keyspaces));
-    const { others } = entry;
-    for (let i = 0; i < Math.min(GREETINGS_AT_A_TIME, others.length); i++) {
+    const text = encodeIntroduction(createIntroduction(runtime.nodeId, ring, keyspaces));
+    const { others } = pending;
+    for (let i = 0; i < Math.min(GREETINGS_PER_ATTEMPT, others.length); i++) {
       this.send(others[this.#greetings++ % others.length]!, { kind: "greet", text });
     }
-    this.#stopGreeting = runtime.timers.after(GREET_EVERY_MS, () => this.#greet());
+    this.#stopGreeting = runtime.timers.after(GREETING_INTERVAL_MS, () => this.#greet());
   }
 
-  #bar({ refusedBy, text, settle }: Entry): void {
+  #failAdmission({ refusedBy, text, settle }: PendingAdmission): void {
     const message = `the node was refused by ${[...refusedBy].sort().join(", ")}: ${text}`;
     const error = new ClusterError("CLUSTER_REFUSED", message);
     this.#end(error);
-    if (settle === undefined) this.#parts.onBarred(error);
+    if (settle === undefined) this.#parts.onRejected(error);
   }
 
   #end(error?: ClusterError): void {
     this.#stopGreeting?.();
-    const entry = this.#entry;
-    this.#entry = undefined;
-    entry?.settle?.(error);
+    const pending = this.#pending;
+    this.#pending = undefined;
+    pending?.settle?.(error);
   }
 }
 
-const JOIN_ANEW =
+const REJOIN_ADVICE =
   "start it with an empty folder and without a ring, with nodes of this cluster as seeds";
-const FOUNDING =
+const FOUNDING_MISMATCH =
   "it belongs to another cluster with the same name, created " +
-  `with a different ring; ${JOIN_ANEW}`;
+  `with a different ring; ${REJOIN_ADVICE}`;
 
 // The introduction of a new node, and the differences for which a cluster refuses it. All nodes
 // must agree on the keyspaces and the ring, or they would count quorums differently.
@@ -228,35 +235,39 @@ const FOUNDING =
 // Settings are compared as strings, so that any difference can be quoted in a message.
 
 /** The settings of all keyspaces as strings, by keyspace name and setting name. */
-type KeyspaceTexts = Readonly<Record<string, Readonly<Record<string, string>>>>;
+type KeyspaceSettingStrings = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 export interface Introduction {
   readonly node: NodeId;
   /** Describes how the ring is partitioned; empty while the node has no ring. */
   readonly ring: string;
-  readonly keyspaces: KeyspaceTexts;
+  readonly keyspaces: KeyspaceSettingStrings;
 }
 
-export function introductionOf(
+export function createIntroduction(
   node: NodeId,
   ring: Ring | undefined,
   keyspaces: readonly Keyspace[],
 ): Introduction {
-  const texts = keyspaces.map((keyspace) => [keyspace.name, textsOf(keyspace)]);
-  return { node, ring: divisionOf(ring), keyspaces: Object.fromEntries(texts) };
+  const texts = keyspaces.map((keyspace) => [keyspace.name, stringifySettings(keyspace)]);
+  return { node, ring: describePartitioning(ring), keyspaces: Object.fromEntries(texts) };
 }
 
 /** Describes the ring's partitioning scheme, which never changes. */
-function divisionOf(ring: Ring | undefined): string {
+function describePartitioning(ring: Ring | undefined): string {
   if (ring === undefined) return "";
   if (ring.strategy === "random-tokens") return "random tokens";
   return `${ring.tokens.length} fixed partitions`;
 }
 
-function textsOf({ name: _name, replicas, ...settings }: Keyspace): Record<string, string> {
-  const wanted = Object.entries(replicas).filter(([, count]) => count > 0);
+function stringifySettings({
+  name: _name,
+  replicas,
+  ...settings
+}: Keyspace): Record<string, string> {
+  const replicated = Object.entries(replicas).filter(([, count]) => count > 0);
   const texts = Object.entries(settings).map(([name, value]) => [name, String(value)]);
-  const byDc = wanted.map(([dc, count]) => `${dc} ${count}`).sort();
+  const byDc = replicated.map(([dc, count]) => `${dc} ${count}`).sort();
   return { replicas: byDc.join(", "), ...Object.fromEntries(texts) };
 }
 
@@ -270,7 +281,7 @@ export function decodeIntroduction(text: string): Introduction {
   try {
     value = JSON.parse(text);
   } catch {
-    throw messageError(0, "the introduction is not valid JSON");
+    throw createMessageError(0, "the introduction is not valid JSON");
   }
   const isText = (part: unknown): boolean => typeof part === "string";
   const { node, ring, keyspaces } = (value ?? {}) as Partial<Introduction>;
@@ -278,7 +289,7 @@ export function decodeIntroduction(text: string): Introduction {
     isObject(keyspaces) &&
     Object.values(keyspaces).every((it) => isObject(it) && Object.values(it).every(isText));
   if (isText(node) && isText(ring) && areSettings) return value as Introduction;
-  throw messageError(0, "the introduction has missing or invalid fields");
+  throw createMessageError(0, "the introduction has missing or invalid fields");
 }
 
 function isObject(value: unknown): value is object {
@@ -290,16 +301,16 @@ function isObject(value: unknown): value is object {
  * have additional keyspaces, which is how a keyspace is added to a cluster, node by node.
  * @param ignoredSetting a setting that may differ
  */
-export function keyspaceDifference(
-  theirs: KeyspaceTexts,
-  ours: KeyspaceTexts,
-  free?: string,
+export function describeKeyspaceDifference(
+  theirs: KeyspaceSettingStrings,
+  ours: KeyspaceSettingStrings,
+  ignoredSetting?: string,
 ): string | undefined {
   for (const [name, settings] of Object.entries(ours)) {
     const other = Object.hasOwn(theirs, name) ? theirs[name]! : undefined;
     if (other === undefined) return `it has no keyspace ${name}`;
     for (const [setting, value] of Object.entries(settings)) {
-      if (other[setting] === value || setting === free) continue;
+      if (other[setting] === value || setting === ignoredSetting) continue;
       return `its keyspace ${name} has ${setting} ${other[setting]}, not ${value}`;
     }
   }

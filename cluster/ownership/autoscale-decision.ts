@@ -29,11 +29,11 @@ import {
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   integer,
   nodeName,
   oneOfKinds,
   oneOfNames,
-  type ValueOf,
 } from "../wire/description.ts";
 import type { Autoscale } from "./autoscale-settings.ts";
 
@@ -73,76 +73,79 @@ export interface Decision {
   readonly need: number;
 }
 
-export function decide(
+export function decideScaling(
   state: CentreState,
   loads: ReadonlyMap<NodeId, Load>,
   settings: Autoscale,
 ): Decision {
   const { members, replicas, nowMs } = state;
-  const { need, what } = needOf(members, loads, settings);
-  const none = (reason: string): Decision => ({
+  const { need, what: metric } = computeNeed(members, loads, settings);
+  const noChange = (reason: string): Decision => ({
     action: "none",
     count: 0,
     which: [],
     reason,
     need,
   });
-  const silent = members.filter(({ id }) => !loads.has(id)).map(({ id }) => id);
-  if (silent.length > 0)
-    return none(
-      `no load report from ${silent.join(", ")}, so a ring change could not complete now`,
+  const unreported = members.filter(({ id }) => !loads.has(id)).map(({ id }) => id);
+  if (unreported.length > 0)
+    return noChange(
+      `no load report from ${unreported.join(", ")}, so a ring change could not complete now`,
     );
-  const capacity = capacityOf(members);
+  const capacity = sumCapacity(members);
   const count = members.length;
-  const least = Math.max(settings.min, replicas);
-  const wanted = Math.ceil((need * count) / capacity - ROUNDING);
-  const now = `${what} require ${wanted} nodes (currently ${count})`;
-  const isOver = need > capacity * (1 + settings.tolerance);
-  const more = Math.min(Math.max(least, isOver ? wanted : 0), Math.max(least, settings.max));
-  if (more > count) {
-    const reason = isOver ? now : `${count} nodes are below the minimum of ${least}`;
-    return { action: "add", count: more - count, which: [], reason, need };
+  const minNodes = Math.max(settings.min, replicas);
+  const requiredNodes = Math.ceil((need * count) / capacity - EPSILON);
+  const summary = `${metric} require ${requiredNodes} nodes (currently ${count})`;
+  const isOverloaded = need > capacity * (1 + settings.tolerance);
+  const targetNodes = Math.min(
+    Math.max(minNodes, isOverloaded ? requiredNodes : 0),
+    Math.max(minNodes, settings.max),
+  );
+  if (targetNodes > count) {
+    const reason = isOverloaded ? summary : `${count} nodes are below the minimum of ${minNodes}`;
+    return { action: "add", count: targetNodes - count, which: [], reason, need };
   }
-  if (isOver) return none(`${now}, but the maximum is ${settings.max}`);
+  if (isOverloaded) return noChange(`${summary}, but the maximum is ${settings.max}`);
   const needs = [...state.needs, { atMs: nowMs, capacity: need }];
   const highest = Math.max(...needs.map((it) => it.capacity));
-  const isSpare = ({ capacity: own }: RingNode): boolean =>
-    highest <= (capacity - own) * (1 - settings.tolerance);
+  const isSpare = ({ capacity: nodeCapacity }: RingNode): boolean =>
+    highest <= (capacity - nodeCapacity) * (1 - settings.tolerance);
   const spare = members.filter((node) => node.id !== state.self && isSpare(node));
-  if (spare.length === 0) return none(now);
-  if (count <= least) return none(`${now}, but the minimum is ${least}`);
+  if (spare.length === 0) return noChange(summary);
+  if (count <= minNodes) return noChange(`${summary}, but the minimum is ${minNodes}`);
   if (needs[0]!.atMs > nowMs - settings.coolDownMs)
-    return none(`${now}, but the cool-down period has not passed yet`);
-  const goer = goerOf(spare, state, loads);
-  if (goer === undefined)
-    return none(`${now}, but removing a node would leave too few racks for the replicas`);
+    return noChange(`${summary}, but the cool-down period has not passed yet`);
+  const nodeToRemove = chooseNodeToRemove(spare, state, loads);
+  if (nodeToRemove === undefined)
+    return noChange(`${summary}, but removing a node would leave too few racks for the replicas`);
   const reason =
-    `${what} require ${wanted} nodes (currently ${count}), and the load stayed low throughout ` +
-    "the cool-down period";
-  return { action: "remove", count: 1, which: [goer.id], reason, need };
+    `${metric} require ${requiredNodes} nodes (currently ${count}), and the load stayed low ` +
+    "throughout the cool-down period";
+  return { action: "remove", count: 1, which: [nodeToRemove.id], reason, need };
 }
 
 /** An upper bound for rounding errors of the divisions. */
-const ROUNDING = 1e-9;
+const EPSILON = 1e-9;
 
-function needOf(
+function computeNeed(
   members: readonly RingNode[],
   loads: ReadonlyMap<NodeId, Load>,
   settings: Autoscale,
 ): { readonly need: number; readonly what: string } {
-  const sumOf = (name: keyof Load): number =>
+  const sumNeed = (name: keyof Load): number =>
     members.reduce((sum, { id, capacity }) => {
       const load = loads.get(id);
       return sum + (load === undefined ? capacity : load[name] / settings[name]);
     }, 0);
-  const [requests, bytes] = [sumOf("requestsPerSecond"), sumOf("storedBytes")];
+  const [requests, bytes] = [sumNeed("requestsPerSecond"), sumNeed("storedBytes")];
   return requests >= bytes
     ? { need: requests, what: "requests" }
     : { need: bytes, what: "stored bytes" };
 }
 
 /** Chooses the node to remove; undefined if every candidate is the last in a required rack. */
-function goerOf(
+function chooseNodeToRemove(
   spare: readonly RingNode[],
   { members, replicas }: CentreState,
   loads: ReadonlyMap<NodeId, Load>,
@@ -150,30 +153,30 @@ function goerOf(
   const racks = Map.groupBy(members, ({ rack }) => rack);
   const isNeeded = ({ rack }: RingNode): boolean =>
     racks.get(rack)!.length === 1 && racks.size <= replicas;
-  const order = (a: RingNode, b: RingNode): number =>
-    capacityOf(racks.get(b.rack)!) - capacityOf(racks.get(a.rack)!) ||
+  const compareCandidates = (a: RingNode, b: RingNode): number =>
+    sumCapacity(racks.get(b.rack)!) - sumCapacity(racks.get(a.rack)!) ||
     loads.get(a.id)!.storedBytes - loads.get(b.id)!.storedBytes ||
     (a.id > b.id ? -1 : 1);
-  return spare.filter((node) => !isNeeded(node)).sort(order)[0];
+  return spare.filter((node) => !isNeeded(node)).sort(compareCandidates)[0];
 }
 
 /** Chooses a rack for each new node, always the rack that has the least capacity so far. */
-export function racksFor(members: readonly RingNode[], count: number): string[] {
+export function chooseRacks(members: readonly RingNode[], count: number): string[] {
   const capacities = new Map<string, number>();
   for (const { rack, capacity } of members) {
     capacities.set(rack, (capacities.get(rack) ?? 0) + capacity);
   }
-  const one = capacityOf(members) / members.length;
+  const meanCapacity = sumCapacity(members) / members.length;
   return Array.from({ length: count }, () => {
     const [rack, capacity] = [...capacities].sort(
       (a, b) => a[1] - b[1] || (a[0] < b[0] ? -1 : 1),
     )[0]!;
-    capacities.set(rack, capacity + one);
+    capacities.set(rack, capacity + meanCapacity);
     return rack;
   });
 }
 
-function capacityOf(nodes: readonly RingNode[]): number {
+function sumCapacity(nodes: readonly RingNode[]): number {
   return nodes.reduce((sum, { capacity }) => sum + capacity, 0);
 }
 
@@ -236,14 +239,14 @@ const loadMessage = oneOfKinds("a load message", {
        * The node's dismissal state. `open`: it is in the ring, or may join it. `dismissed`: it has
        * promised to take over no more data. `done`: it also holds no more hints for other nodes.
        */
-      place: oneOfNames({ open: 0, dismissed: 1, done: 2 }, "unknown dismissal state"),
+      dismissalState: oneOfNames({ open: 0, dismissed: 1, done: 2 }, "unknown dismissal state"),
     },
   ],
   /** Instructs a node that is not in the ring to accept no more data, so that it can be stopped. */
   dismiss: [2, { cluster: nodeName }],
 });
 
-type LoadMessage = ValueOf<typeof loadMessage>;
+type LoadMessage = FieldValue<typeof loadMessage>;
 /** The load of one node. */
 export type LoadReport = Extract<LoadMessage, { readonly kind: "report" }>;
 

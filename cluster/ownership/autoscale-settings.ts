@@ -43,7 +43,7 @@ const GIB = 2 ** 30;
 
 /** Fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
 export function createAutoscale(settings: AutoscaleSettings): Autoscale {
-  const all: Autoscale = {
+  const resolved: Autoscale = {
     requestsPerSecond: 50_000,
     storedBytes: 64 * GIB,
     tolerance: 0.1,
@@ -54,38 +54,39 @@ export function createAutoscale(settings: AutoscaleSettings): Autoscale {
     isDryRun: false,
     ...settings,
   };
-  const { min, max, intervalMs, smoothingMs, coolDownMs } = all;
+  const { min, max, intervalMs, smoothingMs, coolDownMs } = resolved;
   for (const name of ["min", "max"] as const) {
-    if (!Number.isInteger(all[name])) throw wrong(`${name} must be an integer, got ${all[name]}`);
+    if (!Number.isInteger(resolved[name]))
+      throw createSettingsError(`${name} must be an integer, got ${resolved[name]}`);
   }
-  within("min", min, 1, NODES_MAX);
-  within("max", max, min, NODES_MAX);
-  within("requestsPerSecond", all.requestsPerSecond, 1, 1e9);
-  within("storedBytes", all.storedBytes, 1, Number.MAX_SAFE_INTEGER);
-  within("tolerance", all.tolerance, 0, 0.5);
-  within("intervalMs", intervalMs, 1, DAY_MS);
-  within("smoothingMs", smoothingMs, intervalMs, DAY_MS);
-  within("coolDownMs", coolDownMs, smoothingMs, DAY_MS);
-  within("graceMs", all.graceMs, intervalMs, DAY_MS);
+  checkRange("min", min, 1, NODES_MAX);
+  checkRange("max", max, min, NODES_MAX);
+  checkRange("requestsPerSecond", resolved.requestsPerSecond, 1, 1e9);
+  checkRange("storedBytes", resolved.storedBytes, 1, Number.MAX_SAFE_INTEGER);
+  checkRange("tolerance", resolved.tolerance, 0, 0.5);
+  checkRange("intervalMs", intervalMs, 1, DAY_MS);
+  checkRange("smoothingMs", smoothingMs, intervalMs, DAY_MS);
+  checkRange("coolDownMs", coolDownMs, smoothingMs, DAY_MS);
+  checkRange("graceMs", resolved.graceMs, intervalMs, DAY_MS);
   for (const name of Object.keys(settings)) {
-    if (!KNOWN.has(name))
-      throw wrong(`unknown setting ${JSON.stringify(name)}; check its spelling`);
+    if (!KNOWN_SETTINGS.has(name))
+      throw createSettingsError(`unknown setting ${JSON.stringify(name)}; check its spelling`);
   }
-  return all;
+  return resolved;
 }
 
-const KNOWN: ReadonlySet<string> = new Set([
+const KNOWN_SETTINGS: ReadonlySet<string> = new Set([
   ...["min", "max", "requestsPerSecond", "storedBytes", "tolerance", "intervalMs", "smoothingMs"],
   ...["coolDownMs", "graceMs", "isDryRun"],
 ]);
 
-function within(name: string, value: number, min: number, max: number): void {
+function checkRange(name: string, value: number, min: number, max: number): void {
   if (value >= min && value <= max) return;
-  throw wrong(`${name} must be a number from ${min} to ${max}, got ${value}`);
+  throw createSettingsError(`${name} must be a number from ${min} to ${max}, got ${value}`);
 }
 
-function wrong(what: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", `autoscale: ${what}`);
+function createSettingsError(problem: string): ClusterError {
+  return new ClusterError("CLUSTER_SETTINGS", `autoscale: ${problem}`);
 }
 
 // A provider starts and stops machines or processes: a cloud, a supervisor or a simulation.
@@ -104,7 +105,7 @@ export interface Provider {
    * initial ring, and with the same autoscaler settings as all other nodes. Resolves with the nodes
    * that are starting, which may be fewer than requested. They send load reports once they are up.
    */
-  start(count: number, wish: Wish): Promise<readonly RingNode[]>;
+  start(count: number, placement: Wish): Promise<readonly RingNode[]>;
   /** Terminates a node and deletes its data, which other nodes now hold. Must be idempotent. */
   stop(node: NodeId): Promise<void>;
 }

@@ -20,12 +20,12 @@ import type { NodeClock, NodeId, NodeProbes, Runtime } from "../runtime.ts";
 import {
   type AutoscaleEvent,
   type CapacityNeed,
+  chooseRacks,
   type Decision,
-  decide,
+  decideScaling,
   decodeLoadMessage,
   encodeLoadMessage,
   type LoadReport,
-  racksFor,
 } from "./autoscale-decision.ts";
 import {
   type Autoscale,
@@ -35,8 +35,8 @@ import {
 } from "./autoscale-settings.ts";
 import { planChange } from "./change-plan.ts";
 import { MachinePool, type MachinesParts } from "./machines.ts";
-import { nodesOf, type Ownership, type RingChange } from "./ownership.ts";
-import { stewardOf } from "./steward.ts";
+import { listRingNodes, type Ownership, type RingChange } from "./ownership.ts";
+import { findSteward } from "./steward.ts";
 
 /** These settings must be the same on all nodes. */
 export interface AutoscaleParts {
@@ -55,30 +55,30 @@ interface AutoscalerParts extends Omit<ScalerParts, "settings" | "dismiss">, Aut
 }
 
 /** A load report expires after this many intervals. */
-const SILENT_INTERVALS = 3;
+const REPORT_EXPIRY_INTERVALS = 3;
 /**
  * Planted bugs that let every voter decide. The first alone is harmless, as the ring is changed by
  * compare-and-set.
  */
-const MISTAKES = ["autoscale-all-decide", "two-scalers-act"];
+const ALL_VOTERS_DECIDE_BUGS = ["autoscale-all-decide", "two-scalers-act"];
 
 export class Autoscaler {
   readonly #parts: AutoscalerParts;
   readonly #settings: Autoscale;
-  readonly #rate: Rate;
+  readonly #rate: SlidingRate;
   readonly #dismissal: Dismissal;
   readonly #scaler: Scaler;
   readonly #reports = new Map<NodeId, { readonly atMs: number; readonly report: LoadReport }>();
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   /** Throws ClusterError CLUSTER_SETTINGS, and EngineError. */
   constructor(parts: AutoscalerParts) {
     this.#parts = parts;
     const { runtime, dir, cluster, send } = parts;
-    const settings = mistaken(createAutoscale(parts.settings), runtime.probes);
+    const settings = applyPlantedBugs(createAutoscale(parts.settings), runtime.probes);
     this.#settings = settings;
-    this.#rate = new Rate(runtime.clock, settings.smoothingMs);
+    this.#rate = new SlidingRate(runtime.clock, settings.smoothingMs);
     this.#dismissal = new Dismissal(runtime.files, dir);
     const dismiss = (node: NodeId): void =>
       send(node, encodeLoadMessage({ kind: "dismiss", cluster }));
@@ -86,19 +86,19 @@ export class Autoscaler {
   }
 
   start(): void {
-    this.#stopLooking = this.#parts.runtime.timers.after(this.#settings.intervalMs, () => {
+    this.#cancelTimer = this.#parts.runtime.timers.after(this.#settings.intervalMs, () => {
       this.#tick();
       this.start();
     });
   }
 
   stop(): void {
-    this.#stopLooking?.();
+    this.#cancelTimer?.();
   }
 
   /** Whether this node has promised to take over no more data (I1). */
   get isDismissed(): boolean {
-    return this.#dismissal.isGiven;
+    return this.#dismissal.isRecorded;
   }
 
   /** Called when the ring or its step has changed. */
@@ -110,25 +110,25 @@ export class Autoscaler {
   receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeLoadMessage(payload);
     if (message.cluster !== this.#parts.cluster) return;
-    if (message.kind === "report") this.#heard(from, message);
-    else this.#promise();
+    if (message.kind === "report") this.#recordReport(from, message);
+    else this.#acceptDismissal();
   }
 
-  #promise(): void {
+  #acceptDismissal(): void {
     const { runtime, node } = this.#parts;
-    if (nodesOf(node.ownership).includes(runtime.nodeId)) return;
+    if (listRingNodes(node.ownership).includes(runtime.nodeId)) return;
     try {
-      this.#dismissal.give();
+      this.#dismissal.record();
     } catch (error) {
       // The steward will repeat the dismissal.
       if (!(error instanceof EngineError)) throw error;
     }
   }
 
-  #heard(node: NodeId, told: LoadReport): void {
-    const isDeaf = this.#parts.runtime.probes.isPlanted("autoscale-sees-itself");
+  #recordReport(node: NodeId, received: LoadReport): void {
+    const ignoresOtherNodes = this.#parts.runtime.probes.isPlanted("autoscale-sees-itself");
     const isOther = node !== this.#parts.runtime.nodeId;
-    const report = isDeaf && isOther ? { ...told, requestsPerSecond: 0 } : told;
+    const report = ignoresOtherNodes && isOther ? { ...received, requestsPerSecond: 0 } : received;
     this.#reports.set(node, { atMs: this.#parts.runtime.clock.nowMs(), report });
   }
 
@@ -136,31 +136,40 @@ export class Autoscaler {
     const { runtime, cluster, node, send } = this.#parts;
     const { requests, storedBytes, hints } = node.stats();
     const requestsPerSecond = this.#rate.sample(requests);
-    const place = this.isDismissed ? (hints.pending === 0 ? "done" : "dismissed") : "open";
-    const report = { kind: "report", cluster, requestsPerSecond, storedBytes, place } as const;
-    const stewards = this.#stewards();
+    const dismissalState = this.isDismissed ? (hints.pending === 0 ? "done" : "dismissed") : "open";
+    const report = {
+      kind: "report",
+      cluster,
+      requestsPerSecond,
+      storedBytes,
+      dismissalState,
+    } as const;
+    const stewards = this.#listStewards();
     for (const steward of stewards) {
-      if (steward === runtime.nodeId) this.#heard(steward, report);
+      if (steward === runtime.nodeId) this.#recordReport(steward, report);
       else send(steward, encodeLoadMessage(report));
     }
     if (stewards.includes(runtime.nodeId)) this.#decide();
-    else this.#scaler.forget();
+    else this.#scaler.reset();
   }
 
   /** Returns at most one node, unless a planted bug lets every voter decide. */
-  #stewards(): readonly NodeId[] {
+  #listStewards(): readonly NodeId[] {
     const { runtime, node, isUp } = this.#parts;
     const { probes, nodeId } = runtime;
-    const isMistaken = MISTAKES.some((bug) => probes.isPlanted(bug));
-    if (isMistaken) return node.ownership.voters;
-    const steward = stewardOf(node.ownership, nodeId, isUp);
+    const isBugPlanted = ALL_VOTERS_DECIDE_BUGS.some((bug) => probes.isPlanted(bug));
+    if (isBugPlanted) return node.ownership.voters;
+    const steward = findSteward(node.ownership, nodeId, isUp);
     return steward === undefined ? [] : [steward];
   }
 
   #decide(): void {
     if (this.#isBusy) return;
     this.#isBusy = true;
-    const deciding = this.#scaler.look(this.#parts.node.ownership, this.#recent());
+    const deciding = this.#scaler.evaluate(
+      this.#parts.node.ownership,
+      this.#collectRecentReports(),
+    );
     this.#parts.watch(
       deciding.finally(() => {
         this.#isBusy = false;
@@ -168,12 +177,12 @@ export class Autoscaler {
     );
   }
 
-  #recent(): Map<NodeId, LoadReport> {
-    const bygoneMs =
-      this.#parts.runtime.clock.nowMs() - SILENT_INTERVALS * this.#settings.intervalMs;
+  #collectRecentReports(): Map<NodeId, LoadReport> {
+    const cutoffMs =
+      this.#parts.runtime.clock.nowMs() - REPORT_EXPIRY_INTERVALS * this.#settings.intervalMs;
     const recent = new Map<NodeId, LoadReport>();
     for (const [node, { atMs, report }] of this.#reports) {
-      if (atMs > bygoneMs) recent.set(node, report);
+      if (atMs > cutoffMs) recent.set(node, report);
       else this.#reports.delete(node);
     }
     return recent;
@@ -181,7 +190,7 @@ export class Autoscaler {
 }
 
 /** Applies planted bugs to the settings. */
-function mistaken(settings: Autoscale, probes: NodeProbes): Autoscale {
+function applyPlantedBugs(settings: Autoscale, probes: NodeProbes): Autoscale {
   if (probes.isPlanted("autoscale-ignores-minimum")) return { ...settings, min: 1 };
   if (!probes.isPlanted("autoscale-no-hysteresis")) return settings;
   return { ...settings, tolerance: 0, coolDownMs: 0 };
@@ -212,7 +221,7 @@ interface ScaledNode {
     readonly storedBytes: number;
     readonly hints: { readonly pending: number };
   };
-  beginChange(make: (ownership: Ownership) => RingChange): Promise<Ownership>;
+  beginChange(plan: (ownership: Ownership) => RingChange): Promise<Ownership>;
   abandonChange(): Promise<Ownership>;
 }
 
@@ -248,21 +257,21 @@ class Scaler {
   }
 
   /** Called when another node has become steward. */
-  forget(): void {
+  reset(): void {
     this.#needs.clear();
-    this.#machines.forget();
+    this.#machines.reset();
   }
 
   /** Runs one evaluation. `reports` has the recent reports of all nodes, including this node. */
-  async look(ownership: Ownership, reports: Reports): Promise<void> {
+  async evaluate(ownership: Ownership, reports: Reports): Promise<void> {
     const { settings, runtime } = this.#parts;
     const sinceMs = runtime.clock.nowMs() - this.#changedMs;
     try {
       if (ownership.step !== "stable") {
-        if (sinceMs >= settings.graceMs) await this.#giveUp(ownership, reports);
+        if (sinceMs >= settings.graceMs) await this.#abandonIfStuck(ownership, reports);
         return;
       }
-      if (!settings.isDryRun) await this.#machines.look(nodesOf(ownership), reports);
+      if (!settings.isDryRun) await this.#machines.retireIdle(listRingNodes(ownership), reports);
       // The measured load still reflects the previous ring.
       if (sinceMs < settings.smoothingMs) return;
       for (const [dc, replicas] of this.#replicas()) {
@@ -283,13 +292,13 @@ class Scaler {
 
   /** The highest replica count of any keyspace, by data centre. */
   #replicas(): Map<string, number> {
-    const most = new Map<string, number>();
+    const maxReplicas = new Map<string, number>();
     for (const { replicas } of this.#parts.keyspaces) {
       for (const [dc, count] of Object.entries(replicas)) {
-        if (count > 0) most.set(dc, Math.max(count, most.get(dc) ?? 0));
+        if (count > 0) maxReplicas.set(dc, Math.max(count, maxReplicas.get(dc) ?? 0));
       }
     }
-    return most;
+    return maxReplicas;
   }
 
   #decide(
@@ -303,10 +312,10 @@ class Scaler {
     const needs = this.#needs.get(dc) ?? [];
     this.#needs.set(dc, needs);
     const state = { nowMs, members, replicas, needs, self: runtime.nodeId };
-    const decision = decide(state, reports, settings);
+    const decision = decideScaling(state, reports, settings);
     needs.push({ atMs: nowMs, capacity: decision.need });
     while (needs.length > 1 && needs[1]!.atMs <= nowMs - settings.coolDownMs) needs.shift();
-    const sumOf = (name: "requestsPerSecond" | "storedBytes"): number =>
+    const sumReported = (name: "requestsPerSecond" | "storedBytes"): number =>
       members.reduce((sum, { id }) => sum + (reports.get(id)?.[name] ?? 0), 0);
     onEvent({
       kind: "scaling",
@@ -315,8 +324,8 @@ class Scaler {
       epoch,
       nodes: members.length,
       ...decision,
-      requestsPerSecond: sumOf("requestsPerSecond"),
-      storedBytes: sumOf("storedBytes"),
+      requestsPerSecond: sumReported("requestsPerSecond"),
+      storedBytes: sumReported("storedBytes"),
       isDryRun: settings.isDryRun,
     });
     return decision;
@@ -329,20 +338,20 @@ class Scaler {
     reports: Reports,
   ): Promise<void> {
     if (action === "remove") {
-      await this.#change(ownership, [], which);
+      await this.#changeRing(ownership, [], which);
       return;
     }
-    const coming = this.#machines.comingTo(dc);
-    const lacking = count - coming.length;
-    if (lacking > 0) {
-      const members = [...ownership.ring.nodes, ...coming].filter((node) => node.dc === dc);
-      await this.#machines.start(lacking, { dc, racks: racksFor(members, lacking) });
+    const starting = this.#machines.listStarting(dc);
+    const shortfall = count - starting.length;
+    if (shortfall > 0) {
+      const members = [...ownership.ring.nodes, ...starting].filter((node) => node.dc === dc);
+      await this.#machines.start(shortfall, { dc, racks: chooseRacks(members, shortfall) });
     }
-    const ready = this.#machines.readyFor(dc, reports).slice(0, count);
-    if (ready.length > 0) await this.#change(ownership, ready, []);
+    const ready = this.#machines.listReady(dc, reports).slice(0, count);
+    if (ready.length > 0) await this.#changeRing(ownership, ready, []);
   }
 
-  async #change(
+  async #changeRing(
     { epoch }: Ownership,
     join: readonly RingNode[],
     leave: readonly NodeId[],
@@ -355,17 +364,17 @@ class Scaler {
         throw new ClusterError("CLUSTER_CHANGE", text);
       }
       const { keyspaces, runtime, settings } = this.#parts;
-      const isHasty = leave.length > 0 && runtime.probes.isPlanted("autoscale-ends-at-once");
+      const skipsHandoff = leave.length > 0 && runtime.probes.isPlanted("autoscale-ends-at-once");
       const gone = current.ring.nodes.slice(settings.min).map(({ id }) => id);
-      const request = isHasty ? { gone, force: true } : { join, leave };
+      const request = skipsHandoff ? { gone, force: true } : { join, leave };
       return planChange(current, keyspaces, request, runtime.random).change;
     });
   }
 
-  async #giveUp({ ring, change, step }: Ownership, reports: Reports): Promise<void> {
+  async #abandonIfStuck({ ring, change, step }: Ownership, reports: Reports): Promise<void> {
     const members = new Set(ring.nodes.map(({ id }) => id));
     const isMissing = ({ id }: RingNode): boolean =>
-      !members.has(id) && reports.get(id)?.place !== "open";
+      !members.has(id) && reports.get(id)?.dismissalState !== "open";
     if (step === "transfer" && change!.ring.nodes.some(isMissing))
       await this.#parts.node.abandonChange();
   }
@@ -373,11 +382,11 @@ class Scaler {
 
 // The rate of a counter per second, over a sliding window.
 
-class Rate {
+class SlidingRate {
   readonly #clock: Pick<NodeClock, "nowMs">;
   readonly #windowMs: number;
   /** Samples, oldest first. The first one is as old as the window, or the oldest available. */
-  readonly #looks: { readonly atMs: number; readonly count: number }[] = [];
+  readonly #samples: { readonly atMs: number; readonly count: number }[] = [];
 
   constructor(clock: Pick<NodeClock, "nowMs">, windowMs: number) {
     this.#clock = clock;
@@ -389,11 +398,11 @@ class Rate {
    * shorter. `count` must never decrease.
    */
   sample(count: number): number {
-    const looks = this.#looks;
+    const samples = this.#samples;
     const atMs = this.#clock.nowMs();
-    looks.push({ atMs, count });
-    while (looks.length > 2 && looks[1]!.atMs <= atMs - this.#windowMs) looks.shift();
-    const first = looks[0]!;
+    samples.push({ atMs, count });
+    while (samples.length > 2 && samples[1]!.atMs <= atMs - this.#windowMs) samples.shift();
+    const first = samples[0]!;
     return atMs === first.atMs ? 0 : ((count - first.count) * 1000) / (atMs - first.atMs);
   }
 }
@@ -401,37 +410,41 @@ class Rate {
 // A dismissal is a node's promise to take over no more data, so that it can be terminated. The
 // promise is durable, since the node may restart before it is terminated.
 
-const FILE = "DISMISSED";
+const DISMISSAL_FILE = "DISMISSED";
 
 class Dismissal {
   readonly #files: FileSystem;
   readonly #dir: string;
-  #isGiven: boolean;
+  #isRecorded: boolean;
 
   /** Throws EngineError. */
   constructor(files: FileSystem, dir: string) {
     this.#files = files;
     this.#dir = dir;
     try {
-      this.#isGiven = readReplaced(files, dir, FILE) !== undefined;
+      this.#isRecorded = readReplaced(files, dir, DISMISSAL_FILE) !== undefined;
     } catch (error) {
-      throw ioError(error, "cannot read the dismissal marker", path.join(dir, FILE));
+      throw ioError(error, "cannot read the dismissal marker", path.join(dir, DISMISSAL_FILE));
     }
   }
 
-  get isGiven(): boolean {
-    return this.#isGiven;
+  get isRecorded(): boolean {
+    return this.#isRecorded;
   }
 
   /** Records the dismissal durably. Throws EngineError. */
-  give(): void {
-    if (this.#isGiven) return;
+  record(): void {
+    if (this.#isRecorded) return;
     try {
       makeFolder(this.#files, this.#dir);
-      replaceFile(this.#files, this.#dir, FILE, new Uint8Array(0));
+      replaceFile(this.#files, this.#dir, DISMISSAL_FILE, new Uint8Array(0));
     } catch (error) {
-      throw ioError(error, "cannot write the dismissal marker", path.join(this.#dir, FILE));
+      throw ioError(
+        error,
+        "cannot write the dismissal marker",
+        path.join(this.#dir, DISMISSAL_FILE),
+      );
     }
-    this.#isGiven = true;
+    this.#isRecorded = true;
   }
 }

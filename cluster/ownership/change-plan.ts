@@ -2,7 +2,7 @@
 // lost.
 
 import { ClusterError } from "../errors.ts";
-import { type Keyspace, mostReplicas } from "../keyspace.ts";
+import { computeMaxReplicas, type Keyspace } from "../keyspace.ts";
 import { fixedPartitions } from "../ring/fixed-partitions.ts";
 import { type Imbalance, idealShare, movedShare, plan, type RingPlan } from "../ring/plan.ts";
 import { PreferenceLists } from "../ring/preference-list.ts";
@@ -17,7 +17,7 @@ import {
 import type { RingStrategy, Violations } from "../ring/strategy.ts";
 import type { NodeId, RandomStream } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
-import { type Ownership, type RingChange, votersFor } from "./ownership.ts";
+import { chooseRegisterVoters, type Ownership, type RingChange } from "./ownership.ts";
 
 export interface ChangePreview {
   /** All nodes of the next ring, sorted by id. */
@@ -40,15 +40,15 @@ export function planChange(
   request: ChangeRequest,
   random: RandomStream,
 ): { readonly change: RingChange; readonly preview: ChangePreview } {
-  const nodes = nodesAfter(ring, request);
+  const nodes = computeNextNodes(ring, request);
   const { gone = [], force = false } = request;
   if (!force) checkCentres(ring, nodes, keyspaces);
   const losses = checkLosses(ring, keyspaces, nodes, request);
-  const { moves, imbalance, violations, ring: next } = planned(ring, nodes, keyspaces, random);
-  if (next === ring) throw refusal("the request would not change the ring");
+  const { moves, imbalance, violations, ring: next } = planRing(ring, nodes, keyspaces, random);
+  if (next === ring) throw createChangeError("the request would not change the ring");
   const shares = { movedShare: movedShare(moves), idealShare: idealShare(ring.nodes, nodes) };
   return {
-    change: { ring: next, voters: votersFor(next, voters), gone },
+    change: { ring: next, voters: chooseRegisterVoters(next, voters), gone },
     preview: { nodes, ...shares, imbalance, violations, losses },
   };
 }
@@ -59,33 +59,39 @@ function checkCentres(
   nodes: readonly RingNode[],
   keyspaces: readonly Keyspace[],
 ): void {
-  const most = mostReplicas(keyspaces);
+  const maxReplicas = computeMaxReplicas(keyspaces);
   const before = new Set(ring.nodes.map(({ id }) => id));
   for (const { id, dc } of nodes) {
-    if (before.has(id) || (most[dc] ?? 0) > 0) continue;
-    const known = Object.keys(most).filter((name) => most[name]! > 0);
-    throw refusal(
+    if (before.has(id) || (maxReplicas[dc] ?? 0) > 0) continue;
+    const known = Object.keys(maxReplicas).filter((name) => maxReplicas[name]! > 0);
+    throw createChangeError(
       `${id} is in data centre ${dc}, where no keyspace has replicas; use one of ` +
         `${known.join(", ")}, or retry with \`force\``,
     );
   }
 }
 
-function planned(
+function planRing(
   ring: Ring,
   nodes: readonly RingNode[],
   keyspaces: readonly Keyspace[],
   random: RandomStream,
 ): RingPlan {
   try {
-    return plan(ring, nodes, { replicas: mostReplicas(keyspaces) }, strategyOf(ring), random);
+    return plan(
+      ring,
+      nodes,
+      { replicas: computeMaxReplicas(keyspaces) },
+      createStrategy(ring),
+      random,
+    );
   } catch (error) {
-    if (error instanceof RingError) throw refusal(error.message);
+    if (error instanceof RingError) throw createChangeError(error.message);
     throw error;
   }
 }
 
-function strategyOf({ strategy, tokens, nodes }: Ring): RingStrategy {
+function createStrategy({ strategy, tokens, nodes }: Ring): RingStrategy {
   return strategy === "fixed-partitions"
     ? fixedPartitions(tokens.length)
     : randomTokens(Math.max(1, Math.round(tokens.length / nodes.length)));
@@ -116,52 +122,57 @@ export interface ChangeRequest {
  * All nodes of the next ring, which may equal the current ones.
  * @throws ClusterError CLUSTER_CHANGE
  */
-function nodesAfter(ring: Ring, request: ChangeRequest): readonly RingNode[] {
+function computeNextNodes(ring: Ring, request: ChangeRequest): readonly RingNode[] {
   const { join = [], leave = [], replace = [], weights = {}, gone = [] } = request;
-  const left = new Map(ring.nodes.map((node) => [node.id, node]));
-  const take = (id: NodeId): RingNode => {
-    const node = left.get(id);
-    if (node === undefined) throw notThere(ring, id);
-    left.delete(id);
+  const remaining = new Map(ring.nodes.map((node) => [node.id, node]));
+  const removeNode = (id: NodeId): RingNode => {
+    const node = remaining.get(id);
+    if (node === undefined) throw createUnknownNodeError(ring, id);
+    remaining.delete(id);
     return node;
   };
-  const coming = [...join, ...replace.map(({ old, by }) => ({ ...take(old), ...by }))];
-  const changed = Object.entries(weights).map(([id, capacity]) => ({ ...take(id), capacity }));
+  const joining = [...join, ...replace.map(({ old, by }) => ({ ...removeNode(old), ...by }))];
+  const changed = Object.entries(weights).map(([id, capacity]) => ({
+    ...removeNode(id),
+    capacity,
+  }));
   const replaced = new Set(replace.map(({ old }) => old));
-  for (const id of new Set([...leave, ...gone])) if (!replaced.has(id)) take(id);
-  for (const { id } of coming) {
+  for (const id of new Set([...leave, ...gone])) if (!replaced.has(id)) removeNode(id);
+  for (const { id } of joining) {
     if (typeof id !== "string" || !NODE_NAME.test(id)) {
-      const cure = 'use 1 to 64 letters, digits or characters from "._-"';
-      throw refusal(`invalid node name ${JSON.stringify(id)}; ${cure}`);
+      const advice = 'use 1 to 64 letters, digits or characters from "._-"';
+      throw createChangeError(`invalid node name ${JSON.stringify(id)}; ${advice}`);
     }
     if (hasNode(ring, id)) {
-      throw refusal(`${id} is already in the ring; use a unique name for the new node`);
+      throw createChangeError(`${id} is already in the ring; use a unique name for the new node`);
     }
   }
-  const nodes = [...left.values(), ...changed, ...coming];
+  const nodes = [...remaining.values(), ...changed, ...joining];
   if (nodes.length === 0) {
-    throw refusal(
+    throw createChangeError(
       "cannot remove all nodes, because all data would be lost; to shut down a cluster, stop it",
     );
   }
   try {
     return checkNodes(nodes);
   } catch (error) {
-    if (error instanceof RingError) throw refusal(error.message);
+    if (error instanceof RingError) throw createChangeError(error.message);
     throw error;
   }
 }
 
 /** Creates the error for a ring change that cannot be made. */
-export function refusal(what: string): ClusterError {
-  return new ClusterError("CLUSTER_CHANGE", what);
+export function createChangeError(message: string): ClusterError {
+  return new ClusterError("CLUSTER_CHANGE", message);
 }
 
-function notThere(ring: Ring, id: NodeId): ClusterError {
+function createUnknownNodeError(ring: Ring, id: NodeId): ClusterError {
   if (hasNode(ring, id))
-    return refusal(`${id} appears more than once in the request; specify one change per node`);
+    return createChangeError(
+      `${id} appears more than once in the request; specify one change per node`,
+    );
   const known = ring.nodes.map((node) => node.id).join(", ");
-  return refusal(`${id} is not in the ring; its nodes are ${known}`);
+  return createChangeError(`${id} is not in the ring; its nodes are ${known}`);
 }
 
 function hasNode(ring: Ring, id: NodeId): boolean {
@@ -188,67 +199,76 @@ export function checkLosses(
   { gone = [], force = false }: Pick<ChangeRequest, "gone" | "force">,
 ): readonly string[] {
   const losses = keyspaces.flatMap((keyspace) => [
-    ...goneWrites(ring, keyspace, new Set(gone)),
-    ...lackingNodes(ring, keyspace, after),
+    ...describeLostWrites(ring, keyspace, new Set(gone)),
+    ...describeMissingReplicas(ring, keyspace, after),
   ]);
   if (losses.length === 0 || force) return losses;
-  throw refusal(`${losses.join("; ")}; to accept this, retry with \`force\``);
+  throw createChangeError(`${losses.join("; ")}; to accept this, retry with \`force\``);
 }
 
-function goneWrites(ring: Ring, { name, replicas }: Keyspace, gone: ReadonlySet<NodeId>): string[] {
+function describeLostWrites(
+  ring: Ring,
+  { name, replicas }: Keyspace,
+  gone: ReadonlySet<NodeId>,
+): string[] {
   if (gone.size === 0) return [];
   const dcs = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
   const lists = new PreferenceLists(ring, replicas);
   const holders = new Set<NodeId>();
   let lost = 0;
-  let doubtful = 0;
+  let atRisk = 0;
   for (let vnode = 0; vnode < ring.tokens.length; vnode++) {
     const { nodes } = lists.at(vnode);
     const missing = nodes.filter((node) => gone.has(node));
     if (missing.length === nodes.length) lost++;
-    else if (restsOn(missing, dcs, replicas)) doubtful++;
+    else if (formsWriteQuorum(missing, dcs, replicas)) atRisk++;
     else continue;
     for (const node of missing) holders.add(node);
   }
   if (holders.size === 0) return [];
-  const of = `of ${ring.tokens.length} partitions of keyspace ${name}`;
-  const all = lost === 0 ? [] : [`loses all replicas of ${lost}`];
-  const some = doubtful === 0 ? [] : [`may lose acknowledged writes in ${doubtful}`];
-  return [`removing ${[...holders].sort().join(", ")} ${[...all, ...some].join(" and ")} ${of}`];
+  const suffix = `of ${ring.tokens.length} partitions of keyspace ${name}`;
+  const totalLoss = lost === 0 ? [] : [`loses all replicas of ${lost}`];
+  const partialLoss = atRisk === 0 ? [] : [`may lose acknowledged writes in ${atRisk}`];
+  return [
+    `removing ${[...holders].sort().join(", ")} ` +
+      `${[...totalLoss, ...partialLoss].join(" and ")} ${suffix}`,
+  ];
 }
 
 /** Whether a write may have been acknowledged by these replicas only. */
-function restsOn(
+function formsWriteQuorum(
   nodes: readonly NodeId[],
   dcs: ReadonlyMap<NodeId, string>,
   replicas: ReplicationRule,
 ): boolean {
-  const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
-  if (nodes.length >= quorumOf(n)) return true;
-  return Object.entries(replicas).some(([dc, of]) => {
-    return of > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= quorumOf(of);
+  const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
+  if (nodes.length >= computeQuorum(n)) return true;
+  return Object.entries(replicas).some(([dc, count]) => {
+    return count > 1 && nodes.filter((node) => dcs.get(node) === dc).length >= computeQuorum(count);
   });
 }
 
-function lackingNodes(
+function describeMissingReplicas(
   ring: Ring,
   { name, replicas }: Keyspace,
   after: readonly RingNode[],
 ): string[] {
-  const wanted = Object.entries(replicas).filter(([, count]) => count > 0);
-  const countOf = (nodes: readonly RingNode[], dc: string): number =>
+  const replicated = Object.entries(replicas).filter(([, count]) => count > 0);
+  const countNodes = (nodes: readonly RingNode[], dc: string): number =>
     nodes.filter((it) => it.dc === dc).length;
-  if (wanted.every(([dc]) => countOf(after, dc) === 0)) {
-    const cure = "add another node first";
-    throw refusal(`keyspace ${name} would have no node left to hold a replica; ${cure}`);
+  if (replicated.every(([dc]) => countNodes(after, dc) === 0)) {
+    const advice = "add another node first";
+    throw createChangeError(
+      `keyspace ${name} would have no node left to hold a replica; ${advice}`,
+    );
   }
-  return wanted.flatMap(([dc, count]) => {
-    const left = countOf(after, dc);
-    if (left >= Math.min(count, countOf(ring.nodes, dc))) return [];
+  return replicated.flatMap(([dc, count]) => {
+    const left = countNodes(after, dc);
+    if (left >= Math.min(count, countNodes(ring.nodes, dc))) return [];
     return [`keyspace ${name} requires ${count} replicas in ${dc}, but only ${left} would remain`];
   });
 }
 
-function quorumOf(replicas: number): number {
+function computeQuorum(replicas: number): number {
   return Math.floor(replicas / 2) + 1;
 }

@@ -18,16 +18,16 @@ import { ClusterError } from "../errors.ts";
 import { RingError } from "../ring/ring.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Introduction } from "./admission.ts";
-import { decodeOwnership, encodeOwnership, nodesOf, type Ownership } from "./ownership.ts";
+import { decodeOwnership, encodeOwnership, listRingNodes, type Ownership } from "./ownership.ts";
 import { OwnershipFile } from "./ownership-file.ts";
 import type { OwnershipMessageBody } from "./ownership-messages.ts";
 
 /** The time between two requests for a newer ownership that another node has reported. */
-const ASK_EVERY_MS = 500;
+const REQUEST_INTERVAL_MS = 500;
 /** The shortest time between two replies to a node whose requests have an older epoch. */
-const TELL_EVERY_MS = 100;
+const REPLY_INTERVAL_MS = 100;
 /** While no newer epoch has been reported, a random node is queried once in this many intervals. */
-const ASK_ANYBODY = 4;
+const RANDOM_QUERY_INTERVALS = 4;
 
 export interface FollowerParts {
   readonly runtime: Runtime;
@@ -57,13 +57,13 @@ export class Follower {
   readonly #file: OwnershipFile;
   #current: Ownership | undefined;
   /** The highest epoch that another node has reported, and that node. */
-  #heardEpoch = 0;
-  #heardFrom: NodeId | undefined;
-  #questions = 0;
+  #reportedEpoch = 0;
+  #reportedBy: NodeId | undefined;
+  #ticks = 0;
   /** For each node, the time until which its requests with a different epoch get no reply. */
   readonly #quietUntilMs = new Map<NodeId, number>();
-  #stopAsking: (() => void) | undefined;
-  #isLettingGo = false;
+  #cancelTimer: (() => void) | undefined;
+  #isReleasingData = false;
 
   constructor(parts: FollowerParts) {
     this.#parts = parts;
@@ -85,23 +85,23 @@ export class Follower {
     const { cluster } = this.#parts;
     const known = this.#file.read();
     if (known !== undefined && known.cluster !== cluster) {
-      throw strange(
+      throw createForeignFolderError(
         `cluster ${known.cluster}, not ${cluster}; use a separate folder for this node`,
       );
     }
     if (known !== undefined && founding !== undefined && known.founding !== founding.founding) {
-      const cure = "remove the ring from the node's settings, or use an empty folder";
-      throw strange(`a cluster that was created with a different ring; ${cure}`);
+      const advice = "remove the ring from the node's settings, or use an empty folder";
+      throw createForeignFolderError(`a cluster that was created with a different ring; ${advice}`);
     }
     // Do not rewrite an ownership that is already on disk, since the disk may be full.
-    if (known !== undefined) this.#use(known);
+    if (known !== undefined) this.#activate(known);
     else if (founding !== undefined) this.#storeAndActivate(founding);
-    this.#askLater(0);
+    this.#scheduleRequest(0);
     return known !== undefined;
   }
 
   stop(): void {
-    this.#stopAsking?.();
+    this.#cancelTimer?.();
   }
 
   /**
@@ -113,38 +113,39 @@ export class Follower {
     const isOurs = ownership.cluster === this.#parts.cluster && ownership.founding === founding;
     assert(isOurs, "the ownership must belong to this cluster");
     if (ownership.epoch <= epoch) return false;
-    if (!this.#isContinued(ownership)) {
-      if (this.#isLettingGo) return false;
-      const isFree = this.#parts.letGo();
-      if (isFree instanceof Promise) this.#parts.watch(this.#keepAfter(isFree, ownership));
-      if (isFree !== true) return false;
+    if (!this.#isMembershipUnchanged(ownership)) {
+      if (this.#isReleasingData) return false;
+      const isReleased = this.#parts.letGo();
+      if (isReleased instanceof Promise)
+        this.#parts.watch(this.#adoptAfterRelease(isReleased, ownership));
+      if (isReleased !== true) return false;
     }
-    return this.#keep(ownership);
+    return this.#tryAdopt(ownership);
   }
 
   /**
    * Whether this node's ring membership is unchanged in the new ownership, so its data is valid.
    */
-  #isContinued({ since }: Ownership): boolean {
+  #isMembershipUnchanged({ since }: Ownership): boolean {
     const { runtime } = this.#parts;
     const { nodeId, probes } = runtime;
     if (this.#current === undefined || probes.isPlanted("old-members-keep-all")) return true;
     return this.#current.since[nodeId] === since[nodeId];
   }
 
-  async #keepAfter(lettingGo: Promise<boolean>, ownership: Ownership): Promise<void> {
-    this.#isLettingGo = true;
+  async #adoptAfterRelease(release: Promise<boolean>, ownership: Ownership): Promise<void> {
+    this.#isReleasingData = true;
     try {
-      if (await lettingGo) this.#keep(ownership);
+      if (await release) this.#tryAdopt(ownership);
     } catch (error) {
       // The ownership will be requested again.
       if (!(error instanceof EngineError)) throw error;
     } finally {
-      this.#isLettingGo = false;
+      this.#isReleasingData = false;
     }
   }
 
-  #keep(ownership: Ownership): boolean {
+  #tryAdopt(ownership: Ownership): boolean {
     try {
       this.#storeAndActivate(ownership);
       return true;
@@ -157,10 +158,10 @@ export class Follower {
 
   #storeAndActivate(ownership: Ownership): void {
     this.#file.write(ownership);
-    this.#use(ownership);
+    this.#activate(ownership);
   }
 
-  #use(ownership: Ownership): void {
+  #activate(ownership: Ownership): void {
     this.#current = ownership;
     this.#quietUntilMs.clear();
     this.#parts.adopt(ownership);
@@ -170,18 +171,18 @@ export class Follower {
   heardOf(node: NodeId, epoch: number): void {
     const known = this.#current?.epoch ?? 0;
     if (epoch < known) this.tell(node);
-    if (epoch <= known || epoch < this.#heardEpoch) return;
-    const isNews = epoch > this.#heardEpoch;
-    this.#heardEpoch = epoch;
-    this.#heardFrom = node;
-    if (isNews) this.#ask(node);
+    if (epoch <= known || epoch < this.#reportedEpoch) return;
+    const isHighest = epoch > this.#reportedEpoch;
+    this.#reportedEpoch = epoch;
+    this.#reportedBy = node;
+    if (isHighest) this.#requestOwnership(node);
   }
 
   /** Called for each request with a different epoch. Rate-limited, as there may be thousands. */
   onOtherEpoch(node: NodeId, epoch: number): void {
     const nowMs = this.#parts.runtime.clock.nowMs();
     if (nowMs < (this.#quietUntilMs.get(node) ?? 0)) return;
-    this.#quietUntilMs.set(node, nowMs + TELL_EVERY_MS);
+    this.#quietUntilMs.set(node, nowMs + REPLY_INTERVAL_MS);
     this.heardOf(node, epoch);
   }
 
@@ -207,11 +208,11 @@ export class Follower {
         return;
       case "tell":
       case "welcome":
-        this.#told(message.text);
+        this.#handleOwnership(message.text);
         return;
       case "poll":
         this.heardOf(from, message.epoch);
-        this.#polled(from);
+        this.#respondToPoll(from);
         return;
       case "polled":
         this.heardOf(from, message.epoch);
@@ -220,7 +221,7 @@ export class Follower {
     }
   }
 
-  #told(text: string): void {
+  #handleOwnership(text: string): void {
     let ownership: Ownership;
     try {
       ownership = decodeOwnership(text);
@@ -231,7 +232,7 @@ export class Follower {
     this.learn(ownership);
   }
 
-  #polled(from: NodeId): void {
+  #respondToPoll(from: NodeId): void {
     const current = this.#current;
     if (current === undefined) return;
     // An ownership that `learn` has accepted is durable (I2).
@@ -239,32 +240,32 @@ export class Follower {
     this.#parts.send(from, { kind: "polled", epoch: current.epoch, whyBusy });
   }
 
-  #askLater(delayMs: number): void {
-    this.#stopAsking = this.#parts.runtime.timers.after(delayMs, () => {
-      this.#askAgain();
-      this.#askLater(ASK_EVERY_MS);
+  #scheduleRequest(delayMs: number): void {
+    this.#cancelTimer = this.#parts.runtime.timers.after(delayMs, () => {
+      this.#requestIfDue();
+      this.#scheduleRequest(REQUEST_INTERVAL_MS);
     });
   }
 
   /** Queries the node that reported a newer epoch, or occasionally a random node. */
-  #askAgain(): void {
+  #requestIfDue(): void {
     const { runtime } = this.#parts;
-    const question = this.#questions++;
+    const tick = this.#ticks++;
     const known = this.#current;
-    if (this.#heardEpoch > (known?.epoch ?? 0)) {
-      this.#ask(this.#heardFrom!);
+    if (this.#reportedEpoch > (known?.epoch ?? 0)) {
+      this.#requestOwnership(this.#reportedBy!);
       return;
     }
-    if (known === undefined || question % ASK_ANYBODY > 0) return;
-    const others = nodesOf(known).filter((node) => node !== runtime.nodeId);
-    if (others.length > 0) this.#ask(others[runtime.random.nextBelow(others.length)]!);
+    if (known === undefined || tick % RANDOM_QUERY_INTERVALS > 0) return;
+    const others = listRingNodes(known).filter((node) => node !== runtime.nodeId);
+    if (others.length > 0) this.#requestOwnership(others[runtime.random.nextBelow(others.length)]!);
   }
 
-  #ask(node: NodeId): void {
+  #requestOwnership(node: NodeId): void {
     this.#parts.send(node, { kind: "ask", epoch: this.#current?.epoch ?? 0 });
   }
 }
 
-function strange(whose: string): ClusterError {
-  return new ClusterError("CLUSTER_SETTINGS", `the node's folder belongs to ${whose}`);
+function createForeignFolderError(owner: string): ClusterError {
+  return new ClusterError("CLUSTER_SETTINGS", `the node's folder belongs to ${owner}`);
 }

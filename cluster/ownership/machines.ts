@@ -27,13 +27,13 @@ export interface MachinesParts {
   readonly onEvent: (event: MachineEvent | ScalingFailedEvent) => void;
 }
 
-interface Coming {
+interface StartingMachine {
   readonly node: RingNode;
   readonly sinceMs: number;
 }
 
 /** A node that is neither on the ring nor about to join it. */
-interface Idle {
+interface IdleMachine {
   readonly sinceMs: number;
   /** The last event that was emitted for the node. */
   step: MachineEvent["step"] | undefined;
@@ -41,68 +41,71 @@ interface Idle {
 
 export class MachinePool {
   readonly #parts: MachinesParts;
-  readonly #coming = new Map<NodeId, Coming>();
-  readonly #idle = new Map<NodeId, Idle>();
+  readonly #starting = new Map<NodeId, StartingMachine>();
+  readonly #idle = new Map<NodeId, IdleMachine>();
 
   constructor(parts: MachinesParts) {
     this.#parts = parts;
   }
 
   /** The nodes that were started to join a data centre. */
-  comingTo(dc: string): readonly RingNode[] {
-    return [...this.#coming.values()].flatMap(({ node }) => (node.dc === dc ? [node] : []));
+  listStarting(dc: string): readonly RingNode[] {
+    return [...this.#starting.values()].flatMap(({ node }) => (node.dc === dc ? [node] : []));
   }
 
   /** Returns the started nodes that have reported, or no nodes while some are still expected. */
-  readyFor(dc: string, reports: ReadonlyMap<NodeId, LoadReport>): readonly RingNode[] {
-    const coming = [...this.#coming.values()].filter(({ node }) => node.dc === dc);
-    const lateMs = this.#parts.clock.nowMs() - this.#parts.graceMs / 2;
-    const isAwaited = ({ node, sinceMs }: Coming): boolean =>
-      !reports.has(node.id) && sinceMs > lateMs;
-    if (coming.some(isAwaited)) return [];
-    return coming.flatMap(({ node }) => (reports.has(node.id) ? [node] : []));
+  listReady(dc: string, reports: ReadonlyMap<NodeId, LoadReport>): readonly RingNode[] {
+    const starting = [...this.#starting.values()].filter(({ node }) => node.dc === dc);
+    const cutoffMs = this.#parts.clock.nowMs() - this.#parts.graceMs / 2;
+    const isAwaited = ({ node, sinceMs }: StartingMachine): boolean =>
+      !reports.has(node.id) && sinceMs > cutoffMs;
+    if (starting.some(isAwaited)) return [];
+    return starting.flatMap(({ node }) => (reports.has(node.id) ? [node] : []));
   }
 
-  async start(count: number, wish: Wish): Promise<void> {
-    const started = await this.#asked(this.#parts.provider.start(count, wish));
+  async start(count: number, placement: Wish): Promise<void> {
+    const started = await this.#callProvider(this.#parts.provider.start(count, placement));
     for (const node of started ?? []) {
-      this.#coming.set(node.id, { node, sinceMs: this.#parts.clock.nowMs() });
-      this.#tell(node.id, "started");
+      this.#starting.set(node.id, { node, sinceMs: this.#parts.clock.nowMs() });
+      this.#emitStep(node.id, "started");
     }
   }
 
   /** Dismisses and stops idle machines. `reports` has the recent reports of all nodes. */
-  async look(members: readonly NodeId[], reports: ReadonlyMap<NodeId, LoadReport>): Promise<void> {
+  async retireIdle(
+    members: readonly NodeId[],
+    reports: ReadonlyMap<NodeId, LoadReport>,
+  ): Promise<void> {
     const { graceMs, dismiss } = this.#parts;
     const nowMs = this.#parts.clock.nowMs();
     this.#expire(members, reports, nowMs);
-    for (const [id, { place }] of reports) {
-      if (members.includes(id) || this.#coming.has(id)) continue;
+    for (const [id, { dismissalState }] of reports) {
+      if (members.includes(id) || this.#starting.has(id)) continue;
       const idle = this.#idle.get(id) ?? { sinceMs: nowMs, step: undefined };
       this.#idle.set(id, idle);
-      if (place === "done") {
+      if (dismissalState === "done") {
         // The last report of a stopped node stays in `reports` for a while.
         if (idle.step !== "stopped") await this.#stop(id, idle);
       } else if (nowMs - idle.sinceMs >= graceMs) {
         // The dismissal is repeated, as messages may be lost.
         dismiss(id);
-        if (idle.step === undefined) this.#tell(id, "dismissed");
+        if (idle.step === undefined) this.#emitStep(id, "dismissed");
         idle.step = "dismissed";
       }
     }
   }
 
   /** Clears the pool when another node becomes steward. */
-  forget(): void {
-    this.#coming.clear();
+  reset(): void {
+    this.#starting.clear();
     this.#idle.clear();
   }
 
-  async #stop(id: NodeId, idle: Idle): Promise<void> {
-    const isAsked = await this.#asked(this.#parts.provider.stop(id).then(() => true));
-    if (isAsked !== true) return;
+  async #stop(id: NodeId, idle: IdleMachine): Promise<void> {
+    const isStopped = await this.#callProvider(this.#parts.provider.stop(id).then(() => true));
+    if (isStopped !== true) return;
     idle.step = "stopped";
-    this.#tell(id, "stopped");
+    this.#emitStep(id, "stopped");
   }
 
   #expire(
@@ -110,13 +113,13 @@ export class MachinePool {
     reports: ReadonlyMap<NodeId, LoadReport>,
     nowMs: number,
   ): void {
-    for (const id of members) this.#coming.delete(id);
-    for (const [id, { sinceMs }] of this.#coming) {
+    for (const id of members) this.#starting.delete(id);
+    for (const [id, { sinceMs }] of this.#starting) {
       // An earlier steward may have dismissed it.
-      const isOpen = (reports.get(id)?.place ?? "open") === "open";
+      const isOpen = (reports.get(id)?.dismissalState ?? "open") === "open";
       if (isOpen && nowMs - sinceMs < this.#parts.graceMs) continue;
-      this.#coming.delete(id);
-      if (!reports.has(id)) this.#tell(id, "missing");
+      this.#starting.delete(id);
+      if (!reports.has(id)) this.#emitStep(id, "missing");
     }
     for (const id of this.#idle.keys()) {
       if (members.includes(id) || !reports.has(id)) this.#idle.delete(id);
@@ -127,7 +130,7 @@ export class MachinePool {
    * Awaits a provider call. A failure is reported and returns undefined; a later evaluation
    * retries.
    */
-  async #asked<T>(work: Promise<T>): Promise<T | undefined> {
+  async #callProvider<T>(work: Promise<T>): Promise<T | undefined> {
     try {
       return await work;
     } catch (error) {
@@ -137,7 +140,7 @@ export class MachinePool {
     }
   }
 
-  #tell(node: NodeId, step: MachineEvent["step"]): void {
+  #emitStep(node: NodeId, step: MachineEvent["step"]): void {
     this.#parts.onEvent({ kind: "machine", atMs: this.#parts.clock.nowMs(), node, step });
   }
 }

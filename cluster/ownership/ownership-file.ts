@@ -17,13 +17,13 @@ import { ClusterError } from "../errors.ts";
 import { RingError } from "../ring/ring.ts";
 import {
   decodeIntroduction,
+  describeKeyspaceDifference,
   encodeIntroduction,
   type Introduction,
-  keyspaceDifference,
 } from "./admission.ts";
 import { decodeOwnership, encodeOwnership, type Ownership } from "./ownership.ts";
 
-export const OWNERSHIP_NAME = "OWNERSHIP";
+export const OWNERSHIP_FILE_NAME = "OWNERSHIP";
 const CHECKSUM_DIGITS = 8;
 
 export class OwnershipFile {
@@ -45,17 +45,17 @@ export class OwnershipFile {
    * has different keyspaces.
    */
   read(): Ownership | undefined {
-    const file = path.join(this.#dir, OWNERSHIP_NAME);
+    const file = path.join(this.#dir, OWNERSHIP_FILE_NAME);
     let bytes: Uint8Array | undefined;
     try {
-      bytes = readReplaced(this.#files, this.#dir, OWNERSHIP_NAME);
+      bytes = readReplaced(this.#files, this.#dir, OWNERSHIP_FILE_NAME);
     } catch (error) {
       throw ioError(error, "cannot read the ownership file", file);
     }
     if (bytes === undefined) return undefined;
-    const text = textOf(bytes);
+    const text = extractVerifiedText(bytes);
     try {
-      if (text !== undefined) return this.#open(text);
+      if (text !== undefined) return this.#parse(text);
     } catch (error) {
       if (!(error instanceof RingError)) throw error;
     }
@@ -71,44 +71,48 @@ export class OwnershipFile {
   /** Writes the ownership durably. Throws EngineError. */
   write(ownership: Ownership): void {
     const text = `${encodeOwnership(ownership)}\n${encodeIntroduction(this.#introduction)}`;
-    const bytes = new TextEncoder().encode(`${checksumOf(text)} ${text}`);
+    const bytes = new TextEncoder().encode(`${formatChecksum(text)} ${text}`);
     try {
       makeFolder(this.#files, this.#dir);
-      replaceFile(this.#files, this.#dir, OWNERSHIP_NAME, bytes);
+      replaceFile(this.#files, this.#dir, OWNERSHIP_FILE_NAME, bytes);
     } catch (error) {
-      throw ioError(error, "cannot write the ownership file", path.join(this.#dir, OWNERSHIP_NAME));
+      throw ioError(
+        error,
+        "cannot write the ownership file",
+        path.join(this.#dir, OWNERSHIP_FILE_NAME),
+      );
     }
   }
 
-  #open(text: string): Ownership {
+  #parse(text: string): Ownership {
     const [ownership = "", introduction = ""] = text.split("\n");
     const { node, keyspaces } = decodeIntroduction(introduction);
     const ours = this.#introduction;
     // Durability may differ, as it does not affect the stored format.
     const difference =
       node === ours.node
-        ? keyspaceDifference(ours.keyspaces, keyspaces, "durability")
+        ? describeKeyspaceDifference(ours.keyspaces, keyspaces, "durability")
         : `the folder belongs to node ${node}`;
     if (difference === undefined) return decodeOwnership(ownership);
-    const cure = "start the node with its previous settings, or with an empty folder";
+    const advice = "start the node with its previous settings, or with an empty folder";
     const message = `node ${ours.node} does not match its folder ${this.#dir}`;
-    throw new ClusterError("CLUSTER_SETTINGS", `${message}: ${difference}; ${cure}`);
+    throw new ClusterError("CLUSTER_SETTINGS", `${message}: ${difference}; ${advice}`);
   }
 }
 
 /** Whether the checksum of an ownership file is correct. */
-export function isOwnershipWhole(bytes: Uint8Array): boolean {
-  return textOf(bytes) !== undefined;
+export function isOwnershipFileIntact(bytes: Uint8Array): boolean {
+  return extractVerifiedText(bytes) !== undefined;
 }
 
 /** Returns the file's content after the checksum; undefined if the checksum does not match. */
-function textOf(bytes: Uint8Array): string | undefined {
+function extractVerifiedText(bytes: Uint8Array): string | undefined {
   const text = new TextDecoder().decode(bytes.subarray(CHECKSUM_DIGITS + 1));
   const written = new TextDecoder().decode(bytes.subarray(0, CHECKSUM_DIGITS));
-  return written === checksumOf(text) ? text : undefined;
+  return written === formatChecksum(text) ? text : undefined;
 }
 
-function checksumOf(text: string): string {
+function formatChecksum(text: string): string {
   const checksum = checksumBytes(new TextEncoder().encode(text), 0);
   return (checksum >>> 0).toString(16).padStart(CHECKSUM_DIGITS, "0");
 }

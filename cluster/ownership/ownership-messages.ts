@@ -4,15 +4,15 @@ import {
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   integer,
   nodeName,
   oneOfKinds,
   oneOfNames,
   utf8,
-  type ValueOf,
 } from "../wire/description.ts";
 
-const head = {
+const header = {
   cluster: nodeName,
   /** The checksum of the cluster's initial ring (ownership.ts); 0 if the sender has no ring yet. */
   founding: integer,
@@ -28,18 +28,18 @@ const whyBusy: Field<string | undefined> = {
 
 const ownershipMessage = oneOfKinds("an ownership message", {
   /** Requests an ownership newer than this epoch, which is 0 if the sender has none. */
-  ask: [1, { ...head, epoch: integer }],
+  ask: [1, { ...header, epoch: integer }],
   /** Delivers an ownership; the text is the output of `encodeOwnership`. */
-  tell: [2, { ...head, text: utf8 }],
+  tell: [2, { ...header, text: utf8 }],
   /** Queries whether the receiver has this epoch, and is ready for the next step. */
-  poll: [3, { ...head, epoch: integer }],
+  poll: [3, { ...header, epoch: integer }],
   /** The response to `poll`: the sender's epoch, and its remaining work in this step. */
-  polled: [4, { ...head, epoch: integer, whyBusy }],
+  polled: [4, { ...header, epoch: integer, whyBusy }],
   /** Refuses a node that does not belong to the cluster; the text explains why. */
   refused: [
     5,
     {
-      ...head,
+      ...header,
       reason: oneOfNames(
         { cluster: 1, founding: 2, ring: 3, keyspaces: 4 },
         "unknown refusal reason",
@@ -48,15 +48,15 @@ const ownershipMessage = oneOfKinds("an ownership message", {
     },
   ],
   /** Introduces a new node; the text is the output of `encodeIntroduction`. */
-  greet: [6, { ...head, text: utf8 }],
+  greet: [6, { ...header, text: utf8 }],
   /** Admits a new node; the text is the output of `encodeOwnership`. */
-  welcome: [7, { ...head, text: utf8 }],
+  welcome: [7, { ...header, text: utf8 }],
 });
 
-export type OwnershipMessage = ValueOf<typeof ownershipMessage>;
+export type OwnershipMessage = FieldValue<typeof ownershipMessage>;
 /** A message without the header fields, which are added when it is sent. */
-export type OwnershipMessageBody = WithoutHead<OwnershipMessage>;
-type WithoutHead<Each> = Each extends unknown ? Omit<Each, keyof typeof head> : never;
+export type OwnershipMessageBody = WithoutHeader<OwnershipMessage>;
+type WithoutHeader<Message> = Message extends unknown ? Omit<Message, keyof typeof header> : never;
 
 export function encodeOwnershipMessage(message: OwnershipMessage): Uint8Array {
   return encodeAs(ownershipMessage, message);

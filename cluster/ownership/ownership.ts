@@ -31,10 +31,10 @@ import type { NodeId } from "../runtime.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 
 /** The default name of a cluster. */
-export const CLUSTER = "ringbench";
+export const DEFAULT_CLUSTER_NAME = "ringbench";
 
 /** With three voters, a majority remains while one is down. */
-const VOTERS = 3;
+const VOTER_COUNT = 3;
 
 export type OwnershipStep = "stable" | "transfer" | "switch";
 
@@ -84,18 +84,18 @@ export function beginChange(ownership: Ownership, change: RingChange): Ownership
   assert(ownership.step === "stable", "I2: only one ring change may be in progress");
   const isGone = ({ id }: { readonly id: NodeId }): boolean => change.gone.includes(id);
   assert(!change.ring.nodes.some(isGone), "a node declared gone must not be in the next ring");
-  return next(ownership, { step: "transfer", change });
+  return advance(ownership, { step: "transfer", change });
 }
 
 export function switchOver(ownership: Ownership): Ownership {
   assert(ownership.step === "transfer", "I3: reads may switch only after the transfer step");
-  return next(ownership, { step: "switch" });
+  return advance(ownership, { step: "switch" });
 }
 
 /** Abandons a change before reads have switched. After that, only another change can revert it. */
-export function giveUp(ownership: Ownership): Ownership {
+export function abandonRingChange(ownership: Ownership): Ownership {
   assert(ownership.step === "transfer", "I3: a change may be abandoned only in the transfer step");
-  return next(ownership, { step: "stable", change: undefined });
+  return advance(ownership, { step: "stable", change: undefined });
 }
 
 /** Continues a change without members that died after it could no longer be abandoned. */
@@ -106,32 +106,32 @@ export function declareGone(ownership: Ownership, nodes: readonly NodeId[]): Own
     "I3: members may be declared gone only in the switch step",
   );
   const gone = [...new Set([...change.gone, ...nodes])];
-  return next(ownership, { change: { ...change, gone } });
+  return advance(ownership, { change: { ...change, gone } });
 }
 
-export function settle(ownership: Ownership): Ownership {
+export function completeRingChange(ownership: Ownership): Ownership {
   const { step, change } = ownership;
   assert(
     step === "switch" && change !== undefined,
     "I3: a change may complete only after reads have switched",
   );
   const { ring, voters } = change;
-  return next(ownership, { step: "stable", ring, voters, change: undefined });
+  return advance(ownership, { step: "stable", ring, voters, change: undefined });
 }
 
-function next(ownership: Ownership, changed: Partial<Ownership>): Ownership {
+function advance(ownership: Ownership, changed: Partial<Ownership>): Ownership {
   const epoch = ownership.epoch + 1;
   const after = { ...ownership, ...changed, epoch };
   assert(
     (after.change !== undefined) === (after.step !== "stable"),
     "I2: there must be a next ring exactly while a change is in progress",
   );
-  const since = nodesOf(after).map((node) => [node, ownership.since[node] ?? epoch]);
+  const since = listRingNodes(after).map((node) => [node, ownership.since[node] ?? epoch]);
   return { ...after, since: Object.fromEntries(since) };
 }
 
 /** Returns the ring that serves reads and writes, and the ring that only receives writes. */
-export function ringsOf({ step, ring, change }: Ownership): {
+export function getActiveRings({ step, ring, change }: Ownership): {
   readonly reads: Ring;
   readonly writes: Ring | undefined;
 } {
@@ -142,40 +142,43 @@ export function ringsOf({ step, ring, change }: Ownership): {
 }
 
 /** All nodes of both rings, including those that are gone; sorted. */
-export function nodesOf({ ring, change }: Ownership): readonly NodeId[] {
+export function listRingNodes({ ring, change }: Ownership): readonly NodeId[] {
   const ids = new Set(ring.nodes.map(({ id }) => id));
   for (const { id } of change?.ring.nodes ?? []) ids.add(id);
   return [...ids].sort();
 }
 
 /** False if the node is leaving the ring or not in it; it then keeps no more hints for others. */
-export function staysOn({ ring, step, change }: Ownership, node: NodeId): boolean {
+export function staysInRing({ ring, step, change }: Ownership, node: NodeId): boolean {
   const { nodes } = step === "switch" ? change!.ring : ring;
   return nodes.some(({ id }) => id === node);
 }
 
 /** The nodes that must adopt a step before the next step begins. */
-export function membersOf(ownership: Ownership): readonly NodeId[] {
+export function listChangeMembers(ownership: Ownership): readonly NodeId[] {
   const gone = new Set(ownership.change?.gone);
-  return nodesOf(ownership).filter((id) => !gone.has(id));
+  return listRingNodes(ownership).filter((id) => !gone.has(id));
 }
 
 /** The voters that decide on the next step. */
-export function votersOf({ epoch, step, voters, change }: Ownership): VoterLists {
+export function getRegisterVoters({ epoch, step, voters, change }: Ownership): VoterLists {
   if (change === undefined) return { epoch, voters };
   const { gone } = change;
   return step === "switch" ? { epoch, voters, next: change.voters, gone } : { epoch, voters, gone };
 }
 
 /** Keeps the voters that stay in the ring, and fills up to three with other nodes in name order. */
-export function votersFor({ nodes }: Ring, before: readonly NodeId[]): readonly NodeId[] {
+export function chooseRegisterVoters(
+  { nodes }: Ring,
+  before: readonly NodeId[],
+): readonly NodeId[] {
   const ids = nodes.map(({ id }) => id);
   const staying = before.filter((id) => ids.includes(id));
-  return [...new Set([...staying, ...ids])].slice(0, Math.max(VOTERS, staying.length));
+  return [...new Set([...staying, ...ids])].slice(0, Math.max(VOTER_COUNT, staying.length));
 }
 
 /** Returns the ring with additional tokens; all owners and preference lists stay the same. */
-export function refined(ring: Ring, tokens: Uint32Array): Ring {
+export function refineRing(ring: Ring, tokens: Uint32Array): Ring {
   const all = Uint32Array.from(new Set([...ring.tokens, ...tokens])).sort();
   if (all.length === ring.tokens.length) return ring;
   const owners = Uint16Array.from(all, (token) => ring.owners[ring.lookup(token)]!);
@@ -209,79 +212,92 @@ export function encodeOwnership(ownership: Ownership): string {
 
 /** @throws RingError `RING_TEXT` when any part is missing, out of range or out of order */
 export function decodeOwnership(text: string): Ownership {
-  const parts = objectOf(parsed(text), "the document");
-  if (parts.format !== FORMAT) {
-    throw wrong(`unsupported format ${parts.format} (open it with the version that wrote it)`);
+  const fields = requireObject(parseJson(text), "the document");
+  if (fields.format !== FORMAT) {
+    throw createDecodeError(
+      `unsupported format ${fields.format} (open it with the version that wrote it)`,
+    );
   }
-  const { cluster } = parts;
-  const [firstEpoch, epoch] = [epochOf(parts.firstEpoch), epochOf(parts.epoch)];
-  const founding = epochOf(parts.founding);
-  const step = parts.step as OwnershipStep;
+  const { cluster } = fields;
+  const [firstEpoch, epoch] = [
+    parsePositiveInteger(fields.firstEpoch),
+    parsePositiveInteger(fields.epoch),
+  ];
+  const founding = parsePositiveInteger(fields.founding);
+  const step = fields.step as OwnershipStep;
   if (typeof cluster !== "string" || !NODE_NAME.test(cluster))
-    throw wrong("the cluster name is missing or invalid");
-  if (firstEpoch > epoch) throw wrong("epoch is less than firstEpoch");
-  if (!STEPS.includes(step)) throw wrong("unknown step");
-  const { ring, voters } = ringAndVoters(parts);
-  const change = parts.change === null ? undefined : changeOf(objectOf(parts.change, "the change"));
+    throw createDecodeError("the cluster name is missing or invalid");
+  if (firstEpoch > epoch) throw createDecodeError("epoch is less than firstEpoch");
+  if (!STEPS.includes(step)) throw createDecodeError("unknown step");
+  const { ring, voters } = parseRingAndVoters(fields);
+  const change =
+    fields.change === null ? undefined : parseChange(requireObject(fields.change, "the change"));
   if ((change === undefined) !== (step === "stable"))
-    throw wrong(`step ${step} is inconsistent with the field "change"`);
-  const since = sinceOf(objectOf(parts.since, 'the field "since"'));
+    throw createDecodeError(`step ${step} is inconsistent with the field "change"`);
+  const since = parseSince(requireObject(fields.since, 'the field "since"'));
   const ownership = { cluster, epoch, firstEpoch, founding, step, ring, voters, change, since };
-  if (nodesOf(ownership).join() !== Object.keys(since).sort().join()) {
-    throw wrong('the field "since" does not list exactly the nodes of the rings');
+  if (listRingNodes(ownership).join() !== Object.keys(since).sort().join()) {
+    throw createDecodeError('the field "since" does not list exactly the nodes of the rings');
   }
   return ownership;
 }
 
-type Parts = Readonly<Record<string, unknown>>;
+type JsonFields = Readonly<Record<string, unknown>>;
 
-function sinceOf(parts: Parts): Ownership["since"] {
-  return Object.fromEntries(Object.entries(parts).map(([node, epoch]) => [node, epochOf(epoch)]));
+function parseSince(fields: JsonFields): Ownership["since"] {
+  return Object.fromEntries(
+    Object.entries(fields).map(([node, epoch]) => [node, parsePositiveInteger(epoch)]),
+  );
 }
 
-function changeOf(parts: Parts): RingChange {
-  return { ...ringAndVoters(parts), gone: namesOf(parts.gone, "gone nodes") };
+function parseChange(fields: JsonFields): RingChange {
+  return { ...parseRingAndVoters(fields), gone: parseNodeNames(fields.gone, "gone nodes") };
 }
 
-function ringAndVoters(parts: Parts): { readonly ring: Ring; readonly voters: NodeId[] } {
-  if (typeof parts.ring !== "string") throw wrong("the ring is missing");
-  const ring = decodeRing(parts.ring);
-  const voters = namesOf(parts.voters, "voters");
-  if (voters.length === 0) throw wrong("the list of voters is empty");
+function parseRingAndVoters(fields: JsonFields): {
+  readonly ring: Ring;
+  readonly voters: NodeId[];
+} {
+  if (typeof fields.ring !== "string") throw createDecodeError("the ring is missing");
+  const ring = decodeRing(fields.ring);
+  const voters = parseNodeNames(fields.voters, "voters");
+  if (voters.length === 0) throw createDecodeError("the list of voters is empty");
   const known = new Set(ring.nodes.map(({ id }) => id));
   for (const voter of voters)
-    if (!known.has(voter)) throw wrong(`voter ${voter} is not in the ring`);
+    if (!known.has(voter)) throw createDecodeError(`voter ${voter} is not in the ring`);
   return { ring, voters };
 }
 
-function epochOf(value: unknown): number {
+function parsePositiveInteger(value: unknown): number {
   if (!Number.isSafeInteger(value) || (value as number) < 1)
-    throw wrong("an epoch or checksum is not a positive integer");
+    throw createDecodeError("an epoch or checksum is not a positive integer");
   return value as number;
 }
 
-function namesOf(value: unknown, what: string): NodeId[] {
+function parseNodeNames(value: unknown, label: string): NodeId[] {
   const isName = (name: unknown) => typeof name === "string" && NODE_NAME.test(name);
   if (!Array.isArray(value) || !value.every(isName))
-    throw wrong(`the ${what} are not a list of node names`);
-  if (new Set(value).size !== value.length) throw wrong(`the list of ${what} has a duplicate`);
+    throw createDecodeError(`the ${label} are not a list of node names`);
+  if (new Set(value).size !== value.length)
+    throw createDecodeError(`the list of ${label} has a duplicate`);
   return value as NodeId[];
 }
 
-function parsed(text: string): unknown {
+function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw wrong("the text is not valid JSON");
+    throw createDecodeError("the text is not valid JSON");
   }
 }
 
-function objectOf(value: unknown, what: string): Parts {
-  if (typeof value !== "object" || value === null) throw wrong(`${what} is not a JSON object`);
-  return value as Parts;
+function requireObject(value: unknown, label: string): JsonFields {
+  if (typeof value !== "object" || value === null)
+    throw createDecodeError(`${label} is not a JSON object`);
+  return value as JsonFields;
 }
 
-function wrong(what: string): RingError {
-  const cure = "fetch it again from the nodes of the cluster";
-  return new RingError("RING_TEXT", `invalid ring ownership: ${what}; ${cure}`);
+function createDecodeError(problem: string): RingError {
+  const advice = "fetch it again from the nodes of the cluster";
+  return new RingError("RING_TEXT", `invalid ring ownership: ${problem}; ${advice}`);
 }

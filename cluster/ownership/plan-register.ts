@@ -11,16 +11,21 @@ import assert from "node:assert";
 import type { Engine } from "../../engines/engine.ts";
 import type { VoterLists } from "../consensus/electorate.ts";
 import { Registers } from "../consensus/registers.ts";
-import { ONLY_TRY } from "../consensus/request.ts";
+import { NO_RETRIES } from "../consensus/request.ts";
 import { createKeyspace } from "../keyspace.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import { decodeOwnership, encodeOwnership, type Ownership, votersOf } from "./ownership.ts";
+import {
+  decodeOwnership,
+  encodeOwnership,
+  getRegisterVoters,
+  type Ownership,
+} from "./ownership.ts";
 
 /** The register's keyspace. User keyspaces cannot have this name. */
 export const PLAN_KEYSPACE = "-ring-plan";
 const KEY = new TextEncoder().encode("ring");
 const TIMEOUT_MS = 5000;
-const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
+const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 
 export interface PlanRegisterParts {
   readonly runtime: Runtime;
@@ -38,7 +43,7 @@ export class PlanRegister {
   readonly #client: number;
   #requests = 0;
   /** The request numbers of the proposals in progress. */
-  readonly #open = new Set<number>();
+  readonly #openRequests = new Set<number>();
 
   constructor(parts: PlanRegisterParts) {
     const { runtime, engine, dir, send, watch, current } = parts;
@@ -49,11 +54,11 @@ export class PlanRegister {
       conflicts: "linearizable",
     });
     let known = current();
-    let lists: readonly [VoterLists] = [votersOf(known)];
-    const newest = (): readonly [VoterLists] => {
+    let lists: readonly [VoterLists] = [getRegisterVoters(known)];
+    const getVoterLists = (): readonly [VoterLists] => {
       if (known !== current()) {
         known = current();
-        lists = [votersOf(known)];
+        lists = [getRegisterVoters(known)];
       }
       return lists;
     };
@@ -64,10 +69,10 @@ export class PlanRegister {
       dir,
       send,
       watch,
-      lists: newest,
-      votersOf: () => newest()[0],
+      lists: getVoterLists,
+      getVoters: () => getVoterLists()[0],
     });
-    this.#client = 1 + runtime.random.split("plan register").nextBelow(CLIENT_BOUND);
+    this.#client = 1 + runtime.random.split("plan register").nextBelow(CLIENT_ID_BOUND);
   }
 
   /** Throws EngineError. */
@@ -101,20 +106,20 @@ export class PlanRegister {
   async propose(current: Ownership, next: Ownership): Promise<boolean> {
     assert(next.epoch === current.epoch + 1, "the proposed epoch must follow the current epoch");
     // The initial ownership is not stored in the register (I1).
-    const expected = current.epoch === current.firstEpoch ? undefined : bytesOf(current);
+    const expected = current.epoch === current.firstEpoch ? undefined : encodeToBytes(current);
     const number = this.#requests++;
-    this.#open.add(number);
+    this.#openRequests.add(number);
     try {
-      const order = { ...ONLY_TRY, openFrom: Math.min(...this.#open) };
-      const asked = [expected, bytesOf(next), { client: this.#client, number }] as const;
-      const answer = await this.#registers.compareAndSet(KEY, ...asked, TIMEOUT_MS, order);
+      const retryInfo = { ...NO_RETRIES, openFrom: Math.min(...this.#openRequests) };
+      const args = [expected, encodeToBytes(next), { client: this.#client, number }] as const;
+      const answer = await this.#registers.compareAndSet(KEY, ...args, TIMEOUT_MS, retryInfo);
       return answer.isSwapped;
     } finally {
-      this.#open.delete(number);
+      this.#openRequests.delete(number);
     }
   }
 }
 
-function bytesOf(ownership: Ownership): Uint8Array {
+function encodeToBytes(ownership: Ownership): Uint8Array {
   return new TextEncoder().encode(encodeOwnership(ownership));
 }

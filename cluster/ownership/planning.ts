@@ -17,20 +17,20 @@ import type { Liveness, RefusedEvent } from "../membership/events.ts";
 import type { EngineStore } from "../repair/store-keeper.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { Kind, type Message } from "../wire/message.ts";
-import { Admission, introductionOf } from "./admission.ts";
-import { refusal } from "./change-plan.ts";
+import { Admission, createIntroduction } from "./admission.ts";
+import { createChangeError } from "./change-plan.ts";
 import { Follower, type FollowerParts } from "./follower.ts";
-import { nodesOf, type Ownership, type RingChange } from "./ownership.ts";
+import { listRingNodes, type Ownership, type RingChange } from "./ownership.ts";
 import { PLAN_KEYSPACE, PlanRegister } from "./plan-register.ts";
-import { RingChanges, RollCall } from "./ring-changes.ts";
+import { MemberPoller, RingChanges } from "./ring-changes.ts";
 import { Steward } from "./steward.ts";
 
 /** The callbacks and settings for the store of vote records. */
-export interface VoteStoreUse {
+export interface VoteStoreOptions {
   readonly onOpened: (store: EngineStore) => Promise<void>;
   readonly onClosing: () => void;
   /** Whether there are other voters, from which lost records can be restored. */
-  readonly hasOthers: boolean;
+  readonly hasOtherVoters: boolean;
 }
 
 export interface PlanningParts {
@@ -47,26 +47,26 @@ export interface PlanningParts {
   /**
    * Opens the vote store, and resolves after `onOpened`, which runs again if the store is replaced.
    */
-  readonly openStore: (dir: string, use: VoteStoreUse) => Promise<void>;
+  readonly openStore: (dir: string, options: VoteStoreOptions) => Promise<void>;
   /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;
   readonly watch: (work: Promise<unknown>) => void;
   readonly adopt: (ownership: Ownership) => void;
-  readonly letGo: FollowerParts["letGo"];
+  readonly releaseData: FollowerParts["letGo"];
   /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   /** Returns why keys cannot move to other nodes, or undefined if they can. */
-  readonly whyFixed: () => string | undefined;
+  readonly getHandoverBlocker: () => string | undefined;
   readonly onRefused: (event: RefusedEvent) => void;
   /** Called if this node started alone and was later refused by the other nodes. */
-  readonly onBarred: (error: ClusterError) => void;
+  readonly onRejected: (error: ClusterError) => void;
 }
 
 /**
  * How the node started. `again`: it restarted with a ring on its disk. `founding`: it was
  * configured with the initial ring. `joining`: it is joining an existing cluster.
  */
-type Beginning = "again" | "founding" | "joining";
+type StartMode = "again" | "founding" | "joining";
 
 export class Planning {
   readonly #parts: PlanningParts;
@@ -74,7 +74,7 @@ export class Planning {
   readonly changes: RingChanges;
   readonly #admission: Admission;
   readonly #follower: Follower;
-  readonly #rollCall: RollCall;
+  readonly #poller: MemberPoller;
   #register: PlanRegister | undefined;
   /** Leads ring changes while this node is the first voter that is up. */
   #steward: Steward | undefined;
@@ -89,37 +89,37 @@ export class Planning {
       seeds: parts.seeds,
       current: () => this.#follower.current,
       send: (to, payload) => send(to, { kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }),
-      take: (from, message) => this.#follower.take(from, message),
+      onMessage: (from, message) => this.#follower.take(from, message),
       onRefused: parts.onRefused,
-      onBarred: parts.onBarred,
+      onRejected: parts.onRejected,
     });
     this.#follower = new Follower({
       runtime,
       cluster,
       dir: path.join(dir, "known"),
       whyBusy,
-      letGo: parts.letGo,
+      letGo: parts.releaseData,
       watch: parts.watch,
-      introduction: introductionOf(runtime.nodeId, undefined, keyspaces),
+      introduction: createIntroduction(runtime.nodeId, undefined, keyspaces),
       send: (to, body) => this.#admission.send(to, body),
       adopt: (ownership) => {
         this.changes.adopt();
         parts.adopt(ownership);
       },
-      onPolled: (from, epoch, why) => {
-        this.#rollCall.onPolled(from, epoch, why);
-        this.#steward?.onPolled(from, epoch, why);
+      onPolled: (from, epoch, busyReason) => {
+        this.#poller.onPolled(from, epoch, busyReason);
+        this.#steward?.onPolled(from, epoch, busyReason);
       },
     });
-    this.#rollCall = new RollCall(runtime.timers, this.#follower);
+    this.#poller = new MemberPoller(runtime.timers, this.#follower);
     this.changes = new RingChanges({
       runtime,
       keyspaces,
-      rollCall: this.#rollCall,
+      poller: this.#poller,
       whyBusy,
       current: () => this.#follower.current!,
-      begin: (make) => this.begin(make),
-      goOnWithout: (nodesIn) => this.#steward!.goOnWithout(nodesIn),
+      begin: (plan) => this.begin(plan),
+      continueWithout: (selectNodes) => this.#steward!.goOnWithout(selectNodes),
     });
   }
 
@@ -127,10 +127,10 @@ export class Planning {
    * Resolves once this node has an ownership; a new node is admitted first. Throws EngineError, and
    * the same ClusterErrors as Admission.enter.
    */
-  async know(): Promise<Beginning> {
+  async loadOwnership(): Promise<StartMode> {
     if (this.#follower.start(this.#parts.founding)) return "again";
     const { current } = this.#follower;
-    await this.#admission.enter(current === undefined ? [] : nodesOf(current));
+    await this.#admission.requestAdmission(current === undefined ? [] : listRingNodes(current));
     return current === undefined ? "joining" : "founding";
   }
 
@@ -139,9 +139,9 @@ export class Planning {
     const { runtime, dir, openStore, liveness, watch, whyBusy } = this.#parts;
     const follower = this.#follower;
     await openStore(path.join(dir, "register"), {
-      onOpened: (store) => this.#vote(store),
+      onOpened: (store) => this.#startVoting(store),
       onClosing: () => this.#register?.stop(),
-      hasOthers: follower.current!.voters.length > 1,
+      hasOtherVoters: follower.current!.voters.length > 1,
     });
     const register: Pick<PlanRegister, "read" | "propose"> = {
       read: () => this.#register!.read(),
@@ -152,7 +152,7 @@ export class Planning {
   }
 
   /** Starts to vote with the records of this store, under the disk id stored with them. */
-  async #vote({ engine, dir }: EngineStore): Promise<void> {
+  async #startVoting({ engine, dir }: EngineStore): Promise<void> {
     const { runtime, send, watch } = this.#parts;
     this.#register = new PlanRegister({
       runtime,
@@ -168,7 +168,7 @@ export class Planning {
   stop(): void {
     this.#admission.stop();
     this.#follower.stop();
-    this.#rollCall.stop();
+    this.#poller.stop();
     this.#steward?.stop();
     this.#register?.stop();
   }
@@ -179,7 +179,7 @@ export class Planning {
   }
 
   /** Called when another node reports which epoch it uses. */
-  heardOf(node: NodeId, epoch: number): void {
+  onEpochReported(node: NodeId, epoch: number): void {
     this.#follower.heardOf(node, epoch);
   }
 
@@ -189,18 +189,18 @@ export class Planning {
   }
 
   /** @throws ClusterError as Steward.begin, and CLUSTER_CHANGE when keys cannot move */
-  async begin(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
-    const fixed = this.#parts.whyFixed();
-    if (fixed !== undefined) throw refusal(fixed);
-    return this.#open().begin(make);
+  async begin(plan: (ownership: Ownership) => RingChange): Promise<Ownership> {
+    const blocker = this.#parts.getHandoverBlocker();
+    if (blocker !== undefined) throw createChangeError(blocker);
+    return this.#requireSteward().begin(plan);
   }
 
   /** @throws ClusterError as Steward.abandon */
   async abandon(): Promise<Ownership> {
-    return this.#open().abandon();
+    return this.#requireSteward().abandon();
   }
 
-  #open(): Steward {
+  #requireSteward(): Steward {
     if (this.#steward !== undefined) return this.#steward;
     throw new ClusterError("CLUSTER_CLOSED", "the node is still starting; retry shortly");
   }

@@ -15,11 +15,11 @@ import {
   type ChangePreview,
   type ChangeRequest,
   checkLosses,
+  createChangeError,
   planChange,
-  refusal,
 } from "./change-plan.ts";
 import type { Follower } from "./follower.ts";
-import { membersOf, type Ownership, type OwnershipStep } from "./ownership.ts";
+import { listChangeMembers, type Ownership, type OwnershipStep } from "./ownership.ts";
 import type { Steward } from "./steward.ts";
 
 export interface ChangeStatus {
@@ -48,9 +48,9 @@ interface RingChangesParts {
   readonly current: () => Ownership;
   /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
-  readonly rollCall: RollCall;
+  readonly poller: MemberPoller;
   readonly begin: Steward["begin"];
-  readonly goOnWithout: Steward["goOnWithout"];
+  readonly continueWithout: Steward["goOnWithout"];
 }
 
 export class RingChanges {
@@ -70,8 +70,8 @@ export class RingChanges {
   /** Plans the change from this node's current ring. @throws ClusterError CLUSTER_CHANGE */
   preview(request: ChangeRequest): ChangePreview {
     const current = this.#parts.current();
-    if (current.step === "stable") return this.#planned(current, request).preview;
-    throw refusal(
+    if (current.step === "stable") return this.#plan(current, request).preview;
+    throw createChangeError(
       "a ring change is already in progress; wait for it to finish, " +
         "or abandon it with `cluster abandon`",
     );
@@ -82,7 +82,7 @@ export class RingChanges {
     await this.#checkPresence(request);
     let preview: ChangePreview | undefined;
     await this.#parts.begin((current) => {
-      const planned = this.#planned(current, request);
+      const planned = this.#plan(current, request);
       preview = planned.preview;
       return planned.change;
     });
@@ -96,17 +96,20 @@ export class RingChanges {
    */
   async declareGone(gone: readonly NodeId[], force = false): Promise<void> {
     await this.#checkPresence({ gone, force });
-    await this.#parts.goOnWithout(({ step, change, ring }) => {
+    await this.#parts.continueWithout(({ step, change, ring }) => {
       if (step === "stable")
-        throw refusal("no ring change is in progress; request a change with `gone` instead");
+        throw createChangeError(
+          "no ring change is in progress; request a change with `gone` instead",
+        );
       if (step === "transfer")
-        throw refusal(
+        throw createChangeError(
           "the change is still in the transfer step; abandon it, and " +
             "request a new change with `gone`",
         );
       const known = new Set([...ring.nodes, ...change!.ring.nodes].map(({ id }) => id));
-      const stranger = gone.find((node) => !known.has(node));
-      if (stranger !== undefined) throw refusal(`${stranger} is not part of the ring change`);
+      const unknownNode = gone.find((node) => !known.has(node));
+      if (unknownNode !== undefined)
+        throw createChangeError(`${unknownNode} is not part of the ring change`);
       // Members declared gone earlier count too.
       const all = { gone: [...change!.gone, ...gone], force };
       checkLosses(change!.ring, this.#parts.keyspaces, change!.ring.nodes, all);
@@ -115,16 +118,16 @@ export class RingChanges {
   }
 
   async status(): Promise<ChangeStatus> {
-    const { runtime, current, whyBusy, rollCall } = this.#parts;
+    const { runtime, current, whyBusy, poller } = this.#parts;
     const ownership = current();
     const { epoch, step } = ownership;
     const waitsFor: AwaitedMember[] = [];
-    const members = step === "stable" ? [] : membersOf(ownership);
+    const members = step === "stable" ? [] : listChangeMembers(ownership);
     const others = members.filter((node) => node !== runtime.nodeId);
-    const found = await rollCall.ask(others, epoch);
+    const responses = await poller.pollNodes(others, epoch);
     for (const node of members) {
       const own = { epoch, whyBusy: whyBusy(ownership) };
-      const member = node === runtime.nodeId ? own : found.get(node);
+      const member = node === runtime.nodeId ? own : responses.get(node);
       if (member === undefined) waitsFor.push({ node, why: "silent" });
       else if (member.epoch < epoch) waitsFor.push({ node, why: "behind" });
       else if (member.whyBusy !== undefined) {
@@ -135,7 +138,7 @@ export class RingChanges {
     return { epoch, step, forMs, waitsFor };
   }
 
-  #planned(current: Ownership, request: ChangeRequest): ReturnType<typeof planChange> {
+  #plan(current: Ownership, request: ChangeRequest): ReturnType<typeof planChange> {
     const { runtime, keyspaces } = this.#parts;
     // The seed depends only on the epoch, so the change matches its preview.
     const random = runtime.random.split("ring changes").split(current.epoch);
@@ -149,30 +152,30 @@ export class RingChanges {
     gone = [],
     force,
   }: ChangeRequest): Promise<void> {
-    const { rollCall, current, runtime } = this.#parts;
-    const coming = [...join, ...replace.map(({ by }) => by)].map(({ id }) => id);
+    const { poller, current, runtime } = this.#parts;
+    const joining = [...join, ...replace.map(({ by }) => by)].map(({ id }) => id);
     const ownership = current();
-    const asked = new Set([...coming, ...gone, ...membersOf(ownership)]);
-    asked.delete(runtime.nodeId);
-    const found = await rollCall.ask([...asked], ownership.epoch);
-    for (const node of coming) {
-      if (node === runtime.nodeId || found.has(node)) continue;
-      throw refusal(
+    const polled = new Set([...joining, ...gone, ...listChangeMembers(ownership)]);
+    polled.delete(runtime.nodeId);
+    const responses = await poller.pollNodes([...polled], ownership.epoch);
+    for (const node of joining) {
+      if (node === runtime.nodeId || responses.has(node)) continue;
+      throw createChangeError(
         `${node} does not respond; start it first, with nodes of this cluster as seeds`,
       );
     }
     for (const node of gone) {
-      if (force === true || (node !== runtime.nodeId && !found.has(node))) continue;
-      throw refusal(
+      if (force === true || (node !== runtime.nodeId && !responses.has(node))) continue;
+      throw createChangeError(
         `cannot declare ${node} gone, because it still responds; let it leave instead, so ` +
           "that it hands over its data",
       );
     }
     if (ownership.step !== "stable") return;
-    for (const [node, { epoch, whyBusy }] of found) {
+    for (const [node, { epoch, whyBusy }] of responses) {
       // Ignore a node at a different epoch: its busy reason refers to another step.
       if (epoch !== ownership.epoch || whyBusy === undefined) continue;
-      throw refusal(`${node} blocks all ring changes: ${whyBusy}`);
+      throw createChangeError(`${node} blocks all ring changes: ${whyBusy}`);
     }
   }
 }
@@ -180,26 +183,26 @@ export class RingChanges {
 // Polls nodes for whether they are up, and for their progress in a ring change.
 
 /** Polls are repeated, since messages may be lost. */
-const ASK_EVERY_MS = 250;
-const QUESTIONS = 4;
+const POLL_INTERVAL_MS = 250;
+const POLL_ATTEMPTS = 4;
 
-interface Attendance {
+interface NodeProgress {
   /** The epoch of the ring that the node uses. */
   readonly epoch: number;
   /** The node's remaining work in this epoch; undefined when done. */
   readonly whyBusy: string | undefined;
 }
 
-interface Call {
+interface PendingPoll {
   readonly missing: Set<NodeId>;
-  readonly found: Map<NodeId, Attendance>;
+  readonly found: Map<NodeId, NodeProgress>;
   readonly end: () => void;
 }
 
-export class RollCall {
+export class MemberPoller {
   readonly #timers: Runtime["timers"];
   readonly #follower: Pick<Follower, "poll">;
-  readonly #open = new Set<Call>();
+  readonly #open = new Set<PendingPoll>();
 
   constructor(timers: Runtime["timers"], follower: Pick<Follower, "poll">) {
     this.#timers = timers;
@@ -207,40 +210,40 @@ export class RollCall {
   }
 
   /** Polls the nodes. Resolves when all have responded, or after a second with partial results. */
-  ask(nodes: readonly NodeId[], epoch: number): Promise<ReadonlyMap<NodeId, Attendance>> {
-    const found = new Map<NodeId, Attendance>();
-    if (nodes.length === 0) return Promise.resolve(found);
+  pollNodes(nodes: readonly NodeId[], epoch: number): Promise<ReadonlyMap<NodeId, NodeProgress>> {
+    const responses = new Map<NodeId, NodeProgress>();
+    if (nodes.length === 0) return Promise.resolve(responses);
     return new Promise((resolve) => {
       let cancel = (): void => {};
       const end = (): void => {
         cancel();
-        this.#open.delete(call);
-        resolve(found);
+        this.#open.delete(pending);
+        resolve(responses);
       };
-      const call: Call = { missing: new Set(nodes), found, end };
-      this.#open.add(call);
-      const askAll = (left: number): void => {
-        if (left === 0) {
+      const pending: PendingPoll = { missing: new Set(nodes), found: responses, end };
+      this.#open.add(pending);
+      const pollMissing = (attemptsLeft: number): void => {
+        if (attemptsLeft === 0) {
           end();
           return;
         }
-        cancel = this.#timers.after(ASK_EVERY_MS, () => askAll(left - 1));
-        for (const node of call.missing) this.#follower.poll(node, epoch);
+        cancel = this.#timers.after(POLL_INTERVAL_MS, () => pollMissing(attemptsLeft - 1));
+        for (const node of pending.missing) this.#follower.poll(node, epoch);
       };
-      askAll(QUESTIONS);
+      pollMissing(POLL_ATTEMPTS);
     });
   }
 
   onPolled(node: NodeId, epoch: number, whyBusy: string | undefined): void {
-    for (const call of this.#open) {
-      if (!call.missing.delete(node)) continue;
-      call.found.set(node, { epoch, whyBusy });
-      if (call.missing.size === 0) call.end();
+    for (const pending of this.#open) {
+      if (!pending.missing.delete(node)) continue;
+      pending.found.set(node, { epoch, whyBusy });
+      if (pending.missing.size === 0) pending.end();
     }
   }
 
   /** Ends all open polls with the responses received so far. */
   stop(): void {
-    for (const call of this.#open) call.end();
+    for (const pending of this.#open) pending.end();
   }
 }

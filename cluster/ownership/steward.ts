@@ -19,18 +19,18 @@ import type { Liveness } from "../membership/events.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { Follower } from "./follower.ts";
 import {
+  abandonRingChange,
   beginChange,
+  completeRingChange,
   declareGone,
-  giveUp,
-  membersOf,
+  listChangeMembers,
   type Ownership,
   type RingChange,
-  settle,
   switchOver,
 } from "./ownership.ts";
 import type { PlanRegister } from "./plan-register.ts";
 
-const LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 interface StewardParts {
   readonly runtime: Runtime;
@@ -48,23 +48,23 @@ export class Steward {
   readonly #ready = new Set<NodeId>();
   #readyEpoch = 0;
   /** The newest value of the register, if this node's disk has no space for it. */
-  #unkept: Ownership | undefined;
+  #unstored: Ownership | undefined;
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(parts: StewardParts) {
     this.#parts = parts;
   }
 
   start(): void {
-    this.#stopLooking = this.#parts.runtime.timers.after(LOOK_MS, () => {
-      this.#look();
+    this.#cancelTimer = this.#parts.runtime.timers.after(POLL_INTERVAL_MS, () => {
+      this.#pollMembers();
       this.start();
     });
   }
 
   stop(): void {
-    this.#stopLooking?.();
+    this.#cancelTimer?.();
   }
 
   /**
@@ -73,24 +73,24 @@ export class Steward {
    * @throws ClusterError CLUSTER_CHANGE if another change is in progress or won the race,
    *         CLUSTER_TIMEOUT if no majority of voters was reached, and any error that `plan` throws
    */
-  async begin(make: (ownership: Ownership) => RingChange): Promise<Ownership> {
-    const current = await this.#newest();
-    if (current.step !== "stable") throw changing(current);
-    return this.#take(current, beginChange(current, make(current)));
+  async begin(plan: (ownership: Ownership) => RingChange): Promise<Ownership> {
+    const current = await this.#readNewest();
+    if (current.step !== "stable") throw createConflictError(current);
+    return this.#commit(current, beginChange(current, plan(current)));
   }
 
   /** Restarts a step without members that are gone. @throws ClusterError as `begin` */
-  async goOnWithout(nodesOf: (ownership: Ownership) => readonly NodeId[]): Promise<Ownership> {
-    const current = await this.#newest();
-    return this.#take(current, declareGone(current, nodesOf(current)));
+  async goOnWithout(selectNodes: (ownership: Ownership) => readonly NodeId[]): Promise<Ownership> {
+    const current = await this.#readNewest();
+    return this.#commit(current, declareGone(current, selectNodes(current)));
   }
 
   /**
    * Abandons the change. @throws ClusterError CLUSTER_CHANGE if there is none, or it is too late
    */
   async abandon(): Promise<Ownership> {
-    const current = await this.#newest();
-    if (current.step === "transfer") return this.#take(current, giveUp(current));
+    const current = await this.#readNewest();
+    if (current.step === "transfer") return this.#commit(current, abandonRingChange(current));
     const text =
       current.step === "stable"
         ? "no ring change is in progress, so there is nothing to abandon"
@@ -103,13 +103,13 @@ export class Steward {
   onPolled(from: NodeId, epoch: number, whyBusy: string | undefined): void {
     if (epoch !== this.#readyEpoch || whyBusy !== undefined) return;
     this.#ready.add(from);
-    this.#goOn();
+    this.#advanceIfReady();
   }
 
-  #look(): void {
+  #pollMembers(): void {
     const { runtime, follower, whyBusy } = this.#parts;
-    if (this.#unkept !== undefined && !this.#learn(this.#unkept)) {
-      this.#tellAll(this.#unkept);
+    if (this.#unstored !== undefined && !this.#tryAdopt(this.#unstored)) {
+      this.#broadcast(this.#unstored);
       return;
     }
     const { current } = follower;
@@ -118,43 +118,43 @@ export class Steward {
       this.#ready.clear();
       this.#readyEpoch = current.epoch;
     }
-    for (const member of membersOf(current)) {
+    for (const member of listChangeMembers(current)) {
       if (this.#ready.has(member)) continue;
       if (member !== runtime.nodeId) follower.poll(member, current.epoch);
       else if (whyBusy(current) === undefined) this.#ready.add(member);
     }
-    this.#goOn();
+    this.#advanceIfReady();
   }
 
   #isSteward(current: Ownership): boolean {
     const { runtime, liveness } = this.#parts;
-    return stewardOf(current, runtime.nodeId, (node) => liveness.isUp(node)) === runtime.nodeId;
+    return findSteward(current, runtime.nodeId, (node) => liveness.isUp(node)) === runtime.nodeId;
   }
 
-  #goOn(): void {
+  #advanceIfReady(): void {
     const { current } = this.#parts.follower;
     if (this.#isBusy || current === undefined || current.epoch !== this.#readyEpoch) return;
-    const isMistaken = this.#parts.runtime.probes.isPlanted("step-before-all-know");
-    const missing = membersOf(current).filter((member) => !this.#ready.has(member));
-    if (missing.length > (isMistaken ? 1 : 0)) return;
-    const next = current.step === "transfer" ? switchOver(current) : settle(current);
+    const isBugPlanted = this.#parts.runtime.probes.isPlanted("step-before-all-know");
+    const missing = listChangeMembers(current).filter((member) => !this.#ready.has(member));
+    if (missing.length > (isBugPlanted ? 1 : 0)) return;
+    const next = current.step === "transfer" ? switchOver(current) : completeRingChange(current);
     this.#isBusy = true;
-    const taken = this.#take(current, next).catch((error: unknown) => {
+    const committed = this.#commit(current, next).catch((error: unknown) => {
       // Another steward won the race, or no majority was reached. The next poll retries.
       if (!(error instanceof ClusterError)) throw error;
     });
     this.#parts.watch(
-      taken.finally(() => {
+      committed.finally(() => {
         this.#isBusy = false;
       }),
     );
   }
 
   /** Adopts the value of the register, and returns the newest ownership. */
-  async #newest(): Promise<Ownership> {
+  async #readNewest(): Promise<Ownership> {
     const { register, follower } = this.#parts;
     const found = await register.read();
-    if (found !== undefined && !this.#learn(found)) {
+    if (found !== undefined && !this.#tryAdopt(found)) {
       const text =
         "not enough disk space to store the newest ring; free some space, or use another node";
       throw new ClusterError("CLUSTER_CHANGE", text);
@@ -166,32 +166,33 @@ export class Steward {
   }
 
   /** Proposes and adopts the next value (steps 2 and 3). */
-  async #take(current: Ownership, next: Ownership): Promise<Ownership> {
+  async #commit(current: Ownership, next: Ownership): Promise<Ownership> {
     const { register, runtime } = this.#parts;
-    const isFirst = runtime.probes.isPlanted("two-scalers-act");
-    if (!isFirst && !(await register.propose(current, next))) throw changing(await this.#newest());
-    this.#learn(next);
-    this.#tellAll(next);
+    const skipsConsensus = runtime.probes.isPlanted("two-scalers-act");
+    if (!skipsConsensus && !(await register.propose(current, next)))
+      throw createConflictError(await this.#readNewest());
+    this.#tryAdopt(next);
+    this.#broadcast(next);
     return next;
   }
 
   /** Tries to adopt an ownership. Returns whether this node now has that epoch or a newer one. */
-  #learn(ownership: Ownership): boolean {
+  #tryAdopt(ownership: Ownership): boolean {
     const { follower, runtime } = this.#parts;
     follower.learn(ownership);
-    const isKept = follower.current !== undefined && follower.current.epoch >= ownership.epoch;
-    if (!isKept) runtime.probes.mark("a steward has no room for the next step");
-    this.#unkept = isKept ? undefined : ownership;
-    return isKept;
+    const isStored = follower.current !== undefined && follower.current.epoch >= ownership.epoch;
+    if (!isStored) runtime.probes.mark("a steward has no room for the next step");
+    this.#unstored = isStored ? undefined : ownership;
+    return isStored;
   }
 
-  #tellAll(ownership: Ownership): void {
-    for (const member of membersOf(ownership)) this.#parts.follower.tell(member, ownership);
+  #broadcast(ownership: Ownership): void {
+    for (const member of listChangeMembers(ownership)) this.#parts.follower.tell(member, ownership);
   }
 }
 
 /** Returns the first voter that `self` believes to be up. Nodes may disagree for a while. */
-export function stewardOf(
+export function findSteward(
   { voters, change }: Ownership,
   self: NodeId,
   isUp: (node: NodeId) => boolean,
@@ -200,7 +201,7 @@ export function stewardOf(
   return all.find((node) => node === self || isUp(node));
 }
 
-function changing({ epoch, step }: Ownership): ClusterError {
+function createConflictError({ epoch, step }: Ownership): ClusterError {
   const text =
     `another ring change was decided first (epoch ${epoch}, ` +
     `step ${step}); wait for it to finish`;

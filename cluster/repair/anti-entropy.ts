@@ -5,14 +5,14 @@
 //  I1. This node runs at most one comparison at a time per peer and partition. Later ones wait.
 
 import type { NodeId } from "../runtime.ts";
-import { compare } from "./comparison.ts";
+import { compareReplicas } from "./comparison.ts";
 
 import type { AntiEntropyEvent, ComparisonReport, Direction } from "./events.ts";
 import type { Partition } from "./key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
-import { Questions, RemoteReplica } from "./remote-replica.ts";
-import { decodeRepairMessage, isQuestion } from "./repair-messages.ts";
+import { PendingRepairRequests, RemoteReplica } from "./remote-replica.ts";
+import { decodeRepairMessage, isRepairRequest } from "./repair-messages.ts";
 import { Responder } from "./responder.ts";
 
 /** Longer than most writes take to reach all their replicas. */
@@ -34,7 +34,7 @@ interface AntiEntropyParts extends LocalReplica {
 
 export class AntiEntropy {
   readonly #parts: AntiEntropyParts;
-  readonly #questions: Questions;
+  readonly #requests: PendingRepairRequests;
   readonly #responder: Responder;
   /** The most recently queued comparison for each peer and partition. */
   readonly #running = new Map<string, Promise<unknown>>();
@@ -42,15 +42,15 @@ export class AntiEntropy {
   constructor(parts: AntiEntropyParts) {
     const { runtime, budget, send, watch, dataMs } = parts;
     this.#parts = parts;
-    this.#questions = new Questions({ runtime, budget, send, dataMs });
+    this.#requests = new PendingRepairRequests({ runtime, budget, send, dataMs });
     this.#responder = new Responder({ local: parts, budget, send, watch });
   }
 
   /** Throws ClusterError CLUSTER_MESSAGE for a malformed message, which changes nothing. */
   receive(from: NodeId, payload: Uint8Array): void {
     const message = decodeRepairMessage(payload);
-    if (isQuestion(message)) this.#responder.receive(from, message, payload.length);
-    else this.#questions.receive(from, message, payload.length);
+    if (isRepairRequest(message)) this.#responder.receive(from, message, payload.length);
+    else this.#requests.receive(from, message, payload.length);
   }
 
   /** Compares a partition with another node. Never rejects; the report has the outcome. */
@@ -59,36 +59,36 @@ export class AntiEntropy {
     peer: NodeId,
     partition: Partition,
   ): Promise<ComparisonReport> {
-    const name = `${peer} ${partition}`;
-    const running = this.#compareAfter(this.#running.get(name), direction, peer, partition);
-    this.#running.set(name, running);
+    const queueKey = `${peer} ${partition}`;
+    const running = this.#compareAfter(this.#running.get(queueKey), direction, peer, partition);
+    this.#running.set(queueKey, running);
     try {
       return await running;
     } finally {
-      if (this.#running.get(name) === running) this.#running.delete(name);
+      if (this.#running.get(queueKey) === running) this.#running.delete(queueKey);
     }
   }
 
   /** Returns the replica of a partition on another node, under the current ring. */
-  remote(node: NodeId, partition: Partition): RemoteReplica {
-    return new RemoteReplica(this.#parts, this.#questions, node, partition);
+  getRemoteReplica(node: NodeId, partition: Partition): RemoteReplica {
+    return new RemoteReplica(this.#parts, this.#requests, node, partition);
   }
 
   /** Ends all comparisons with the outcome `stopped`. */
   stop(): void {
-    this.#questions.stop();
+    this.#requests.stop();
   }
 
   async #compareAfter(
-    before: Promise<unknown> | undefined,
+    previous: Promise<unknown> | undefined,
     direction: Direction,
     peer: NodeId,
     partition: Partition,
   ): Promise<ComparisonReport> {
-    if (before !== undefined) await Promise.allSettled([before]);
+    if (previous !== undefined) await Promise.allSettled([previous]);
     const { confirmMs = CONFIRM_MS, runtime, onEvent } = this.#parts;
-    const remote = this.remote(peer, partition);
-    const report = remote.report(await compare(remote, direction, confirmMs));
+    const remote = this.getRemoteReplica(peer, partition);
+    const report = remote.createReport(await compareReplicas(remote, direction, confirmMs));
     onEvent?.({ kind: direction, atMs: runtime.clock.nowMs(), ...report });
     return report;
   }

@@ -33,28 +33,28 @@ import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
 import { NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import type { Direction, EndReason } from "./events.ts";
 import type { Span } from "./key-index.ts";
 import { type KeyVersions, mergeAll } from "./local-replica.ts";
 import { pause } from "./pacing.ts";
-import { EndedError, type RemoteReplica } from "./remote-replica.ts";
-import { type AnswerTo, KEYS_MAX, NODES_MAX, SPANS_MAX } from "./repair-messages.ts";
-import { differingOffsets } from "./version-index.ts";
+import { ComparisonEndedError, type RemoteReplica } from "./remote-replica.ts";
+import { KEYS_MAX, NODES_MAX, type RepairResponse, SPANS_MAX } from "./repair-messages.ts";
+import { findDifferingOffsets } from "./version-index.ts";
 
 /** The tree levels descended per request, which fetches 16 sums for each differing tree node. */
 const STEP_LEVELS = 4;
 /** The spans per request. Each has at least one leaf, so their hashes roughly fill a response. */
-const SPANS_ASKED = SPANS_MAX / 2;
+const SPANS_PER_REQUEST = SPANS_MAX / 2;
 /** The maximum number of suspect positions of one exchange. */
 const SUSPECTS_MAX = 65_536;
 /** The size of keys and versions per message; only a single key may exceed it. */
 const PUSH_BYTES = 128 * 1024;
 /** The total size of the keys per request. */
-const ASK_BYTES = 64 * 1024;
+const REQUEST_KEY_BYTES = 64 * 1024;
 
 /** Runs one comparison and returns its outcome. Timeouts and engine errors are outcomes too. */
-export async function compare(
+export async function compareReplicas(
   remote: RemoteReplica,
   direction: Direction,
   confirmMs: number,
@@ -62,10 +62,10 @@ export async function compare(
   try {
     if (direction === "pull") return await pull(remote);
     // Throws if the local tree is not built yet, before any request is sent.
-    remote.ownTree();
+    remote.getLocalTree();
     return await copyDifferences(remote, direction, confirmMs);
   } catch (error) {
-    if (error instanceof EndedError) return error.reason;
+    if (error instanceof ComparisonEndedError) return error.reason;
     if (error instanceof EngineError) return "failed";
     throw error;
   }
@@ -73,12 +73,12 @@ export async function compare(
 
 /** Copies everything if the local partition is empty, and then the remaining differences. */
 async function pull(remote: RemoteReplica): Promise<EndReason> {
-  remote.ownTree();
+  remote.getLocalTree();
   // Only the key count is needed. A node that is founding a new cluster (completeness.ts) signals
   // this by requesting no sums.
-  const nodes = remote.local.wholeness?.() === "founding" ? [] : [0];
-  if ((await askSums(remote, 0, nodes)).keys === 0) return "equal";
-  if (remote.ownTree().keys === 0) await copyAll(remote);
+  const nodes = remote.local.getCompleteness?.() === "founding" ? [] : [0];
+  if ((await requestSums(remote, 0, nodes)).keys === 0) return "equal";
+  if (remote.getLocalTree().keys === 0) await copyAll(remote);
   // Keys that failed so far are compared again.
   remote.counts.keysFailed = 0;
   return copyDifferences(remote, "pull", 0);
@@ -91,7 +91,7 @@ async function copyDifferences(
   confirmMs: number,
 ): Promise<EndReason> {
   const { counts, local } = remote;
-  const spans = await differingSpans(remote);
+  const spans = await findDifferingSpans(remote);
   const suspects: number[] = [];
   switch (direction) {
     case "exchange":
@@ -110,7 +110,7 @@ async function copyDifferences(
       });
       break;
     case "give":
-      await copyVersions(remote, await ownOffsets(remote, spans), direction);
+      await copyVersions(remote, await listLocalOffsets(remote, spans), direction);
   }
   if (counts.keysFailed > 0 || suspects.length >= SUSPECTS_MAX) return "partly";
   const { keysDiffering, keysFetched, keysPushed } = counts;
@@ -122,49 +122,49 @@ function isPlanted({ local }: RemoteReplica, bug: string): boolean {
   return local.runtime.probes.isPlanted(bug);
 }
 
-async function askSums(
+async function requestSums(
   remote: RemoteReplica,
   level: number,
   nodes: readonly number[],
-): Promise<AnswerTo<"sums">> {
-  const answer = await remote.ask("sums", { level, nodes });
-  if (answer.sums.length !== nodes.length) throw new EndedError("failed");
-  return answer;
+): Promise<RepairResponse<"sums">> {
+  const response = await remote.request("sums", { level, nodes });
+  if (response.sums.length !== nodes.length) throw new ComparisonEndedError("failed");
+  return response;
 }
 
 /** Copies all of the peer's versions, in the order of their positions. */
 async function copyAll(remote: RemoteReplica): Promise<void> {
   for (let start = 0; start < remote.partition.size; ) {
-    const { entries, end } = await remote.ask("page", { start });
-    if (end <= start) throw new EndedError("failed");
-    const versions = versionsFound(remote, entries);
+    const { entries, end } = await remote.request("page", { start });
+    if (end <= start) throw new ComparisonEndedError("failed");
+    const versions = collectVersions(remote, entries);
     countFetched(remote, versions, await mergeAll(remote.local, versions));
     start = end;
   }
 }
 
 /** Runs step 1. For d differences among n keys, it requests at most 16 d log16(n / 16) sums. */
-async function differingSpans(remote: RemoteReplica): Promise<Span[]> {
-  const root = await askSums(remote, 0, [0]);
-  const own = remote.ownTree();
-  if (root.sums[0] === own.sumOf(0, 0) && root.keys === own.keys) return [];
-  const leafLevel = Math.min(root.level, own.level);
+async function findDifferingSpans(remote: RemoteReplica): Promise<Span[]> {
+  const root = await requestSums(remote, 0, [0]);
+  const localTree = remote.getLocalTree();
+  if (root.sums[0] === localTree.sumOf(0, 0) && root.keys === localTree.keys) return [];
+  const leafLevel = Math.min(root.level, localTree.level);
   let nodes = [0];
   for (let level = 0; level < leafLevel && nodes.length > 0; ) {
     const next = Math.min(level + STEP_LEVELS, leafLevel);
-    nodes = await differingChildren(remote, nodes, level, next);
+    nodes = await findDifferingChildren(remote, nodes, level, next);
     level = next;
   }
   return remote.partition.spansOf(nodes, leafLevel);
 }
 
-async function differingChildren(
+async function findDifferingChildren(
   remote: RemoteReplica,
   parents: readonly number[],
   level: number,
   next: number,
 ): Promise<number[]> {
-  const isMistaken = isPlanted(remote, "entropy-coarse-wrong");
+  const isBugPlanted = isPlanted(remote, "entropy-coarse-wrong");
   const width = 2 ** (next - level);
   const differing: number[] = [];
   const step = NODES_MAX / width;
@@ -172,11 +172,11 @@ async function differingChildren(
     const children = parents
       .slice(first, first + step)
       .flatMap((parent) => Array.from({ length: width }, (_, i) => parent * width + i));
-    const { sums } = await askSums(remote, next, children);
+    const { sums } = await requestSums(remote, next, children);
     // The local tree may have been rebuilt in the meantime, with a different number of leaves.
-    const own = remote.ownTree(next);
+    const localTree = remote.getLocalTree(next);
     children.forEach((child, i) => {
-      const sum = isMistaken ? own.leaf(child) : own.sumOf(next, child);
+      const sum = isBugPlanted ? localTree.leaf(child) : localTree.sumOf(next, child);
       if (sums[i] !== sum) differing.push(child);
     });
   }
@@ -190,30 +190,33 @@ async function differingChildren(
 async function findSuspects(
   remote: RemoteReplica,
   spans: readonly Span[],
-  take: (offsets: readonly number[]) => Promise<boolean>,
+  onSuspects: (offsets: readonly number[]) => Promise<boolean>,
 ): Promise<void> {
   const { local, partition, counts } = remote;
-  let left = spans;
-  while (left.length > 0) {
-    const asked = left.slice(0, SPANS_ASKED);
-    const theirs = await remote.ask("list", { spans: asked });
-    if (theirs.end <= asked[0]!.start) throw new EndedError("failed");
-    const answered = asked.flatMap((span) => cut(span, 0, theirs.end));
-    const ours = await local.index.list(partition, answered);
+  let remaining = spans;
+  while (remaining.length > 0) {
+    const requested = remaining.slice(0, SPANS_PER_REQUEST);
+    const theirs = await remote.request("list", { spans: requested });
+    if (theirs.end <= requested[0]!.start) throw new ComparisonEndedError("failed");
+    const covered = requested.flatMap((span) => clipSpan(span, 0, theirs.end));
+    const ours = await local.index.list(partition, covered);
     counts.keysCompared += theirs.entries.length;
-    if (!(await take(differingOffsets(theirs.entries, ours.entries)))) return;
-    left = [...asked.flatMap((span) => cut(span, theirs.end)), ...left.slice(SPANS_ASKED)];
+    if (!(await onSuspects(findDifferingOffsets(theirs.entries, ours.entries)))) return;
+    remaining = [
+      ...requested.flatMap((span) => clipSpan(span, theirs.end)),
+      ...remaining.slice(SPANS_PER_REQUEST),
+    ];
   }
 }
 
 /** Returns the part of a span from `from` to before `to`: one span, or none. */
-function cut({ start, end }: Span, from: number, to = Number.POSITIVE_INFINITY): Span[] {
+function clipSpan({ start, end }: Span, from: number, to = Number.POSITIVE_INFINITY): Span[] {
   const part = { start: Math.max(start, from), end: Math.min(end, to) };
   return part.start < part.end ? [part] : [];
 }
 
 /** Runs step 2 of a `give`: returns the offsets of all local keys in the given spans. */
-async function ownOffsets(
+async function listLocalOffsets(
   { local, partition }: RemoteReplica,
   spans: readonly Span[],
 ): Promise<number[]> {
@@ -229,7 +232,7 @@ async function ownOffsets(
 /** A key that differs, and its hash on the peer; NO_HASH if the peer does not have the key. */
 interface Difference {
   readonly key: Uint8Array;
-  readonly theirs: number;
+  readonly peerHash: number;
 }
 
 /** Runs step 4, in batches of as many offsets as fit into a request. */
@@ -239,8 +242,8 @@ async function copyVersions(
   direction: Direction,
 ): Promise<void> {
   for (let first = 0; first < offsets.length; ) {
-    const asked = offsets.slice(first, first + KEYS_MAX);
-    const { differences, end } = await differingKeys(remote, asked);
+    const requested = offsets.slice(first, first + KEYS_MAX);
+    const { differences, end } = await findDifferingKeys(remote, requested);
     remote.counts.keysDiffering += differences.length;
     if (direction !== "give") await fetchVersions(remote, differences);
     if (direction !== "pull") await sendVersions(remote, differences);
@@ -252,26 +255,26 @@ async function copyVersions(
  * Returns the keys that differ at the given offsets. The peer's response covers offsets below
  * `end`.
  */
-async function differingKeys(
+async function findDifferingKeys(
   remote: RemoteReplica,
   offsets: readonly number[],
 ): Promise<{ readonly differences: Difference[]; readonly end: number }> {
   const { local, partition } = remote;
-  const { entries, end } = await remote.ask("look", { offsets });
-  if (end <= offsets[0]!) throw new EndedError("failed");
+  const { entries, end } = await remote.request("look", { offsets });
+  if (end <= offsets[0]!) throw new ComparisonEndedError("failed");
   const differing = new Map<string, Difference>();
   for (const { key, hash } of entries) {
-    if (!partition.has(positionOf(key))) throw new EndedError("failed");
-    differing.set(keyText(key), { key, theirs: hash });
+    if (!partition.has(positionOf(key))) throw new ComparisonEndedError("failed");
+    differing.set(toMapKey(key), { key, peerHash: hash });
   }
   const spans = offsets
     .filter((offset) => offset < end)
     .map((offset) => ({ start: offset, end: offset + 1 }));
   for (const { key, hash } of (await local.index.list(partition, spans)).entries) {
-    const text = keyText(key);
-    const theirs = differing.get(text)?.theirs;
-    if (theirs === undefined) differing.set(text, { key, theirs: NO_HASH });
-    else if (theirs === hash) differing.delete(text);
+    const keyString = toMapKey(key);
+    const theirs = differing.get(keyString)?.peerHash;
+    if (theirs === undefined) differing.set(keyString, { key, peerHash: NO_HASH });
+    else if (theirs === hash) differing.delete(keyString);
   }
   return { differences: [...differing.values()], end };
 }
@@ -281,31 +284,31 @@ async function fetchVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
 ): Promise<void> {
-  const wanted = differences.filter(({ theirs }) => theirs !== NO_HASH).map(({ key }) => key);
+  const wanted = differences.filter(({ peerHash }) => peerHash !== NO_HASH).map(({ key }) => key);
   for (let first = 0; first < wanted.length; ) {
-    const keys = someFrom(wanted, first);
-    const { found } = await remote.ask("fetch", { keys });
-    if (found.length === 0 || found.length > keys.length) throw new EndedError("failed");
+    const keys = takeKeyBatch(wanted, first);
+    const { found } = await remote.request("fetch", { keys });
+    if (found.length === 0 || found.length > keys.length) throw new ComparisonEndedError("failed");
     const entries = found.map((it, i) => ({ key: keys[i]!, found: it }));
-    const versions = versionsFound(remote, entries);
+    const versions = collectVersions(remote, entries);
     countFetched(remote, versions, await mergeAll(remote.local, versions));
     first += found.length;
   }
 }
 
 /** Returns as many keys as fit into a request, at least one. */
-function someFrom(keys: readonly Uint8Array[], first: number): Uint8Array[] {
+function takeKeyBatch(keys: readonly Uint8Array[], first: number): Uint8Array[] {
   let bytes = 0;
   let end = first;
-  while (end < keys.length && end < first + KEYS_MAX && bytes < ASK_BYTES) {
+  while (end < keys.length && end < first + KEYS_MAX && bytes < REQUEST_KEY_BYTES) {
     bytes += keys[end++]!.length;
   }
   return keys.slice(first, end);
 }
 
-function versionsFound(
+function collectVersions(
   { counts }: RemoteReplica,
-  entries: AnswerTo<"page">["entries"],
+  entries: RepairResponse<"page">["entries"],
 ): KeyVersions[] {
   const versions: KeyVersions[] = [];
   for (const { key, found } of entries) {
@@ -333,9 +336,9 @@ async function sendVersions(
   const { counts, local } = remote;
   let entries: KeyVersions[] = [];
   let bytes = 0;
-  for (const [i, { key, theirs }] of differences.entries()) {
+  for (const [i, { key, peerHash }] of differences.entries()) {
     const ours = await local.index.hashOf(key);
-    if (ours !== NO_HASH && ours !== theirs) {
+    if (ours !== NO_HASH && ours !== peerHash) {
       try {
         // Versions are read just before they are sent (remote-replica.ts, I2).
         const versions = await local.store.read(key);
@@ -350,7 +353,7 @@ async function sendVersions(
     }
     const isFull = bytes >= PUSH_BYTES || entries.length === KEYS_MAX;
     if (entries.length === 0 || (!isFull && i < differences.length - 1)) continue;
-    const { failed } = await remote.ask("push", { entries });
+    const { failed } = await remote.request("push", { entries });
     counts.keysPushed += entries.length - Math.min(failed, entries.length);
     counts.keysFailed += failed;
     [entries, bytes] = [[], 0];

@@ -12,7 +12,7 @@ import type { Durability } from "../../engines/engine.ts";
 import type { Contact } from "../replication/consistency.ts";
 import type { NodeClock, NodeId } from "../runtime.ts";
 import { RebuildProgress } from "./rebuild-progress.ts";
-import type { Wholeness } from "./repair-messages.ts";
+import type { CompletenessState } from "./repair-messages.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 /**
@@ -32,11 +32,11 @@ interface CompletenessParts {
 
 export class Completeness {
   readonly #parts: CompletenessParts;
-  #mayFound: boolean;
-  #isWhole: boolean;
-  #hasRemains: boolean;
+  #mayBeFounder: boolean;
+  #isComplete: boolean;
+  #hasDamagedStores: boolean;
   #foundedMs = Number.NEGATIVE_INFINITY;
-  #lackingSinceMs: number;
+  #incompleteSinceMs: number;
   #progress: RebuildProgress;
   /** The number of reads and partial scans that were left to other replicas. */
   readsRefused = 0;
@@ -45,53 +45,53 @@ export class Completeness {
   constructor(parts: CompletenessParts) {
     const { folder, durability, isFirstRing } = parts;
     this.#parts = parts;
-    this.#isWhole = folder.isMarked();
-    this.#hasRemains = !this.#isWhole && folder.remains().length > 0;
-    this.#lackingSinceMs = parts.clock.nowMs();
-    const saved = this.#isWhole ? undefined : folder.readProgress();
+    this.#isComplete = folder.isMarkedComplete();
+    this.#hasDamagedStores = !this.#isComplete && folder.listSalvageableDirs().length > 0;
+    this.#incompleteSinceMs = parts.clock.nowMs();
+    const saved = this.#isComplete ? undefined : folder.readProgress();
     this.#progress = new RebuildProgress(saved);
-    this.#mayFound = isFirstRing && !this.hasHistory;
+    this.#mayBeFounder = isFirstRing && !this.hasHistory;
     // Remove a marker or progress file that outlived its data, before the engine refills the
     // folder.
-    const isStale = !this.#isWhole && saved === undefined;
-    if (isStale || durability === "memory") folder.unmark();
+    const isStale = !this.#isComplete && saved === undefined;
+    if (isStale || durability === "memory") folder.markIncomplete();
   }
 
-  get isWhole(): boolean {
-    return this.#isWhole;
+  get isComplete(): boolean {
+    return this.#isComplete;
   }
 
   /** Returns the state to report to other nodes. A founder reports `founding` a little longer. */
-  tell(): Wholeness {
-    const isYoung = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
-    if (this.#isWhole) return isYoung ? "founding" : "whole";
-    if (this.#mayFound) return "founding";
-    return this.#hasRemains ? "rebuilding" : "salvaged";
+  getReportedState(): CompletenessState {
+    const isRecentFounder = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
+    if (this.#isComplete) return isRecentFounder ? "founding" : "whole";
+    if (this.#mayBeFounder) return "founding";
+    return this.#hasDamagedStores ? "rebuilding" : "salvaged";
   }
 
   /** Whether there are damaged stores that may hold data that no other node has. */
-  get hasRemains(): boolean {
-    return this.#hasRemains;
+  get hasDamagedStores(): boolean {
+    return this.#hasDamagedStores;
   }
 
   /** Records that all readable records of damaged stores were merged. */
-  salvaged(): void {
-    this.#hasRemains = false;
+  markSalvaged(): void {
+    this.#hasDamagedStores = false;
   }
 
   /** While incomplete: the time of the loss, or the time the store was opened if that is later. */
-  get lackingSinceMs(): number {
-    return this.#lackingSinceMs;
+  get incompleteSinceMs(): number {
+    return this.#incompleteSinceMs;
   }
 
   /** The latest possible time of the loss; the replica has every write since then. */
   get lostMs(): number {
-    return this.#lackingSinceMs - this.#progress.waitedMs;
+    return this.#incompleteSinceMs - this.#progress.waitedMs;
   }
 
   /** Whether this replica may be a founder: it was never complete, and the cluster may be new. */
-  get mayFound(): boolean {
-    return this.#mayFound;
+  get mayBeFounder(): boolean {
+    return this.#mayBeFounder;
   }
 
   /** Whether the cluster is known not to be new, from this node's disk or from another node. */
@@ -106,12 +106,12 @@ export class Completeness {
 
   /** Records that a node reported `founding`, so it cannot have been complete much earlier. */
   noteFounder(node: NodeId): void {
-    if (this.#mayFound && !this.#isWhole) this.#progress.founders.add(node);
+    if (this.#mayBeFounder && !this.#isComplete) this.#progress.founders.add(node);
   }
 
   /** Records that the cluster is not new, so that this replica no longer reports `founding`. */
   noteHistory(): void {
-    this.#mayFound = false;
+    this.#mayBeFounder = false;
     this.#progress.hasHistory = true;
   }
 
@@ -129,7 +129,7 @@ export class Completeness {
     const progress = this.#progress;
     // Encode first: pulls that finish during the flush may not be covered by it.
     const file = this.#encodeProgress();
-    if (!(await flush()) || this.#progress !== progress || this.#isWhole) return false;
+    if (!(await flush()) || this.#progress !== progress || this.#isComplete) return false;
     this.#parts.folder.writeProgress(file);
     return true;
   }
@@ -139,34 +139,34 @@ export class Completeness {
   }
 
   /** Records a loss of data. The replica becomes incomplete even if this throws an EngineError. */
-  lose(): void {
-    this.#isWhole = false;
-    this.#mayFound = false;
-    this.#lackingSinceMs = this.#parts.clock.nowMs();
+  markLost(): void {
+    this.#isComplete = false;
+    this.#mayBeFounder = false;
+    this.#incompleteSinceMs = this.#parts.clock.nowMs();
     this.#progress = new RebuildProgress();
-    this.#parts.folder.unmark();
+    this.#parts.folder.markIncomplete();
   }
 
   /** Marks the replica complete; `asFounder` means that the cluster is new. Throws EngineError. */
-  reach(asFounder: boolean): void {
+  markComplete(asFounder: boolean): void {
     const { folder, durability, clock } = this.#parts;
-    if (durability !== "memory") folder.mark();
+    if (durability !== "memory") folder.markComplete();
     if (asFounder) this.#foundedMs = clock.nowMs();
-    this.#isWhole = true;
-    this.#hasRemains = false;
+    this.#isComplete = true;
+    this.#hasDamagedStores = false;
   }
 
   /** Must be called after the data engine was closed without an error. Throws EngineError. */
   close(): void {
     const { folder } = this.#parts;
     if (this.survivesCrash) return;
-    if (this.#isWhole) folder.mark();
+    if (this.#isComplete) folder.markComplete();
     else folder.writeProgress(this.#encodeProgress());
   }
 }
 
 /** The state that each replica reported when this node pulled from it. */
-type Met = ReadonlyMap<NodeId, Wholeness>;
+type PulledStates = ReadonlyMap<NodeId, CompletenessState>;
 
 /**
  * Whether a partition can be complete without pulling from the replicas that are not in `pulled`.
@@ -190,15 +190,27 @@ type Met = ReadonlyMap<NodeId, Wholeness>;
  *  - LOCAL_QUORUM and EACH_QUORUM count per data centre, so the rule must hold both in the data
  *    centre and across all data centres.
  */
-export function isEnough(dc: string, others: readonly Contact[], met: Met): boolean {
-  const isMet = (it: Wholeness | undefined) => it !== undefined && it !== "rebuilding";
-  return others.every(({ node }) => isMet(met.get(node))) || areEnoughWhole(dc, others, met);
+export function hasEnoughSources(
+  dc: string,
+  others: readonly Contact[],
+  pulled: PulledStates,
+): boolean {
+  const isUsableSource = (it: CompletenessState | undefined) =>
+    it !== undefined && it !== "rebuilding";
+  return (
+    others.every(({ node }) => isUsableSource(pulled.get(node))) ||
+    hasEnoughCompleteSources(dc, others, pulled)
+  );
 }
 
 /** Whether the complete replicas that were pulled from have every acknowledged write. */
-export function areEnoughWhole(dc: string, others: readonly Contact[], met: Met): boolean {
+export function hasEnoughCompleteSources(
+  dc: string,
+  others: readonly Contact[],
+  pulled: PulledStates,
+): boolean {
   const local = others.filter((it) => it.dc === dc);
-  return isOutnumbered(others, met) && isOutnumbered(local, met);
+  return coversAllWrites(others, pulled) && coversAllWrites(local, pulled);
 }
 
 /**
@@ -206,19 +218,19 @@ export function areEnoughWhole(dc: string, others: readonly Contact[], met: Met)
  * majority that never had data is enough: the alternative is that more disks were lost at once than
  * any quorum survives.
  */
-export function areFounders(others: readonly Contact[], met: Met): boolean {
-  const told = others.map(({ node }) => met.get(node)).filter((it) => it !== undefined);
+export function areFounders(others: readonly Contact[], pulled: PulledStates): boolean {
+  const states = others.map(({ node }) => pulled.get(node)).filter((it) => it !== undefined);
   const n = others.length + 1;
-  return told.every((it) => it === "founding") && told.length + 1 >= majorityOf(n);
+  return states.every((it) => it === "founding") && states.length + 1 >= computeMajority(n);
 }
 
 /** Whether more complete replicas were pulled from than can be missing an acknowledged write. */
-function isOutnumbered(others: readonly Contact[], met: Met): boolean {
-  const whole = others.filter(({ node }) => met.get(node) === "whole").length;
+function coversAllWrites(others: readonly Contact[], pulled: PulledStates): boolean {
+  const completeCount = others.filter(({ node }) => pulled.get(node) === "whole").length;
   const n = others.length + 1;
-  return whole >= Math.min(others.length, n - majorityOf(n) + 1);
+  return completeCount >= Math.min(others.length, n - computeMajority(n) + 1);
 }
 
-function majorityOf(n: number): number {
+function computeMajority(n: number): number {
   return Math.floor(n / 2) + 1;
 }

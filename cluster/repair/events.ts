@@ -3,7 +3,7 @@
 
 import type { NodeId } from "../runtime.ts";
 import type { Partition } from "./key-index.ts";
-import type { Wholeness } from "./repair-messages.ts";
+import type { CompletenessState } from "./repair-messages.ts";
 
 /** Which node receives missing versions: both, the initiator, or the peer (comparison.ts). */
 export type Direction = "exchange" | "pull" | "give";
@@ -56,11 +56,11 @@ export interface ComparisonReport extends Readonly<ComparisonCounts> {
   readonly partition: Partition;
   readonly end: EndReason;
   /** The completeness state that the peer last reported; undefined if it did not respond. */
-  readonly theirs: Wholeness | undefined;
+  readonly theirs: CompletenessState | undefined;
   readonly durationMs: number;
 }
 
-export function zeroCounts(): ComparisonCounts {
+export function createComparisonCounts(): ComparisonCounts {
   return {
     keysCompared: 0,
     keysDiffering: 0,
@@ -107,7 +107,7 @@ interface DamageEvent {
 }
 
 /** An empty store has replaced a damaged store, whose files are kept in `dir`. */
-interface SetAsideEvent {
+interface StoreReplacedEvent {
   readonly kind: "store-set-aside";
   readonly atMs: number;
   readonly store: string;
@@ -137,7 +137,7 @@ export interface ScrubEvent {
 export type StoreHealthEvent =
   | RebuildEvent
   | DamageEvent
-  | SetAsideEvent
+  | StoreReplacedEvent
   | SalvageEvent
   | ScrubEvent;
 
@@ -161,7 +161,7 @@ export type ReapingEvent =
     };
 
 /** This node has handed off and removed the keys of a partition that it no longer replicates. */
-export interface GivenBackEvent {
+export interface PartitionHandedOffEvent {
   readonly kind: "given-back";
   readonly atMs: number;
   readonly keyspace: string;

@@ -7,14 +7,14 @@
 import { EngineError } from "../../engines/errors.ts";
 import type { Ownership } from "../ownership/ownership.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
-import type { GivenBackEvent } from "./events.ts";
+import type { PartitionHandedOffEvent } from "./events.ts";
 import type { Partition } from "./key-index.ts";
 import type { KeyspaceRepair } from "./keyspace-repair.ts";
-import { Pauses, someAtOnce } from "./pacing.ts";
+import { forEachConcurrently, InterruptiblePauses } from "./pacing.ts";
 import { KEYS_MAX } from "./repair-messages.ts";
 
 const RETRY_MS = 300;
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** The approximate size of a delete in a store, without the key. */
 const REMOVAL_BYTES = 32;
 
@@ -39,11 +39,11 @@ export class Transfers {
   readonly #parts: TransfersParts;
   #epoch = 0;
   #isDone = false;
-  readonly #pauses: Pauses;
+  readonly #pauses: InterruptiblePauses;
 
   constructor(parts: TransfersParts) {
     this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime);
+    this.#pauses = new InterruptiblePauses(parts.runtime);
   }
 
   /** Starts the transfers for this ownership, and cancels earlier transfers. */
@@ -60,24 +60,24 @@ export class Transfers {
 
   stop(): void {
     this.#epoch = 0;
-    this.#pauses.end();
+    this.#pauses.interruptAll();
   }
 
   async #pullAll(ownership: Ownership): Promise<void> {
     const { epoch } = ownership;
     const { runtime } = this.#parts;
-    const isOver = (): boolean => this.#epoch !== epoch;
+    const isCancelled = (): boolean => this.#epoch !== epoch;
     const keyspaces = this.#parts.keyspaces();
     if (keyspaces === undefined) return;
     for (const keyspace of keyspaces) {
-      await someAtOnce(keyspace.pendingPartitions(), async (partition) => {
-        const sources = keyspace.primariesOf(partition);
-        while (!isOver() && !(await this.#pull(ownership, keyspace, partition, sources))) {
+      await forEachConcurrently(keyspace.listPendingPartitions(), async (partition) => {
+        const sources = keyspace.listPrimaries(partition);
+        while (!isCancelled() && !(await this.#pull(ownership, keyspace, partition, sources))) {
           if (runtime.probes.isPlanted("transfer-not-resumed")) return new Promise(() => {});
           await this.#pauses.pause(RETRY_MS);
         }
       });
-      if (isOver()) return;
+      if (isCancelled()) return;
     }
     this.#isDone = true;
     runtime.probes.mark("a node has all that it takes over");
@@ -113,7 +113,7 @@ interface HandoffParts {
   readonly isUp: (node: NodeId) => boolean;
   readonly keyspaces: () => readonly KeyspaceRepair[];
   readonly watch: (work: Promise<unknown>) => void;
-  readonly onEvent: (event: GivenBackEvent) => void;
+  readonly onEvent: (event: PartitionHandedOffEvent) => void;
 }
 
 /**
@@ -136,7 +136,7 @@ export class Handoff {
   /** The number of writes at the last check, by keyspace and partition. */
   readonly #puts = new Map<string, number>();
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelTimer: (() => void) | undefined;
 
   constructor(parts: HandoffParts) {
     this.#parts = parts;
@@ -145,22 +145,22 @@ export class Handoff {
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#puts.clear();
-    if (this.#stopLooking === undefined) this.#lookLater();
+    if (this.#cancelTimer === undefined) this.#scheduleCheck();
   }
 
   stop(): void {
     this.#ownership = undefined;
-    this.#stopLooking?.();
+    this.#cancelTimer?.();
   }
 
-  #lookLater(): void {
-    this.#stopLooking = this.#parts.runtime.timers.after(LOOK_MS, () => {
-      this.#look();
-      this.#lookLater();
+  #scheduleCheck(): void {
+    this.#cancelTimer = this.#parts.runtime.timers.after(CHECK_INTERVAL_MS, () => {
+      this.#check();
+      this.#scheduleCheck();
     });
   }
 
-  #look(): void {
+  #check(): void {
     if (this.#isBusy || this.#ownership?.step !== "stable") return;
     this.#isBusy = true;
     const failed = (error: unknown): void => {
@@ -179,10 +179,10 @@ export class Handoff {
   async #handOffAll(ownership: Ownership): Promise<void> {
     const { keyspaces, runtime, isUp } = this.#parts;
     for (const repair of keyspaces()) {
-      await someAtOnce(repair.index.partitions, async (partition) => {
+      await forEachConcurrently(repair.index.partitions, async (partition) => {
         if (this.#ownership !== ownership || !repair.index.isReady) return;
         if ((repair.index.treeOf(partition)?.keys ?? 0) === 0) return;
-        const replicas = repair.replicasOf(partition);
+        const replicas = repair.listReplicas(partition);
         if (replicas.includes(runtime.nodeId) || !replicas.every(isUp)) return;
         if (this.#isQuiet(repair, partition)) await this.#handOff(ownership, repair, partition);
       });
@@ -191,10 +191,10 @@ export class Handoff {
 
   /** Returns whether nothing was written to the partition since the last check. */
   #isQuiet({ name, index }: KeyspaceRepair, partition: Partition): boolean {
-    const place = `${name} ${partition}`;
+    const mapKey = `${name} ${partition}`;
     const puts = index.putsOf(partition);
-    const isQuiet = this.#puts.get(place) === puts;
-    this.#puts.set(place, puts);
+    const isQuiet = this.#puts.get(mapKey) === puts;
+    this.#puts.set(mapKey, puts);
     return isQuiet;
   }
 
@@ -207,22 +207,22 @@ export class Handoff {
     const { runtime, onEvent } = this.#parts;
     const { index, witness, budget, name: keyspace } = repair;
     const puts = index.putsOf(partition);
-    const isSame = (): boolean => {
+    const isUnchanged = (): boolean => {
       return this.#ownership === ownership && index.isReady && index.putsOf(partition) === puts;
     };
     if (!runtime.probes.isPlanted("give-back-unasked")) {
-      for (const replica of repair.replicasOf(partition)) {
+      for (const replica of repair.listReplicas(partition)) {
         const { end } = await repair.antiEntropy.compare("give", replica, partition);
         if (end !== "equal" && end !== "repaired") return;
       }
     }
     let removed = 0;
-    for (let start = 0; start < partition.size && isSame(); ) {
+    for (let start = 0; start < partition.size && isUnchanged(); ) {
       const spans = [{ start, end: partition.size }];
       const { entries, end } = await index.list(partition, spans, { entriesMax: KEYS_MAX });
       await budget.take(entries.reduce((sum, { key }) => sum + key.length + REMOVAL_BYTES, 0));
-      if (!isSame()) break;
-      witness.gave(partition);
+      if (!isUnchanged()) break;
+      witness.recordTransfer(partition);
       const failed = await witness.drop(entries);
       removed += entries.length - failed;
       if (failed > 0) break;

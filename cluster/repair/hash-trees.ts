@@ -79,7 +79,7 @@ export class HashTree {
     const leaf = partition.nodeOf(partition.offsetOf(position), this.level);
     if (before === NO_HASH) this.#keys++;
     if (after === NO_HASH) this.#keys--;
-    this.#sums[leaf] = plus(minus(this.#sums[leaf]!, before), after);
+    this.#sums[leaf] = addHash(subtractHash(this.#sums[leaf]!, before), after);
   }
 
   /** The sum of a node at a level from 0, the root, to `level`, the leaves. */
@@ -88,7 +88,7 @@ export class HashTree {
     const width = 2 ** (this.level - level);
     let sum = 0;
     for (let leaf = node * width; leaf < (node + 1) * width; leaf++) {
-      sum = plus(sum, this.#sums[leaf]!);
+      sum = addHash(sum, this.#sums[leaf]!);
     }
     return sum;
   }
@@ -106,10 +106,10 @@ export class HashTree {
   fitted(): HashTree {
     const level = HashTree.levelFor(this.#keys);
     if (level >= this.level) return this;
-    const fitted = new HashTree(this.partition, level);
-    fitted.#keys = this.#keys;
-    for (let leaf = 0; leaf < 2 ** level; leaf++) fitted.#sums[leaf] = this.sumOf(level, leaf);
-    return fitted;
+    const smaller = new HashTree(this.partition, level);
+    smaller.#keys = this.#keys;
+    for (let leaf = 0; leaf < 2 ** level; leaf++) smaller.#sums[leaf] = this.sumOf(level, leaf);
+    return smaller;
   }
 }
 
@@ -152,22 +152,22 @@ export class PartitionTrees {
     return this.#slots.map(({ partition }) => partition);
   }
 
-  partitionOf(position: number): Partition {
-    return this.#slotOf(position).partition;
+  findPartition(position: number): Partition {
+    return this.#findSlot(position).partition;
   }
 
   /** Returns the number of writes to the partition since this ring was adopted. */
-  putsOf({ to }: Partition): number {
-    return this.#slotOf(to).puts;
+  getPutCount({ to }: Partition): number {
+    return this.#findSlot(to).puts;
   }
 
   has(partition: Partition): boolean {
-    return this.#slotOf(partition.to).partition.isSame(partition);
+    return this.#findSlot(partition.to).partition.isSame(partition);
   }
 
   /** Returns undefined if there is no such partition, or its tree is not built yet. */
-  treeOf(partition: Partition): HashTree | undefined {
-    return this.has(partition) ? this.#slotOf(partition.to).tree : undefined;
+  getTree(partition: Partition): HashTree | undefined {
+    return this.has(partition) ? this.#findSlot(partition.to).tree : undefined;
   }
 
   /** All trees; undefined when one is not built yet. */
@@ -201,17 +201,17 @@ export class PartitionTrees {
     });
     assert(positions === RING_POSITIONS, "I1: the partitions must cover every position once");
     this.#ends = Uint32Array.from(this.#slots, ({ partition }) => partition.to);
-    for (const slot of this.#slots) if (slot.tree === undefined) this.#wait(slot);
+    for (const slot of this.#slots) if (slot.tree === undefined) this.#enqueueBuild(slot);
   }
 
   /** Called once the key index is complete. `saved` are the trees saved at a clean stop. */
   open(saved: readonly HashTree[] = []): void {
     for (const tree of saved) {
-      const slot = this.#slotOf(tree.partition.to);
+      const slot = this.#findSlot(tree.partition.to);
       if (slot.partition.isSame(tree.partition)) slot.tree = tree;
     }
     this.#isOpen = true;
-    this.#work();
+    this.#startBuilding();
   }
 
   /** Called when the key index is no longer complete, which invalidates all trees. */
@@ -220,7 +220,7 @@ export class PartitionTrees {
     for (const slot of this.#slots) {
       slot.tree = undefined;
       slot.growing = undefined;
-      this.#wait(slot);
+      this.#enqueueBuild(slot);
     }
   }
 
@@ -232,16 +232,16 @@ export class PartitionTrees {
    * Must be called in the same tick in which the key index changes. NO_HASH means an absent key.
    */
   change(position: number, before: number, after: number): void {
-    const slot = this.#slotOf(position);
+    const slot = this.#findSlot(position);
     const { tree, growing } = slot;
     if (after !== NO_HASH) slot.puts++;
     if (growing !== undefined && !this.#isPlanted("entropy-growth-forgets")) {
       growing.change(position, before, after);
     }
     if (tree === undefined) return;
-    const isKept = after !== NO_HASH && this.#isPlanted("entropy-adds-only");
-    tree.change(position, before, isKept ? plus(before, after) : after);
-    if (tree.isFull) this.#wait(slot);
+    const keepsOldHash = after !== NO_HASH && this.#isPlanted("entropy-adds-only");
+    tree.change(position, before, keepsOldHash ? addHash(before, after) : after);
+    if (tree.isFull) this.#enqueueBuild(slot);
     else if (tree.isSparse) slot.tree = tree.fitted();
   }
 
@@ -250,7 +250,7 @@ export class PartitionTrees {
   }
 
   /** Searches like Ring.lookup: finds the first end at or after the position, wrapping around. */
-  #slotOf(position: number): Slot {
+  #findSlot(position: number): Slot {
     const ends = this.#ends;
     let low = 0;
     let high = ends.length;
@@ -262,14 +262,14 @@ export class PartitionTrees {
     return this.#slots[low === ends.length ? 0 : low]!;
   }
 
-  #wait(slot: Slot): void {
+  #enqueueBuild(slot: Slot): void {
     if (slot.isWaiting) return;
     slot.isWaiting = true;
     this.#waiting.push(slot);
-    this.#work();
+    this.#startBuilding();
   }
 
-  #work(): void {
+  #startBuilding(): void {
     if (this.#isWorking || !this.#isOpen || this.#waiting.length === 0) return;
     this.#isWorking = true;
     this.#parts.watch(
@@ -299,20 +299,21 @@ export class PartitionTrees {
     const { index } = this.#parts;
     let level = HashTree.levelFor(slot.tree?.keys ?? 0);
     for (;;) {
-      for (let late = index.settled(); late !== undefined; late = index.settled()) await late;
+      for (let pending = index.settled(); pending !== undefined; pending = index.settled())
+        await pending;
       const tree = new HashTree(slot.partition, level);
       slot.growing = tree;
-      let isFit = true;
+      let hasCapacity = true;
       await index.visit(slot.partition, [slot.partition.all], ({ position, hash }) => {
         if (this.#isStopped) slot.growing = undefined;
         if (slot.growing !== tree) return false;
         tree.change(position, NO_HASH, hash);
-        isFit = !tree.isFull;
-        return isFit;
+        hasCapacity = !tree.isFull;
+        return hasCapacity;
       });
       // Another ring was adopted, or the index is no longer complete.
       if (slot.growing !== tree) return;
-      if (isFit) {
+      if (hasCapacity) {
         slot.tree = tree.fitted();
         break;
       }
@@ -328,13 +329,13 @@ export class PartitionTrees {
 const HASH_BOUND = 2 ** 48;
 
 /** Returns the sum modulo 2^48. */
-export function plus(sum: number, hash: number): number {
+export function addHash(sum: number, hash: number): number {
   const total = sum + hash;
   return total < HASH_BOUND ? total : total - HASH_BOUND;
 }
 
 /** Returns the difference modulo 2^48. */
-export function minus(sum: number, hash: number): number {
+export function subtractHash(sum: number, hash: number): number {
   const rest = sum - hash;
   return rest < 0 ? rest + HASH_BOUND : rest;
 }

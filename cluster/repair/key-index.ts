@@ -24,19 +24,19 @@ import type { Engine, MaybePromise, ScanChunk } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf, RING_POSITIONS } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
-import { HASH_BYTES, hashIfSound, NO_HASH } from "../versioning/codec.ts";
+import { HASH_BYTES, NO_HASH, tryComputeRecordHash } from "../versioning/codec.ts";
 import { getUint32, getUint48, putUint32, putUint48 } from "../wire/bytes.ts";
 import { pause } from "./pacing.ts";
 
 const POSITION_BYTES = 4;
 /** For keys up to this length, the index key is built in a reused buffer. */
 const SHORT_KEY_BYTES = 256;
-const CLEAR_KEYS = 1024;
+const CLEAR_BATCH_KEYS = 1024;
 /** The number of entries that `visit` processes before it yields to the event loop. */
 const SLICE_ENTRIES = 2048;
 
 /** A put that the engine is still writing. */
-interface LatePut {
+interface PendingPut {
   readonly hash: number;
   readonly done: Promise<void>;
 }
@@ -46,10 +46,10 @@ export class KeyHashIndex {
   readonly #runtime: Pick<Runtime, "probes" | "timers">;
   readonly #onBroken: (error: unknown) => void;
   /** The puts that the engine is still writing, by their index key as a string. */
-  readonly #late = new Map<string, LatePut>();
+  readonly #pendingPuts = new Map<string, PendingPut>();
   readonly #value = new Uint8Array(HASH_BYTES);
   /** The buffers in which index keys are built, one for each key length. */
-  readonly #names: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
+  readonly #keyBuffers: (Uint8Array | undefined)[] = new Array(SHORT_KEY_BYTES + 1).fill(undefined);
 
   /**
    * @param engine Owned by this index. Durability `memory` is enough: after a crash the index is
@@ -73,31 +73,31 @@ export class KeyHashIndex {
 
   /** Sets the hash of a key; NO_HASH removes the key. */
   put(position: number, key: Uint8Array, hash: number): void {
-    const name = this.#nameOf(position, key);
+    const indexKey = this.#buildIndexKey(position, key);
     try {
       let done: MaybePromise<void>;
-      if (hash === NO_HASH) done = this.#engine.delete(name);
+      if (hash === NO_HASH) done = this.#engine.delete(indexKey);
       else {
         putUint48(this.#value, 0, hash);
-        done = this.#engine.put(name, this.#value);
+        done = this.#engine.put(indexKey, this.#value);
       }
       if (done === undefined) {
-        if (this.#late.size > 0) this.#late.delete(textOf(name));
-      } else this.#wait(textOf(name), hash, done);
+        if (this.#pendingPuts.size > 0) this.#pendingPuts.delete(toLatin1(indexKey));
+      } else this.#trackPut(toLatin1(indexKey), hash, done);
     } catch (error) {
-      this.#break(error);
+      this.#reportFailure(error);
     }
   }
 
   /** Returns the hash of a key, or NO_HASH if the key is absent. Throws EngineError. */
   get(position: number, key: Uint8Array): MaybePromise<number> {
-    const name = this.#nameOf(position, key);
-    if (this.#late.size > 0) {
-      const late = this.#late.get(textOf(name));
-      if (late !== undefined) return late.hash;
+    const indexKey = this.#buildIndexKey(position, key);
+    if (this.#pendingPuts.size > 0) {
+      const pending = this.#pendingPuts.get(toLatin1(indexKey));
+      if (pending !== undefined) return pending.hash;
     }
-    const found = this.#engine.get(name);
-    return found instanceof Promise ? found.then(hashOf) : hashOf(found);
+    const found = this.#engine.get(indexKey);
+    return found instanceof Promise ? found.then(decodeHash) : decodeHash(found);
   }
 
   /**
@@ -105,8 +105,8 @@ export class KeyHashIndex {
    * event-loop tick. Otherwise returns a promise to await before calling this method again.
    */
   settled(): Promise<unknown> | undefined {
-    if (this.#late.size === 0) return undefined;
-    return Promise.allSettled(Array.from(this.#late.values(), ({ done }) => done));
+    if (this.#pendingPuts.size === 0) return undefined;
+    return Promise.allSettled(Array.from(this.#pendingPuts.values(), ({ done }) => done));
   }
 
   /**
@@ -120,27 +120,28 @@ export class KeyHashIndex {
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
-    assert(this.#late.size === 0, "I1: a scan requires that no put is pending");
-    const runs = spans.flatMap((span) => runsOf(partition, span));
+    assert(this.#pendingPuts.size === 0, "I1: a scan requires that no put is pending");
+    const ranges = spans.flatMap((span) => toPositionRanges(partition, span));
     // A single scan that begins now is isolated without an explicit snapshot (I3).
-    const snapshot = runs.length > 1 ? this.#engine.snapshot() : undefined;
+    const snapshot = ranges.length > 1 ? this.#engine.snapshot() : undefined;
     const entry = new VisitedEntry(partition);
-    let shown = 0;
+    let visited = 0;
     try {
-      for (const { start, end } of runs) {
+      for (const { start, end } of ranges) {
         const cursor = this.#engine.scan({
-          gte: boundOf(start),
-          ...(end === RING_POSITIONS ? {} : { lt: boundOf(end) }),
+          gte: encodeScanBound(start),
+          ...(end === RING_POSITIONS ? {} : { lt: encodeScanBound(end) }),
           ...(snapshot === undefined ? {} : { snapshot }),
         });
         try {
           for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
-            const isShort = chunk.count > 1 && this.#runtime.probes.isPlanted("entropy-page-short");
-            const count = isShort ? chunk.count - 1 : chunk.count;
+            const dropsLastEntry =
+              chunk.count > 1 && this.#runtime.probes.isPlanted("entropy-page-short");
+            const count = dropsLastEntry ? chunk.count - 1 : chunk.count;
             for (let i = 0; i < count; i++) if (!visit(entry.at(chunk, i))) return;
-            shown += count;
-            if (shown < SLICE_ENTRIES) continue;
-            shown = 0;
+            visited += count;
+            if (visited < SLICE_ENTRIES) continue;
+            visited = 0;
             await pause(this.#runtime);
           }
         } finally {
@@ -157,7 +158,7 @@ export class KeyHashIndex {
     const batch = new WriteBatch();
     for (;;) {
       await this.settled();
-      const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_KEYS });
+      const cursor = this.#engine.scan({ keysOnly: true, limit: CLEAR_BATCH_KEYS });
       try {
         for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
           for (let i = 0; i < chunk.count; i++) batch.delete(chunk.key(i));
@@ -178,34 +179,34 @@ export class KeyHashIndex {
     await this.#engine.flush();
   }
 
-  #wait(text: string, hash: number, done: Promise<void>): void {
-    const late = { hash, done };
-    this.#late.set(text, late);
+  #trackPut(keyString: string, hash: number, done: Promise<void>): void {
+    const pending = { hash, done };
+    this.#pendingPuts.set(keyString, pending);
     const settle = (): void => {
-      if (this.#late.get(text) === late) this.#late.delete(text);
+      if (this.#pendingPuts.get(keyString) === pending) this.#pendingPuts.delete(keyString);
     };
     done.then(settle, (error: unknown) => {
       settle();
-      this.#break(error);
+      this.#reportFailure(error);
     });
   }
 
-  #break(error: unknown): void {
+  #reportFailure(error: unknown): void {
     if (!(error instanceof EngineError)) throw error;
     this.#onBroken(error);
   }
 
   /** Builds an index key, which is valid until the next key of the same length is built. */
-  #nameOf(position: number, key: Uint8Array): Uint8Array {
+  #buildIndexKey(position: number, key: Uint8Array): Uint8Array {
     const { length } = key;
-    let name = length <= SHORT_KEY_BYTES ? this.#names[length] : undefined;
-    if (name === undefined) {
-      name = new Uint8Array(POSITION_BYTES + length);
-      if (length <= SHORT_KEY_BYTES) this.#names[length] = name;
+    let indexKey = length <= SHORT_KEY_BYTES ? this.#keyBuffers[length] : undefined;
+    if (indexKey === undefined) {
+      indexKey = new Uint8Array(POSITION_BYTES + length);
+      if (length <= SHORT_KEY_BYTES) this.#keyBuffers[length] = indexKey;
     }
-    putUint32(name, 0, position);
-    name.set(key, POSITION_BYTES);
-    return name;
+    putUint32(indexKey, 0, position);
+    indexKey.set(key, POSITION_BYTES);
+    return indexKey;
   }
 }
 
@@ -248,7 +249,7 @@ export class VisitedEntry {
 }
 
 /** Converts a span to ranges of positions: two ranges if it wraps around the end of the ring. */
-function runsOf({ first }: Partition, { start, end }: Span): Span[] {
+function toPositionRanges({ first }: Partition, { start, end }: Span): Span[] {
   if (start >= end) return [];
   const from = first + start;
   const to = first + end;
@@ -260,18 +261,18 @@ function runsOf({ first }: Partition, { start, end }: Span): Span[] {
   ];
 }
 
-function boundOf(position: number): Uint8Array {
+function encodeScanBound(position: number): Uint8Array {
   const bound = new Uint8Array(POSITION_BYTES);
   putUint32(bound, 0, position);
   return bound;
 }
 
-function hashOf(value: Uint8Array | undefined): number {
+function decodeHash(value: Uint8Array | undefined): number {
   return value === undefined ? NO_HASH : getUint48(value, 0);
 }
 
-function textOf(name: Uint8Array): string {
-  return Buffer.from(name.buffer, name.byteOffset, name.length).toString("latin1");
+function toLatin1(indexKey: Uint8Array): string {
+  return Buffer.from(indexKey.buffer, indexKey.byteOffset, indexKey.length).toString("latin1");
 }
 
 // A partition is a range of positions whose keys have the same replicas: a vnode, or a part of one.
@@ -362,7 +363,9 @@ export class Partition {
  * Cuts the ring at the tokens of one or several rings, so that each partition belongs to one vnode
  * of every ring. The partitions cover all positions, each once, and are in the order of their ends.
  */
-export function partitionsOf(...rings: readonly { readonly tokens: Uint32Array }[]): Partition[] {
+export function splitIntoPartitions(
+  ...rings: readonly { readonly tokens: Uint32Array }[]
+): Partition[] {
   const tokens = [...new Set(rings.flatMap((ring) => [...ring.tokens]))].sort((a, b) => a - b);
   assert(tokens.length > 0, "a ring must have at least one token");
   return tokens.map((to, i) => new Partition(tokens[i > 0 ? i - 1 : tokens.length - 1]!, to));
@@ -398,9 +401,9 @@ interface IndexBuildParts {
   readonly data: Engine;
   /** Puts an entry for a key that has none. */
   readonly put: (position: number, key: Uint8Array, hash: number) => void;
-  readonly doubt: (key: Uint8Array) => void;
+  readonly markDirty: (key: Uint8Array) => void;
   /** Whether to stop, because the index is broken or the node is stopping. */
-  readonly isOver: () => boolean;
+  readonly isCancelled: () => boolean;
 }
 
 interface Slice {
@@ -424,24 +427,24 @@ export class IndexBuild {
   covers(key: Uint8Array): boolean {
     if (this.#isDone) return true;
     if (this.#frontier !== undefined && Buffer.compare(key, this.#frontier) <= 0) return true;
-    this.#touched.set(textOf(key), key.slice());
+    this.#touched.set(toLatin1(key), key.slice());
     return false;
   }
 
   /** Resolves when all keys are in the index, or the build is cancelled. Throws EngineError. */
   async run(): Promise<void> {
-    const { runtime, put, doubt, isOver } = this.#parts;
-    while (!this.#isDone && !isOver()) {
+    const { runtime, put, markDirty, isCancelled } = this.#parts;
+    while (!this.#isDone && !isCancelled()) {
       this.#touched.clear();
       const { keys, hashes } = await this.#read();
-      if (isOver()) return;
+      if (isCancelled()) return;
       keys.forEach((key, i) => {
         if (hashes[i] !== NO_HASH) put(positionOf(key), key, hashes[i]!);
       });
       this.#frontier = keys.at(-1);
       this.#isDone = keys.length < SLICE_KEYS;
       if (!runtime.probes.isPlanted("entropy-build-forgets")) {
-        for (const key of [...this.#touched.values()]) if (this.covers(key)) doubt(key);
+        for (const key of [...this.#touched.values()]) if (this.covers(key)) markDirty(key);
       }
       await pause(runtime);
     }
@@ -456,7 +459,7 @@ export class IndexBuild {
         for (let i = 0; i < chunk.count; i++) {
           const key = chunk.key(i).slice();
           slice.keys.push(key);
-          slice.hashes.push(hashIfSound(key, chunk.value(i)) ?? NO_HASH);
+          slice.hashes.push(tryComputeRecordHash(key, chunk.value(i)) ?? NO_HASH);
         }
       }
       return slice;
@@ -466,7 +469,7 @@ export class IndexBuild {
   }
 }
 
-interface DoubtfulKeysParts {
+interface DirtyKeysDeps {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: KeyHashIndex;
@@ -475,15 +478,15 @@ interface DoubtfulKeysParts {
   readonly apply: (position: number, key: Uint8Array, before: number, after: number) => void;
 }
 
-export class DoubtfulKeys {
-  readonly #parts: DoubtfulKeysParts;
+export class DirtyKeys {
+  readonly #parts: DirtyKeysDeps;
   /** Maps each dirty key, as a string, to a number that grows with every write of the key. */
   readonly #keys = new Map<string, number>();
   #writes = 0;
   #isWorking = false;
   #isStopped = false;
 
-  constructor(parts: DoubtfulKeysParts) {
+  constructor(parts: DirtyKeysDeps) {
     this.#parts = parts;
   }
 
@@ -492,11 +495,11 @@ export class DoubtfulKeys {
   }
 
   add(key: Uint8Array): void {
-    this.#keys.set(textOf(key), ++this.#writes);
+    this.#keys.set(toLatin1(key), ++this.#writes);
     if (this.#isWorking || this.#isStopped) return;
     this.#isWorking = true;
     this.#parts.watch(
-      this.#work().finally(() => {
+      this.#correctAll().finally(() => {
         this.#isWorking = false;
       }),
     );
@@ -506,11 +509,11 @@ export class DoubtfulKeys {
    * Records a write if the key is dirty, and returns whether it is. The correction then covers the
    * write (I2).
    */
-  sees(key: Uint8Array): boolean {
+  recordWriteIfDirty(key: Uint8Array): boolean {
     if (this.#keys.size === 0) return false;
-    const text = textOf(key);
-    if (!this.#keys.has(text)) return false;
-    this.#keys.set(text, ++this.#writes);
+    const keyString = toLatin1(key);
+    if (!this.#keys.has(keyString)) return false;
+    this.#keys.set(keyString, ++this.#writes);
     return true;
   }
 
@@ -523,12 +526,12 @@ export class DoubtfulKeys {
     this.#isStopped = true;
   }
 
-  async #work(): Promise<void> {
+  async #correctAll(): Promise<void> {
     for (;;) {
-      const text = this.#keys.keys().next().value;
-      if (text === undefined || this.#isStopped) return;
+      const keyString = this.#keys.keys().next().value;
+      if (keyString === undefined || this.#isStopped) return;
       try {
-        await this.#lookUp(text);
+        await this.#correctEntry(keyString);
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
         this.#parts.runtime.probes.mark("a key in doubt could not be read");
@@ -537,17 +540,17 @@ export class DoubtfulKeys {
     }
   }
 
-  async #lookUp(text: string): Promise<void> {
+  async #correctEntry(keyString: string): Promise<void> {
     const { data, index, apply } = this.#parts;
-    const key = Buffer.from(text, "latin1");
+    const key = Buffer.from(keyString, "latin1");
     const position = positionOf(key);
-    const writes = this.#keys.get(text);
+    const writes = this.#keys.get(keyString);
     const record = await data.get(key);
     const before = await index.get(position, key);
-    if (this.#keys.get(text) !== writes) return;
-    this.#keys.delete(text);
+    if (this.#keys.get(keyString) !== writes) return;
+    this.#keys.delete(keyString);
     // The entry of a malformed record stays as it is, since the scrub will find the record.
-    const after = record === undefined ? NO_HASH : (hashIfSound(key, record) ?? before);
+    const after = record === undefined ? NO_HASH : (tryComputeRecordHash(key, record) ?? before);
     apply(position, key, before, after);
   }
 }

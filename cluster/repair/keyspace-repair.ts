@@ -13,8 +13,8 @@ import { AntiEntropy } from "./anti-entropy.ts";
 import type { Completeness } from "./completeness.ts";
 import type { AntiEntropyEvent } from "./events.ts";
 import { IndexFolder } from "./index-folder.ts";
-import { type Partition, partitionsOf } from "./key-index.ts";
-import { ruleNumber, type VersionStore } from "./local-replica.ts";
+import { type Partition, splitIntoPartitions } from "./key-index.ts";
+import { hashReplicationRule, type VersionStore } from "./local-replica.ts";
 import type { ByteBudget } from "./pacing.ts";
 import { VersionIndex } from "./version-index.ts";
 import { Witness } from "./witness.ts";
@@ -66,7 +66,7 @@ export class KeyspaceRepair {
     this.#engine = engine;
     const { runtime, data, topology, watch } = parts;
     this.#topology = topology;
-    const partitions = partitionsOf(topology.ring);
+    const partitions = splitIntoPartitions(topology.ring);
     this.index = new VersionIndex({ runtime, data, engine, partitions, watch });
   }
 
@@ -93,14 +93,14 @@ export class KeyspaceRepair {
     const { runtime, keyspace, epoch, budget, confirmMs, send, watch, onEvent } = this.#parts;
     const { completeness, data, graceMs } = this.#parts;
     const { index } = this;
-    const rule = ruleNumber(keyspace.replicas);
+    const rule = hashReplicationRule(keyspace.replicas);
     const witness = new Witness({
       runtime,
       index,
       replica,
       graceMs,
       flush: () => data.flush(),
-      isPrimary: (partition) => this.primariesOf(partition).includes(runtime.nodeId),
+      isPrimary: (partition) => this.listPrimaries(partition).includes(runtime.nodeId),
     });
     this.#witness = witness;
     this.#antiEntropy = new AntiEntropy({
@@ -112,8 +112,8 @@ export class KeyspaceRepair {
       send,
       watch,
       witness,
-      plan: () => ({ epoch: epoch(), rule }),
-      wholeness: () => completeness.tell(),
+      getPlanId: () => ({ epoch: epoch(), rule }),
+      getCompleteness: () => completeness.getReportedState(),
       onFounder: (node) => completeness.noteFounder(node),
       dataMs: graceMs / 2,
       onEvent: (event) => {
@@ -138,7 +138,7 @@ export class KeyspaceRepair {
     return this.#parts.completeness;
   }
 
-  /** The epoch of the ring that determines `heldPartitions`. */
+  /** The epoch of the ring that determines `listHeldPartitions`. */
   get ringEpoch(): number {
     return this.#topology.ring.epoch;
   }
@@ -174,25 +174,25 @@ export class KeyspaceRepair {
   /** Switches to a newer ring. */
   adopt(topology: Topology): void {
     this.#topology = topology;
-    this.index.setPartitions(partitionsOf(topology.ring));
+    this.index.setPartitions(splitIntoPartitions(topology.ring));
   }
 
   /** Returns the current and pending replicas of a partition, in ring order. */
-  replicasOf(partition: Partition): readonly NodeId[] {
-    return this.#contactsOf(partition).map(({ node }) => node);
+  listReplicas(partition: Partition): readonly NodeId[] {
+    return this.#getContacts(partition).map(({ node }) => node);
   }
 
   /** Returns the current replicas of a partition, in ring order. */
-  primariesOf(partition: Partition): NodeId[] {
-    const contacts = this.#contactsOf(partition);
+  listPrimaries(partition: Partition): NodeId[] {
+    const contacts = this.#getContacts(partition);
     return contacts.filter(({ role }) => role === "primary").map(({ node }) => node);
   }
 
   /** The partitions that this node holds. */
-  heldPartitions(): HeldPartition[] {
+  listHeldPartitions(): HeldPartition[] {
     const { nodeId } = this.#parts.runtime;
     return this.index.partitions.flatMap((partition) => {
-      const primaries = this.#contactsOf(partition).filter(({ role }) => role === "primary");
+      const primaries = this.#getContacts(partition).filter(({ role }) => role === "primary");
       const self = primaries.find(({ node }) => node === nodeId);
       if (self === undefined) return [];
       return { partition, dc: self.dc, others: primaries.filter((it) => it !== self) };
@@ -200,10 +200,10 @@ export class KeyspaceRepair {
   }
 
   /** The partitions that this node is about to hold. */
-  pendingPartitions(): Partition[] {
+  listPendingPartitions(): Partition[] {
     const { nodeId } = this.#parts.runtime;
     return this.index.partitions.filter((partition) => {
-      const contacts = this.#contactsOf(partition);
+      const contacts = this.#getContacts(partition);
       return contacts.some(({ node, role }) => node === nodeId && role === "pending");
     });
   }
@@ -212,13 +212,13 @@ export class KeyspaceRepair {
   get ownBytes(): number {
     const { runtime, data } = this.#parts;
     const { liveBytes, diskBytes = 0 } = data.stats();
-    let [own, all] = [0, 0];
+    let [ownKeys, totalKeys] = [0, 0];
     for (const partition of this.index.partitions) {
       const keys = this.index.treeOf(partition)?.keys ?? 0;
-      all += keys;
-      if (this.replicasOf(partition).includes(runtime.nodeId)) own += keys;
+      totalKeys += keys;
+      if (this.listReplicas(partition).includes(runtime.nodeId)) ownKeys += keys;
     }
-    return ((liveBytes ?? diskBytes) * own) / Math.max(1, all);
+    return ((liveBytes ?? diskBytes) * ownKeys) / Math.max(1, totalKeys);
   }
 
   /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */
@@ -241,7 +241,7 @@ export class KeyspaceRepair {
     if (trees !== undefined) this.#folder.release(trees);
   }
 
-  #contactsOf({ to }: Partition): readonly Contact[] {
+  #getContacts({ to }: Partition): readonly Contact[] {
     return this.#topology.contactsOf(this.#topology.ring.lookup(to));
   }
 }

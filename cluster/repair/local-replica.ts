@@ -7,7 +7,7 @@ import { hashKey } from "../../engines/storage/record.ts";
 import type { ReplicationRule } from "../ring/ring.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import type { PlanId, Wholeness } from "./repair-messages.ts";
+import type { CompletenessState, PlanId } from "./repair-messages.ts";
 import type { VersionIndex } from "./version-index.ts";
 import type { Witness } from "./witness.ts";
 
@@ -26,9 +26,9 @@ export interface LocalReplica {
   readonly store: VersionStore;
   readonly index: VersionIndex;
   /** Returns the current ring epoch and replication rule, which both sides must share. */
-  readonly plan: () => PlanId;
+  readonly getPlanId: () => PlanId;
   /** Returns whether the replica has all its data. If omitted, the replica counts as complete. */
-  readonly wholeness?: () => Wholeness;
+  readonly getCompleteness?: () => CompletenessState;
   /** Called when a request shows that its sender is `founding` a new cluster (rebuild.ts). */
   readonly onFounder?: (node: NodeId) => void;
   /** If undefined, this node confirms no tombstones, which prevents their removal on all nodes. */
@@ -41,7 +41,7 @@ export interface KeyVersions {
 }
 
 /** Hashes the replication rule of a keyspace. The order of its data centres does not matter. */
-export function ruleNumber(rule: ReplicationRule): number {
+export function hashReplicationRule(rule: ReplicationRule): number {
   const text = JSON.stringify(Object.entries(rule).sort(([a], [b]) => (a < b ? -1 : 1)));
   return hashKey(new TextEncoder().encode(text));
 }
@@ -52,20 +52,20 @@ export async function mergeAll(
   entries: readonly KeyVersions[],
 ): Promise<number> {
   let failed = 0;
-  const fail = (error: unknown): void => {
+  const countFailure = (error: unknown): void => {
     if (!(error instanceof EngineError) && !(error instanceof VersioningError)) throw error;
     runtime.probes.mark("a repair could not be stored");
     failed++;
   };
-  const waiting: Promise<void>[] = [];
+  const pendingMerges: Promise<void>[] = [];
   for (const { key, versions } of entries) {
     try {
       const merged = store.merge(key, versions);
-      if (merged !== undefined) waiting.push(merged.catch(fail));
+      if (merged !== undefined) pendingMerges.push(merged.catch(countFailure));
     } catch (error) {
-      fail(error);
+      countFailure(error);
     }
   }
-  await Promise.all(waiting);
+  await Promise.all(pendingMerges);
   return failed;
 }

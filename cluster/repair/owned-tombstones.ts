@@ -20,14 +20,14 @@ import type { Tombstone } from "./witness.ts";
 const BYTES_MAX = 32 * 1024 * 1024;
 
 /** The term in which each node confirmed the tombstones. witness.ts explains terms. */
-export type Terms = ReadonlyMap<NodeId, number>;
+export type WitnessTerms = ReadonlyMap<NodeId, number>;
 
 /** Deleted keys of one partition. */
 export interface DeletedKeys {
   readonly partition: Partition;
   readonly tombstones: readonly Tombstone[];
   /** Undefined until all nodes have confirmed the tombstones in the first survey. */
-  readonly terms: Terms | undefined;
+  readonly terms: WitnessTerms | undefined;
 }
 
 export class OwnedTombstones {
@@ -35,25 +35,25 @@ export class OwnedTombstones {
   /** Deleted keys that are waiting for their first survey. */
   readonly waiting = new TombstoneQueue(BYTES_MAX);
   /** Deleted keys that all nodes confirmed in the first survey. */
-  readonly agreed = new TombstoneQueue(BYTES_MAX);
+  readonly confirmed = new TombstoneQueue(BYTES_MAX);
   readonly #runtime: Runtime;
-  readonly #firstMs: number;
+  readonly #firstSurveyDelayMs: number;
   /** The partitions for which this node is the first replica, keyed by their end position. */
   readonly #owned = new Map<number, Partition>();
-  readonly #unread = new Set<Partition>();
+  readonly #unscanned = new Set<Partition>();
 
   /**
    * A new instance is required whenever the ring or the store changes.
    * @param firstSurveyDelayMs the time from a delete to its first survey
    */
-  constructor(runtime: Runtime, repair: KeyspaceRepair, firstMs: number) {
+  constructor(runtime: Runtime, repair: KeyspaceRepair, firstSurveyDelayMs: number) {
     this.#runtime = runtime;
     this.repair = repair;
-    this.#firstMs = firstMs;
+    this.#firstSurveyDelayMs = firstSurveyDelayMs;
     for (const partition of repair.index.partitions) {
-      if (repair.primariesOf(partition)[0] !== runtime.nodeId) continue;
+      if (repair.listPrimaries(partition)[0] !== runtime.nodeId) continue;
       this.#owned.set(partition.to, partition);
-      this.#unread.add(partition);
+      this.#unscanned.add(partition);
     }
     repair.index.onDeleted = (position, key, hash) => {
       const partition = this.#owned.get(repair.index.partitionOf(position).to);
@@ -63,41 +63,41 @@ export class OwnedTombstones {
 
   /** The number of queued deleted keys. A key that was deleted repeatedly may count repeatedly. */
   get count(): number {
-    return this.waiting.count + this.agreed.count;
+    return this.waiting.count + this.confirmed.count;
   }
 
   /** Queues these keys for a first survey again, as if they had just been deleted. */
-  beginAgain({ partition, tombstones }: DeletedKeys): void {
+  requeue({ partition, tombstones }: DeletedKeys): void {
     for (const { key, hash } of tombstones) this.#add(partition, key, hash);
   }
 
   /** Scans the index of the next unscanned partition, unless the queue is at least half full. */
-  async readIndex(): Promise<void> {
+  async scanNextPartition(): Promise<void> {
     const { index } = this.repair;
-    const [partition] = this.#unread;
-    if (partition === undefined || !index.isReady || !this.waiting.hasRoom) return;
-    this.#unread.delete(partition);
+    const [partition] = this.#unscanned;
+    if (partition === undefined || !index.isReady || !this.waiting.isLessThanHalfFull) return;
+    this.#unscanned.delete(partition);
     try {
       await index.visit(partition, [partition.all], ({ key, hash }) => {
         return !isDeletedHash(hash) || this.#add(partition, key, hash);
       });
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
-      this.#unread.add(partition);
+      this.#unscanned.add(partition);
     }
   }
 
   /** Returns false if the queue is full. The partition's index is then scanned again later. */
   #add(partition: Partition, key: Uint8Array, hash: number): boolean {
-    const dueMs = this.#runtime.clock.nowMs() + this.#firstMs;
+    const dueMs = this.#runtime.clock.nowMs() + this.#firstSurveyDelayMs;
     const isAdded = this.waiting.add(partition, key, hash, dueMs);
-    if (!isAdded) this.#unread.add(partition);
+    if (!isAdded) this.#unscanned.add(partition);
     return isAdded;
   }
 }
 
 const LENGTH_BYTES = 2;
-const FIRST_BYTES = 256;
+const INITIAL_BATCH_BYTES = 256;
 
 /**
  * A FIFO queue of deleted keys, in batches that each belong to one partition. A key that is deleted
@@ -113,7 +113,7 @@ class TombstoneQueue {
   readonly #bytesMax: number;
   readonly #batches: Batch[] = [];
   /** The batches that are not full yet, keyed by the end position of their partition. */
-  readonly #open = new Map<number, Batch>();
+  readonly #openBatches = new Map<number, Batch>();
   #bytes = 0;
   #count = 0;
 
@@ -125,7 +125,7 @@ class TombstoneQueue {
     return this.#count;
   }
 
-  get hasRoom(): boolean {
+  get isLessThanHalfFull(): boolean {
     return this.#bytes < this.#bytesMax / 2;
   }
 
@@ -135,21 +135,21 @@ class TombstoneQueue {
    */
   add(partition: Partition, key: Uint8Array, hash: number, dueMs: number): boolean {
     if (this.#bytes >= this.#bytesMax) return false;
-    let batch = this.#open.get(partition.to);
+    let batch = this.#openBatches.get(partition.to);
     if (batch === undefined) {
       batch = new Batch(partition, dueMs);
-      this.#open.set(partition.to, batch);
+      this.#openBatches.set(partition.to, batch);
       this.#batches.push(batch);
     }
     batch.add(key, hash);
-    this.#bytes += sizeOf(key);
+    this.#bytes += computeEntryBytes(key);
     this.#count++;
-    if (batch.count === KEYS_MAX) this.#open.delete(partition.to);
+    if (batch.count === KEYS_MAX) this.#openBatches.delete(partition.to);
     return true;
   }
 
   /** Adds a batch that was previously taken from a queue, even if this queue is full. */
-  put({ partition, tombstones, terms }: DeletedKeys, dueMs: number): void {
+  addBatch({ partition, tombstones, terms }: DeletedKeys, dueMs: number): void {
     if (tombstones.length === 0) return;
     const batch = new Batch(partition, dueMs, terms);
     for (const { key, hash } of tombstones) batch.add(key, hash);
@@ -163,56 +163,57 @@ class TombstoneQueue {
     const batch = this.#batches[0];
     if (batch === undefined || batch.dueMs > nowMs) return undefined;
     this.#batches.shift();
-    if (this.#open.get(batch.partition.to) === batch) this.#open.delete(batch.partition.to);
+    if (this.#openBatches.get(batch.partition.to) === batch)
+      this.#openBatches.delete(batch.partition.to);
     this.#bytes -= batch.bytes;
     this.#count -= batch.count;
-    return batch.unpacked();
+    return batch.unpack();
   }
 }
 
 class Batch {
   readonly partition: Partition;
   readonly dueMs: number;
-  readonly terms: Terms | undefined;
+  readonly terms: WitnessTerms | undefined;
   count = 0;
   bytes = 0;
-  #packed = new Uint8Array(FIRST_BYTES);
+  #packed = new Uint8Array(INITIAL_BATCH_BYTES);
 
-  constructor(partition: Partition, dueMs: number, terms?: Terms) {
+  constructor(partition: Partition, dueMs: number, terms?: WitnessTerms) {
     this.partition = partition;
     this.dueMs = dueMs;
     this.terms = terms;
   }
 
   add(key: Uint8Array, hash: number): void {
-    const at = this.bytes;
-    const end = at + sizeOf(key);
+    const offset = this.bytes;
+    const end = offset + computeEntryBytes(key);
     if (end > this.#packed.length) {
       const larger = new Uint8Array(Math.max(end, 2 * this.#packed.length));
       larger.set(this.#packed);
       this.#packed = larger;
     }
-    this.#packed[at] = key.length >>> 8;
-    this.#packed[at + 1] = key.length & 255;
-    this.#packed.set(key, at + LENGTH_BYTES);
+    this.#packed[offset] = key.length >>> 8;
+    this.#packed[offset + 1] = key.length & 255;
+    this.#packed.set(key, offset + LENGTH_BYTES);
     putUint48(this.#packed, end - HASH_BYTES, hash);
     this.bytes = end;
     this.count++;
   }
 
-  unpacked(): DeletedKeys {
+  unpack(): DeletedKeys {
     const tombstones: Tombstone[] = [];
-    for (let at = 0; at < this.bytes; ) {
-      const start = at + LENGTH_BYTES;
-      const end = start + (this.#packed[at]! << 8) + this.#packed[at + 1]!;
+    for (let offset = 0; offset < this.bytes; ) {
+      const start = offset + LENGTH_BYTES;
+      const end = start + (this.#packed[offset]! << 8) + this.#packed[offset + 1]!;
       const key = this.#packed.subarray(start, end);
       tombstones.push({ key, hash: getUint48(this.#packed, end) });
-      at = end + HASH_BYTES;
+      offset = end + HASH_BYTES;
     }
     return { partition: this.partition, tombstones, terms: this.terms };
   }
 }
 
-function sizeOf(key: Uint8Array): number {
+function computeEntryBytes(key: Uint8Array): number {
   return LENGTH_BYTES + key.length + HASH_BYTES;
 }

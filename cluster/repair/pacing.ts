@@ -21,32 +21,32 @@ interface ByteBudgetOptions {
   readonly burstBytes?: number;
 }
 
-interface Waiting {
+interface Waiter {
   readonly bytes: number;
-  readonly go: () => void;
+  readonly admit: () => void;
 }
 
 export class ByteBudget {
-  readonly #world: { readonly clock: NodeClock; readonly timers: NodeTimers };
+  readonly #environment: { readonly clock: NodeClock; readonly timers: NodeTimers };
   readonly #bytesPerMs: number;
   readonly #burstBytes: number;
   /** Negative while the budget is in debt. */
   #tokens: number;
-  #filledMs: number;
-  #queue: Waiting[] = [];
+  #lastRefillMs: number;
+  #queue: Waiter[] = [];
   #cancelTimer: (() => void) | undefined;
   #taken = 0;
 
   constructor(
-    world: { readonly clock: NodeClock; readonly timers: NodeTimers },
+    environment: { readonly clock: NodeClock; readonly timers: NodeTimers },
     { bytesPerSecond, burstBytes = bytesPerSecond }: ByteBudgetOptions,
   ) {
     assert(bytesPerSecond > 0 && burstBytes > 0, "the rate and the burst size must be positive");
-    this.#world = world;
+    this.#environment = environment;
     this.#bytesPerMs = bytesPerSecond / 1000;
     this.#burstBytes = burstBytes;
     this.#tokens = burstBytes;
-    this.#filledMs = world.clock.nowMs();
+    this.#lastRefillMs = environment.clock.nowMs();
   }
 
   /** The number of bytes admitted so far. */
@@ -63,28 +63,28 @@ export class ByteBudget {
    * Returns undefined if the bytes may be sent now, or else a promise that resolves when they may.
    */
   take(bytes: number): Promise<void> | undefined {
-    this.#fill();
+    this.#refill();
     if (this.#queue.length === 0 && this.#tokens >= 0) {
-      this.#pay(bytes);
+      this.#deduct(bytes);
       return undefined;
     }
     return new Promise((resolve) => {
-      this.#queue.push({ bytes, go: resolve });
-      this.#wait();
+      this.#queue.push({ bytes, admit: resolve });
+      this.#scheduleAdmission();
     });
   }
 
   /** Deducts bytes without waiting, because they were already sent or belong to a response. */
   charge(bytes: number): void {
-    this.#fill();
-    this.#pay(bytes);
+    this.#refill();
+    this.#deduct(bytes);
   }
 
   /**
    * The time in ms until the debt, including all waiting requests, is repaid; 0 if there is none.
    */
   get debtMs(): number {
-    this.#fill();
+    this.#refill();
     let tokens = this.#tokens;
     for (const { bytes } of this.#queue) tokens -= bytes;
     return tokens >= 0 ? 0 : -tokens / this.#bytesPerMs;
@@ -95,39 +95,39 @@ export class ByteBudget {
     this.#cancelTimer?.();
     const queue = this.#queue;
     this.#queue = [];
-    for (const { go } of queue) go();
+    for (const { admit } of queue) admit();
   }
 
-  #fill(): void {
-    const nowMs = this.#world.clock.nowMs();
-    const filled = this.#tokens + (nowMs - this.#filledMs) * this.#bytesPerMs;
+  #refill(): void {
+    const nowMs = this.#environment.clock.nowMs();
+    const filled = this.#tokens + (nowMs - this.#lastRefillMs) * this.#bytesPerMs;
     this.#tokens = Math.min(this.#burstBytes, filled);
-    this.#filledMs = nowMs;
+    this.#lastRefillMs = nowMs;
   }
 
-  #pay(bytes: number): void {
+  #deduct(bytes: number): void {
     this.#tokens -= bytes;
     this.#taken += bytes;
   }
 
-  #wait(): void {
+  #scheduleAdmission(): void {
     if (this.#cancelTimer !== undefined) return;
     const delayMs = Math.max(0, -this.#tokens) / this.#bytesPerMs;
-    this.#cancelTimer = this.#world.timers.after(delayMs, () => {
+    this.#cancelTimer = this.#environment.timers.after(delayMs, () => {
       this.#cancelTimer = undefined;
-      this.#serve();
+      this.#admitWaiters();
     });
   }
 
-  #serve(): void {
-    this.#fill();
+  #admitWaiters(): void {
+    this.#refill();
     // A timer may fire a fraction of a millisecond early.
     while (this.#queue.length > 0 && this.#tokens >= -this.#bytesPerMs) {
-      const { bytes, go } = this.#queue.shift()!;
-      this.#pay(bytes);
-      go();
+      const { bytes, admit } = this.#queue.shift()!;
+      this.#deduct(bytes);
+      admit();
     }
-    if (this.#queue.length > 0) this.#wait();
+    if (this.#queue.length > 0) this.#scheduleAdmission();
   }
 }
 
@@ -139,9 +139,9 @@ export function pause({ timers }: Pick<Runtime, "timers">, delayMs = 0): Promise
 }
 
 /** A set of pauses that can be cut short when the work they belong to has to stop. */
-export class Pauses {
+export class InterruptiblePauses {
   readonly #timers: NodeTimers;
-  readonly #ends = new Set<() => void>();
+  readonly #wakeUps = new Set<() => void>();
 
   constructor({ timers }: Pick<Runtime, "timers">) {
     this.#timers = timers;
@@ -149,37 +149,38 @@ export class Pauses {
 
   pause(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const end = (): void => {
-        this.#ends.delete(end);
+      const wakeUp = (): void => {
+        this.#wakeUps.delete(wakeUp);
         cancel();
         resolve();
       };
-      const cancel = this.#timers.after(delayMs, end);
-      this.#ends.add(end);
+      const cancel = this.#timers.after(delayMs, wakeUp);
+      this.#wakeUps.add(wakeUp);
     });
   }
 
-  end(): void {
-    for (const end of this.#ends) end();
+  interruptAll(): void {
+    for (const wakeUp of this.#wakeUps) wakeUp();
   }
 }
 
 /** The maximum number of items that `forEachConcurrently` processes at a time. */
-const LANES = 8;
+const CONCURRENCY = 8;
 
 /**
  * Processes several items at a time, because most of the time is spent waiting for other nodes.
  * Settles after all workers have finished or failed, and rejects with the first error, if any.
  */
-export async function someAtOnce<T>(
+export async function forEachConcurrently<T>(
   items: Iterable<T>,
   work: (item: T) => Promise<void>,
 ): Promise<void> {
   // All workers take their next item from the same iterator.
-  const left = items[Symbol.iterator]();
-  const lane = async (): Promise<void> => {
-    for (let next = left.next(); next.done !== true; next = left.next()) await work(next.value);
+  const iterator = items[Symbol.iterator]();
+  const runWorker = async (): Promise<void> => {
+    for (let next = iterator.next(); next.done !== true; next = iterator.next())
+      await work(next.value);
   };
-  const ends = await Promise.allSettled(Array.from({ length: LANES }, lane));
-  for (const end of ends) if (end.status === "rejected") throw end.reason;
+  const results = await Promise.allSettled(Array.from({ length: CONCURRENCY }, runWorker));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
 }

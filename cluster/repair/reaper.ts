@@ -23,23 +23,23 @@
 
 import { EngineError } from "../../engines/errors.ts";
 import { StallWatch } from "../membership/local-health.ts";
-import { nodesOf, type Ownership } from "../ownership/ownership.ts";
+import { listRingNodes, type Ownership } from "../ownership/ownership.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 
 import type { ReapingEvent } from "./events.ts";
 import type { KeyspaceRepair } from "./keyspace-repair.ts";
-import { type DeletedKeys, OwnedTombstones, type Terms } from "./owned-tombstones.ts";
-import { EndedError } from "./remote-replica.ts";
-import type { SurveyAnswer } from "./witness.ts";
+import { type DeletedKeys, OwnedTombstones, type WitnessTerms } from "./owned-tombstones.ts";
+import { ComparisonEndedError } from "./remote-replica.ts";
+import type { SurveyResponse } from "./witness.ts";
 
 /**
  * The delay from a delete to its first survey, and the poll interval, as fractions of `graceMs`.
  */
-const FIRST_SHARE = 1 / 4;
-const LOOK_SHARE = 1 / 16;
-const LOOK_MAX_MS = 1000;
+const FIRST_SURVEY_FRACTION = 1 / 4;
+const POLL_FRACTION = 1 / 16;
+const POLL_MAX_MS = 1000;
 
-interface ReaperParts {
+interface ReaperDeps {
   readonly runtime: Runtime;
   readonly isUp: (node: NodeId) => boolean;
   /** Returns the open keyspaces. A keyspace's store may be replaced between two calls. */
@@ -53,32 +53,32 @@ interface ReaperParts {
 /** The combined responses of all members about the tombstones that this node still holds. */
 interface Survey {
   /** The tombstones that all members confirmed, with the term of each member. */
-  readonly agreed: DeletedKeys & { readonly terms: Terms };
+  readonly confirmed: DeletedKeys & { readonly terms: WitnessTerms };
   /** The tombstones for which at least one member holds a different version. */
-  readonly doubted: DeletedKeys;
+  readonly unconfirmed: DeletedKeys;
 }
 
 export class Reaper {
-  readonly #parts: ReaperParts;
+  readonly #deps: ReaperDeps;
   /** The tombstones of each keyspace. */
   readonly #tombstones = new Map<string, OwnedTombstones>();
   readonly #timers: StallWatch;
-  readonly #lookMs: number;
+  readonly #pollMs: number;
   #ownership: Ownership | undefined;
-  #missing = "";
+  #lastMissingMembers = "";
   #isBusy = false;
-  #stopLooking: (() => void) | undefined;
+  #cancelPoll: (() => void) | undefined;
 
-  constructor(parts: ReaperParts) {
-    const { runtime, keyspaces, graceMs } = parts;
-    this.#parts = parts;
-    this.#lookMs = Math.min(LOOK_MAX_MS, LOOK_SHARE * graceMs);
+  constructor(deps: ReaperDeps) {
+    const { runtime, keyspaces, graceMs } = deps;
+    this.#deps = deps;
+    this.#pollMs = Math.min(POLL_MAX_MS, POLL_FRACTION * graceMs);
     this.#timers = new StallWatch({
       clock: runtime.clock,
       timers: runtime.timers,
-      limitMs: this.#lookMs,
+      limitMs: this.#pollMs,
       onStall: () => {
-        for (const { witness } of keyspaces()) witness.interrupt();
+        for (const { witness } of keyspaces()) witness.recordStall();
       },
     });
   }
@@ -86,26 +86,26 @@ export class Reaper {
   adopt(ownership: Ownership): void {
     this.#ownership = ownership;
     this.#tombstones.clear();
-    if (this.#stopLooking === undefined) this.#lookLater();
+    if (this.#cancelPoll === undefined) this.#schedulePoll();
   }
 
   stop(): void {
     this.#ownership = undefined;
-    this.#stopLooking?.();
+    this.#cancelPoll?.();
   }
 
-  #lookLater(): void {
-    this.#stopLooking = this.#timers.after(this.#lookMs, () => {
-      this.#look();
-      this.#lookLater();
+  #schedulePoll(): void {
+    this.#cancelPoll = this.#timers.after(this.#pollMs, () => {
+      this.#poll();
+      this.#schedulePoll();
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const ownership = this.#ownership;
     if (this.#isBusy || ownership?.step !== "stable") return;
     this.#isBusy = true;
-    this.#parts.watch(
+    this.#deps.watch(
       this.#reapAll(ownership).finally(() => {
         this.#isBusy = false;
       }),
@@ -113,17 +113,17 @@ export class Reaper {
   }
 
   async #reapAll(ownership: Ownership): Promise<void> {
-    const { runtime, onEvent } = this.#parts;
-    for (const repair of this.#parts.keyspaces()) {
-      const owned = this.#ownedBy(repair);
-      await owned.readIndex();
+    const { runtime, onEvent } = this.#deps;
+    for (const repair of this.#deps.keyspaces()) {
+      const owned = this.#getOwnedTombstones(repair);
+      await owned.scanNextPartition();
       let keys = 0;
       while (this.#ownership === ownership && this.#areAllUp(ownership)) {
         const nowMs = runtime.clock.nowMs();
-        const due = owned.agreed.take(nowMs) ?? owned.waiting.take(nowMs);
+        const due = owned.confirmed.take(nowMs) ?? owned.waiting.take(nowMs);
         if (due === undefined) break;
-        if (due.terms === undefined) await this.#askFirst(ownership, owned, due);
-        else keys += await this.#askAgain(ownership, owned, due, due.terms);
+        if (due.terms === undefined) await this.#runFirstSurvey(ownership, owned, due);
+        else keys += await this.#surveyAgainAndRemove(ownership, owned, due, due.terms);
       }
       if (keys === 0) continue;
       const kind = "tombstones-reaped";
@@ -131,85 +131,92 @@ export class Reaper {
     }
   }
 
-  #ownedBy(repair: KeyspaceRepair): OwnedTombstones {
-    const known = this.#tombstones.get(repair.name);
-    if (known?.repair === repair) return known;
-    const { runtime, graceMs } = this.#parts;
-    const owned = new OwnedTombstones(runtime, repair, FIRST_SHARE * graceMs);
+  #getOwnedTombstones(repair: KeyspaceRepair): OwnedTombstones {
+    const cached = this.#tombstones.get(repair.name);
+    if (cached?.repair === repair) return cached;
+    const { runtime, graceMs } = this.#deps;
+    const owned = new OwnedTombstones(runtime, repair, FIRST_SURVEY_FRACTION * graceMs);
     this.#tombstones.set(repair.name, owned);
     return owned;
   }
 
   /** Runs the first survey (step 1). */
-  async #askFirst(ownership: Ownership, owned: OwnedTombstones, due: DeletedKeys): Promise<void> {
-    const { clock } = this.#parts.runtime;
-    const survey = await this.#ask(ownership, owned, due, false);
-    if (this.#ownership !== ownership) return;
-    const nowMs = clock.nowMs();
-    owned.beginAgain(survey === undefined ? due : survey.doubted);
-    const graceMs = this.#isPlanted("reap-at-once") ? 0 : this.#parts.graceMs;
-    if (survey !== undefined) owned.agreed.put(survey.agreed, nowMs + graceMs);
-  }
-
-  /** Runs the second survey and the removal (steps 3 and 4). Returns the number of keys removed. */
-  async #askAgain(
+  async #runFirstSurvey(
     ownership: Ownership,
     owned: OwnedTombstones,
     due: DeletedKeys,
-    terms: Terms,
+  ): Promise<void> {
+    const { clock } = this.#deps.runtime;
+    const survey = await this.#trySurvey(ownership, owned, due, false);
+    if (this.#ownership !== ownership) return;
+    const nowMs = clock.nowMs();
+    owned.requeue(survey === undefined ? due : survey.unconfirmed);
+    const graceMs = this.#isPlanted("reap-at-once") ? 0 : this.#deps.graceMs;
+    if (survey !== undefined) owned.confirmed.addBatch(survey.confirmed, nowMs + graceMs);
+  }
+
+  /** Runs the second survey and the removal (steps 3 and 4). Returns the number of keys removed. */
+  async #surveyAgainAndRemove(
+    ownership: Ownership,
+    owned: OwnedTombstones,
+    due: DeletedKeys,
+    terms: WitnessTerms,
   ): Promise<number> {
-    const { runtime, graceMs } = this.#parts;
-    const survey = await this.#ask(ownership, owned, due, true);
+    const { runtime, graceMs } = this.#deps;
+    const survey = await this.#trySurvey(ownership, owned, due, true);
     if (this.#ownership !== ownership) return 0;
     const nextMs = runtime.clock.nowMs() + graceMs;
     if (survey === undefined) {
-      owned.agreed.put(due, nextMs);
+      owned.confirmed.addBatch(due, nextMs);
       return 0;
     }
-    const { agreed, doubted } = survey;
-    if ([...agreed.terms].some(([node, term]) => terms.get(node) !== term)) {
-      owned.beginAgain(due);
+    const { confirmed, unconfirmed } = survey;
+    if ([...confirmed.terms].some(([node, term]) => terms.get(node) !== term)) {
+      owned.requeue(due);
       return 0;
     }
-    owned.beginAgain(doubted);
-    if (agreed.tombstones.length === 0) return 0;
-    if (await this.#remove(owned.repair, agreed)) return agreed.tombstones.length;
-    if (this.#ownership === ownership) owned.agreed.put({ ...agreed, terms }, nextMs);
+    owned.requeue(unconfirmed);
+    if (confirmed.tombstones.length === 0) return 0;
+    if (await this.#remove(owned.repair, confirmed)) return confirmed.tombstones.length;
+    if (this.#ownership === ownership) owned.confirmed.addBatch({ ...confirmed, terms }, nextMs);
     return 0;
   }
 
-  async #ask(
+  async #trySurvey(
     ownership: Ownership,
     { repair }: OwnedTombstones,
     due: DeletedKeys,
     isLast: boolean,
   ): Promise<Survey | undefined> {
     if (due.terms !== undefined && this.#isPlanted("reap-whatever-is-there")) {
-      return { agreed: { ...due, terms: due.terms }, doubted: { ...due, tombstones: [] } };
+      return { confirmed: { ...due, terms: due.terms }, unconfirmed: { ...due, tombstones: [] } };
     }
-    let members = nodesOf(ownership);
+    let members = listRingNodes(ownership);
     if (this.#isPlanted("reap-after-time")) members = [];
-    if (this.#isPlanted("reap-asks-replicas-alone")) members = repair.primariesOf(due.partition);
-    if (this.#isPlanted("reap-asks-who-is-up")) members = members.filter(this.#parts.isUp);
+    if (this.#isPlanted("reap-asks-replicas-alone")) members = repair.listPrimaries(due.partition);
+    if (this.#isPlanted("reap-asks-who-is-up")) members = members.filter(this.#deps.isUp);
     try {
-      return await askAll(repair, members, due, isLast);
+      return await surveyMembers(repair, members, due, isLast);
     } catch (error) {
-      if (error instanceof EndedError || error instanceof EngineError) return undefined;
+      if (error instanceof ComparisonEndedError || error instanceof EngineError) return undefined;
       throw error;
     }
   }
 
   /** Removes the keys (step 4). Returns false if a replica may still have some of them. */
   async #remove(repair: KeyspaceRepair, { partition, tombstones }: DeletedKeys): Promise<boolean> {
-    const [, ...all] = repair.primariesOf(partition);
-    const others = this.#ignoresTheMissing ? all.filter(this.#parts.isUp) : all;
+    const [, ...all] = repair.listPrimaries(partition);
+    const others = this.#ignoresDownMembers ? all.filter(this.#deps.isUp) : all;
     const failures = await Promise.all(
       others.map(async (node) => {
         try {
-          return (await repair.antiEntropy.remote(node, partition).ask("drop", { tombstones }))
-            .failed;
+          return (
+            await repair.antiEntropy
+              .getRemoteReplica(node, partition)
+              .request("drop", { tombstones })
+          ).failed;
         } catch (error) {
-          if (error instanceof EndedError) return tombstones.length;
+          if (error instanceof ComparisonEndedError) return tombstones.length;
           throw error;
         }
       }),
@@ -220,12 +227,12 @@ export class Reaper {
 
   /** Returns whether all members are up (I1). */
   #areAllUp(ownership: Ownership): boolean {
-    const { runtime, isUp, onEvent } = this.#parts;
+    const { runtime, isUp, onEvent } = this.#deps;
     const { nodeId, clock } = runtime;
-    if (this.#ignoresTheMissing) return true;
-    const missing = nodesOf(ownership).filter((node) => node !== nodeId && !isUp(node));
-    if (missing.join() !== this.#missing) {
-      this.#missing = missing.join();
+    if (this.#ignoresDownMembers) return true;
+    const missing = listRingNodes(ownership).filter((node) => node !== nodeId && !isUp(node));
+    if (missing.join() !== this.#lastMissingMembers) {
+      this.#lastMissingMembers = missing.join();
       let keys = 0;
       for (const { count } of this.#tombstones.values()) keys += count;
       const kind = "reaping-stopped";
@@ -235,13 +242,13 @@ export class Reaper {
   }
 
   /** True only in a simulation that has injected one of these bugs to test its checkers. */
-  get #ignoresTheMissing(): boolean {
-    const mistakes = ["reap-after-time", "reap-asks-replicas-alone", "reap-asks-who-is-up"];
-    return mistakes.some((bug) => this.#isPlanted(bug));
+  get #ignoresDownMembers(): boolean {
+    const bugs = ["reap-after-time", "reap-asks-replicas-alone", "reap-asks-who-is-up"];
+    return bugs.some((bug) => this.#isPlanted(bug));
   }
 
   #isPlanted(bug: string): boolean {
-    return this.#parts.runtime.probes.isPlanted(bug);
+    return this.#deps.runtime.probes.isPlanted(bug);
   }
 }
 
@@ -249,32 +256,36 @@ export class Reaper {
  * Surveys all members about deleted keys of one partition. Throws ComparisonEndedError if a member
  * does not respond, and EngineError.
  */
-async function askAll(
+async function surveyMembers(
   repair: KeyspaceRepair,
   members: readonly NodeId[],
-  asked: DeletedKeys,
+  batch: DeletedKeys,
   isLast: boolean,
 ): Promise<Survey> {
-  const { partition } = asked;
-  if (!repair.index.isReady || repair.completeness.hasRemains) throw new EndedError("not-ready");
-  const own = await repair.witness.survey({ ...asked, isLast });
+  const { partition } = batch;
+  if (!repair.index.isReady || repair.completeness.hasDamagedStores)
+    throw new ComparisonEndedError("not-ready");
+  const localSurvey = await repair.witness.survey({ ...batch, isLast });
   // A key that no longer has this tombstone has been written since. If it was deleted again, that
   // delete has its own entry in the queue.
-  const left = without(asked, new Set(own.doubted));
-  const primaries = repair.primariesOf(partition);
+  const remaining = omitTombstones(batch, new Set(localSurvey.unconfirmed));
+  const primaries = repair.listPrimaries(partition);
   const [self] = primaries;
-  const terms = new Map([[self!, own.term]]);
-  const doubted = new Set<number>();
-  const ask = async (node: NodeId): Promise<void> => {
-    const answer = await askOne(repair, node, primaries.includes(node), left, isLast);
-    terms.set(node, answer.term);
-    for (const place of answer.doubted) doubted.add(place);
+  const terms = new Map([[self!, localSurvey.term]]);
+  const unconfirmedIndexes = new Set<number>();
+  const collectResponse = async (node: NodeId): Promise<void> => {
+    const response = await surveyMember(repair, node, primaries.includes(node), remaining, isLast);
+    terms.set(node, response.term);
+    for (const index of response.unconfirmed) unconfirmedIndexes.add(index);
   };
-  if (left.tombstones.length > 0) await Promise.all(members.filter((it) => it !== self).map(ask));
-  const confirmed = left.tombstones.map((_, i) => i).filter((i) => !doubted.has(i));
+  if (remaining.tombstones.length > 0)
+    await Promise.all(members.filter((member) => member !== self).map(collectResponse));
+  const confirmedIndexes = remaining.tombstones
+    .map((_, i) => i)
+    .filter((i) => !unconfirmedIndexes.has(i));
   return {
-    agreed: { ...without(left, doubted), terms },
-    doubted: without(left, new Set(confirmed)),
+    confirmed: { ...omitTombstones(remaining, unconfirmedIndexes), terms },
+    unconfirmed: omitTombstones(remaining, new Set(confirmedIndexes)),
   };
 }
 
@@ -282,22 +293,22 @@ async function askAll(
  * Surveys one member. Most members are not replicas of the partition and hold none of its keys, so
  * such a member first gets an empty survey, which only checks that.
  */
-async function askOne(
+async function surveyMember(
   repair: KeyspaceRepair,
   node: NodeId,
   isPrimary: boolean,
   { partition, tombstones }: DeletedKeys,
   isLast: boolean,
-): Promise<SurveyAnswer> {
-  const remote = repair.antiEntropy.remote(node, partition);
+): Promise<SurveyResponse> {
+  const remote = repair.antiEntropy.getRemoteReplica(node, partition);
   if (!isPrimary) {
-    const answer = await remote.ask("survey", { isLast, tombstones: [] });
-    if (answer.doubted.length === 0) return answer;
+    const response = await remote.request("survey", { isLast, tombstones: [] });
+    if (response.unconfirmed.length === 0) return response;
   }
-  return remote.ask("survey", { isLast, tombstones });
+  return remote.request("survey", { isLast, tombstones });
 }
 
-function without(all: DeletedKeys, places: ReadonlySet<number>): DeletedKeys {
-  if (places.size === 0) return all;
-  return { ...all, tombstones: all.tombstones.filter((_, i) => !places.has(i)) };
+function omitTombstones(all: DeletedKeys, indexes: ReadonlySet<number>): DeletedKeys {
+  if (indexes.size === 0) return all;
+  return { ...all, tombstones: all.tombstones.filter((_, i) => !indexes.has(i)) };
 }

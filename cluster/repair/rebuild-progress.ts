@@ -11,7 +11,7 @@ import type { Partition } from "./key-index.ts";
 
 const FORMAT = 1;
 
-interface Stored {
+interface StoredProgress {
   readonly format: number;
   readonly waitedMs: number;
   readonly ringEpoch: number;
@@ -57,16 +57,16 @@ export class RebuildProgress {
 
   /** Records that the partition was pulled from a complete replica and need not be pulled again. */
   addPull(partition: Partition, node: NodeId): void {
-    this.#pulls.add(namePull(partition, node));
+    this.#pulls.add(formatPullKey(partition, node));
   }
 
   hasPull(partition: Partition, node: NodeId): boolean {
-    return this.#pulls.has(namePull(partition, node));
+    return this.#pulls.has(formatPullKey(partition, node));
   }
 
   /** @param waitedMs a lower bound on the time since the data loss */
   encode(waitedMs: number): Uint8Array {
-    const stored: Stored = {
+    const stored: StoredProgress = {
       format: FORMAT,
       waitedMs: Math.floor(waitedMs),
       ringEpoch: this.#ringEpoch,
@@ -74,21 +74,21 @@ export class RebuildProgress {
       pulls: [...this.#pulls],
       hasHistory: this.hasHistory,
     };
-    return new TextEncoder().encode(withChecksum(JSON.stringify(stored)));
+    return new TextEncoder().encode(appendChecksum(JSON.stringify(stored)));
   }
 }
 
-function namePull({ after, to }: Partition, node: NodeId): string {
+function formatPullKey({ after, to }: Partition, node: NodeId): string {
   return `${after} ${to} ${node}`;
 }
 
-function withChecksum(json: string): string {
+function appendChecksum(json: string): string {
   return `${json}\n${checksumBytes(new TextEncoder().encode(json), 0)}\n`;
 }
 
-function decode(file: Uint8Array): Stored | undefined {
+function decode(file: Uint8Array): StoredProgress | undefined {
   const text = new TextDecoder().decode(file);
   const [json = ""] = text.split("\n", 1);
-  if (!json.startsWith(`{"format":${FORMAT},`) || text !== withChecksum(json)) return undefined;
-  return JSON.parse(json) as Stored;
+  if (!json.startsWith(`{"format":${FORMAT},`) || text !== appendChecksum(json)) return undefined;
+  return JSON.parse(json) as StoredProgress;
 }

@@ -35,13 +35,13 @@ import type { Replica } from "../replication/replica.ts";
 import { LONGEST_WRITE_MS } from "../replication/write-request.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import { areEnoughWhole, areFounders, isEnough } from "./completeness.ts";
+import { areFounders, hasEnoughCompleteSources, hasEnoughSources } from "./completeness.ts";
 import type { EndReason, RebuildEvent, SalvageEvent } from "./events.ts";
 import type { HeldPartition, KeyspaceRepair } from "./keyspace-repair.ts";
 import { type KeyVersions, mergeAll } from "./local-replica.ts";
-import { Pauses, pause, someAtOnce } from "./pacing.ts";
+import { forEachConcurrently, InterruptiblePauses, pause } from "./pacing.ts";
 import type { RebuildProgress } from "./rebuild-progress.ts";
-import type { Wholeness } from "./repair-messages.ts";
+import type { CompletenessState } from "./repair-messages.ts";
 
 /**
  * The first retry delay is short, because a new cluster is complete within moments. Then it
@@ -52,25 +52,25 @@ const RETRY_MAX_MS = 500;
 /** How long a node in a new cluster waits for unresponsive nodes. */
 const FOUNDERS_WAIT_MS = 3000;
 /** The maximum delay with which a coordinator notices that a deadline has passed. */
-const LATE_MS = 100;
+const DEADLINE_SLACK_MS = 100;
 /** The minimum interval between two saves of the progress, each of which syncs the data. */
 const SAVE_EVERY_MS = 1000;
 
-interface RebuildParts {
+interface RebuildDeps {
   readonly runtime: Runtime;
   readonly repair: KeyspaceRepair;
   readonly isUp: (node: NodeId) => boolean;
   /** Merges the readable records of corrupt stores. Resolves to false if it must be retried. */
-  readonly salvage: (isOver: () => boolean) => Promise<boolean>;
+  readonly salvage: (isCancelled: () => boolean) => Promise<boolean>;
   readonly onEvent: (event: RebuildEvent) => void;
   /** Default: LONGEST_WRITE_MS. */
   readonly longestWriteMs?: number;
 }
 
 /** The rebuild state of one partition. */
-interface Part extends HeldPartition {
+interface PartitionState extends HeldPartition {
   /** The nodes that the partition was pulled from, with the state that each one reported. */
-  readonly met: Map<NodeId, Wholeness>;
+  readonly pulledFrom: Map<NodeId, CompletenessState>;
   /** The source nodes that reported `founding` at some point, even if they are complete by now. */
   readonly founders: Set<NodeId>;
   /** Whether a replica that is not a founder has responded, which means the cluster is not new. */
@@ -80,8 +80,8 @@ interface Part extends HeldPartition {
 }
 
 export class Rebuild {
-  readonly #parts: RebuildParts;
-  readonly #pauses: Pauses;
+  readonly #deps: RebuildDeps;
+  readonly #pauses: InterruptiblePauses;
   #copied = { keys: 0, bytes: 0 };
   #run = 0;
   #pauseMs = RETRY_MIN_MS;
@@ -89,19 +89,19 @@ export class Rebuild {
    * Whether a pull began while writes from before the loss could be in flight, and must be
    * repeated.
    */
-  #awaitsWrites = false;
+  #mustWaitForWrites = false;
   #savedMs = 0;
   #unsavedChanges = 0;
 
-  constructor(parts: RebuildParts) {
-    this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime);
+  constructor(parts: RebuildDeps) {
+    this.#deps = parts;
+    this.#pauses = new InterruptiblePauses(parts.runtime);
   }
 
   /** After this time, no coordinator counts an acknowledgement that was sent before the loss. */
-  get #settledMs(): number {
-    const { repair, longestWriteMs = LONGEST_WRITE_MS } = this.#parts;
-    return repair.completeness.lostMs + longestWriteMs + LATE_MS;
+  get #writesSettledMs(): number {
+    const { repair, longestWriteMs = LONGEST_WRITE_MS } = this.#deps;
+    return repair.completeness.lostMs + longestWriteMs + DEADLINE_SLACK_MS;
   }
 
   /** Cancels any earlier run. Resolves when the store is complete or this run is cancelled. */
@@ -109,84 +109,87 @@ export class Rebuild {
     this.stop();
     const run = this.#run;
     this.#pauseMs = RETRY_MIN_MS;
-    const { repair, runtime } = this.#parts;
+    const { repair, runtime } = this.#deps;
     const { completeness } = repair;
     const { progress, hasHistory } = completeness;
     this.#savedMs = runtime.clock.nowMs();
-    this.#tell("begin", true);
-    const isOver = (): boolean => this.#run !== run || completeness.progress !== progress;
+    this.#emitEvent("begin", true);
+    const isCancelled = (): boolean => this.#run !== run || completeness.progress !== progress;
     progress.useRing(repair.ringEpoch);
-    const parts = repair.heldPartitions().map((held) => resumePart(held, progress, hasHistory));
-    for (let left = parts; left.length > 0; ) {
+    const partitions = repair
+      .listHeldPartitions()
+      .map((held) => restorePartitionState(held, progress, hasHistory));
+    for (let remaining = partitions; remaining.length > 0; ) {
       // Comparisons require the index, which has to be rebuilt after a crash.
-      if (repair.index.isReady) await this.#pullAll(left, isOver);
-      left = left.filter((part) => !this.#isDone(part));
-      if (isOver()) return;
-      if (left.length > 0 && !(await this.#salvage(left, isOver))) await this.#pause(isOver);
-      if (isOver()) return;
+      if (repair.index.isReady) await this.#pullAll(remaining, isCancelled);
+      remaining = remaining.filter((state) => !this.#isDone(state));
+      if (isCancelled()) return;
+      if (remaining.length > 0 && !(await this.#salvage(remaining, isCancelled)))
+        await this.#pause(isCancelled);
+      if (isCancelled()) return;
     }
-    const areAllFounders = parts.every(hasOnlyFounders);
-    const isCertain = this.#isCertain(parts);
-    while (!(await this.#reach(areAllFounders, isOver))) {
-      if (!isOver()) await this.#pause(isOver);
-      if (isOver()) return;
+    const areAllFounders = partitions.every(hasOnlyFounders);
+    const isCertain = this.#isFreeOfLoss(partitions);
+    while (!(await this.#tryMarkComplete(areAllFounders, isCancelled))) {
+      if (!isCancelled()) await this.#pause(isCancelled);
+      if (isCancelled()) return;
     }
-    this.#tell("done", isCertain);
+    this.#emitEvent("done", isCertain);
     this.#copied = { keys: 0, bytes: 0 };
   }
 
   stop(): void {
     this.#run++;
-    this.#pauses.end();
+    this.#pauses.interruptAll();
   }
 
   /** Pulls the partitions from their other replicas (step 1). */
-  async #pullAll(parts: readonly Part[], isOver: () => boolean): Promise<void> {
-    const silent = new Set<NodeId>();
-    await someAtOnce(parts, async (part) => {
-      for (const { node } of part.others) {
-        if (isOver()) return;
-        if (silent.has(node) || part.met.get(node) === "whole") continue;
-        if ((await this.#pull(node, part, isOver)) === "timeout") silent.add(node);
-        if (this.#isSaveDue) await this.#save(isOver);
+  async #pullAll(parts: readonly PartitionState[], isCancelled: () => boolean): Promise<void> {
+    const unresponsive = new Set<NodeId>();
+    await forEachConcurrently(parts, async (state) => {
+      for (const { node } of state.others) {
+        if (isCancelled()) return;
+        if (unresponsive.has(node) || state.pulledFrom.get(node) === "whole") continue;
+        if ((await this.#pull(node, state, isCancelled)) === "timeout") unresponsive.add(node);
+        if (this.#isSaveDue) await this.#save(isCancelled);
       }
-      part.isResumed = false;
+      state.isResumed = false;
     });
   }
 
-  async #pull(node: NodeId, part: Part, isOver: () => boolean): Promise<EndReason> {
-    const { repair, isUp, runtime } = this.#parts;
+  async #pull(node: NodeId, state: PartitionState, isCancelled: () => boolean): Promise<EndReason> {
+    const { repair, isUp, runtime } = this.#deps;
     const { completeness } = repair;
     if (!isUp(node)) return "timeout";
-    const isSettled = runtime.clock.nowMs() >= this.#settledMs;
+    const isSettled = runtime.clock.nowMs() >= this.#writesSettledMs;
     const { end, theirs, keysFetched, dataBytes } = await repair.antiEntropy.compare(
       "pull",
       node,
-      part.partition,
+      state.partition,
     );
     this.#copied.keys += keysFetched;
     this.#copied.bytes += dataBytes;
-    if (theirs === undefined || isOver()) return end;
+    if (theirs === undefined || isCancelled()) return end;
     if (theirs === "founding") completeness.noteFounder(node);
     const wasFounding = theirs === "whole" && completeness.progress.founders.has(node);
     const isFounder = theirs === "founding" || wasFounding;
-    if (!isFounder) this.#noteHistory(part, theirs);
+    if (!isFounder) this.#noteHistory(state, theirs);
     if (end !== "equal" && end !== "repaired") return end;
-    if (isFounder) part.founders.add(node);
+    if (isFounder) state.founders.add(node);
     // In a new cluster, no write can have been acknowledged earlier.
-    if (isSettled || theirs === "founding") part.met.set(node, theirs);
-    else if (!isFounder) this.#awaitsWrites = true;
+    if (isSettled || theirs === "founding") state.pulledFrom.set(node, theirs);
+    else if (!isFounder) this.#mustWaitForWrites = true;
     if (isSettled && theirs === "whole") {
-      completeness.progress.addPull(part.partition, node);
+      completeness.progress.addPull(state.partition, node);
       this.#unsavedChanges++;
     }
     return end;
   }
 
   /** Records a response from a replica that is not a founder. */
-  #noteHistory(part: Part, theirs: Wholeness): void {
-    const { repair } = this.#parts;
-    part.hasHistory = true;
+  #noteHistory(state: PartitionState, theirs: CompletenessState): void {
+    const { repair } = this.#deps;
+    state.hasHistory = true;
     if (repair.completeness.progress.hasHistory) return;
     // A node that starts late in a new cluster also finds complete replicas. It must not report a
     // data loss unless there are keys.
@@ -196,57 +199,69 @@ export class Rebuild {
   }
 
   /** Returns whether the partition is done (step 2). */
-  #isDone(part: Part): boolean {
-    const { dc, others, met } = part;
-    if (part.isResumed) return false;
-    if (areEnoughWhole(dc, others, met)) return true;
-    if (met.size > 0 && this.#parts.runtime.probes.isPlanted("rebuilt-from-one")) return true;
-    const { repair, runtime } = this.#parts;
-    if (repair.completeness.hasRemains) return false;
-    if (isEnough(dc, others, met) || hasMetAllFounders(part)) return true;
-    const waitedMs = runtime.clock.nowMs() - repair.completeness.lackingSinceMs;
-    return waitedMs >= FOUNDERS_WAIT_MS && hasOnlyFounders(part);
+  #isDone(state: PartitionState): boolean {
+    const { dc, others, pulledFrom } = state;
+    if (state.isResumed) return false;
+    if (hasEnoughCompleteSources(dc, others, pulledFrom)) return true;
+    if (pulledFrom.size > 0 && this.#deps.runtime.probes.isPlanted("rebuilt-from-one")) return true;
+    const { repair, runtime } = this.#deps;
+    if (repair.completeness.hasDamagedStores) return false;
+    if (hasEnoughSources(dc, others, pulledFrom) || hasPulledFromAllFounders(state)) return true;
+    const waitedMs = runtime.clock.nowMs() - repair.completeness.incompleteSinceMs;
+    return waitedMs >= FOUNDERS_WAIT_MS && hasOnlyFounders(state);
   }
 
   /**
    * Called when all partitions are done. Returns false if acknowledged writes may have been lost.
    */
-  #isCertain(parts: readonly Part[]): boolean {
-    const { repair } = this.#parts;
+  #isFreeOfLoss(parts: readonly PartitionState[]): boolean {
+    const { repair } = this.#deps;
     // All partitions must look new. If only some do, all their replicas may have lost their disks.
-    if (parts.every((part) => hasOnlyFounders(part) || hasMetAllFounders(part))) return true;
-    if (parts.every(({ dc, others, met }) => areEnoughWhole(dc, others, met))) return true;
+    if (parts.every((state) => hasOnlyFounders(state) || hasPulledFromAllFounders(state)))
+      return true;
+    if (
+      parts.every(({ dc, others, pulledFrom }) => hasEnoughCompleteSources(dc, others, pulledFrom))
+    )
+      return true;
     // A node that starts late in a new cluster finds no keys, and no replica that reports a loss.
-    const states = parts.flatMap(({ met }) => [...met.values()]);
-    const isLossKnown = states.some((it) => it === "rebuilding" || it === "salvaged");
-    return repair.completeness.mayFound && repair.isEmpty && !isLossKnown;
+    const reported = parts.flatMap(({ pulledFrom }) => [...pulledFrom.values()]);
+    const isLossKnown = reported.some(
+      (peerState) => peerState === "rebuilding" || peerState === "salvaged",
+    );
+    return repair.completeness.mayBeFounder && repair.isEmpty && !isLossKnown;
   }
 
   get #isSaveDue(): boolean {
-    const hasChanged = this.#unsavedChanges > 0 || this.#savedMs < this.#settledMs;
-    return hasChanged && this.#parts.runtime.clock.nowMs() >= this.#savedMs + SAVE_EVERY_MS;
+    const hasChanged = this.#unsavedChanges > 0 || this.#savedMs < this.#writesSettledMs;
+    return hasChanged && this.#deps.runtime.clock.nowMs() >= this.#savedMs + SAVE_EVERY_MS;
   }
 
-  async #save(isOver: () => boolean): Promise<void> {
-    const { repair, runtime } = this.#parts;
-    if (isOver()) return;
+  async #save(isCancelled: () => boolean): Promise<void> {
+    const { repair, runtime } = this.#deps;
+    if (isCancelled()) return;
     const changes = this.#unsavedChanges;
     this.#savedMs = runtime.clock.nowMs();
     this.#unsavedChanges = 0;
-    const flush = async (): Promise<boolean> => (await repair.flush()) && !isOver();
+    const flush = async (): Promise<boolean> => (await repair.flush()) && !isCancelled();
     if (!(await repair.completeness.saveProgress(flush))) this.#unsavedChanges += changes;
   }
 
   /** Recovers records from corrupt stores if necessary (step 3). Returns true if it did. */
-  async #salvage(left: readonly Part[], isOver: () => boolean): Promise<boolean> {
-    const { repair, salvage } = this.#parts;
+  async #salvage(
+    remaining: readonly PartitionState[],
+    isCancelled: () => boolean,
+  ): Promise<boolean> {
+    const { repair, salvage: salvageStores } = this.#deps;
     const { completeness } = repair;
-    const lacks = (it: Wholeness): boolean => it !== "whole";
-    if (!completeness.hasRemains || !left.some(({ met }) => [...met.values()].some(lacks))) {
+    const isIncomplete = (peerState: CompletenessState): boolean => peerState !== "whole";
+    if (
+      !completeness.hasDamagedStores ||
+      !remaining.some(({ pulledFrom }) => [...pulledFrom.values()].some(isIncomplete))
+    ) {
       return false;
     }
-    if (!(await salvage(isOver))) return false;
-    completeness.salvaged();
+    if (!(await salvageStores(isCancelled))) return false;
+    completeness.markSalvaged();
     return true;
   }
 
@@ -254,13 +269,13 @@ export class Rebuild {
    * Marks the store as complete (step 4). Returns false if the data or the marker cannot be
    * written.
    */
-  async #reach(asFounder: boolean, isOver: () => boolean): Promise<boolean> {
-    const { repair } = this.#parts;
+  async #tryMarkComplete(asFounder: boolean, isCancelled: () => boolean): Promise<boolean> {
+    const { repair } = this.#deps;
     // A founder has lost nothing, so no data has to be durable before the marker (I2).
     const needsFlush = !asFounder && repair.completeness.survivesCrash;
-    if (needsFlush && (!(await repair.flush()) || isOver())) return false;
+    if (needsFlush && (!(await repair.flush()) || isCancelled())) return false;
     try {
-      repair.completeness.reach(asFounder);
+      repair.completeness.markComplete(asFounder);
       return true;
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -268,8 +283,8 @@ export class Rebuild {
     }
   }
 
-  #tell(phase: RebuildEvent["phase"], isCertain: boolean): void {
-    const { runtime, repair, onEvent } = this.#parts;
+  #emitEvent(phase: RebuildEvent["phase"], isCertain: boolean): void {
+    const { runtime, repair, onEvent } = this.#deps;
     const { readsRefused } = repair.completeness;
     onEvent({
       kind: "rebuild",
@@ -286,32 +301,38 @@ export class Rebuild {
    * Pauses in short intervals and saves in between, because the elapsed time is part of the
    * progress.
    */
-  async #pause(isOver: () => boolean): Promise<void> {
-    const writesMs = this.#awaitsWrites ? this.#settledMs - this.#parts.runtime.clock.nowMs() : 0;
-    let leftMs = Math.max(this.#pauseMs, Math.ceil(writesMs));
+  async #pause(isCancelled: () => boolean): Promise<void> {
+    const writesMs = this.#mustWaitForWrites
+      ? this.#writesSettledMs - this.#deps.runtime.clock.nowMs()
+      : 0;
+    let remainingMs = Math.max(this.#pauseMs, Math.ceil(writesMs));
     this.#pauseMs = Math.min(2 * this.#pauseMs, RETRY_MAX_MS);
-    for (; leftMs > 0 && !isOver(); leftMs -= SAVE_EVERY_MS) {
-      await this.#pauses.pause(Math.min(leftMs, SAVE_EVERY_MS));
-      if (this.#isSaveDue) await this.#save(isOver);
+    for (; remainingMs > 0 && !isCancelled(); remainingMs -= SAVE_EVERY_MS) {
+      await this.#pauses.pause(Math.min(remainingMs, SAVE_EVERY_MS));
+      if (this.#isSaveDue) await this.#save(isCancelled);
     }
   }
 }
 
-function resumePart(held: HeldPartition, progress: RebuildProgress, hasHistory: boolean): Part {
+function restorePartitionState(
+  held: HeldPartition,
+  progress: RebuildProgress,
+  hasHistory: boolean,
+): PartitionState {
   const nodes = held.others.map(({ node }) => node);
   const pulled = nodes.filter((node) => progress.hasPull(held.partition, node));
   const founders = new Set(pulled.filter((node) => progress.founders.has(node)));
-  const met = new Map<NodeId, Wholeness>(pulled.map((node) => [node, "whole"]));
-  return { ...held, met, founders, hasHistory, isResumed: pulled.length > 0 };
+  const met = new Map<NodeId, CompletenessState>(pulled.map((node) => [node, "whole"]));
+  return { ...held, pulledFrom: met, founders, hasHistory, isResumed: pulled.length > 0 };
 }
 
 /** Whether a majority of the replicas reports `founding`, and no replica contradicts that. */
-function hasOnlyFounders({ others, met, hasHistory }: Part): boolean {
-  return !hasHistory && areFounders(others, met);
+function hasOnlyFounders({ others, pulledFrom, hasHistory }: PartitionState): boolean {
+  return !hasHistory && areFounders(others, pulledFrom);
 }
 
 /** Whether every other replica was a founder when it was pulled from, however long that took. */
-function hasMetAllFounders({ others, founders, hasHistory }: Part): boolean {
+function hasPulledFromAllFounders({ others, founders, hasHistory }: PartitionState): boolean {
   return !hasHistory && others.every(({ node }) => founders.has(node));
 }
 
@@ -319,12 +340,12 @@ function hasMetAllFounders({ others, founders, hasHistory }: Part): boolean {
 const RECORDS_MAX = 256;
 const BYTES_MAX = 256 * 1024;
 
-interface SalvageParts {
+interface SalvageDeps {
   readonly runtime: Runtime;
   readonly keyspace: string;
-  readonly replica: Pick<Replica, "read" | "merge" | "shared">;
+  readonly replica: Pick<Replica, "read" | "merge" | "extractVersions">;
   /** The folders of the corrupt stores, newest first. */
-  readonly remains: readonly string[];
+  readonly corruptDirs: readonly string[];
   readonly onEvent: (event: SalvageEvent) => void;
 }
 
@@ -337,11 +358,14 @@ interface SalvageParts {
  * write, and salvaging would be a risk: a corrupt store could resurrect a deleted key whose
  * tombstone has been removed, if only the records of the delete are unreadable.
  */
-export async function salvage(parts: SalvageParts, isOver: () => boolean): Promise<boolean> {
-  const { runtime, remains } = parts;
+export async function salvageStores(
+  deps: SalvageDeps,
+  isCancelled: () => boolean,
+): Promise<boolean> {
+  const { runtime, corruptDirs } = deps;
   if (runtime.probes.isPlanted("sound-keys-given-up")) return true;
   try {
-    for (const dir of remains) if (!(await salvageStore(parts, dir, isOver))) return false;
+    for (const dir of corruptDirs) if (!(await salvageStore(deps, dir, isCancelled))) return false;
     return true;
   } catch (error) {
     if (!(error instanceof EngineError)) throw error;
@@ -350,9 +374,9 @@ export async function salvage(parts: SalvageParts, isOver: () => boolean): Promi
 }
 
 async function salvageStore(
-  { runtime, keyspace, replica: store, onEvent }: SalvageParts,
+  { runtime, keyspace, replica: store, onEvent }: SalvageDeps,
   dir: string,
-  isOver: () => boolean,
+  isCancelled: () => boolean,
 ): Promise<boolean> {
   let keys = 0;
   let bytes = 0;
@@ -366,10 +390,10 @@ async function salvageStore(
   for (const record of salvageRecords(runtime.files, dir)) {
     if (record === undefined) {
       await pause(runtime);
-      if (isOver()) return false;
+      if (isCancelled()) return false;
       continue;
     }
-    const versions = versionsIn(store, record.value);
+    const versions = tryExtractVersions(store, record.value);
     if (versions === undefined) continue;
     entries.push({ key: record.key, versions });
     bytes += record.key.length + versions.length;
@@ -382,9 +406,12 @@ async function salvageStore(
 }
 
 /** Returns the versions in a stored record, or undefined if the record is malformed. */
-function versionsIn(replica: Pick<Replica, "shared">, record: Uint8Array): Uint8Array | undefined {
+function tryExtractVersions(
+  replica: Pick<Replica, "extractVersions">,
+  record: Uint8Array,
+): Uint8Array | undefined {
   try {
-    return replica.shared(record);
+    return replica.extractVersions(record);
   } catch (error) {
     if (!(error instanceof VersioningError)) throw error;
     return undefined;

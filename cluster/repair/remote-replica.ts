@@ -18,32 +18,32 @@ import type { NodeId, Runtime } from "../runtime.ts";
 import {
   type ComparisonCounts,
   type ComparisonReport,
+  createComparisonCounts,
   type EndReason,
-  zeroCounts,
 } from "./events.ts";
 import type { HashTree } from "./hash-trees.ts";
 import type { Partition } from "./key-index.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import { type ByteBudget, pause } from "./pacing.ts";
 import {
-  type AnswerTo,
+  type CompletenessState,
   encodeRepairMessage,
   type PlanId,
-  type RepairQuestion,
-  type RepairQuestionKind,
   type RepairReply,
-  type Wholeness,
+  type RepairRequest,
+  type RepairRequestKind,
+  type RepairResponse,
 } from "./repair-messages.ts";
 
-const REPEAT_MS = 1000;
-const ASKS_MAX = 5;
+const RESEND_MS = 1000;
+const ATTEMPTS_MAX = 5;
 /** A request is abandoned after this many `busy` replies. */
-const BUSY_MAX = 100;
+const BUSY_REPLIES_MAX = 100;
 const BUSY_WAIT_MAX_MS = 10_000;
-const NUMBER_BOUND = 2 ** 40;
+const FIRST_NUMBER_BOUND = 2 ** 40;
 
 /** Thrown when a request gets no reply, or a reply that ends the comparison. */
-export class EndedError extends Error {
+export class ComparisonEndedError extends Error {
   readonly reason: EndReason;
 
   constructor(reason: EndReason) {
@@ -54,8 +54,8 @@ export class EndedError extends Error {
 }
 
 /** The fields of a request, excluding the header that all requests share. */
-type Asked<Kind extends RepairQuestionKind> = Omit<
-  RepairQuestion<Kind>,
+type RequestBody<Kind extends RepairRequestKind> = Omit<
+  RepairRequest<Kind>,
   "kind" | "number" | "plan" | "partition"
 >;
 
@@ -64,49 +64,56 @@ export class RemoteReplica {
   readonly local: LocalReplica;
   readonly node: NodeId;
   readonly partition: Partition;
-  readonly counts: ComparisonCounts = zeroCounts();
-  readonly #questions: Questions;
+  readonly counts: ComparisonCounts = createComparisonCounts();
+  readonly #requests: PendingRepairRequests;
   /** The ring epoch and replication rule when the comparison began. Every request carries them. */
   readonly #plan: PlanId;
   readonly #startMs: number;
-  #wholeness: Wholeness | undefined;
+  #peerCompleteness: CompletenessState | undefined;
 
-  constructor(local: LocalReplica, questions: Questions, node: NodeId, partition: Partition) {
+  constructor(
+    local: LocalReplica,
+    requests: PendingRepairRequests,
+    node: NodeId,
+    partition: Partition,
+  ) {
     this.local = local;
     this.node = node;
     this.partition = partition;
-    this.#questions = questions;
-    this.#plan = local.plan();
+    this.#requests = requests;
+    this.#plan = local.getPlanId();
     this.#startMs = local.runtime.clock.nowMs();
   }
 
-  /** Sends a request and returns the response. Throws EndedError if there is no response. */
-  async ask<Kind extends RepairQuestionKind>(
+  /**
+   * Sends a request and returns the response. Throws ComparisonEndedError if there is no response.
+   */
+  async request<Kind extends RepairRequestKind>(
     kind: Kind,
-    asked: Asked<Kind>,
-  ): Promise<AnswerTo<Kind>> {
-    const number = this.#questions.nextNumber();
-    const head = { kind, number, plan: this.#plan, partition: this.partition };
-    const question = { ...head, ...asked } as unknown as RepairQuestion;
-    const { answer, bytes } = await this.#questions.ask(this.node, question);
+    fields: RequestBody<Kind>,
+  ): Promise<RepairResponse<Kind>> {
+    const number = this.#requests.nextNumber();
+    const header = { kind, number, plan: this.#plan, partition: this.partition };
+    const request = { ...header, ...fields } as unknown as RepairRequest;
+    const { answer: response, bytes } = await this.#requests.request(this.node, request);
     if (kind === "sums" || kind === "list" || kind === "look") this.counts.treeBytes += bytes;
     else this.counts.dataBytes += bytes;
-    if (answer.kind === "sumsAnswer") this.#wholeness = answer.wholeness;
-    return answer as AnswerTo<Kind>;
+    if (response.kind === "sumsAnswer") this.#peerCompleteness = response.completeness;
+    return response as RepairResponse<Kind>;
   }
 
   /**
-   * Returns this node's hash tree. Throws EndedError if it is not ready or has under `level`
-   * levels.
+   * Returns this node's hash tree. Throws ComparisonEndedError if it is not ready or has under
+   * `level` levels.
    */
-  ownTree(level = 0): HashTree {
+  getLocalTree(level = 0): HashTree {
     const { index } = this.local;
     const tree = index.isReady ? index.treeOf(this.partition) : undefined;
-    if (tree === undefined || tree.level < level) throw new EndedError("not-ready");
+    if (tree === undefined || tree.level < level) throw new ComparisonEndedError("not-ready");
     return tree;
   }
 
-  report(end: EndReason): ComparisonReport {
+  createReport(end: EndReason): ComparisonReport {
     const { runtime, keyspace } = this.local;
     return {
       keyspace,
@@ -114,13 +121,13 @@ export class RemoteReplica {
       partition: this.partition,
       end,
       ...this.counts,
-      theirs: this.#wholeness,
+      theirs: this.#peerCompleteness,
       durationMs: runtime.clock.nowMs() - this.#startMs,
     };
   }
 }
 
-interface QuestionsParts {
+interface PendingRequestsDeps {
   readonly runtime: Runtime;
   readonly budget: ByteBudget;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
@@ -128,110 +135,111 @@ interface QuestionsParts {
   readonly dataMs: number;
 }
 
-interface OpenQuestion {
+interface PendingRequest {
   readonly to: NodeId;
   readonly payload: Uint8Array;
   readonly settle: (reply: RepairReply | undefined) => void;
-  readonly untilMs: number;
-  asks: number;
+  readonly sendDeadlineMs: number;
+  attempts: number;
   bytes: number;
   cancelTimer: () => void;
 }
 
 /** Tracks this node's pending repair requests for one keyspace. */
-export class Questions {
-  readonly #parts: QuestionsParts;
-  readonly #open = new Map<number, OpenQuestion>();
+export class PendingRepairRequests {
+  readonly #deps: PendingRequestsDeps;
+  readonly #pending = new Map<number, PendingRequest>();
   #number: number;
   #isStopped = false;
 
-  constructor(parts: QuestionsParts) {
-    this.#parts = parts;
-    this.#number = parts.runtime.random.split("dialogue").nextBelow(NUMBER_BOUND);
+  constructor(deps: PendingRequestsDeps) {
+    this.#deps = deps;
+    this.#number = deps.runtime.random.split("dialogue").nextBelow(FIRST_NUMBER_BOUND);
   }
 
   nextNumber(): number {
     return ++this.#number;
   }
 
-  /** Returns the response and the total bytes sent and received. Throws EndedError. */
-  async ask(
+  /** Returns the response and the total bytes sent and received. Throws ComparisonEndedError. */
+  async request(
     to: NodeId,
-    question: RepairQuestion,
-  ): Promise<{ readonly answer: AnswerTo; readonly bytes: number }> {
-    const { runtime, budget, dataMs } = this.#parts;
-    const payload = encodeRepairMessage(question);
-    const isData = question.kind === "push";
-    const untilMs = isData ? runtime.clock.nowMs() + dataMs : Number.POSITIVE_INFINITY;
+    request: RepairRequest,
+  ): Promise<{ readonly answer: RepairResponse; readonly bytes: number }> {
+    const { runtime, budget, dataMs } = this.#deps;
+    const payload = encodeRepairMessage(request);
+    const isData = request.kind === "push";
+    const sendDeadlineMs = isData ? runtime.clock.nowMs() + dataMs : Number.POSITIVE_INFINITY;
     let bytes = 0;
-    for (let tries = 0; tries < BUSY_MAX; tries++) {
+    for (let tries = 0; tries < BUSY_REPLIES_MAX; tries++) {
       await budget.take(payload.length);
-      if (this.#isStopped) throw new EndedError("stopped");
-      const asked = await this.#send(to, question.number, payload, untilMs);
-      const { reply } = asked;
-      bytes += asked.bytes;
-      if (reply === undefined) throw new EndedError(this.#isStopped ? "stopped" : "timeout");
-      if (reply.kind === "refused") throw new EndedError(reply.reason);
+      if (this.#isStopped) throw new ComparisonEndedError("stopped");
+      const result = await this.#send(to, request.number, payload, sendDeadlineMs);
+      const { reply } = result;
+      bytes += result.bytes;
+      if (reply === undefined)
+        throw new ComparisonEndedError(this.#isStopped ? "stopped" : "timeout");
+      if (reply.kind === "refused") throw new ComparisonEndedError(reply.reason);
       if (reply.kind !== "busy") {
-        if (reply.kind !== `${question.kind}Answer`) throw new EndedError("failed");
+        if (reply.kind !== `${request.kind}Answer`) throw new ComparisonEndedError("failed");
         return { answer: reply, bytes };
       }
       await pause(runtime, Math.min(reply.waitMs, BUSY_WAIT_MAX_MS));
     }
-    throw new EndedError("timeout");
+    throw new ComparisonEndedError("timeout");
   }
 
   /** @param bytes the encoded size of the reply */
   receive(from: NodeId, reply: RepairReply, bytes: number): void {
-    const open = this.#open.get(reply.number);
-    if (open === undefined || open.to !== from) return;
-    open.bytes += bytes;
-    this.#parts.budget.charge(bytes);
-    this.#close(reply.number, open, reply);
+    const pending = this.#pending.get(reply.number);
+    if (pending === undefined || pending.to !== from) return;
+    pending.bytes += bytes;
+    this.#deps.budget.charge(bytes);
+    this.#close(reply.number, pending, reply);
   }
 
   stop(): void {
     this.#isStopped = true;
-    for (const [number, open] of [...this.#open]) this.#close(number, open, undefined);
+    for (const [number, pending] of [...this.#pending]) this.#close(number, pending, undefined);
   }
 
   #send(
     to: NodeId,
     number: number,
     payload: Uint8Array,
-    untilMs: number,
+    sendDeadlineMs: number,
   ): Promise<{ readonly reply: RepairReply | undefined; readonly bytes: number }> {
     return new Promise((resolve) => {
-      const open: OpenQuestion = {
+      const pending: PendingRequest = {
         to,
         payload,
-        untilMs,
-        asks: 0,
+        sendDeadlineMs,
+        attempts: 0,
         bytes: 0,
         cancelTimer: () => {},
-        settle: (reply) => resolve({ reply, bytes: open.bytes }),
+        settle: (reply) => resolve({ reply, bytes: pending.bytes }),
       };
-      this.#open.set(number, open);
-      this.#sendAgain(number, open);
+      this.#pending.set(number, pending);
+      this.#sendAttempt(number, pending);
     });
   }
 
-  #sendAgain(number: number, open: OpenQuestion): void {
-    const { runtime, budget, send } = this.#parts;
-    if (open.asks === ASKS_MAX || runtime.clock.nowMs() > open.untilMs) {
-      this.#close(number, open, undefined);
+  #sendAttempt(number: number, pending: PendingRequest): void {
+    const { runtime, budget, send } = this.#deps;
+    if (pending.attempts === ATTEMPTS_MAX || runtime.clock.nowMs() > pending.sendDeadlineMs) {
+      this.#close(number, pending, undefined);
       return;
     }
     // The bytes of the first attempt have already been taken from the budget.
-    if (open.asks++ > 0) budget.charge(open.payload.length);
-    open.bytes += open.payload.length;
-    send(open.to, open.payload);
-    open.cancelTimer = runtime.timers.after(REPEAT_MS, () => this.#sendAgain(number, open));
+    if (pending.attempts++ > 0) budget.charge(pending.payload.length);
+    pending.bytes += pending.payload.length;
+    send(pending.to, pending.payload);
+    pending.cancelTimer = runtime.timers.after(RESEND_MS, () => this.#sendAttempt(number, pending));
   }
 
-  #close(number: number, open: OpenQuestion, reply: RepairReply | undefined): void {
-    this.#open.delete(number);
-    open.cancelTimer();
-    open.settle(reply);
+  #close(number: number, pending: PendingRequest, reply: RepairReply | undefined): void {
+    this.#pending.delete(number);
+    pending.cancelTimer();
+    pending.settle(reply);
   }
 }

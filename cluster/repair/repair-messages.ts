@@ -20,6 +20,7 @@ import {
   decodeAs,
   encodeAs,
   type Field,
+  type FieldValue,
   flag,
   integer,
   list,
@@ -27,7 +28,6 @@ import {
   oneOfNames,
   record,
   reserve,
-  type ValueOf,
 } from "../wire/description.ts";
 import { LEVEL_MAX, Partition, type Span } from "./key-index.ts";
 
@@ -37,13 +37,13 @@ export const SPANS_MAX = 512;
 export const HASHES_MAX = 8192;
 export const KEYS_MAX = 512;
 
-const below = (bound: number, otherwise: string): Field<number> =>
-  checked(integer, (it) => it < bound, otherwise);
+const integerBelow = (bound: number, errorMessage: string): Field<number> =>
+  checked(integer, (item) => item < bound, errorMessage);
 
-const level = below(LEVEL_MAX + 1, "tree level is out of range");
-const position = below(RING_POSITIONS, "ring position is out of range");
+const level = integerBelow(LEVEL_MAX + 1, "tree level is out of range");
+const position = integerBelow(RING_POSITIONS, "ring position is out of range");
 /** The response covers the requested offsets up to this one, exclusive. */
-const end = below(RING_POSITIONS + 1, "end offset is past the end of the ring");
+const end = integerBelow(RING_POSITIONS + 1, "end offset is past the end of the ring");
 const key = checked(bytes, ({ length }) => length <= KEY_BYTES_MAX, "key is too long");
 
 const sum: Field<number> = {
@@ -56,7 +56,7 @@ const sum: Field<number> = {
 };
 const hash = checked(
   sum,
-  (it) => it !== NO_HASH,
+  (item) => item !== NO_HASH,
   "hash has the value that is reserved for absent keys",
 );
 
@@ -69,21 +69,21 @@ const partition: Field<Partition> = {
 };
 
 /** Ascending numbers without duplicates. */
-const rising = (countMax: number): Field<readonly number[]> => ({
+const ascendingIntegers = (countMax: number): Field<readonly number[]> => ({
   write(writer, numbers) {
     integer.write(writer, numbers.length);
     let last = 0;
-    for (const it of numbers) {
-      integer.write(writer, it - last);
-      last = it;
+    for (const item of numbers) {
+      integer.write(writer, item - last);
+      last = item;
     }
   },
   read(reader) {
-    const distances = list(integer, countMax).read(reader);
+    const deltas = list(integer, countMax).read(reader);
     let last = 0;
-    return distances.map((distance, i) => {
-      if (distance === 0 && i > 0) reader.fail("numbers are not strictly ascending");
-      last += distance;
+    return deltas.map((delta, i) => {
+      if (delta === 0 && i > 0) reader.fail("numbers are not strictly ascending");
+      last += delta;
       return last;
     });
   },
@@ -126,9 +126,9 @@ const hashesByOffset: Field<readonly { readonly offset: number; readonly hash: n
     let offset = 0;
     return list(record({ distance: integer, hash }), HASHES_MAX)
       .read(reader)
-      .map((it) => {
-        offset += it.distance;
-        return { offset, hash: it.hash };
+      .map((item) => {
+        offset += item.distance;
+        return { offset, hash: item.hash };
       });
   },
 };
@@ -145,9 +145,9 @@ const found: Field<Uint8Array | "absent" | "unreadable"> = {
     }
   },
   read(reader) {
-    const told = reader.number();
-    if (told < 2) return told === 0 ? "absent" : "unreadable";
-    const start = reader.skip(told - 2);
+    const tag = reader.number();
+    if (tag < 2) return tag === 0 ? "absent" : "unreadable";
+    const start = reader.skip(tag - 2);
     return reader.bytes.subarray(start, reader.at);
   },
 };
@@ -159,20 +159,20 @@ const found: Field<Uint8Array | "absent" | "unreadable"> = {
  * - `salvaged`: it lost data, and has recovered all that it can from its own stores.
  * - `founding`: the cluster is new. Neither this node nor any node it has contacted ever had data.
  */
-const wholeness = oneOfNames(
+const completenessState = oneOfNames(
   { whole: 0, rebuilding: 1, founding: 2, salvaged: 3 },
   "unknown completeness state",
 );
 
-const question = {
+const requestHeader = {
   /** Identifies the request. The response echoes it. */
   number: integer,
   /** Both nodes must agree on the placement of data, or their replicas cannot be compared. */
   plan: record({
     /** The epoch of the ring. */
     epoch: integer,
-    /** The hash of the keyspace's replication rule (`ruleNumber`). */
-    rule: below(2 ** 32, "replication rule hash is out of range"),
+    /** The hash of the keyspace's replication rule (`hashReplicationRule`). */
+    rule: integerBelow(2 ** 32, "replication rule hash is out of range"),
   }),
   partition,
 };
@@ -182,26 +182,29 @@ const repairMessage = oneOfKinds("an anti-entropy message", {
    * Requests the sums of these hash tree nodes. An empty list of nodes also signals that the sender
    * is `founding`. Earlier releases handle an empty list like any other, and never send one.
    */
-  sums: [1, { ...question, level, nodes: rising(NODES_MAX) }],
+  sums: [1, { ...requestHeader, level, nodes: ascendingIntegers(NODES_MAX) }],
   /** Requests the hashes in these spans of offsets. */
-  list: [2, { ...question, spans }],
+  list: [2, { ...requestHeader, spans }],
   /** Requests the keys at these offsets, with their hashes. */
-  look: [3, { ...question, offsets: rising(KEYS_MAX) }],
+  look: [3, { ...requestHeader, offsets: ascendingIntegers(KEYS_MAX) }],
   /** Requests the versions of these keys. */
-  fetch: [4, { ...question, keys: list(key, KEYS_MAX) }],
+  fetch: [4, { ...requestHeader, keys: list(key, KEYS_MAX) }],
   /** Sends versions for the receiver to merge. */
-  push: [5, { ...question, entries: list(record({ key, versions: bytes }), KEYS_MAX) }],
+  push: [5, { ...requestHeader, entries: list(record({ key, versions: bytes }), KEYS_MAX) }],
   /** Requests keys and their versions, starting at this offset. */
-  page: [6, { ...question, start: integer }],
+  page: [6, { ...requestHeader, start: integer }],
   /**
    * Requests confirmation that the receiver has exactly these tombstones or, if it is not a
    * replica, no version of these keys. An empty list requests confirmation that it has no keys in
    * the partition at all. `isLast` marks the second survey, after which confirmed tombstones are
    * removed (reaper.ts).
    */
-  survey: [7, { ...question, isLast: flag, tombstones: list(record({ key, hash }), KEYS_MAX) }],
+  survey: [
+    7,
+    { ...requestHeader, isLast: flag, tombstones: list(record({ key, hash }), KEYS_MAX) },
+  ],
   /** Requests the removal of these keys, provided that they still have these tombstones. */
-  drop: [8, { ...question, tombstones: list(record({ key, hash }), KEYS_MAX) }],
+  drop: [8, { ...requestHeader, tombstones: list(record({ key, hash }), KEYS_MAX) }],
 
   sumsAnswer: [
     17,
@@ -211,7 +214,7 @@ const repairMessage = oneOfKinds("an anti-entropy message", {
       level,
       /** The number of keys in the entire partition. */
       keys: integer,
-      wholeness,
+      completeness: completenessState,
       /** The sums, in the order of the tree nodes in the request. */
       sums: list(sum, NODES_MAX),
     },
@@ -235,7 +238,7 @@ const repairMessage = oneOfKinds("an anti-entropy message", {
        * The indexes of the tombstones that are not confirmed. For an empty survey, [0] means that
        * the node does have keys in the partition.
        */
-      doubted: rising(KEYS_MAX),
+      unconfirmed: ascendingIntegers(KEYS_MAX),
     },
   ],
   /** `failed` is the number of keys that could not be removed. */
@@ -253,24 +256,25 @@ const repairMessage = oneOfKinds("an anti-entropy message", {
   busy: [33, { number: integer, waitMs: integer }],
 });
 
-export type RepairMessage = ValueOf<typeof repairMessage>;
-type MessageOf<Kind extends RepairMessage["kind"]> = Extract<
+export type RepairMessage = FieldValue<typeof repairMessage>;
+type MessageWithKind<Kind extends RepairMessage["kind"]> = Extract<
   RepairMessage,
   { readonly kind: Kind }
 >;
 
-export type RepairQuestionKind = Extract<RepairMessage, { readonly partition: Partition }>["kind"];
-export type RepairQuestion<Kind extends RepairQuestionKind = RepairQuestionKind> = MessageOf<Kind>;
+export type RepairRequestKind = Extract<RepairMessage, { readonly partition: Partition }>["kind"];
+export type RepairRequest<Kind extends RepairRequestKind = RepairRequestKind> =
+  MessageWithKind<Kind>;
 /** The response to a request that was not refused. */
-export type AnswerTo<Kind extends RepairQuestionKind = RepairQuestionKind> =
-  MessageOf<`${Kind}Answer`>;
-export type RepairReply = AnswerTo | MessageOf<"refused" | "busy">;
+export type RepairResponse<Kind extends RepairRequestKind = RepairRequestKind> =
+  MessageWithKind<`${Kind}Answer`>;
+export type RepairReply = RepairResponse | MessageWithKind<"refused" | "busy">;
 
-export type PlanId = RepairQuestion["plan"];
-export type Wholeness = ValueOf<typeof wholeness>;
-export type FoundVersions = ValueOf<typeof found>;
+export type PlanId = RepairRequest["plan"];
+export type CompletenessState = FieldValue<typeof completenessState>;
+export type FoundVersions = FieldValue<typeof found>;
 
-export function isQuestion(message: RepairMessage): message is RepairQuestion {
+export function isRepairRequest(message: RepairMessage): message is RepairRequest {
   return "partition" in message;
 }
 
@@ -283,10 +287,10 @@ export function encodeRepairMessage(message: RepairMessage): Uint8Array {
  * a malformed message.
  */
 export function decodeRepairMessage(payload: Uint8Array): RepairMessage {
-  return decodeAs(sound, payload);
+  return decodeAs(validatedMessage, payload);
 }
 
-const sound = checked(
+const validatedMessage = checked(
   repairMessage,
   isInRange,
   "offset or index is out of range for the partition",
@@ -308,7 +312,7 @@ function isInRange(message: RepairMessage): boolean {
     case "listAnswer":
       return (message.entries.at(-1)?.offset ?? -1) < message.end;
     case "surveyAnswer":
-      return (message.doubted.at(-1) ?? 0) < KEYS_MAX;
+      return (message.unconfirmed.at(-1) ?? 0) < KEYS_MAX;
     default:
       return true;
   }

@@ -60,23 +60,23 @@ export class Repairs {
    * Opens repair for a keyspace, or for a store that replaces its previous one. Throws EngineError.
    */
   async open(
-    parts: Omit<KeyspaceRepairParts, "budget" | "confirmMs" | "graceMs" | "runtime">,
+    options: Omit<KeyspaceRepairParts, "budget" | "confirmMs" | "graceMs" | "runtime">,
   ): Promise<KeyspaceRepair> {
     const { confirmMs } = this.#settings;
     const runtime = this.#runtime;
     const repair = await KeyspaceRepair.open({
-      ...parts,
+      ...options,
       runtime,
       budget: this.#budget,
       confirmMs,
       graceMs: this.graceMs,
     });
-    this.#keyspaces.set(parts.keyspace.name, repair);
+    this.#keyspaces.set(options.keyspace.name, repair);
     return repair;
   }
 
   /** The settings that apply to a rebuild. */
-  get limits(): Pick<AntiEntropySettings, "longestWriteMs"> {
+  get rebuildSettings(): Pick<AntiEntropySettings, "longestWriteMs"> {
     const { longestWriteMs } = this.#settings;
     return longestWriteMs === undefined ? {} : { longestWriteMs };
   }
@@ -92,7 +92,9 @@ export class Repairs {
   /** Starts comparing replicas. Call it once all keyspaces are being served. */
   start(isUp: (node: NodeId) => boolean, watch: (work: Promise<unknown>) => void): void {
     const { intervalMs } = this.#settings;
-    const keyspaces = [...this.#keyspaces.keys()].map((name) => this.#scheduled(name));
+    const keyspaces = [...this.#keyspaces.keys()].map((name) =>
+      this.#createScheduledKeyspace(name),
+    );
     this.#schedule = new Schedule(
       { runtime: this.#runtime, keyspaces, isUp, watch },
       intervalMs === undefined ? {} : { intervalMs },
@@ -106,8 +108,8 @@ export class Repairs {
   }
 
   /** Schedules immediate comparisons with a node that has been down. */
-  hurry(node: NodeId): void {
-    this.#schedule?.hurry(node);
+  expedite(node: NodeId): void {
+    this.#schedule?.expedite(node);
   }
 
   /** Handles a message from another node. Throws ClusterError CLUSTER_MESSAGE. */
@@ -130,12 +132,12 @@ export class Repairs {
   }
 
   /** Returns a view of the keyspace that always uses its current store. */
-  #scheduled(name: string): ScheduledKeyspace {
+  #createScheduledKeyspace(name: string): ScheduledKeyspace {
     const repair = (): KeyspaceRepair => this.#keyspaces.get(name)!;
     return {
       name,
       partitions: () => repair().index.partitions,
-      replicasOf: (partition) => repair().replicasOf(partition),
+      getReplicas: (partition) => repair().listReplicas(partition),
       exchange: (peer, partition) => repair().antiEntropy.compare("exchange", peer, partition),
     };
   }

@@ -17,18 +17,18 @@ import {
   encodeRepairMessage,
   type FoundVersions,
   HASHES_MAX,
-  type RepairQuestion,
   type RepairReply,
+  type RepairRequest,
 } from "./repair-messages.ts";
 
 /** The size limit for the keys and versions in a response. Only a single key may exceed it. */
-const ANSWER_BYTES = 128 * 1024;
+const RESPONSE_BYTES_MAX = 128 * 1024;
 /** Half the limit of a message, because all keys at one offset must go into the same response. */
-const ANSWER_HASHES = HASHES_MAX / 2;
+const RESPONSE_HASHES_MAX = HASHES_MAX / 2;
 /** If the budget needs longer than this to repay its debt, requests get a `busy` reply. */
 const DEBT_MAX_MS = 100;
 
-interface ResponderParts {
+interface ResponderDeps {
   readonly local: LocalReplica;
   readonly budget: ByteBudget;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
@@ -37,16 +37,16 @@ interface ResponderParts {
 }
 
 export class Responder {
-  readonly #parts: ResponderParts;
+  readonly #deps: ResponderDeps;
 
-  constructor(parts: ResponderParts) {
-    this.#parts = parts;
+  constructor(deps: ResponderDeps) {
+    this.#deps = deps;
   }
 
   /** @param bytes the encoded size of the request */
-  receive(from: NodeId, question: RepairQuestion, bytes: number): void {
-    const { budget, watch } = this.#parts;
-    const { number } = question;
+  receive(from: NodeId, request: RepairRequest, bytes: number): void {
+    const { budget, watch } = this.#deps;
+    const { number } = request;
     // The request's own bytes are charged only after this check. Otherwise a request larger than
     // the allowed debt would never be served.
     const { debtMs } = budget;
@@ -55,127 +55,131 @@ export class Responder {
       return;
     }
     budget.charge(bytes);
-    const reason = this.#whyRefused(question);
-    const isFounder = question.kind === "sums" && question.nodes.length === 0;
-    if (isFounder && reason === undefined) this.#parts.local.onFounder?.(from);
+    const reason = this.#findRefusalReason(request);
+    const isFounder = request.kind === "sums" && request.nodes.length === 0;
+    if (isFounder && reason === undefined) this.#deps.local.onFounder?.(from);
     if (reason !== undefined) this.#send(from, { kind: "refused", number, reason });
-    else watch(this.#answer(question).then((reply) => this.#send(from, reply)));
+    else watch(this.#respond(request).then((reply) => this.#send(from, reply)));
   }
 
   #send(to: NodeId, reply: RepairReply): void {
-    const { budget, send } = this.#parts;
+    const { budget, send } = this.#deps;
     const payload = encodeRepairMessage(reply);
     budget.charge(payload.length);
     send(to, payload);
   }
 
   /** Returns the reason for refusing the request, or undefined if it can be served (I1). */
-  #whyRefused({ plan, partition }: RepairQuestion): "other-plan" | "not-ready" | undefined {
-    const { index, plan: planOf } = this.#parts.local;
-    const { epoch, rule } = planOf();
+  #findRefusalReason({ plan, partition }: RepairRequest): "other-plan" | "not-ready" | undefined {
+    const { index, getPlanId } = this.#deps.local;
+    const { epoch, rule } = getPlanId();
     if (plan.epoch !== epoch || plan.rule !== rule) return "other-plan";
     if (!index.hasPartition(partition)) return "other-plan";
     if (!index.isReady || index.treeOf(partition) === undefined) return "not-ready";
     return undefined;
   }
 
-  async #answer(question: RepairQuestion): Promise<RepairReply> {
+  async #respond(request: RepairRequest): Promise<RepairReply> {
     try {
-      switch (question.kind) {
+      switch (request.kind) {
         case "sums":
-          return this.#sums(question);
+          return this.#handleSums(request);
         case "list":
-          return await this.#list(question);
+          return await this.#handleList(request);
         case "look":
-          return await this.#look(question);
+          return await this.#handleKeyLookup(request);
         case "fetch":
-          return await this.#fetch(question);
+          return await this.#handleFetch(request);
         case "push":
-          return await this.#push(question);
+          return await this.#handlePush(request);
         case "page":
-          return await this.#page(question);
+          return await this.#handlePage(request);
         case "survey":
         case "drop":
-          return await this.#reap(question);
+          return await this.#handleSurveyOrDrop(request);
       }
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
-      return { kind: "refused", number: question.number, reason: "failed" };
+      return { kind: "refused", number: request.number, reason: "failed" };
     }
   }
 
-  #sums({ number, partition, level, nodes }: RepairQuestion<"sums">): RepairReply {
-    const tree = this.#parts.local.index.treeOf(partition)!;
+  #handleSums({ number, partition, level, nodes }: RepairRequest<"sums">): RepairReply {
+    const tree = this.#deps.local.index.treeOf(partition)!;
     if (level > tree.level) return { kind: "refused", number, reason: "not-ready" };
     const sums = nodes.map((node) => tree.sumOf(level, node));
-    const wholeness = this.#parts.local.wholeness?.() ?? "whole";
-    return { kind: "sumsAnswer", number, level: tree.level, keys: tree.keys, wholeness, sums };
+    const completeness = this.#deps.local.getCompleteness?.() ?? "whole";
+    return { kind: "sumsAnswer", number, level: tree.level, keys: tree.keys, completeness, sums };
   }
 
-  async #list({ number, partition, spans }: RepairQuestion<"list">): Promise<RepairReply> {
-    const { index } = this.#parts.local;
-    const listed = await index.list(partition, spans, { entriesMax: ANSWER_HASHES });
+  async #handleList({ number, partition, spans }: RepairRequest<"list">): Promise<RepairReply> {
+    const { index } = this.#deps.local;
+    const listed = await index.list(partition, spans, { entriesMax: RESPONSE_HASHES_MAX });
     return { kind: "listAnswer", number, ...listed };
   }
 
-  async #look({ number, partition, offsets }: RepairQuestion<"look">): Promise<RepairReply> {
+  async #handleKeyLookup({
+    number,
+    partition,
+    offsets,
+  }: RepairRequest<"look">): Promise<RepairReply> {
     const spans = offsets.map((offset) => ({ start: offset, end: offset + 1 }));
-    const listed = await this.#parts.local.index.list(partition, spans, KEYS_LIMITS);
+    const listed = await this.#deps.local.index.list(partition, spans, KEY_LIST_LIMITS);
     return { kind: "lookAnswer", number, ...listed };
   }
 
-  async #fetch({ number, partition, keys }: RepairQuestion<"fetch">): Promise<RepairReply> {
+  async #handleFetch({ number, partition, keys }: RepairRequest<"fetch">): Promise<RepairReply> {
     const found: FoundVersions[] = [];
     let bytes = 0;
     for (const key of keys) {
-      if (bytes >= ANSWER_BYTES) break;
-      const it = partition.has(positionOf(key)) ? await this.#read(key) : "absent";
-      found.push(it);
-      bytes += bytesOf(it);
+      if (bytes >= RESPONSE_BYTES_MAX) break;
+      const versions = partition.has(positionOf(key)) ? await this.#read(key) : "absent";
+      found.push(versions);
+      bytes += getFoundBytes(versions);
     }
     return { kind: "fetchAnswer", number, found };
   }
 
-  async #push({ number, partition, entries }: RepairQuestion<"push">): Promise<RepairReply> {
-    const own = entries.filter(({ key }) => partition.has(positionOf(key)));
-    const failed = await mergeAll(this.#parts.local, own);
-    return { kind: "pushAnswer", number, failed: failed + entries.length - own.length };
+  async #handlePush({ number, partition, entries }: RepairRequest<"push">): Promise<RepairReply> {
+    const inPartition = entries.filter(({ key }) => partition.has(positionOf(key)));
+    const failed = await mergeAll(this.#deps.local, inPartition);
+    return { kind: "pushAnswer", number, failed: failed + entries.length - inPartition.length };
   }
 
-  async #page({ number, partition, start }: RepairQuestion<"page">): Promise<RepairReply> {
+  async #handlePage({ number, partition, start }: RepairRequest<"page">): Promise<RepairReply> {
     const spans: Span[] = [{ start, end: partition.size }];
-    const listed = await this.#parts.local.index.list(partition, spans, KEYS_LIMITS);
+    const listed = await this.#deps.local.index.list(partition, spans, KEY_LIST_LIMITS);
     const entries: { key: Uint8Array; found: FoundVersions }[] = [];
     let bytes = 0;
     let last = start;
     for (const { offset, key } of listed.entries) {
-      if (bytes >= ANSWER_BYTES && offset !== last) {
+      if (bytes >= RESPONSE_BYTES_MAX && offset !== last) {
         return { kind: "pageAnswer", number, end: offset, entries };
       }
       last = offset;
       const found = await this.#read(key);
       entries.push({ key, found });
-      bytes += key.length + bytesOf(found);
+      bytes += key.length + getFoundBytes(found);
     }
     return { kind: "pageAnswer", number, end: listed.end, entries };
   }
 
-  async #reap(question: RepairQuestion<"survey" | "drop">): Promise<RepairReply> {
-    const { witness, wholeness } = this.#parts.local;
-    const { number } = question;
+  async #handleSurveyOrDrop(request: RepairRequest<"survey" | "drop">): Promise<RepairReply> {
+    const { witness, getCompleteness: completeness } = this.#deps.local;
+    const { number } = request;
     // A corrupt store on this node may still yield a version that is older than the delete.
-    if (witness === undefined || wholeness?.() === "rebuilding") {
+    if (witness === undefined || completeness?.() === "rebuilding") {
       return { kind: "refused", number, reason: "not-ready" };
     }
-    if (question.kind === "survey") {
-      return { kind: "surveyAnswer", number, ...(await witness.survey(question)) };
+    if (request.kind === "survey") {
+      return { kind: "surveyAnswer", number, ...(await witness.survey(request)) };
     }
-    return { kind: "dropAnswer", number, failed: await witness.drop(question.tombstones) };
+    return { kind: "dropAnswer", number, failed: await witness.drop(request.tombstones) };
   }
 
   async #read(key: Uint8Array): Promise<FoundVersions> {
     try {
-      return (await this.#parts.local.store.read(key)) ?? "absent";
+      return (await this.#deps.local.store.read(key)) ?? "absent";
     } catch (error) {
       if (!(error instanceof EngineError) && !(error instanceof VersioningError)) throw error;
       return "unreadable";
@@ -183,8 +187,8 @@ export class Responder {
   }
 }
 
-const KEYS_LIMITS = { entriesMax: ANSWER_HASHES, bytesMax: ANSWER_BYTES };
+const KEY_LIST_LIMITS = { entriesMax: RESPONSE_HASHES_MAX, bytesMax: RESPONSE_BYTES_MAX };
 
-function bytesOf(found: FoundVersions): number {
+function getFoundBytes(found: FoundVersions): number {
   return typeof found === "string" ? 0 : found.length;
 }

@@ -31,11 +31,11 @@ export interface ScheduledKeyspace {
   readonly name: string;
   readonly partitions: () => readonly Partition[];
   /** Returns all current and pending replicas of the partition. */
-  readonly replicasOf: (partition: Partition) => readonly NodeId[];
+  readonly getReplicas: (partition: Partition) => readonly NodeId[];
   readonly exchange: (peer: NodeId, partition: Partition) => Promise<ComparisonReport>;
 }
 
-interface ScheduleParts {
+interface ScheduleDeps {
   readonly runtime: Runtime;
   readonly keyspaces: readonly ScheduledKeyspace[];
   readonly isUp: (node: NodeId) => boolean;
@@ -48,7 +48,7 @@ interface Pair {
   readonly partition: Partition;
   readonly peer: NodeId;
   /** Whether this node initiates the comparisons of this pair (I1). */
-  readonly isOurs: boolean;
+  readonly isInitiator: boolean;
   dueMs: number;
   isRunning: boolean;
 }
@@ -57,19 +57,19 @@ const JITTER = 0.2;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export class Schedule {
-  readonly #parts: ScheduleParts;
+  readonly #deps: ScheduleDeps;
   readonly #intervalMs: number;
   readonly #retryMs: number;
   readonly #exchangesMax: number;
   /** Nodes with which a comparison is running. */
-  readonly #busy = new Set<NodeId>();
+  readonly #busyPeers = new Set<NodeId>();
   #pairs: Pair[] = [];
   #cancelTimer: (() => void) | undefined;
   #isStopped = false;
 
   /** No comparison starts before the first call of `refresh`. */
-  constructor(parts: ScheduleParts, options: ScheduleOptions = {}) {
-    this.#parts = parts;
+  constructor(deps: ScheduleDeps, options: ScheduleOptions = {}) {
+    this.#deps = deps;
     this.#intervalMs = options.intervalMs ?? 600_000;
     this.#retryMs = Math.min(options.retryMs ?? 10_000, this.#intervalMs);
     this.#exchangesMax = options.exchangesMax ?? 2;
@@ -84,91 +84,95 @@ export class Schedule {
    * Reloads the partitions and replicas after a ring change. Unchanged pairs keep their due time.
    */
   refresh(): void {
-    const { runtime, keyspaces } = this.#parts;
-    const old = new Map(this.#pairs.map((pair) => [nameOf(pair), pair]));
+    const { runtime, keyspaces } = this.#deps;
+    const old = new Map(this.#pairs.map((pair) => [formatPairKey(pair), pair]));
     this.#pairs = [];
     for (const keyspace of keyspaces) {
       for (const partition of keyspace.partitions()) {
-        const replicas = keyspace.replicasOf(partition);
+        const replicas = keyspace.getReplicas(partition);
         if (!replicas.includes(runtime.nodeId)) continue;
         for (const peer of replicas) {
           if (peer === runtime.nodeId) continue;
-          const isOurs = beginsAt(partition, runtime.nodeId, peer);
-          const pair = { keyspace, partition, peer, isOurs, dueMs: 0, isRunning: false };
-          const kept = old.get(nameOf(pair));
-          pair.dueMs = isOurs ? this.#later(this.#intervalMs * runtime.random.nextDouble()) : NEVER;
-          this.#pairs.push(kept ?? pair);
+          const isInitiator = initiatesComparison(partition, runtime.nodeId, peer);
+          const pair = { keyspace, partition, peer, isInitiator, dueMs: 0, isRunning: false };
+          const existing = old.get(formatPairKey(pair));
+          pair.dueMs = isInitiator
+            ? this.#getTimeAfter(this.#intervalMs * runtime.random.nextDouble())
+            : NEVER;
+          this.#pairs.push(existing ?? pair);
         }
       }
     }
-    this.#next();
+    this.#startDuePairs();
   }
 
   /** Makes all pairs with this node due now, because it was down or hints for it were refused. */
-  hurry(node: NodeId): void {
-    for (const pair of this.#pairs) if (pair.peer === node) pair.dueMs = this.#later(0);
-    this.#next();
+  expedite(node: NodeId): void {
+    for (const pair of this.#pairs) if (pair.peer === node) pair.dueMs = this.#getTimeAfter(0);
+    this.#startDuePairs();
   }
 
-  #later(delayMs: number): number {
-    return this.#parts.runtime.clock.nowMs() + delayMs;
+  #getTimeAfter(delayMs: number): number {
+    return this.#deps.runtime.clock.nowMs() + delayMs;
   }
 
   /** Starts the comparisons that are due, and sets a timer for the next one. */
-  #next(): void {
-    const { runtime, isUp } = this.#parts;
+  #startDuePairs(): void {
+    const { runtime, isUp } = this.#deps;
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    while (!this.#isStopped && this.#busy.size < this.#exchangesMax) {
-      const pair = this.#earliest();
+    while (!this.#isStopped && this.#busyPeers.size < this.#exchangesMax) {
+      const pair = this.#findEarliestPair();
       if (pair === undefined) return;
-      const waitMs = pair.dueMs - this.#later(0);
+      const waitMs = pair.dueMs - this.#getTimeAfter(0);
       if (waitMs > 0) {
         // Round up to a millisecond, because the clock may be coarser than the remaining time.
-        this.#cancelTimer = runtime.timers.after(Math.ceil(waitMs), () => this.#next());
+        this.#cancelTimer = runtime.timers.after(Math.ceil(waitMs), () => this.#startDuePairs());
         return;
       }
-      if (isUp(pair.peer)) this.#begin(pair);
-      else pair.dueMs = pair.isOurs ? this.#later(this.#jittered(this.#retryMs)) : NEVER;
+      if (isUp(pair.peer)) this.#startComparison(pair);
+      else
+        pair.dueMs = pair.isInitiator ? this.#getTimeAfter(this.#addJitter(this.#retryMs)) : NEVER;
     }
   }
 
-  #earliest(): Pair | undefined {
+  #findEarliestPair(): Pair | undefined {
     let earliest: Pair | undefined;
     for (const pair of this.#pairs) {
-      if (pair.dueMs === NEVER || pair.isRunning || this.#busy.has(pair.peer)) continue;
+      if (pair.dueMs === NEVER || pair.isRunning || this.#busyPeers.has(pair.peer)) continue;
       if (earliest === undefined || pair.dueMs < earliest.dueMs) earliest = pair;
     }
     return earliest;
   }
 
-  #begin(pair: Pair): void {
+  #startComparison(pair: Pair): void {
     const { keyspace, partition, peer } = pair;
     pair.isRunning = true;
-    this.#busy.add(peer);
-    const ended = ({ end }: ComparisonReport): void => {
+    this.#busyPeers.add(peer);
+    const onEnd = ({ end }: ComparisonReport): void => {
       pair.isRunning = false;
-      this.#busy.delete(peer);
-      const isWhole = end === "equal" || end === "repaired";
-      const delayMs = isWhole ? this.#intervalMs : this.#retryMs;
-      pair.dueMs = pair.isOurs || !isWhole ? this.#later(this.#jittered(delayMs)) : NEVER;
-      this.#next();
+      this.#busyPeers.delete(peer);
+      const isComplete = end === "equal" || end === "repaired";
+      const delayMs = isComplete ? this.#intervalMs : this.#retryMs;
+      pair.dueMs =
+        pair.isInitiator || !isComplete ? this.#getTimeAfter(this.#addJitter(delayMs)) : NEVER;
+      this.#startDuePairs();
     };
-    this.#parts.watch(keyspace.exchange(peer, partition).then(ended));
+    this.#deps.watch(keyspace.exchange(peer, partition).then(onEnd));
   }
 
-  #jittered(ms: number): number {
-    return ms * (1 - JITTER / 2 + JITTER * this.#parts.runtime.random.nextDouble());
+  #addJitter(ms: number): number {
+    return ms * (1 - JITTER / 2 + JITTER * this.#deps.runtime.random.nextDouble());
   }
 }
 
 /** Whether `node`, rather than `peer`, initiates the comparisons of this partition (I1). */
-function beginsAt({ to }: Partition, node: NodeId, peer: NodeId): boolean {
+function initiatesComparison({ to }: Partition, node: NodeId, peer: NodeId): boolean {
   // The ends of equal-sized partitions differ only in their high bits, so all bits are mixed.
   const isSwapped = Math.imul(to, 0x9e3779b1) >>> 31 === 1;
   return node < peer !== isSwapped;
 }
 
-function nameOf({ keyspace, partition, peer }: Pair): string {
+function formatPairKey({ keyspace, partition, peer }: Pair): string {
   return `${keyspace.name} ${partition} ${peer}`;
 }

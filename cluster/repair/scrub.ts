@@ -24,12 +24,12 @@ import type { Engine } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
-import { NO_HASH, recordHashOf } from "../versioning/codec.ts";
+import { computeRecordHash, NO_HASH } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import type { Completeness } from "./completeness.ts";
 import type { ScrubEvent } from "./events.ts";
 import { ByteBudget, pause } from "./pacing.ts";
-import { isDamage } from "./store-keeper.ts";
+import { isCorruptionError } from "./store-keeper.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 /**
@@ -49,7 +49,7 @@ export type Finding =
     }
   | { readonly kind: "malformed" | "other-hash" | "lost"; readonly key: Uint8Array };
 
-interface ScrubParts {
+interface ScrubDeps {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: VersionIndex;
@@ -70,17 +70,17 @@ interface ScrubReport {
 
 const SLICE_RECORDS = 256;
 /** How many times a key that keeps changing is compared with the index. */
-const LOOKS = 4;
+const COMPARE_ATTEMPTS = 4;
 
 export class Scrub {
-  readonly #parts: ScrubParts;
+  readonly #deps: ScrubDeps;
   #after: Uint8Array | undefined;
   #counts = { records: 0, bytes: 0, findings: 0 };
   #isStopped = false;
 
   /** @param after the `position` of an earlier scrub, from which the first round resumes */
-  constructor(parts: ScrubParts, after?: Uint8Array) {
-    this.#parts = parts;
+  constructor(deps: ScrubDeps, after?: Uint8Array) {
+    this.#deps = deps;
     this.#after = after;
   }
 
@@ -99,30 +99,30 @@ export class Scrub {
    */
   async round(): Promise<ScrubReport> {
     this.#counts = { records: 0, bytes: 0, findings: 0 };
-    let isWhole = true;
-    for (let hasMore = true; hasMore && isWhole && !this.#isStopped; ) {
+    let isComplete = true;
+    for (let hasMore = true; hasMore && isComplete && !this.#isStopped; ) {
       try {
-        hasMore = await this.#slice();
+        hasMore = await this.#checkNextSlice();
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        const found = await this.#oneByOne();
+        if (!isCorruptionError(error)) throw error;
+        const found = await this.#checkKeysIndividually();
         hasMore = found === "more";
-        isWhole = found !== "unlisted";
+        isComplete = found !== "unlisted";
       }
     }
-    if (isWhole && !this.#isStopped) await this.#findLost();
+    if (isComplete && !this.#isStopped) await this.#findLostKeys();
     if (!this.#isStopped) this.#after = undefined;
-    return { ...this.#counts, isWhole: isWhole && !this.#isStopped };
+    return { ...this.#counts, isWhole: isComplete && !this.#isStopped };
   }
 
-  #find(finding: Finding): void {
+  #reportFinding(finding: Finding): void {
     this.#counts.findings++;
-    this.#parts.runtime.probes.mark(`the scrub found: ${finding.kind}`);
-    this.#parts.onFinding(finding);
+    this.#deps.runtime.probes.mark(`the scrub found: ${finding.kind}`);
+    this.#deps.onFinding(finding);
   }
 
   /** Checks the next slice of records (step 1). Returns false at the end of the store. */
-  async #slice(): Promise<boolean> {
+  async #checkNextSlice(): Promise<boolean> {
     const { records } = this.#counts;
     let bytes = 0;
     await this.#scan(false, async (key, record) => {
@@ -130,7 +130,7 @@ export class Scrub {
       await this.#checkRecord(key, record);
     });
     const count = this.#counts.records - records;
-    await this.#pay(bytes);
+    await this.#throttle(bytes);
     return count === SLICE_RECORDS;
   }
 
@@ -139,7 +139,7 @@ export class Scrub {
     visit: (key: Uint8Array, record: Uint8Array) => Promise<void>,
   ): Promise<void> {
     const after = this.#after === undefined ? {} : { gt: this.#after };
-    const cursor = this.#parts.data.scan({ ...after, limit: SLICE_RECORDS, keysOnly });
+    const cursor = this.#deps.data.scan({ ...after, limit: SLICE_RECORDS, keysOnly });
     try {
       for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
         for (let i = 0; i < chunk.count; i++) {
@@ -155,8 +155,8 @@ export class Scrub {
   }
 
   /** Reads the records of the next slice one by one, to find the corrupt ones (step 2). */
-  async #oneByOne(): Promise<"more" | "end" | "unlisted"> {
-    const { data } = this.#parts;
+  async #checkKeysIndividually(): Promise<"more" | "end" | "unlisted"> {
+    const { data } = this.#deps;
     const keys: Uint8Array[] = [];
     const before = { after: this.#after, records: this.#counts.records };
     try {
@@ -164,8 +164,8 @@ export class Scrub {
         keys.push(key);
       });
     } catch (error) {
-      if (!isDamage(error)) throw error;
-      this.#find({ kind: "damaged", after: this.#after, to: undefined, error });
+      if (!isCorruptionError(error)) throw error;
+      this.#reportFinding({ kind: "damaged", after: this.#after, to: undefined, error });
       return "unlisted";
     }
     this.#after = before.after;
@@ -174,10 +174,10 @@ export class Scrub {
       try {
         const record = await data.get(key);
         if (record !== undefined) await this.#checkRecord(key, record);
-        await this.#pay(key.length + (record?.length ?? 0));
+        await this.#throttle(key.length + (record?.length ?? 0));
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        this.#find({ kind: "damaged", after: key, to: key, error });
+        if (!isCorruptionError(error)) throw error;
+        this.#reportFinding({ kind: "damaged", after: key, to: key, error });
       }
       this.#counts.records++;
       this.#after = key;
@@ -186,28 +186,28 @@ export class Scrub {
   }
 
   async #checkRecord(key: Uint8Array, record: Uint8Array): Promise<void> {
-    const { check, index } = this.#parts;
+    const { check, index } = this.#deps;
     try {
       check(record);
-      const hash = recordHashOf(key, record);
+      const hash = computeRecordHash(key, record);
       if (!index.isReady || hash === (await index.hashOf(key))) return;
     } catch (error) {
       if (!(error instanceof VersioningError)) throw error;
-      this.#find({ kind: "malformed", key });
+      this.#reportFinding({ kind: "malformed", key });
       return;
     }
-    if (await this.#differs(key)) this.#find({ kind: "other-hash", key });
+    if (await this.#differsFromIndex(key)) this.#reportFinding({ kind: "other-hash", key });
   }
 
   /** Whether the record of a key and the index still differ when both are read again. */
-  async #differs(key: Uint8Array): Promise<boolean> {
-    const { data, index, runtime } = this.#parts;
-    for (let look = 0; look < LOOKS; look++) {
+  async #differsFromIndex(key: Uint8Array): Promise<boolean> {
+    const { data, index, runtime } = this.#deps;
+    for (let attempt = 0; attempt < COMPARE_ATTEMPTS; attempt++) {
       if (!index.isReady) return false;
       const before = await index.hashOf(key);
       const record = await data.get(key);
       const after = await index.hashOf(key);
-      const hash = record === undefined ? NO_HASH : recordHashOf(key, record);
+      const hash = record === undefined ? NO_HASH : computeRecordHash(key, record);
       if (hash === before || hash === after) return false;
       if (before === after && index.isReady) return true;
       await pause(runtime);
@@ -216,8 +216,8 @@ export class Scrub {
   }
 
   /** Reports the keys that are in the index but have no record (step 3). */
-  async #findLost(): Promise<void> {
-    const { index, data } = this.#parts;
+  async #findLostKeys(): Promise<void> {
+    const { index, data } = this.#deps;
     for (const partition of index.partitions) {
       let start = 0;
       while (start < partition.size && index.isReady && !this.#isStopped) {
@@ -225,36 +225,37 @@ export class Scrub {
         const { entries, end } = await index.list(partition, spans, { entriesMax: SLICE_RECORDS });
         let bytes = 0;
         for (const { key } of entries) {
-          const record = await readIfSound(data, key);
+          const record = await readOrMarkDamaged(data, key);
           bytes += key.length + (record?.length ?? 0);
-          if (record === undefined && (await this.#isLost(key))) this.#find({ kind: "lost", key });
+          if (record === undefined && (await this.#isLost(key)))
+            this.#reportFinding({ kind: "lost", key });
         }
         start = end;
-        await this.#pay(bytes);
+        await this.#throttle(bytes);
       }
     }
   }
 
   async #isLost(key: Uint8Array): Promise<boolean> {
-    const isThere = (await readIfSound(this.#parts.data, key)) !== undefined;
-    return !isThere && (await this.#differs(key));
+    const exists = (await readOrMarkDamaged(this.#deps.data, key)) !== undefined;
+    return !exists && (await this.#differsFromIndex(key));
   }
 
-  async #pay(bytes: number): Promise<void> {
+  async #throttle(bytes: number): Promise<void> {
     this.#counts.bytes += bytes;
-    await this.#parts.budget.take(bytes);
-    await pause(this.#parts.runtime);
+    await this.#deps.budget.take(bytes);
+    await pause(this.#deps.runtime);
   }
 }
 
 const DAMAGED = new Uint8Array(0);
 
 /** Returns the placeholder DAMAGED for a corrupt record, which step 1 has already reported. */
-async function readIfSound(data: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
+async function readOrMarkDamaged(data: Engine, key: Uint8Array): Promise<Uint8Array | undefined> {
   try {
     return await data.get(key);
   } catch (error) {
-    if (isDamage(error)) return DAMAGED;
+    if (isCorruptionError(error)) return DAMAGED;
     throw error;
   }
 }
@@ -270,14 +271,14 @@ export interface ScrubSettings {
   readonly restMs?: number;
 }
 
-interface ScrubberParts {
+interface ScrubberDeps {
   readonly runtime: Runtime;
   readonly keyspace: string;
   readonly data: Engine;
   readonly index: VersionIndex;
   readonly replica: Pick<Replica, "check" | "discard">;
   readonly settings: ScrubSettings;
-  readonly completeness: Pick<Completeness, "lose">;
+  readonly completeness: Pick<Completeness, "markLost">;
   /** Called when a key was lost, after the index was corrected. */
   readonly onLost: () => void;
   readonly onEvent: (event: ScrubEvent) => void;
@@ -285,14 +286,14 @@ interface ScrubberParts {
 
 /** Scrubs a store as long as it is open, and repairs what the scrub finds. */
 export class Scrubber {
-  readonly #parts: ScrubberParts;
+  readonly #deps: ScrubberDeps;
   readonly #scrub: Scrub;
   readonly #repairs: Promise<void>[] = [];
   #isStopped = false;
 
-  constructor(parts: ScrubberParts) {
-    this.#parts = parts;
-    const { runtime, data, index, replica, settings } = parts;
+  constructor(deps: ScrubberDeps) {
+    this.#deps = deps;
+    const { runtime, data, index, replica, settings } = deps;
     const { bytesPerSecond = BYTES_PER_SECOND } = settings;
     this.#scrub = new Scrub({
       runtime,
@@ -306,7 +307,7 @@ export class Scrubber {
 
   /** Settles after `stop`, or when the store was closed. */
   async run(): Promise<void> {
-    const { runtime, settings, keyspace, onEvent } = this.#parts;
+    const { runtime, settings, keyspace, onEvent } = this.#deps;
     const { restMs = REST_MS } = settings;
     while (!this.#isStopped) {
       await pause(runtime, restMs);
@@ -330,10 +331,10 @@ export class Scrubber {
 
   async #repair(finding: Finding): Promise<void> {
     if (finding.kind === "damaged") return;
-    const { index, replica, completeness, onLost } = this.#parts;
+    const { index, replica, completeness, onLost } = this.#deps;
     try {
       // Mark the store as incomplete first, so that other replicas serve reads from now on.
-      completeness.lose();
+      completeness.markLost();
       if (finding.kind === "malformed") await replica.discard(finding.key);
       index.doubt(finding.key);
     } finally {

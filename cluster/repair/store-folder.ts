@@ -29,30 +29,31 @@ import {
 
 /** These file names and texts are part of the on-disk format. */
 const DATA = "data";
-const MARK = "WHOLE";
-const MARK_TEXT = "This replica has all that it should. Without this file it asks the others.\n";
-const HISTORY = "SERVED";
-const HISTORY_TEXT = "This replica had all that it should once, whether it has now or not.\n";
-const PROGRESS = "REBUILD";
+const COMPLETE_MARKER = "WHOLE";
+const COMPLETE_MARKER_TEXT =
+  "This replica has all that it should. Without this file it asks the others.\n";
+const SERVED_MARKER = "SERVED";
+const SERVED_MARKER_TEXT = "This replica had all that it should once, whether it has now or not.\n";
+const PROGRESS_FILE = "REBUILD";
 const DAMAGED = "DAMAGED";
 const OUTDATED = "OUTDATED";
-const ROOM_BYTES = 64 * 1024;
+const SPACE_PROBE_BYTES = 64 * 1024;
 
 export class StoreFolder {
   readonly #files: FileSystem;
-  readonly #first: string;
+  readonly #firstDir: string;
   #number: number;
 
   /** @param first the folder of the first store, which may not exist yet. Throws EngineError. */
   constructor(files: FileSystem, first: string) {
     this.#files = files;
-    this.#first = first;
-    this.#number = this.#highest();
+    this.#firstDir = first;
+    this.#number = this.#findHighestNumber();
   }
 
   /** The folder of the current store. */
   get dir(): string {
-    return this.#dirOf(this.#number);
+    return this.#getStoreDir(this.#number);
   }
 
   get dataDir(): string {
@@ -67,10 +68,10 @@ export class StoreFolder {
   /**
    * Whether the store has the completeness marker and a non-empty data folder. Throws EngineError.
    */
-  isMarked(): boolean {
+  isMarkedComplete(): boolean {
     try {
-      const isThere = readReplaced(this.#files, this.dir, MARK) !== undefined;
-      return isThere && !isEmptyFolder(this.#files, this.dataDir);
+      const hasMarker = readReplaced(this.#files, this.dir, COMPLETE_MARKER) !== undefined;
+      return hasMarker && !isEmptyFolder(this.#files, this.dataDir);
     } catch (error) {
       throw ioError(error, "cannot read the completeness marker of a replica", this.dir);
     }
@@ -79,7 +80,7 @@ export class StoreFolder {
   /** Returns the saved progress of a rebuild, unless the data is gone. Throws EngineError. */
   readProgress(): Uint8Array | undefined {
     try {
-      const saved = readReplaced(this.#files, this.dir, PROGRESS);
+      const saved = readReplaced(this.#files, this.dir, PROGRESS_FILE);
       return saved && !isEmptyFolder(this.#files, this.dataDir) ? saved : undefined;
     } catch (error) {
       throw ioError(error, "cannot read the progress of a rebuild", this.dir);
@@ -90,11 +91,11 @@ export class StoreFolder {
    * Saves the progress, whose data must be durable. An I/O error only costs work after a restart.
    */
   writeProgress(progress: Uint8Array): void {
-    ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS, progress));
+    ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS_FILE, progress));
   }
 
   #removeProgress(): void {
-    const file = path.join(this.dir, PROGRESS);
+    const file = path.join(this.dir, PROGRESS_FILE);
     if (this.#files.existsSync(file)) this.#files.removeSync(file);
   }
 
@@ -107,11 +108,11 @@ export class StoreFolder {
    * Returns the data folders of the corrupt stores that may hold data that no later store received.
    * The list starts with the newest store and goes back to the last one that was complete.
    */
-  remains(): string[] {
+  listSalvageableDirs(): string[] {
     const found: string[] = [];
     let dir = this.dir;
     for (let number = this.#number - 1; number > 0 && !this.#hasServed(dir); number--) {
-      dir = this.#dirOf(number);
+      dir = this.#getStoreDir(number);
       if (this.#files.existsSync(path.join(dir, OUTDATED))) break;
       found.push(path.join(dir, DATA));
     }
@@ -119,31 +120,31 @@ export class StoreFolder {
   }
 
   #hasServed(dir: string): boolean {
-    return this.#files.existsSync(path.join(dir, HISTORY));
+    return this.#files.existsSync(path.join(dir, SERVED_MARKER));
   }
 
   /** Durably writes the completeness marker. Throws EngineError. */
-  mark(): void {
+  markComplete(): void {
     const encoder = new TextEncoder();
     try {
       makeFolder(this.#files, this.dir);
       this.#removeProgress();
       if (!this.#hasServed(this.dir)) {
-        replaceFile(this.#files, this.dir, HISTORY, encoder.encode(HISTORY_TEXT));
+        replaceFile(this.#files, this.dir, SERVED_MARKER, encoder.encode(SERVED_MARKER_TEXT));
       }
-      replaceFile(this.#files, this.dir, MARK, encoder.encode(MARK_TEXT));
+      replaceFile(this.#files, this.dir, COMPLETE_MARKER, encoder.encode(COMPLETE_MARKER_TEXT));
     } catch (error) {
       throw ioError(error, "cannot mark a replica as complete", this.dir);
     }
   }
 
   /** Durably removes the completeness marker and the rebuild progress. Throws EngineError. */
-  unmark(): void {
+  markIncomplete(): void {
     const files = this.#files;
     try {
       if (!files.existsSync(this.dir)) return;
       this.#removeProgress();
-      files.removeSync(path.join(this.dir, MARK));
+      files.removeSync(path.join(this.dir, COMPLETE_MARKER));
       files.syncDirSync(this.dir);
     } catch (error) {
       throw ioError(error, "cannot remove the completeness marker of a replica", this.dir);
@@ -153,12 +154,12 @@ export class StoreFolder {
   /**
    * Returns whether the disk has free space, without which a closed store could not be reopened.
    */
-  hasRoom(): boolean {
+  hasFreeSpace(): boolean {
     const probe = path.join(this.dir, "ROOM.tmp");
     try {
       const file = this.#files.openSync(probe, "write");
       try {
-        file.writeSync(new Uint8Array(ROOM_BYTES), 0, ROOM_BYTES, 0);
+        file.writeSync(new Uint8Array(SPACE_PROBE_BYTES), 0, SPACE_PROBE_BYTES, 0);
       } finally {
         file.closeSync();
         this.#files.removeSync(probe);
@@ -176,35 +177,35 @@ export class StoreFolder {
    * throws an EngineError, only the completeness marker and the note file have changed.
    */
   setAside({ message }: Error, isDamaged: boolean): string {
-    const before = this.dir;
-    this.unmark();
-    const next = this.#dirOf(this.#number + 1);
+    const oldDir = this.dir;
+    this.markIncomplete();
+    const next = this.#getStoreDir(this.#number + 1);
     const note = new TextEncoder().encode(`This store was set aside: ${message}\n`);
     try {
-      if (!isDamaged) replaceFile(this.#files, before, OUTDATED, note);
+      if (!isDamaged) replaceFile(this.#files, oldDir, OUTDATED, note);
       makeFolder(this.#files, next);
     } catch (error) {
-      throw ioError(error, "cannot set a store aside", before);
+      throw ioError(error, "cannot set a store aside", oldDir);
     }
     this.#number++;
-    if (isDamaged) ignoreIoErrors(() => replaceFile(this.#files, before, DAMAGED, note));
-    return before;
+    if (isDamaged) ignoreIoErrors(() => replaceFile(this.#files, oldDir, DAMAGED, note));
+    return oldDir;
   }
 
-  #dirOf(number: number): string {
-    return number === 1 ? this.#first : `${this.#first}~${number}`;
+  #getStoreDir(number: number): string {
+    return number === 1 ? this.#firstDir : `${this.#firstDir}~${number}`;
   }
 
-  #highest(): number {
-    const prefix = `${path.basename(this.#first)}~`;
+  #findHighestNumber(): number {
+    const prefix = `${path.basename(this.#firstDir)}~`;
     let highest = 1;
     try {
-      for (const name of this.#files.listSync(path.dirname(this.#first))) {
+      for (const name of this.#files.listSync(path.dirname(this.#firstDir))) {
         const number = name.startsWith(prefix) ? Number(name.slice(prefix.length)) : 0;
         if (Number.isSafeInteger(number)) highest = Math.max(highest, number);
       }
     } catch (error) {
-      throw ioError(error, "cannot list the stores of a node", this.#first);
+      throw ioError(error, "cannot list the stores of a node", this.#firstDir);
     }
     return highest;
   }

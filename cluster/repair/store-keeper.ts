@@ -27,12 +27,12 @@ import type {
 import { EngineError } from "../../engines/errors.ts";
 import type { Runtime } from "../runtime.ts";
 import type { StoreHealthEvent } from "./events.ts";
-import { Pauses } from "./pacing.ts";
+import { InterruptiblePauses } from "./pacing.ts";
 import type { StoreFolder } from "./store-folder.ts";
 
 const RETRY_MS = 1000;
 
-export interface KeptStore {
+export interface ManagedStore {
   /** Stops all background work. */
   stop(): void;
   /** Closes everything even if an error occurs, and then rejects with the first error. */
@@ -40,9 +40,9 @@ export interface KeptStore {
 }
 
 /** Called by a store whose engine has failed permanently. `isCorrupt` means that data was lost. */
-export type OnFailure = (error: EngineError, isLost: boolean) => void;
+export type OnFailure = (error: EngineError, isCorrupt: boolean) => void;
 
-export interface StoreKeeperParts<S extends KeptStore> {
+export interface StoreKeeperDeps<S extends ManagedStore> {
   readonly runtime: Runtime;
   /** The name of the store in events. */
   readonly name: string;
@@ -58,22 +58,22 @@ export interface StoreKeeperParts<S extends KeptStore> {
   readonly onEvent: (event: StoreHealthEvent) => void;
 }
 
-export class StoreKeeper<S extends KeptStore> {
-  readonly #parts: StoreKeeperParts<S>;
-  readonly #pauses: Pauses;
+export class StoreKeeper<S extends ManagedStore> {
+  readonly #deps: StoreKeeperDeps<S>;
+  readonly #pauses: InterruptiblePauses;
   #store: S | undefined;
   /** Defined while the store is being replaced. */
-  #renewing: Promise<void> | undefined;
+  #replacement: Promise<void> | undefined;
   #isStopped = false;
   /**
    * Counts attempts to open a store. Only failures of the most recently opened store are handled.
    */
-  #openings = 0;
-  #lastDamage = "";
+  #openCount = 0;
+  #lastCorruptLocation = "";
 
-  constructor(parts: StoreKeeperParts<S>) {
-    this.#parts = parts;
-    this.#pauses = new Pauses(parts.runtime);
+  constructor(deps: StoreKeeperDeps<S>) {
+    this.#deps = deps;
+    this.#pauses = new InterruptiblePauses(deps.runtime);
   }
 
   /** The open store or, during a replacement, the previous one. Available only after `open`. */
@@ -85,86 +85,86 @@ export class StoreKeeper<S extends KeptStore> {
   /** Throws EngineError. */
   async open(): Promise<S> {
     assert(this.#store === undefined, "I1: the store must be opened only once");
-    this.#store = await this.#openSound();
+    this.#store = await this.#openOrReplace();
     return this.#store;
   }
 
   /** Replaces an intact store with an empty one. Resolves when that is open or the node stops. */
-  async beginAnew(reason: Error): Promise<void> {
-    await this.#renewing;
+  async replaceWithEmpty(reason: Error): Promise<void> {
+    await this.#replacement;
     if (this.#isStopped) return;
-    this.#renewing = this.#renew(reason).finally(() => {
-      this.#renewing = undefined;
+    this.#replacement = this.#replaceStore(reason).finally(() => {
+      this.#replacement = undefined;
     });
-    await this.#renewing;
+    await this.#replacement;
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#pauses.end();
+    this.#pauses.interruptAll();
     this.#store?.stop();
   }
 
   /** Closes everything even if an error occurs, and then rejects with the first error. */
   async close(): Promise<void> {
     this.stop();
-    await this.#renewing;
+    await this.#replacement;
     await this.#store?.close();
   }
 
   /** Opens the store. If it is corrupt and can be refilled, opens an empty replacement instead. */
-  async #openSound(): Promise<S> {
-    const { folder, open, isRefillable } = this.#parts;
+  async #openOrReplace(): Promise<S> {
+    const { folder, open, isRefillable } = this.#deps;
     for (;;) {
-      const opening = ++this.#openings;
-      const onFailure: OnFailure = (error, isLost) => {
-        if (opening === this.#openings) this.#fail(error, isLost);
+      const openNumber = ++this.#openCount;
+      const onFailure: OnFailure = (error, isCorrupt) => {
+        if (openNumber === this.#openCount) this.#fail(error, isCorrupt);
       };
       try {
         return await open(folder, onFailure);
       } catch (error) {
-        if (!isDamage(error)) throw error;
-        this.#tellDamage(error);
+        if (!isCorruptionError(error)) throw error;
+        this.#reportCorruption(error);
         if (!isRefillable) throw error;
         this.#setAside(error);
       }
     }
   }
 
-  #fail(error: EngineError, isLost: boolean): void {
-    const { isRefillable, watch } = this.#parts;
-    if (this.#isStopped || this.#renewing !== undefined) return;
-    if (isLost) this.#tellDamage(error);
-    if (isLost && !isRefillable) return;
-    this.#renewing = this.#renew(isLost ? error : undefined).finally(() => {
-      this.#renewing = undefined;
+  #fail(error: EngineError, isCorrupt: boolean): void {
+    const { isRefillable, watch } = this.#deps;
+    if (this.#isStopped || this.#replacement !== undefined) return;
+    if (isCorrupt) this.#reportCorruption(error);
+    if (isCorrupt && !isRefillable) return;
+    this.#replacement = this.#replaceStore(isCorrupt ? error : undefined).finally(() => {
+      this.#replacement = undefined;
     });
-    watch(this.#renewing);
+    watch(this.#replacement);
   }
 
   /** @param discardReason the reason for setting the store aside, or undefined to just reopen it */
-  async #renew(aside: Error | undefined): Promise<void> {
-    const { folder, onReopened } = this.#parts;
+  async #replaceStore(discardReason: Error | undefined): Promise<void> {
+    const { folder, onReopened } = this.#deps;
     // Step 1. The first pause lets the call that reported the failure return.
     await this.#pauses.pause(0);
-    while (!this.#isStopped && aside === undefined && !folder.hasRoom())
+    while (!this.#isStopped && discardReason === undefined && !folder.hasFreeSpace())
       await this.#pauses.pause(RETRY_MS);
     if (this.#isStopped) return;
     this.current.stop();
     await this.current.close().catch(ignoreEngineError);
-    const store = await this.#reopen(aside);
+    const store = await this.#reopen(discardReason);
     if (store === undefined) return;
     this.#store = store;
     if (!this.#isStopped) onReopened(store);
   }
 
   /** Performs steps 3 and 4. Resolves to undefined if the node stops first. */
-  async #reopen(aside: Error | undefined): Promise<S | undefined> {
-    for (let isAside = aside === undefined; !this.#isStopped; ) {
+  async #reopen(discardReason: Error | undefined): Promise<S | undefined> {
+    for (let isReadyToOpen = discardReason === undefined; !this.#isStopped; ) {
       try {
-        if (!isAside) this.#setAside(aside!);
-        isAside = true;
-        return await this.#openSound();
+        if (!isReadyToOpen) this.#setAside(discardReason!);
+        isReadyToOpen = true;
+        return await this.#openOrReplace();
       } catch (error) {
         ignoreEngineError(error);
         await this.#pauses.pause(RETRY_MS);
@@ -174,24 +174,24 @@ export class StoreKeeper<S extends KeptStore> {
   }
 
   /** Reports a corrupt location only once, although every read of it fails. */
-  #tellDamage({ file, offset, message }: EngineError): void {
-    const { name: store, runtime, onEvent } = this.#parts;
-    const place = `${file} ${offset}`;
-    if (place === this.#lastDamage) return;
-    this.#lastDamage = place;
+  #reportCorruption({ file, offset, message }: EngineError): void {
+    const { name: store, runtime, onEvent } = this.#deps;
+    const location = `${file} ${offset}`;
+    if (location === this.#lastCorruptLocation) return;
+    this.#lastCorruptLocation = location;
     onEvent({ kind: "damage", atMs: runtime.clock.nowMs(), store, message });
   }
 
   #setAside(error: Error): void {
-    const { folder, name: store, onEvent, runtime } = this.#parts;
-    const dir = folder.setAside(error, isDamage(error));
-    if (isDamage(error)) runtime.probes.mark("a damaged store was set aside");
+    const { folder, name: store, onEvent, runtime } = this.#deps;
+    const dir = folder.setAside(error, isCorruptionError(error));
+    if (isCorruptionError(error)) runtime.probes.mark("a damaged store was set aside");
     onEvent({ kind: "store-set-aside", atMs: runtime.clock.nowMs(), store, dir });
   }
 }
 
 /** Returns whether an engine found that its files differ from what it wrote. */
-export function isDamage(error: unknown): error is EngineError {
+export function isCorruptionError(error: unknown): error is EngineError {
   return error instanceof EngineError && error.code === "ENGINE_CORRUPTION";
 }
 
@@ -199,7 +199,7 @@ function ignoreEngineError(error: unknown): void {
   if (!(error instanceof EngineError)) throw error;
 }
 
-export interface EngineStoreParts {
+export interface EngineStoreOptions {
   readonly name: string;
   readonly durability: Durability;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
@@ -208,7 +208,7 @@ export interface EngineStoreParts {
 }
 
 /** A store that consists of a single engine, which holds data, hints or consensus votes. */
-export class EngineStore implements KeptStore {
+export class EngineStore implements ManagedStore {
   readonly engine: Engine;
   /** The folder for files that must be lost together with the data. */
   readonly dir: string;
@@ -222,7 +222,7 @@ export class EngineStore implements KeptStore {
 
   /** Throws EngineError. */
   static async open(
-    { name, durability, openEngine, onClosing }: EngineStoreParts,
+    { name, durability, openEngine, onClosing }: EngineStoreOptions,
     folder: StoreFolder,
     onFailure: OnFailure,
   ): Promise<EngineStore> {
@@ -257,7 +257,7 @@ export class WatchedEngine implements Engine {
   readonly #engine: Engine;
   readonly #onFailure: (error: EngineError) => void;
   /** The promise of the last write. */
-  #writing: Promise<void> | undefined;
+  #lastWrite: Promise<void> | undefined;
 
   /** `onFailure` may be called several times, and from within any engine call. */
   constructor(engine: Engine, onFailure: (error: EngineError) => void) {
@@ -283,7 +283,7 @@ export class WatchedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.put(key, value));
+      return this.#watchWrite(this.#engine.put(key, value));
     } catch (error) {
       return this.#fail(error);
     }
@@ -291,7 +291,7 @@ export class WatchedEngine implements Engine {
 
   delete(key: Uint8Array): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.delete(key));
+      return this.#watchWrite(this.#engine.delete(key));
     } catch (error) {
       return this.#fail(error);
     }
@@ -299,7 +299,7 @@ export class WatchedEngine implements Engine {
 
   batch(batch: Batch): MaybePromise<void> {
     try {
-      return this.#written(this.#engine.batch(batch));
+      return this.#watchWrite(this.#engine.batch(batch));
     } catch (error) {
       return this.#fail(error);
     }
@@ -360,26 +360,26 @@ export class WatchedEngine implements Engine {
     return this.#engine.close();
   }
 
-  #written(written: MaybePromise<void>): MaybePromise<void> {
-    if (written === undefined || written === this.#writing) return written;
-    this.#writing = written;
+  #watchWrite(written: MaybePromise<void>): MaybePromise<void> {
+    if (written === undefined || written === this.#lastWrite) return written;
+    this.#lastWrite = written;
     // Writers await the same promise, so they still receive the error.
-    written.catch(this.#note);
+    written.catch(this.#reportIfFatal);
     return written;
   }
 
-  readonly #note = (error: unknown): void => {
-    if (isFatal(error)) this.#onFailure(error);
+  readonly #reportIfFatal = (error: unknown): void => {
+    if (isFatalEngineError(error)) this.#onFailure(error);
   };
 
   readonly #fail = (error: unknown): never => {
-    this.#note(error);
+    this.#reportIfFatal(error);
     throw error;
   };
 }
 
 /** Whether the engine cannot recover from this error by itself. */
-export function isFatal(error: unknown): error is EngineError {
+export function isFatalEngineError(error: unknown): error is EngineError {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_READ_ONLY"];
   return error instanceof EngineError && codes.includes(error.code);
 }

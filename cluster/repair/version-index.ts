@@ -3,7 +3,7 @@
 //
 // A single entry can become wrong in two ways: a group commit fails, and the engine rolls back
 // writes that were already visible; or a record cannot be read. Such a key is dirty until it
-// has been looked up again (`DoubtfulKeys`). If the index's own engine fails, the entire index is
+// has been looked up again (`DirtyKeys`). If the index's own engine fails, the entire index is
 // rebuilt.
 //
 // Invariants:
@@ -17,10 +17,15 @@ import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import { positionOf } from "../ring/ring.ts";
 import type { Runtime } from "../runtime.ts";
-import { hashIfSound, isDeletedHash, NO_HASH, recordHashOf } from "../versioning/codec.ts";
+import {
+  computeRecordHash,
+  isDeletedHash,
+  NO_HASH,
+  tryComputeRecordHash,
+} from "../versioning/codec.ts";
 import { type HashTree, PartitionTrees } from "./hash-trees.ts";
 import {
-  DoubtfulKeys,
+  DirtyKeys,
   IndexBuild,
   KeyHashIndex,
   type Partition,
@@ -31,7 +36,7 @@ import { pause } from "./pacing.ts";
 
 const RETRY_MS = 1000;
 
-export interface VersionIndexParts {
+export interface VersionIndexDeps {
   readonly runtime: Runtime;
   /** The records that the replica stores (versioning/replica-versions.ts), by key. */
   readonly data: Engine;
@@ -40,7 +45,7 @@ export interface VersionIndexParts {
    * `writeGrouping` setting "one".
    */
   readonly engine: Engine;
-  /** The partitions of the ring, which cover each position once (`partitionsOf`). */
+  /** The partitions of the ring, which cover each position once (`splitIntoPartitions`). */
   readonly partitions: readonly Partition[];
   /** Supervises background work: an error in it stops the node. */
   readonly watch: (work: Promise<unknown>) => void;
@@ -71,30 +76,30 @@ interface ListLimits {
 type State = "new" | "building" | "complete" | "broken" | "stopped";
 
 export class VersionIndex {
-  readonly #parts: VersionIndexParts;
+  readonly #deps: VersionIndexDeps;
   readonly #index: KeyHashIndex;
   readonly #trees: PartitionTrees;
-  readonly #doubtful: DoubtfulKeys;
-  readonly #undurable: UndurableWrites;
+  readonly #dirtyKeys: DirtyKeys;
+  readonly #uncommitted: UncommittedWrites;
   /** Called for each key that has only tombstones left, with the hash of those tombstones. */
   onDeleted: ((position: number, key: Uint8Array, hash: number) => void) | undefined;
   #build: IndexBuild | undefined;
   #state: State = "new";
 
-  constructor(parts: VersionIndexParts) {
-    const { runtime, data, engine, watch } = parts;
-    this.#parts = parts;
-    const index = new KeyHashIndex(engine, runtime, () => this.#break());
+  constructor(deps: VersionIndexDeps) {
+    const { runtime, data, engine, watch } = deps;
+    this.#deps = deps;
+    const index = new KeyHashIndex(engine, runtime, () => this.#markBroken());
     this.#index = index;
-    this.#trees = new PartitionTrees({ runtime, index, watch }, parts.partitions);
-    this.#doubtful = new DoubtfulKeys({
+    this.#trees = new PartitionTrees({ runtime, index, watch }, deps.partitions);
+    this.#dirtyKeys = new DirtyKeys({
       runtime,
       data,
       index,
       watch,
       apply: (position, key, before, after) => this.#apply(position, key, before, after),
     });
-    this.#undurable = new UndurableWrites((key) => this.doubt(key));
+    this.#uncommitted = new UncommittedWrites((key) => this.doubt(key));
   }
 
   /**
@@ -104,19 +109,19 @@ export class VersionIndex {
    */
   async start(saved: readonly HashTree[] | undefined): Promise<void> {
     assert(this.#state === "new", "the index must be started only once");
-    if (saved !== undefined && (await this.#isOf(saved))) {
+    if (saved !== undefined && (await this.#matchesKeyCount(saved))) {
       this.#state = "complete";
       this.#trees.open(saved);
       return;
     }
     this.#state = "building";
     this.#beginBuild();
-    this.#parts.watch(this.#buildAgain());
+    this.#deps.watch(this.#rebuild());
   }
 
   /** Whether comparisons may use the index. */
   get isReady(): boolean {
-    return this.#state === "complete" && this.#doubtful.count === 0;
+    return this.#state === "complete" && this.#dirtyKeys.count === 0;
   }
 
   /** The number of keys in all partitions whose tree has been built. */
@@ -133,17 +138,17 @@ export class VersionIndex {
   }
 
   partitionOf(position: number): Partition {
-    return this.#trees.partitionOf(position);
+    return this.#trees.findPartition(position);
   }
 
   /** Returns the number of keys written to the partition since startup or the last ring change. */
   putsOf(partition: Partition): number {
-    return this.#trees.putsOf(partition);
+    return this.#trees.getPutCount(partition);
   }
 
   /** Returns undefined if there is no such partition, or its tree is not built yet. */
   treeOf(partition: Partition): HashTree | undefined {
-    return this.#trees.treeOf(partition);
+    return this.#trees.getTree(partition);
   }
 
   /**
@@ -164,8 +169,12 @@ export class VersionIndex {
     spans: readonly Span[],
     visit: (entry: VisitedEntry) => boolean,
   ): Promise<void> {
-    for (let late = this.#index.settled(); late !== undefined; late = this.#index.settled()) {
-      await late;
+    for (
+      let pending = this.#index.settled();
+      pending !== undefined;
+      pending = this.#index.settled()
+    ) {
+      await pending;
     }
     await this.#index.visit(partition, spans, visit);
   }
@@ -213,19 +222,19 @@ export class VersionIndex {
     const position = positionOf(key);
     // If a commit has failed and its writers have not been notified yet, `before` may be older than
     // the index entry.
-    const isUnsure = this.#undurable.mayHave(position);
-    if (written !== undefined) this.#undurable.add(position, key, written);
-    if (!this.#keeps(key) || this.#doubtful.sees(key)) return;
-    const now = this.#hashOf(key, after);
-    const was = isUnsure ? undefined : this.#hashIfSound(key, before);
-    if (was === undefined) this.#replace(position, key, now);
-    else this.#apply(position, key, was, now);
+    const mayBeUncommitted = this.#uncommitted.mayContain(position);
+    if (written !== undefined) this.#uncommitted.add(position, key, written);
+    if (!this.#covers(key) || this.#dirtyKeys.recordWriteIfDirty(key)) return;
+    const newHash = this.#hashOf(key, after);
+    const oldHash = mayBeUncommitted ? undefined : this.#tryComputeRecordHash(key, before);
+    if (oldHash === undefined) this.#replace(position, key, newHash);
+    else this.#apply(position, key, oldHash, newHash);
   }
 
   /** Marks a key as dirty, because its index entry may no longer match its stored record. */
   doubt(key: Uint8Array): void {
-    if (this.#parts.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
-    if (this.#keeps(key)) this.#doubtful.add(key);
+    if (this.#deps.runtime.probes.isPlanted("entropy-doubt-ignored")) return;
+    if (this.#covers(key)) this.#dirtyKeys.add(key);
   }
 
   /**
@@ -235,37 +244,37 @@ export class VersionIndex {
    * Throws EngineError.
    */
   async stop(): Promise<readonly HashTree[] | undefined> {
-    const isRight = this.isReady && this.#undurable.count === 0;
+    const isConsistent = this.isReady && this.#uncommitted.count === 0;
     this.#state = "stopped";
     this.#trees.stop();
-    this.#doubtful.stop();
+    this.#dirtyKeys.stop();
     const trees = this.#trees.trees();
-    if (!isRight || trees === undefined) return undefined;
+    if (!isConsistent || trees === undefined) return undefined;
     await this.#index.flush();
     return trees;
   }
 
   /** Returns whether the index currently covers this key. A running build covers only some keys. */
-  #keeps(key: Uint8Array): boolean {
+  #covers(key: Uint8Array): boolean {
     if (this.#state === "complete") return true;
     return this.#state === "building" && this.#build!.covers(key);
   }
 
   /** Computes the hash of a record, or NO_HASH if there is no record. */
   #hashOf(key: Uint8Array, record: Uint8Array | undefined): number {
-    return record === undefined ? NO_HASH : this.#kept(recordHashOf(key, record));
+    return record === undefined ? NO_HASH : this.#applyPlantedBug(computeRecordHash(key, record));
   }
 
   /** Returns undefined for a malformed record, which is being removed. */
-  #hashIfSound(key: Uint8Array, record: Uint8Array | undefined): number | undefined {
+  #tryComputeRecordHash(key: Uint8Array, record: Uint8Array | undefined): number | undefined {
     if (record === undefined) return NO_HASH;
-    const hash = hashIfSound(key, record);
-    return hash === undefined ? undefined : this.#kept(hash);
+    const hash = tryComputeRecordHash(key, record);
+    return hash === undefined ? undefined : this.#applyPlantedBug(hash);
   }
 
   /** Returns the hash unchanged, unless a simulation has injected a bug to test its checkers. */
-  #kept(hash: number): number {
-    const { probes } = this.#parts.runtime;
+  #applyPlantedBug(hash: number): number {
+    const { probes } = this.#deps.runtime;
     return isDeletedHash(hash) && probes.isPlanted("entropy-omits-deletes") ? NO_HASH : hash;
   }
 
@@ -282,7 +291,7 @@ export class VersionIndex {
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
     }
-    this.#doubtful.add(key);
+    this.#dirtyKeys.add(key);
   }
 
   #apply(position: number, key: Uint8Array, before: number, after: number): void {
@@ -295,11 +304,11 @@ export class VersionIndex {
   /**
    * Returns whether the data engine has as many keys as the saved trees. It may have been emptied.
    */
-  async #isOf(saved: readonly HashTree[]): Promise<boolean> {
+  async #matchesKeyCount(saved: readonly HashTree[]): Promise<boolean> {
     const keys = saved.reduce((sum, tree) => sum + tree.keys, 0);
-    const { data } = this.#parts;
-    const known = data.stats().keys;
-    if (known !== undefined) return known === keys;
+    const { data } = this.#deps;
+    const engineKeys = data.stats().keys;
+    if (engineKeys !== undefined) return engineKeys === keys;
     const cursor = data.scan({ keysOnly: true, limit: 1 });
     const chunk = await cursor.next();
     await cursor.close();
@@ -307,19 +316,19 @@ export class VersionIndex {
   }
 
   #beginBuild(): void {
-    const { runtime, data } = this.#parts;
+    const { runtime, data } = this.#deps;
     const build = new IndexBuild({
       runtime,
       data,
       put: (position, key, hash) => this.#apply(position, key, NO_HASH, hash),
-      doubt: (key) => this.#doubtful.add(key),
-      isOver: () => this.#build !== build || this.#state !== "building",
+      markDirty: (key) => this.#dirtyKeys.add(key),
+      isCancelled: () => this.#build !== build || this.#state !== "building",
     });
     this.#build = build;
   }
 
-  async #buildAgain(): Promise<void> {
-    const { runtime } = this.#parts;
+  async #rebuild(): Promise<void> {
+    const { runtime } = this.#deps;
     while (this.#state === "building" || this.#state === "broken") {
       try {
         if (this.#state === "broken") await pause(runtime, RETRY_MS);
@@ -335,21 +344,21 @@ export class VersionIndex {
         return;
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
-        this.#break();
+        this.#markBroken();
       }
     }
   }
 
-  #break(): void {
-    const { runtime, watch } = this.#parts;
+  #markBroken(): void {
+    const { runtime, watch } = this.#deps;
     if (this.#state === "stopped" || this.#state === "broken") return;
     runtime.probes.mark("a key index is broken");
     const wasComplete = this.#state === "complete";
     this.#state = "broken";
     this.#build = undefined;
-    this.#doubtful.clear();
+    this.#dirtyKeys.clear();
     this.#trees.close();
-    if (wasComplete) watch(this.#buildAgain());
+    if (wasComplete) watch(this.#rebuild());
   }
 }
 
@@ -357,7 +366,10 @@ export class VersionIndex {
  * Returns the offsets at which two lists do not have the same hashes in the same order. Both lists
  * must be sorted by offset, and by key within an offset.
  */
-export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtOffset[]): number[] {
+export function findDifferingOffsets(
+  a: readonly HashAtOffset[],
+  b: readonly HashAtOffset[],
+): number[] {
   const differing: number[] = [];
   let i = 0;
   let k = 0;
@@ -376,8 +388,8 @@ export function differingOffsets(a: readonly HashAtOffset[], b: readonly HashAtO
   return differing;
 }
 
-/** The number of buckets in the counting filter of UndurableWrites. Must be a power of two. */
-const CELLS = 4096;
+/** The number of buckets in the counting filter of UncommittedWrites. Must be a power of two. */
+const BUCKETS = 4096;
 
 /** The writes of one group commit. */
 interface Commit {
@@ -392,10 +404,10 @@ interface Commit {
  * Hot path: the writers of one commit share a promise (rule R4 in engines/engine.ts), so one
  * handler serves them all.
  */
-class UndurableWrites {
+class UncommittedWrites {
   readonly #onFailed: (key: Uint8Array) => void;
   /** The number of uncommitted writes, bucketed by the low bits of their ring position. */
-  readonly #cells = new Uint32Array(CELLS);
+  readonly #buckets = new Uint32Array(BUCKETS);
   #last: Commit | undefined;
   #lastPromise: Promise<void> | undefined;
   #count = 0;
@@ -409,8 +421,8 @@ class UndurableWrites {
   }
 
   /** True for the position of every uncommitted write. False positives are possible but rare. */
-  mayHave(position: number): boolean {
-    return this.#count > 0 && this.#cells[position & (CELLS - 1)]! > 0;
+  mayContain(position: number): boolean {
+    return this.#count > 0 && this.#buckets[position & (BUCKETS - 1)]! > 0;
   }
 
   add(position: number, key: Uint8Array, written: Promise<void>): void {
@@ -418,8 +430,8 @@ class UndurableWrites {
     const commit = this.#last!;
     commit.positions.push(position);
     commit.keys.push(key);
-    const cell = position & (CELLS - 1);
-    this.#cells[cell] = this.#cells[cell]! + 1;
+    const bucket = position & (BUCKETS - 1);
+    this.#buckets[bucket] = this.#buckets[bucket]! + 1;
     this.#count++;
   }
 
@@ -442,8 +454,8 @@ class UndurableWrites {
       this.#lastPromise = undefined;
     }
     for (const position of commit.positions) {
-      const cell = position & (CELLS - 1);
-      this.#cells[cell] = this.#cells[cell]! - 1;
+      const bucket = position & (BUCKETS - 1);
+      this.#buckets[bucket] = this.#buckets[bucket]! - 1;
     }
     this.#count -= commit.keys.length;
   }

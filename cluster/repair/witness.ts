@@ -14,14 +14,14 @@ import type { MaybePromise } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
 import type { Replica } from "../replication/replica.ts";
 import type { Runtime } from "../runtime.ts";
-import { NO_HASH, versionsHashOf } from "../versioning/codec.ts";
+import { computeVersionsHash, NO_HASH } from "../versioning/codec.ts";
 import type { Partition } from "./key-index.ts";
-import type { AnswerTo, RepairQuestion } from "./repair-messages.ts";
+import type { RepairRequest, RepairResponse } from "./repair-messages.ts";
 import type { VersionIndex } from "./version-index.ts";
 
 const TERM_BOUND = 2 ** 40;
 
-interface WitnessParts {
+interface WitnessDeps {
   readonly runtime: Runtime;
   readonly index: VersionIndex;
   readonly replica: Pick<Replica, "drop">;
@@ -39,19 +39,19 @@ export interface Tombstone {
   readonly hash: number;
 }
 
-export type SurveyAnswer = Pick<AnswerTo<"survey">, "term" | "doubted">;
+export type SurveyResponse = Pick<RepairResponse<"survey">, "term" | "unconfirmed">;
 
 export class Witness {
-  readonly #parts: WitnessParts;
+  readonly #deps: WitnessDeps;
   #lastTerm: number;
   #term: number;
   /** The partitions whose term differs from `#term`, keyed by their end position. */
   readonly #terms = new Map<number, number>();
   #flushedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: WitnessParts) {
-    this.#parts = parts;
-    const { random, clock } = parts.runtime;
+  constructor(deps: WitnessDeps) {
+    this.#deps = deps;
+    const { random, clock } = deps.runtime;
     // Adding the time makes the term differ from that of an earlier store in the same process.
     const openedUs = Math.ceil(1000 * clock.nowMs());
     this.#lastTerm = 1 + random.split("terms").nextBelow(TERM_BOUND) + openedUs;
@@ -59,13 +59,13 @@ export class Witness {
   }
 
   /** Starts a new term after the process stalled, which may delay its messages beyond any limit. */
-  interrupt(): void {
+  recordStall(): void {
     this.#term = ++this.#lastTerm;
     this.#terms.clear();
   }
 
   /** Starts a new term for a partition whose keys were sent to other nodes and may be in flight. */
-  gave({ to }: Partition): void {
+  recordTransfer({ to }: Partition): void {
     this.#terms.set(to, ++this.#lastTerm);
   }
 
@@ -74,37 +74,45 @@ export class Witness {
     partition,
     isLast,
     tombstones,
-  }: Pick<RepairQuestion<"survey">, "partition" | "isLast" | "tombstones">): Promise<SurveyAnswer> {
-    const { index, isPrimary } = this.#parts;
-    const doubted: number[] = [];
-    const isOurs = isPrimary(partition);
-    if (tombstones.length === 0 && index.treeOf(partition)?.keys !== 0) doubted.push(0);
+  }: Pick<
+    RepairRequest<"survey">,
+    "partition" | "isLast" | "tombstones"
+  >): Promise<SurveyResponse> {
+    const { index, isPrimary } = this.#deps;
+    const unconfirmed: number[] = [];
+    const isReplica = isPrimary(partition);
+    if (tombstones.length === 0 && index.treeOf(partition)?.keys !== 0) unconfirmed.push(0);
     for (const [i, { key, hash }] of tombstones.entries()) {
-      const held = await index.hashOf(key);
+      const storedHash = await index.hashOf(key);
       // By the second survey, a replica may already have removed the key at the request of a node
       // that then crashed.
-      const isConfirmed = isOurs ? held === hash || (isLast && held === NO_HASH) : held === NO_HASH;
-      if (!isConfirmed) doubted.push(i);
+      const isConfirmed = isReplica
+        ? storedHash === hash || (isLast && storedHash === NO_HASH)
+        : storedHash === NO_HASH;
+      if (!isConfirmed) unconfirmed.push(i);
     }
     if (isLast) await this.#flush();
-    return { term: this.#terms.get(partition.to) ?? this.#term, doubted };
+    return { term: this.#terms.get(partition.to) ?? this.#term, unconfirmed };
   }
 
   /**
    * Removes the tombstones concurrently, so that they can share an fsync. Returns how many failed.
    */
   async drop(tombstones: readonly Tombstone[]): Promise<number> {
-    const { replica, runtime } = this.#parts;
-    const isMistaken = runtime.probes.isPlanted("reap-whatever-is-there");
-    const dropped = await Promise.allSettled(
+    const { replica, runtime } = this.#deps;
+    const isBugPlanted = runtime.probes.isPlanted("reap-whatever-is-there");
+    const results = await Promise.allSettled(
       tombstones.map(async ({ key, hash }) => {
-        await replica.drop(key, (versions) => isMistaken || versionsHashOf(key, versions) === hash);
+        await replica.drop(
+          key,
+          (versions) => isBugPlanted || computeVersionsHash(key, versions) === hash,
+        );
       }),
     );
     let failed = 0;
-    for (const end of dropped) {
-      if (end.status === "fulfilled") continue;
-      if (!(end.reason instanceof EngineError)) throw end.reason;
+    for (const result of results) {
+      if (result.status === "fulfilled") continue;
+      if (!(result.reason instanceof EngineError)) throw result.reason;
       failed++;
     }
     return failed;
@@ -112,7 +120,7 @@ export class Witness {
 
   /** Makes everything durable (I2), whatever the durability of the keyspace. */
   async #flush(): Promise<void> {
-    const { runtime, flush, graceMs } = this.#parts;
+    const { runtime, flush, graceMs } = this.#deps;
     const nowMs = runtime.clock.nowMs();
     if (nowMs - this.#flushedMs < graceMs / 2) return;
     await flush();

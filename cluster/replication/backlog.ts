@@ -18,10 +18,10 @@ import type { NodeId } from "../runtime.ts";
  * - `superseded`: it was replaced, either by a newer hint for the same key and target, or by hints
  *   for the key's new owners.
  */
-export type HintEnd = "delivered" | "expired" | "superseded";
+export type HintOutcome = "delivered" | "expired" | "superseded";
 
 /** Hint counters since the node started. */
-export interface HintAccount {
+export interface HintCounters {
   /** Hints loaded at startup or stored since. Each new hint for the same key counts again. */
   readonly stored: number;
   readonly delivered: number;
@@ -36,16 +36,16 @@ export interface HintAccount {
   readonly bytes: number;
 }
 
-export interface KeptHint {
+export interface StoredHint {
   readonly sinceMs: number;
   copyBytes: number;
   /** A sequence number that changes each time a hint is stored for the key. */
-  addition: number;
+  sequence: number;
   /** The number of in-flight writes that are storing the hint's versions. */
   writes: number;
 }
 
-export const NO_HINTS: HintAccount = {
+export const ZERO_HINT_COUNTERS: HintCounters = {
   stored: 0,
   delivered: 0,
   expired: 0,
@@ -58,13 +58,17 @@ export const NO_HINTS: HintAccount = {
 export class Backlog {
   readonly #target: NodeId;
   /** The hints, keyed by keyspace and key as formatted in hint-store.ts. */
-  #hints = new Map<string, KeptHint>();
+  #hints = new Map<string, StoredHint>();
   #stored = 0;
   #refused = 0;
   #bytes = 0;
-  readonly #ended: Record<HintEnd, number> = { delivered: 0, expired: 0, superseded: 0 };
+  readonly #outcomeCounts: Record<HintOutcome, number> = {
+    delivered: 0,
+    expired: 0,
+    superseded: 0,
+  };
   /** The counters as they were last reported. */
-  #told = NO_HINTS;
+  #lastReported = ZERO_HINT_COUNTERS;
 
   constructor(target: NodeId) {
     this.#target = target;
@@ -74,10 +78,10 @@ export class Backlog {
     return this.#hints.size;
   }
 
-  get account(): HintAccount {
+  get counters(): HintCounters {
     const pending = this.#hints.size;
     const counts = { stored: this.#stored, refused: this.#refused, bytes: this.#bytes };
-    return { ...this.#ended, ...counts, pending };
+    return { ...this.#outcomeCounts, ...counts, pending };
   }
 
   get bytes(): number {
@@ -87,18 +91,18 @@ export class Backlog {
   /**
    * Returns the change in the counters since the last call, or undefined if nothing has changed.
    */
-  news(): HintAccount | undefined {
-    const [now, told] = [this.account, this.#told];
-    const news = {
-      stored: now.stored - told.stored,
-      delivered: now.delivered - told.delivered,
-      expired: now.expired - told.expired,
-      superseded: now.superseded - told.superseded,
-      refused: now.refused - told.refused,
+  takeChanges(): HintCounters | undefined {
+    const [current, previous] = [this.counters, this.#lastReported];
+    const changes = {
+      stored: current.stored - previous.stored,
+      delivered: current.delivered - previous.delivered,
+      expired: current.expired - previous.expired,
+      superseded: current.superseded - previous.superseded,
+      refused: current.refused - previous.refused,
     };
-    if (Object.values(news).every((count) => count === 0)) return undefined;
-    this.#told = now;
-    return { ...news, pending: now.pending, bytes: now.bytes };
+    if (Object.values(changes).every((count) => count === 0)) return undefined;
+    this.#lastReported = current;
+    return { ...changes, pending: current.pending, bytes: current.bytes };
   }
 
   /** The time at which the oldest hint was stored, or undefined if there are no hints. */
@@ -106,48 +110,48 @@ export class Backlog {
     return this.#hints.values().next().value?.sinceMs;
   }
 
-  get(key: string): KeptHint | undefined {
+  get(key: string): StoredHint | undefined {
     return this.#hints.get(key);
   }
 
   /** Returns all hints in order (I2). Hints may be added and removed during the iteration. */
-  entries(): MapIterator<[string, KeptHint]> {
+  entries(): MapIterator<[string, StoredHint]> {
     return this.#hints.entries();
   }
 
   /** @param sinceMs ignored if the key already has a hint */
-  add(key: string, sinceMs: number, copyBytes: number, addition: number): KeptHint {
+  add(key: string, sinceMs: number, copyBytes: number, sequence: number): StoredHint {
     this.#stored++;
-    let kept = this.#hints.get(key);
-    if (kept === undefined) {
-      kept = { sinceMs, copyBytes, addition, writes: 0 };
-      this.#hints.set(key, kept);
-      this.#bytes += this.bytesOf(key, copyBytes);
+    let hint = this.#hints.get(key);
+    if (hint === undefined) {
+      hint = { sinceMs, copyBytes, sequence, writes: 0 };
+      this.#hints.set(key, hint);
+      this.#bytes += this.computeHintBytes(key, copyBytes);
     } else {
-      this.#ended.superseded++;
-      this.#bytes += copyBytes - kept.copyBytes;
-      kept.copyBytes = copyBytes;
-      kept.addition = addition;
+      this.#outcomeCounts.superseded++;
+      this.#bytes += copyBytes - hint.copyBytes;
+      hint.copyBytes = copyBytes;
+      hint.sequence = sequence;
     }
-    this.#check();
-    return kept;
+    this.#checkCounters();
+    return hint;
   }
 
-  remove(key: string, end: HintEnd): void {
-    const kept = this.#hints.get(key);
-    assert(kept !== undefined, "I1: only a pending hint can be removed");
+  remove(key: string, outcome: HintOutcome): void {
+    const hint = this.#hints.get(key);
+    assert(hint !== undefined, "I1: only a pending hint can be removed");
     this.#hints.delete(key);
-    this.#bytes -= this.bytesOf(key, kept.copyBytes);
-    this.#ended[end]++;
-    this.#check();
+    this.#bytes -= this.computeHintBytes(key, hint.copyBytes);
+    this.#outcomeCounts[outcome]++;
+    this.#checkCounters();
   }
 
   /** Returns the size of a hint: its name, plus versions that are stored only for its sake. */
-  bytesOf(key: string, copyBytes: number): number {
+  computeHintBytes(key: string, copyBytes: number): number {
     return this.#target.length + key.length + copyBytes;
   }
 
-  refuse(): void {
+  countRefusal(): void {
     this.#refused++;
   }
 
@@ -157,8 +161,8 @@ export class Backlog {
     this.#hints = new Map(sorted);
   }
 
-  #check(): void {
-    const { delivered, expired, superseded } = this.#ended;
+  #checkCounters(): void {
+    const { delivered, expired, superseded } = this.#outcomeCounts;
     const ended = delivered + expired + superseded;
     assert(
       this.#stored === ended + this.#hints.size,
@@ -167,7 +171,7 @@ export class Backlog {
   }
 }
 
-export function addAccounts(a: HintAccount, b: HintAccount): HintAccount {
+export function addHintCounters(a: HintCounters, b: HintCounters): HintCounters {
   return {
     stored: a.stored + b.stored,
     delivered: a.delivered + b.delivered,
@@ -183,7 +187,7 @@ export function addAccounts(a: HintAccount, b: HintAccount): HintAccount {
  * Emitted about once a second for each node whose hints have changed. The counts cover the time
  * since the previous event; `pending` and `bytes` are current values.
  */
-export interface HintsEvent extends HintAccount {
+export interface HintsEvent extends HintCounters {
   readonly kind: "hints";
   readonly atMs: number;
   /** The target of the hints. */

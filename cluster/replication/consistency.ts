@@ -27,12 +27,12 @@ export interface Consistency {
 }
 
 /** Returns the consistency for the read that precedes a write. ANY is valid only for writes. */
-export function toReadable(consistency: Consistency): Consistency {
+export function toReadConsistency(consistency: Consistency): Consistency {
   return consistency.level === "ANY" ? { ...consistency, level: "ONE" } : consistency;
 }
 
 /** The responses that a request requires. All conditions must be met. */
-export interface QuorumNeed {
+export interface QuorumRequirement {
   /** The number of distinct nodes in any data centre; 0 for ANY, where a hint is sufficient. */
   readonly nodes: number;
   /** The number of distinct primaries. */

@@ -22,12 +22,15 @@ import type { Keyspace } from "../keyspace.ts";
 import type { NodeContext } from "../node-context.ts";
 import { type Context, decodeContext } from "../versioning/codec.ts";
 import { VersioningError } from "../versioning/errors.ts";
-import { type Found, foundIn, NOTHING } from "../versioning/found-values.ts";
+import {
+  extractValuesAndContext,
+  type FoundValues,
+  NO_VALUES_FOUND,
+} from "../versioning/found-values.ts";
 import { NO_DCS, withDc } from "../wire/bytes.ts";
 import {
   type AnsweredBy,
   type AnswerMessage,
-  type Asker,
   type ClientAnswer,
   type ClientMessage,
   type GetManyMessage,
@@ -36,30 +39,31 @@ import {
   type ManyAnswerMessage,
   type ManyEntry,
   type PutMessage,
+  type Requester,
   type ScanMessage,
 } from "../wire/message.ts";
 import type { Consistency } from "./consistency.ts";
-import { needOf, plantedNeed } from "./quorum-count.ts";
+import { DuplicateFilter } from "./duplicate-filter.ts";
+import { applyPlantedQuorumBugs, computeQuorumRequirement } from "./quorum-count.ts";
 import { type ReadListener, ReadRequest } from "./read-request.ts";
-import { RecentCopies } from "./recent-copies.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import { type LoadLimit, writeBytesOf } from "./request-table.ts";
+import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
 import { scanPage } from "./scan-request.ts";
 import { ContactLists } from "./topology.ts";
 import { LONGEST_WRITE_MS, type WriteListener, WriteRequest } from "./write-request.ts";
 
 /** A write attempt is ignored if this many later attempts from its client arrived before it. */
-const WINDOW_TURNS = 2 ** 14;
+const DUPLICATE_WINDOW = 2 ** 14;
 /**
  * Sequence numbers that are further apart are attributed to different incarnations of a client. A
  * restarted client gets a new id, so this happens only when its sequence number wraps around.
  */
-const FAR_TURNS = 2 ** 36;
+const INCARNATION_GAP = 2 ** 36;
 /**
  * A request that was queued for longer than this is rejected. Its client has tried another node by
  * now, and a node this far behind would only serve requests that their clients have abandoned.
  */
-const WAITED_MS_MAX = 1000;
+const QUEUE_DELAY_MAX_MS = 1000;
 /** The maximum number of keys in a page of a scan. */
 const SCAN_LIMIT_MAX = 10_000;
 
@@ -76,17 +80,17 @@ export class Coordinator implements ReadListener, WriteListener {
   readonly #node: NodeContext;
   readonly #served: ReadonlyMap<string, ServedKeyspace>;
   readonly #limit: LoadLimit;
-  readonly #answers: Answers;
+  readonly #responder: ClientResponder;
   readonly #contacts: ContactLists;
   /** Detects duplicate writes by client id, which is new each time the client starts. */
-  readonly #copies = new RecentCopies<number>(WINDOW_TURNS, FAR_TURNS);
+  readonly #duplicates = new DuplicateFilter<number>(DUPLICATE_WINDOW, INCARNATION_GAP);
   #isClosed = false;
 
   constructor(self: NodeContext, served: ReadonlyMap<string, ServedKeyspace>, limit: LoadLimit) {
     this.#node = self;
     this.#served = served;
     this.#limit = limit;
-    this.#answers = new Answers(self);
+    this.#responder = new ClientResponder(self);
     this.#contacts = new ContactLists(self);
   }
 
@@ -96,61 +100,61 @@ export class Coordinator implements ReadListener, WriteListener {
   }
 
   /** @param waitedMs how long the message was queued before it was read, if known */
-  receive(from: Asker, message: ClientMessage, waitedMs?: number): void {
+  receive(from: Requester, message: ClientMessage, waitedMs?: number): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
-    const mayBeCopy = isWrite && typeof from === "string";
-    if (mayBeCopy && this.#copies.isCopy(message.id.client, message.attempt)) return;
+    const mayBeDuplicate = isWrite && typeof from === "string";
+    if (mayBeDuplicate && this.#duplicates.isDuplicate(message.id.client, message.attempt)) return;
     if (this.#isClosed) {
       const text = "the node is shutting down; retry on another node";
-      this.#answers.fail(from, message, new ClusterError("CLUSTER_CLOSED", text));
+      this.#responder.fail(from, message, new ClusterError("CLUSTER_CLOSED", text));
       return;
     }
-    const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
-    const why = this.#whyFull(waitedMs, bytes);
+    const bytes = isWrite ? computeWriteBytes(message.key, message.value) : 0;
+    const why = this.#admitOrExplain(waitedMs, bytes);
     if (why !== undefined) {
       const text = `the node ${why}; retry later or on another node`;
-      this.#answers.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
+      this.#responder.fail(from, message, new ClusterError("CLUSTER_OVERLOADED", text));
       return;
     }
     try {
-      this.#start(from, message, this.#servedOf(message));
+      this.#start(from, message, this.#getServedKeyspace(message));
     } catch (error) {
       this.#limit.leave(bytes);
-      this.#answers.fail(from, message, asClusterError(error));
+      this.#responder.fail(from, message, asClusterError(error));
     }
   }
 
   readDone(request: ReadRequest, versions: Uint8Array | undefined): void {
     this.#limit.leave();
-    this.#answers.read(request, versions);
+    this.#responder.sendReadResult(request, versions);
   }
 
   readFailed(request: ReadRequest, error: ClusterError): void {
     this.#limit.leave();
     const { from, attempt } = request.parts;
-    this.#answers.failAttempt(from, attempt, error, request.answeredBy());
+    this.#responder.failAttempt(from, attempt, error, request.answeredBy());
   }
 
   writeDone(request: WriteRequest, versions: Uint8Array): void {
-    this.#limit.leave(writeBytesOf(request.parts.key, request.parts.value));
-    this.#answers.written(request, versions);
+    this.#limit.leave(computeWriteBytes(request.parts.key, request.parts.value));
+    this.#responder.sendWriteResult(request, versions);
   }
 
   writeFailed(request: WriteRequest, error: ClusterError): void {
     const { from, attempt, key, value } = request.parts;
-    this.#limit.leave(writeBytesOf(key, value));
-    this.#answers.failAttempt(from, attempt, error, request.answeredBy());
+    this.#limit.leave(computeWriteBytes(key, value));
+    this.#responder.failAttempt(from, attempt, error, request.answeredBy());
   }
 
   /**
    * Admits the request and returns undefined, or returns the reason why the node is overloaded
    * (I2).
    */
-  #whyFull(waitedMs: number | undefined, bytes: number): string | undefined {
+  #admitOrExplain(waitedMs: number | undefined, bytes: number): string | undefined {
     if (waitedMs !== undefined) {
-      this.#limit.waited(waitedMs, this.#node.runtime.clock.nowMs());
-      if (waitedMs > WAITED_MS_MAX) {
-        this.#limit.refuse();
+      this.#limit.recordQueueDelay(waitedMs, this.#node.runtime.clock.nowMs());
+      if (waitedMs > QUEUE_DELAY_MAX_MS) {
+        this.#limit.countRefusal();
         return `is overloaded (the request was queued for ${Math.round(waitedMs)} ms)`;
       }
     }
@@ -160,12 +164,12 @@ export class Coordinator implements ReadListener, WriteListener {
   }
 
   #start(
-    from: Asker,
+    from: Requester,
     message: ClientMessage,
     { keyspace, local, registers }: ServedKeyspace,
   ): void {
     if (registers !== undefined) {
-      this.#decide(from, message, keyspace, registers);
+      this.#runLinearizable(from, message, keyspace, registers);
       return;
     }
     assert(local !== undefined, "a keyspace without registers must have a local replica");
@@ -192,24 +196,33 @@ export class Coordinator implements ReadListener, WriteListener {
     }
   }
 
-  #get(from: Asker, message: GetMessage, local: LocalKeyspace): void {
+  #get(from: Requester, message: GetMessage, local: LocalKeyspace): void {
     const { key, consistency, mode, attempt } = message;
     checkKey(local.keyspace, key);
     const vnode = local.topology.vnodeOf(key);
-    const contacts = this.#contacts.toRead(local.topology, vnode);
-    const need = this.#need(local, consistency, "read");
-    const deadlineMs = this.#deadlineOf(message);
-    const parts = { key, contacts, need, mode, deadlineMs, listener: this, from, attempt };
+    const contacts = this.#contacts.getReadContacts(local.topology, vnode);
+    const need = this.#computeRequirement(local, consistency, "read");
+    const deadlineMs = this.#computeDeadlineMs(message);
+    const parts = {
+      key,
+      contacts,
+      requirement: need,
+      mode,
+      deadlineMs,
+      listener: this,
+      from,
+      attempt,
+    };
     new ReadRequest(this.#node, local, parts).start();
   }
 
-  #put(from: Asker, message: PutMessage, local: LocalKeyspace): void {
+  #put(from: Requester, message: PutMessage, local: LocalKeyspace): void {
     const { key, value, context: contextBytes, consistency } = message;
     checkPut(local, message);
-    const context = contextOf(contextBytes);
+    const context = decodeOptionalContext(contextBytes);
     const vnode = local.topology.vnodeOf(key);
     const isAny = consistency.level === "ANY";
-    const { contacts, down } = this.#contacts.toWrite(local.topology, vnode, isAny);
+    const { contacts, down } = this.#contacts.getWriteContacts(local.topology, vnode, isAny);
     const { id, attempt, wantsValues } = message;
     new WriteRequest(this.#node, local, {
       key,
@@ -222,66 +235,84 @@ export class Coordinator implements ReadListener, WriteListener {
       from,
       attempt,
       wantsValues,
-      need: this.#need(local, consistency, "write", vnode),
-      deadlineMs: this.#deadlineOf(message, LONGEST_WRITE_MS),
+      requirement: this.#computeRequirement(local, consistency, "write", vnode),
+      deadlineMs: this.#computeDeadlineMs(message, LONGEST_WRITE_MS),
       listener: this,
     }).start();
   }
 
-  #getMany(from: Asker, message: GetManyMessage, local: LocalKeyspace): void {
+  #getMany(from: Requester, message: GetManyMessage, local: LocalKeyspace): void {
     const { keys, consistency, mode } = message;
     checkKeyCount(keys.length);
     for (const key of keys) checkKey(local.keyspace, key);
-    const need = this.#need(local, consistency, "read");
-    const deadlineMs = this.#deadlineOf(message);
-    const done = (many: GetMany): void => {
+    const need = this.#computeRequirement(local, consistency, "read");
+    const deadlineMs = this.#computeDeadlineMs(message);
+    const done = (collector: MultiGetCollector): void => {
       this.#limit.leave();
-      this.#answers.send(from, many.answer(message.attempt));
+      this.#responder.send(from, collector.createResponse(message.attempt));
     };
-    const many = new GetMany(keys, done);
-    if (keys.length === 0) done(many);
+    const collector = new MultiGetCollector(keys, done);
+    if (keys.length === 0) done(collector);
     keys.forEach((key, index) => {
-      const contacts = this.#contacts.toRead(local.topology, local.topology.vnodeOf(key));
-      const listener = many;
-      const parts = { key, contacts, need, mode, deadlineMs, listener, from, attempt: index };
+      const contacts = this.#contacts.getReadContacts(local.topology, local.topology.vnodeOf(key));
+      const listener = collector;
+      const parts = {
+        key,
+        contacts,
+        requirement: need,
+        mode,
+        deadlineMs,
+        listener,
+        from,
+        attempt: index,
+      };
       new ReadRequest(this.#node, local, parts).start();
     });
   }
 
-  #scan(from: Asker, message: ScanMessage, local: LocalKeyspace): void {
+  #scan(from: Requester, message: ScanMessage, local: LocalKeyspace): void {
     checkKey(local.keyspace, message.from);
     if (message.to !== undefined) checkKey(local.keyspace, message.to);
     const scanning = scanPage(this.#node, local, {
       message: { ...message, limit: Math.min(message.limit, SCAN_LIMIT_MAX) },
-      need: this.#need(local, message.consistency, "read"),
-      contactsOf: (vnode) => this.#contacts.toRead(local.topology, vnode),
-      deadlineMs: this.#deadlineOf(message),
+      requirement: this.#computeRequirement(local, message.consistency, "read"),
+      getContacts: (vnode) => this.#contacts.getReadContacts(local.topology, vnode),
+      deadlineMs: this.#computeDeadlineMs(message),
     });
     scanning.then(
       (found) => {
         this.#limit.leave();
         const { attempt } = message;
-        this.#answers.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...found });
+        this.#responder.send(from, { kind: Kind.manyAnswer, attempt, error: undefined, ...found });
       },
       (error: unknown) => {
         this.#limit.leave();
-        this.#answers.fail(from, message, asClusterError(error));
+        this.#responder.fail(from, message, asClusterError(error));
       },
     );
   }
 
   /** Performs step 4 for a linearizable keyspace. */
-  #decide(from: Asker, message: ClientMessage, keyspace: Keyspace, registers: Registers): void {
+  #runLinearizable(
+    from: Requester,
+    message: ClientMessage,
+    keyspace: Keyspace,
+    registers: Registers,
+  ): void {
     const isWrite = message.kind === Kind.put || message.kind === Kind.compareAndSet;
-    const bytes = isWrite ? writeBytesOf(message.key, message.value) : 0;
-    askRegisters(message, keyspace, registers).then(
+    const bytes = isWrite ? computeWriteBytes(message.key, message.value) : 0;
+    runOnRegisters(message, keyspace, registers).then(
       ({ value, isSwapped, answeredBy }) => {
         this.#limit.leave(bytes);
-        this.#answers.send(from, {
+        this.#responder.send(from, {
           kind: Kind.answer,
           attempt: message.attempt,
           error: undefined,
-          answeredBy: { primaries: answeredBy, fallbacks: [], dcs: this.#node.dcsOf(answeredBy) },
+          answeredBy: {
+            primaries: answeredBy,
+            fallbacks: [],
+            dcs: this.#node.listDataCentres(answeredBy),
+          },
           values: value === undefined ? [] : [value],
           context: undefined,
           isSwapped,
@@ -289,12 +320,12 @@ export class Coordinator implements ReadListener, WriteListener {
       },
       (error: unknown) => {
         this.#limit.leave(bytes);
-        this.#answers.fail(from, message, asClusterError(error));
+        this.#responder.fail(from, message, asClusterError(error));
       },
     );
   }
 
-  #servedOf({ keyspace, epoch }: ClientMessage): ServedKeyspace {
+  #getServedKeyspace({ keyspace, epoch }: ClientMessage): ServedKeyspace {
     if (epoch !== 0 && epoch !== this.#node.epoch) {
       const text =
         `the request has ring epoch ${epoch}, but the node has epoch ${this.#node.epoch}; ` +
@@ -308,23 +339,23 @@ export class Coordinator implements ReadListener, WriteListener {
     throw new ClusterError("CLUSTER_KEYSPACE", text);
   }
 
-  #need(
+  #computeRequirement(
     { keyspace, topology }: LocalKeyspace,
     consistency: Consistency,
     operation: "read" | "write",
     vnode?: number,
-  ): ReturnType<typeof needOf> {
+  ): ReturnType<typeof computeQuorumRequirement> {
     const pending =
       vnode === undefined
         ? []
         : topology.contactsOf(vnode).filter(({ role }) => role === "pending");
-    const of = { keyspace, topology, localDc: this.#node.dc, operation, pending };
-    const need = needOf(consistency, of);
-    return plantedNeed(need, operation, pending, this.#node.runtime.probes);
+    const context = { keyspace, topology, localDc: this.#node.dc, operation, pending };
+    const need = computeQuorumRequirement(consistency, context);
+    return applyPlantedQuorumBugs(need, operation, pending, this.#node.runtime.probes);
   }
 
-  #deadlineOf({ timeoutMs }: ClientMessage, atMostMs = Number.POSITIVE_INFINITY): number {
-    return this.#node.runtime.clock.nowMs() + Math.min(timeoutMs, atMostMs);
+  #computeDeadlineMs({ timeoutMs }: ClientMessage, maxMs = Number.POSITIVE_INFINITY): number {
+    return this.#node.runtime.clock.nowMs() + Math.min(timeoutMs, maxMs);
   }
 }
 
@@ -332,7 +363,7 @@ export class Coordinator implements ReadListener, WriteListener {
  * Runs a request on the registers of a linearizable keyspace.
  * @throws ClusterError CLUSTER_KEYSPACE, CLUSTER_LIMIT or CLUSTER_SETTINGS, before anything is sent
  */
-function askRegisters(
+function runOnRegisters(
   message: ClientMessage,
   keyspace: Keyspace,
   registers: Registers,
@@ -353,7 +384,7 @@ function askRegisters(
   return registers.compareAndSet(key, message.expected, value, id, timeoutMs, message);
 }
 
-function contextOf(bytes: Uint8Array | undefined): Context | undefined {
+function decodeOptionalContext(bytes: Uint8Array | undefined): Context | undefined {
   return bytes === undefined ? undefined : decodeContext(bytes);
 }
 
@@ -380,14 +411,14 @@ function checkValue({ name, valueBytesMax: max }: Keyspace, value: Uint8Array): 
 
 /** Validates a put. Its `timeoutMs` is the time left for this attempt and all retries together. */
 function checkPut(
-  { keyspace, triesMaxMs }: Pick<LocalKeyspace, "keyspace" | "triesMaxMs">,
+  { keyspace, retryWindowMs }: Pick<LocalKeyspace, "keyspace" | "retryWindowMs">,
   { key, value, timeoutMs }: PutMessage,
 ): void {
   checkKey(keyspace, key);
   if (value !== undefined) checkValue(keyspace, value);
-  if (timeoutMs <= triesMaxMs) return;
+  if (timeoutMs <= retryWindowMs) return;
   const text =
-    `the write timeout in keyspace ${keyspace.name} must be at most ${triesMaxMs} ms (half ` +
+    `the write timeout in keyspace ${keyspace.name} must be at most ${retryWindowMs} ms (half ` +
     `of graceMs, after which tombstones are removed), got ${timeoutMs} ms; lower the ` +
     "timeout, or raise graceMs on all nodes";
   throw new ClusterError("CLUSTER_SETTINGS", text);
@@ -411,59 +442,66 @@ function asClusterError(error: unknown): ClusterError {
   throw error;
 }
 
-const NOBODY: AnsweredBy = { primaries: [], fallbacks: [], dcs: [] };
+const NO_RESPONDERS: AnsweredBy = { primaries: [], fallbacks: [], dcs: [] };
 
 /** Builds responses and sends them to clients (step 5). */
-export class Answers {
+export class ClientResponder {
   readonly #node: Pick<NodeContext, "send">;
 
   constructor(self: Pick<NodeContext, "send">) {
     this.#node = self;
   }
 
-  read(request: ReadRequest, versions: Uint8Array | undefined): void {
+  sendReadResult(request: ReadRequest, versions: Uint8Array | undefined): void {
     const { from, attempt } = request.parts;
-    this.#send(from, attempt, request.answeredBy(), foundIn(request.local.policy, versions));
+    this.#send(
+      from,
+      attempt,
+      request.answeredBy(),
+      extractValuesAndContext(request.local.policy, versions),
+    );
   }
 
-  written(request: WriteRequest, versions: Uint8Array): void {
+  sendWriteResult(request: WriteRequest, versions: Uint8Array): void {
     const { from, attempt, wantsValues } = request.parts;
-    const found = wantsValues ? foundIn(request.local.policy, versions) : NOTHING;
+    const found = wantsValues
+      ? extractValuesAndContext(request.local.policy, versions)
+      : NO_VALUES_FOUND;
     this.#send(from, attempt, request.answeredBy(), found);
   }
 
-  fail(to: Asker, message: ClientMessage, error: ClusterError): void {
+  fail(to: Requester, message: ClientMessage, error: ClusterError): void {
     if (message.kind === Kind.getMany || message.kind === Kind.scan) {
       const { attempt } = message;
       const kind = Kind.manyAnswer;
       const entries: never[] = [];
-      const told = toldOf(error);
-      const answeredBy = NOBODY;
-      this.send(to, { kind, attempt, error: told, answeredBy, entries, next: undefined });
+      const wireError = toWireError(error);
+      const answeredBy = NO_RESPONDERS;
+      this.send(to, { kind, attempt, error: wireError, answeredBy, entries, next: undefined });
       return;
     }
     this.failAttempt(to, message.attempt, error);
   }
 
   failAttempt(
-    to: Asker,
+    to: Requester,
     attempt: number,
     error: ClusterError,
-    answeredBy: AnsweredBy = NOBODY,
+    answeredBy: AnsweredBy = NO_RESPONDERS,
   ): void {
-    this.#send(to, attempt, answeredBy, NOTHING, toldOf(error));
+    this.#send(to, attempt, answeredBy, NO_VALUES_FOUND, toWireError(error));
   }
 
-  send(to: Asker, answer: ClientAnswer): void {
+  send(to: Requester, answer: ClientAnswer): void {
     if (typeof to === "string") this.#node.send(to, answer);
     else to(answer);
   }
 
   #send(
-    to: Asker,
+    to: Requester,
     attempt: number,
     answeredBy: AnsweredBy,
-    { values, context }: Found,
+    { values, context }: FoundValues,
     error?: AnswerMessage["error"],
   ): void {
     const kind = Kind.answer;
@@ -472,7 +510,7 @@ export class Answers {
   }
 }
 
-function toldOf({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
+function toWireError({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
   return { code, text: message, fate };
 }
 
@@ -486,18 +524,18 @@ const VALUES_BYTES_MAX = 224 * 1024 * 1024;
  * not fail the other reads. The exception is a ring change during the request: then the entire
  * request fails, so that the client retries all keys.
  */
-export class GetMany implements ReadListener {
+export class MultiGetCollector implements ReadListener {
   readonly #entries: (ManyEntry | undefined)[];
-  readonly #onDone: (many: GetMany) => void;
+  readonly #onDone: (collector: MultiGetCollector) => void;
   readonly #primaries = new Set<string>();
   readonly #fallbacks = new Set<string>();
   #dcs = NO_DCS;
-  #waiting: number;
+  #pendingReads: number;
   #valuesBytes = 0;
 
-  constructor(keys: readonly Uint8Array[], onDone: (many: GetMany) => void) {
+  constructor(keys: readonly Uint8Array[], onDone: (collector: MultiGetCollector) => void) {
     this.#entries = keys.map(() => undefined);
-    this.#waiting = keys.length;
+    this.#pendingReads = keys.length;
     this.#onDone = onDone;
   }
 
@@ -508,12 +546,12 @@ export class GetMany implements ReadListener {
     for (const node of primaries) this.#primaries.add(node);
     for (const node of fallbacks) this.#fallbacks.add(node);
     for (const dc of dcs) this.#dcs = withDc(this.#dcs, dc);
-    const found = foundIn(request.local.policy, versions);
+    const found = extractValuesAndContext(request.local.policy, versions);
     const bytes = found.values.reduce((sum, { length }) => sum + length, 0);
     if (this.#valuesBytes + bytes > VALUES_BYTES_MAX) {
       const text =
         "the value does not fit into one response with the other values; request fewer keys";
-      this.#settle(attempt, { ...NOTHING, key, error: { code: "CLUSTER_LIMIT", text } });
+      this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code: "CLUSTER_LIMIT", text } });
       return;
     }
     this.#valuesBytes += bytes;
@@ -521,10 +559,10 @@ export class GetMany implements ReadListener {
   }
 
   readFailed({ parts: { key, attempt } }: ReadRequest, { code, message }: ClusterError): void {
-    this.#settle(attempt, { ...NOTHING, key, error: { code, text: message } });
+    this.#settle(attempt, { ...NO_VALUES_FOUND, key, error: { code, text: message } });
   }
 
-  answer(attempt: number): ManyAnswerMessage {
+  createResponse(attempt: number): ManyAnswerMessage {
     const [primaries, fallbacks] = [[...this.#primaries], [...this.#fallbacks]];
     const stale = this.#entries.find((entry) => entry?.error?.code === "CLUSTER_EPOCH");
     return {
@@ -539,6 +577,6 @@ export class GetMany implements ReadListener {
 
   #settle(index: number, entry: ManyEntry): void {
     this.#entries[index] = entry;
-    if (--this.#waiting === 0) this.#onDone(this);
+    if (--this.#pendingReads === 0) this.#onDone(this);
   }
 }

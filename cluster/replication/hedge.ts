@@ -27,9 +27,9 @@ const BURST = 10;
 
 /** A latency's bucket is given by its leading bits in units of 1/64 ms: eight per power of two. */
 const UNITS_PER_MS = 64;
-const CELL_BITS = 3;
+const BUCKET_BITS = 3;
 const UNITS_MAX = 2 ** 31 - 1;
-const CELLS = (31 - CELL_BITS + 1) << CELL_BITS;
+const BUCKETS = (31 - BUCKET_BITS + 1) << BUCKET_BITS;
 
 export interface HedgeOptions {
   /** The maximum percentage of requests that are hedged: above 0 and at most 100. Default: 5. */
@@ -49,10 +49,10 @@ export class HedgeBudget {
   readonly #delayMaxMs: number;
   /** A ring buffer with the bucket of each recent latency. */
   readonly #window = new Uint8Array(WINDOW);
-  readonly #counts = new Uint16Array(CELLS);
+  readonly #counts = new Uint16Array(BUCKETS);
   #recorded = 0;
   /** The number of latencies that had been recorded when the quantile was last computed. */
-  #takenAt = 0;
+  #recordedAtRefresh = 0;
   #quantileMs = 0;
   /** The hedges saved up, in hundredths, so that percentages add up exactly. */
   #savedPercent = 0;
@@ -73,11 +73,14 @@ export class HedgeBudget {
    * one eighth. Returns undefined if there are too few samples, or if the delay would exceed
    * `delayMaxMs`.
    */
-  delayMs(): number | undefined {
+  getDelayMs(): number | undefined {
     if (this.#recorded < SAMPLES_MIN) return undefined;
-    if (this.#takenAt === 0 || this.#recorded - this.#takenAt >= REFRESH_SAMPLES) {
-      this.#quantileMs = this.#takeQuantile();
-      this.#takenAt = this.#recorded;
+    if (
+      this.#recordedAtRefresh === 0 ||
+      this.#recorded - this.#recordedAtRefresh >= REFRESH_SAMPLES
+    ) {
+      this.#quantileMs = this.#computeQuantileMs();
+      this.#recordedAtRefresh = this.#recorded;
     }
     if (this.#quantileMs > this.#delayMaxMs) return undefined;
     return Math.max(this.#delayMinMs, this.#quantileMs);
@@ -86,15 +89,15 @@ export class HedgeBudget {
   /** Records the latency of a request, hedged or not, once. */
   record(latencyMs: number): void {
     assert(latencyMs >= 0, "a latency must not be negative");
-    const cell = cellOf(latencyMs);
-    const place = this.#recorded & (WINDOW - 1);
+    const bucket = findBucket(latencyMs);
+    const index = this.#recorded & (WINDOW - 1);
     if (this.#recorded >= WINDOW) {
-      const oldest = this.#window[place]!;
+      const oldest = this.#window[index]!;
       assert(this.#counts[oldest]! > 0, "I2: the oldest latency must have been counted");
       this.#counts[oldest]!--;
     }
-    this.#window[place] = cell;
-    this.#counts[cell]!++;
+    this.#window[index] = bucket;
+    this.#counts[bucket]!++;
     this.#recorded++;
     this.#savedPercent = Math.min(BURST * 100, this.#savedPercent + this.#sharePercent);
   }
@@ -106,23 +109,23 @@ export class HedgeBudget {
     return true;
   }
 
-  #takeQuantile(): number {
-    let left = Math.ceil(this.#quantile * Math.min(this.#recorded, WINDOW));
-    let cell = 0;
-    while ((left -= this.#counts[cell]!) > 0) cell++;
-    return endOf(cell) / UNITS_PER_MS;
+  #computeQuantileMs(): number {
+    let remaining = Math.ceil(this.#quantile * Math.min(this.#recorded, WINDOW));
+    let bucket = 0;
+    while ((remaining -= this.#counts[bucket]!) > 0) bucket++;
+    return getBucketUpperBound(bucket) / UNITS_PER_MS;
   }
 }
 
 /** Returns the bucket of a latency. Latencies beyond the last bucket are counted in that bucket. */
-function cellOf(latencyMs: number): number {
+function findBucket(latencyMs: number): number {
   const units = Math.min(UNITS_MAX, Math.floor(latencyMs * UNITS_PER_MS));
-  const shift = Math.max(0, 31 - CELL_BITS - Math.clz32(units));
-  return (shift << CELL_BITS) + (units >>> shift);
+  const shift = Math.max(0, 31 - BUCKET_BITS - Math.clz32(units));
+  return (shift << BUCKET_BITS) + (units >>> shift);
 }
 
 /** Returns the upper bound of a bucket, in units of 1/64 ms. */
-function endOf(cell: number): number {
-  const shift = Math.max(0, (cell >>> CELL_BITS) - 1);
-  return (cell - (shift << CELL_BITS) + 1) * 2 ** shift;
+function getBucketUpperBound(bucket: number): number {
+  const shift = Math.max(0, (bucket >>> BUCKET_BITS) - 1);
+  return (bucket - (shift << BUCKET_BITS) + 1) * 2 ** shift;
 }

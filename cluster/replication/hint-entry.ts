@@ -6,7 +6,7 @@
 //   sinceMs     when the key was first hinted for the target, in wall-clock ms since 1970
 //   copyBytes   the size of the versions that this node stores only for the sake of the hint
 
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
 import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
 
@@ -29,7 +29,7 @@ export function encodeHintName({ target, keyspace, key }: Hint): Uint8Array {
 
 /** Decodes a hint's name. The returned key is a copy. @throws ClusterError CLUSTER_MESSAGE */
 export function decodeHintName(name: Uint8Array): Hint {
-  const reader = new ByteReader(name, 0, messageError);
+  const reader = new ByteReader(name, 0, createMessageError);
   const target = reader.node();
   const keyspace = reader.node();
   return { target, keyspace, key: name.slice(reader.at) };
@@ -44,6 +44,6 @@ export function encodeHint(sinceMs: number, copyBytes: number): Uint8Array {
 
 /** @throws ClusterError CLUSTER_MESSAGE */
 export function decodeHint(value: Uint8Array): { sinceMs: number; copyBytes: number } {
-  const reader = new ByteReader(value, 0, messageError);
+  const reader = new ByteReader(value, 0, createMessageError);
   return { sinceMs: reader.number(), copyBytes: reader.number() };
 }

@@ -19,17 +19,17 @@ import { EngineError } from "../../engines/errors.ts";
 import { ClusterError } from "../errors.ts";
 import type { NodeClock, NodeId, NodeProbes } from "../runtime.ts";
 import {
-  addAccounts,
+  addHintCounters,
   Backlog,
-  type HintAccount,
-  type HintEnd,
+  type HintCounters,
+  type HintOutcome,
   type HintsEvent,
-  type KeptHint,
-  NO_HINTS,
+  type StoredHint,
+  ZERO_HINT_COUNTERS,
 } from "./backlog.ts";
 import { decodeHint, decodeHintName, encodeHint, encodeHintName, type Hint } from "./hint-entry.ts";
 
-export interface HintStoreParts {
+export interface HintStoreDeps {
   readonly engine: Engine;
   readonly clock: NodeClock;
   readonly probes: NodeProbes;
@@ -38,9 +38,9 @@ export interface HintStoreParts {
 }
 
 /** A snapshot of a pending hint, as it was when it was last stored. */
-export interface WaitingHint extends Hint {
+export interface PendingHint extends Hint {
   readonly copyBytes: number;
-  readonly addition: number;
+  readonly sequence: number;
   /** Whether the hint is older than the hint window (`HintLimits.windowMs`). */
   readonly isOverdue: boolean;
 }
@@ -48,18 +48,18 @@ export interface WaitingHint extends Hint {
 export class HintStore {
   /** If true, pending hints are still delivered, but new hints are rejected. */
   isClosed = false;
-  readonly #parts: HintStoreParts;
+  readonly #deps: HintStoreDeps;
   /** The hints by target. A target's entry remains after its last hint is removed. */
   readonly #backlogs = new Map<NodeId, Backlog>();
-  #additions = 0;
+  #lastSequence = 0;
 
-  constructor(parts: HintStoreParts) {
-    this.#parts = parts;
+  constructor(deps: HintStoreDeps) {
+    this.#deps = deps;
   }
 
   /** Loads the hints from disk. After an EngineError, the hints read so far remain loaded. */
   async load(): Promise<void> {
-    const { engine, observer } = this.#parts;
+    const { engine, observer } = this.#deps;
     const cursor = engine.scan({});
     try {
       for (;;) {
@@ -68,7 +68,12 @@ export class HintStore {
         for (let i = 0; i < chunk.count; i++) {
           const hint = decodeHintName(chunk.key(i));
           const { sinceMs, copyBytes } = decodeHint(chunk.value(i));
-          this.#backlogOf(hint.target).add(textOf(hint), sinceMs, copyBytes, ++this.#additions);
+          this.#getBacklog(hint.target).add(
+            formatHintKey(hint),
+            sinceMs,
+            copyBytes,
+            ++this.#lastSequence,
+          );
           observer?.found(hint);
         }
       }
@@ -83,12 +88,12 @@ export class HintStore {
    * that cannot be written are still delivered, unless the node stops first.
    */
   async restore(): Promise<void> {
-    const { engine, probes } = this.#parts;
+    const { engine, probes } = this.#deps;
     try {
       for (const [target, backlog] of this.#backlogs) {
         for (const [text, { sinceMs, copyBytes }] of backlog.entries()) {
           await engine.put(
-            encodeHintName({ target, ...keyOf(text) }),
+            encodeHintName({ target, ...parseHintKey(text) }),
             encodeHint(sinceMs, copyBytes),
           );
         }
@@ -104,21 +109,21 @@ export class HintStore {
     return [...this.#backlogs].filter(([, { size }]) => size > 0).map(([target]) => target);
   }
 
-  account(): HintAccount {
-    let sum = NO_HINTS;
-    for (const { account } of this.#backlogs.values()) sum = addAccounts(sum, account);
+  sumCounters(): HintCounters {
+    let sum = ZERO_HINT_COUNTERS;
+    for (const { counters } of this.#backlogs.values()) sum = addHintCounters(sum, counters);
     return sum;
   }
 
   /** Returns one event for each target whose hints have changed since the last call. */
-  news(): HintsEvent[] {
-    const atMs = this.#parts.clock.nowMs();
-    const news: HintsEvent[] = [];
+  takeEvents(): HintsEvent[] {
+    const atMs = this.#deps.clock.nowMs();
+    const events: HintsEvent[] = [];
     for (const [node, backlog] of this.#backlogs) {
-      const since = backlog.news();
-      if (since !== undefined) news.push({ kind: "hints", atMs, node, ...since });
+      const changes = backlog.takeChanges();
+      if (changes !== undefined) events.push({ kind: "hints", atMs, node, ...changes });
     }
-    return news;
+    return events;
   }
 
   /**
@@ -127,13 +132,13 @@ export class HintStore {
    */
   admits(hint: Hint, copyBytes: number): boolean {
     if (this.isClosed) return false;
-    const { limits, probes } = this.#parts;
-    const backlog = this.#backlogOf(hint.target);
-    const key = textOf(hint);
+    const { limits, probes } = this.#deps;
+    const backlog = this.#getBacklog(hint.target);
+    const key = formatHintKey(hint);
     if (backlog.get(key) !== undefined || probes.isPlanted("hints-unbounded")) return true;
-    const bytes = backlog.bytes + backlog.bytesOf(key, copyBytes);
+    const bytes = backlog.bytes + backlog.computeHintBytes(key, copyBytes);
     if (backlog.size < limits.countMax && bytes <= limits.bytesMax) return true;
-    backlog.refuse();
+    backlog.countRefusal();
     probes.mark("a hint was refused");
     return false;
   }
@@ -144,20 +149,20 @@ export class HintStore {
    *
    * @param copyBytes the size of the versions that this node would not hold without the hint
    */
-  async keep<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
-    const { engine, clock, observer } = this.#parts;
+  async add<T>(hint: Hint, copyBytes: number, store: () => MaybePromise<T>): Promise<T> {
+    const { engine, clock, observer } = this.#deps;
     const nowMs = Math.max(0, Math.floor(clock.wallMs()));
-    const backlog = this.#backlogOf(hint.target);
-    const kept = backlog.add(textOf(hint), nowMs, copyBytes, ++this.#additions);
-    kept.writes++;
+    const backlog = this.#getBacklog(hint.target);
+    const entry = backlog.add(formatHintKey(hint), nowMs, copyBytes, ++this.#lastSequence);
+    entry.writes++;
     const put = async (): Promise<void> =>
-      engine.put(encodeHintName(hint), encodeHint(kept.sinceMs, copyBytes));
+      engine.put(encodeHintName(hint), encodeHint(entry.sinceMs, copyBytes));
     try {
       const [stored] = await Promise.all([(async () => store())(), put()]);
       observer?.kept(hint);
       return stored;
     } finally {
-      kept.writes--;
+      entry.writes--;
     }
   }
 
@@ -165,27 +170,29 @@ export class HintStore {
    * Iterates over the hints for a node, oldest first. Yields undefined in place of a hint whose
    * versions are still being stored. Hints may be added and removed during the iteration.
    */
-  *waiting(target: NodeId): Generator<WaitingHint | undefined, void, undefined> {
-    for (const [text, kept] of this.#backlogOf(target).entries()) {
-      const { addition, copyBytes, writes } = kept;
-      const isOverdue = this.#isOver(kept);
-      yield writes > 0 ? undefined : { target, ...keyOf(text), addition, copyBytes, isOverdue };
+  *iteratePending(target: NodeId): Generator<PendingHint | undefined, void, undefined> {
+    for (const [text, entry] of this.#getBacklog(target).entries()) {
+      const { sequence, copyBytes, writes } = entry;
+      const isOverdue = this.#isPastWindow(entry);
+      yield writes > 0
+        ? undefined
+        : { target, ...parseHintKey(text), sequence, copyBytes, isOverdue };
     }
   }
 
   hasAny(target: NodeId): boolean {
-    return this.#backlogOf(target).size > 0;
+    return this.#getBacklog(target).size > 0;
   }
 
   /** Whether any hint for the node is older than the hint window. */
   isOverdue(target: NodeId): boolean {
-    const { sinceMs } = this.#backlogOf(target);
-    return sinceMs !== undefined && this.#isOver({ sinceMs });
+    const { sinceMs } = this.#getBacklog(target);
+    return sinceMs !== undefined && this.#isPastWindow({ sinceMs });
   }
 
   /** Whether the key has a hint for any target. */
-  isKept(hint: Pick<Hint, "keyspace" | "key">): boolean {
-    const key = textOf(hint);
+  hasHintForKey(hint: Pick<Hint, "keyspace" | "key">): boolean {
+    const key = formatHintKey(hint);
     for (const backlog of this.#backlogs.values()) if (backlog.get(key) !== undefined) return true;
     return false;
   }
@@ -194,28 +201,28 @@ export class HintStore {
    * Removes the hint from memory, unless it has been stored again since (I2), and returns whether
    * it was removed. Until `erase` has completed, a restart would load the hint again.
    */
-  end(hint: WaitingHint, end: HintEnd): boolean {
-    const backlog = this.#backlogOf(hint.target);
-    const key = textOf(hint);
-    if (backlog.get(key)?.addition !== hint.addition) return false;
-    backlog.remove(key, end);
-    this.#parts.observer?.removed(hint, end);
+  remove(hint: PendingHint, outcome: HintOutcome): boolean {
+    const backlog = this.#getBacklog(hint.target);
+    const key = formatHintKey(hint);
+    if (backlog.get(key)?.sequence !== hint.sequence) return false;
+    backlog.remove(key, outcome);
+    this.#deps.observer?.removed(hint, outcome);
     return true;
   }
 
   /** Deletes a removed hint from disk, unless it has been stored again. Throws EngineError. */
   erase(hint: Hint): MaybePromise<void> {
-    if (this.#backlogOf(hint.target).get(textOf(hint)) !== undefined) return undefined;
-    return this.#parts.engine.delete(encodeHintName(hint));
+    if (this.#getBacklog(hint.target).get(formatHintKey(hint)) !== undefined) return undefined;
+    return this.#deps.engine.delete(encodeHintName(hint));
   }
 
-  #isOver({ sinceMs }: Pick<KeptHint, "sinceMs">): boolean {
-    const { clock, limits, probes } = this.#parts;
-    const share = probes.isPlanted("hints-expire-early") ? 0.5 : 1;
-    return clock.wallMs() - sinceMs > limits.windowMs * share;
+  #isPastWindow({ sinceMs }: Pick<StoredHint, "sinceMs">): boolean {
+    const { clock, limits, probes } = this.#deps;
+    const fraction = probes.isPlanted("hints-expire-early") ? 0.5 : 1;
+    return clock.wallMs() - sinceMs > limits.windowMs * fraction;
   }
 
-  #backlogOf(target: NodeId): Backlog {
+  #getBacklog(target: NodeId): Backlog {
     let backlog = this.#backlogs.get(target);
     if (backlog === undefined) {
       backlog = new Backlog(target);
@@ -242,7 +249,7 @@ const DEFAULTS: HintLimits = {
 };
 
 /** Validates the limits and fills in the defaults. @throws ClusterError CLUSTER_SETTINGS */
-export function hintLimitsOf(settings: Partial<HintLimits> = {}): HintLimits {
+export function resolveHintLimits(settings: Partial<HintLimits> = {}): HintLimits {
   const limits = { ...DEFAULTS, ...settings };
   for (const [name, value] of Object.entries(limits)) {
     if (Number.isInteger(value) && value >= 0) continue;
@@ -259,16 +266,16 @@ export interface HintObserver {
   /** Called when the hint and its versions are durable. */
   kept(hint: Hint): void;
   /** Called when the hint has been removed. */
-  removed(hint: Hint, end: HintEnd): void;
+  removed(hint: Hint, end: HintOutcome): void;
 }
 
 /** Formats the keyspace and the key as a map key, without the target. */
-function textOf({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
+function formatHintKey({ keyspace, key }: Pick<Hint, "keyspace" | "key">): string {
   return `${keyspace}/${Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")}`;
 }
 
-/** The inverse of `textOf`. It relies on keyspace names not containing "/". */
-function keyOf(text: string): Omit<Hint, "target"> {
+/** The inverse of `formatHintKey`. It relies on keyspace names not containing "/". */
+function parseHintKey(text: string): Omit<Hint, "target"> {
   const end = text.indexOf("/");
   return { keyspace: text.slice(0, end), key: Buffer.from(text.slice(end + 1), "latin1") };
 }

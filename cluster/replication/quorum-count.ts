@@ -1,5 +1,5 @@
-// Determines how many replicas must respond to a request (`needOf`), and whether those that have
-// responded are enough (`QuorumCount`).
+// Determines how many replicas must respond to a request (`computeQuorumRequirement`), and whether
+// those that have responded are enough (`QuorumCount`).
 //
 // Levels follow Cassandra's ConsistencyLevel, and numbers follow Riak's R and W. A requirement is
 // computed in three steps:
@@ -18,8 +18,8 @@
 //      and changes back only if a contact is added. `met` is final.
 //
 // Hot path: every request passes through here. A plain level or count always yields the same
-// `QuorumNeed` object. Results are bit masks indexed by contact; a request has few contacts, so
-// counting is a simple loop over them.
+// `QuorumRequirement` object. Results are bit masks indexed by contact; a request has few contacts,
+// so counting is a simple loop over them.
 
 import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
@@ -32,12 +32,12 @@ import {
   type Contact,
   LEVELS,
   type Level,
-  type QuorumNeed,
+  type QuorumRequirement,
 } from "./consistency.ts";
 import type { Topology } from "./topology.ts";
 
 /** The keyspace, coordinator and operation of a request. */
-interface NeedContext {
+interface RequirementContext {
   readonly keyspace: Keyspace;
   /** The topology of this keyspace. */
   readonly topology: Topology;
@@ -51,165 +51,189 @@ interface NeedContext {
 /**
  * Caches requirements by topology and data centre. Each array is indexed by LEVELS, then by count.
  */
-const memos = new WeakMap<Topology, Map<string, (QuorumNeed | undefined)[]>>();
+const caches = new WeakMap<Topology, Map<string, (QuorumRequirement | undefined)[]>>();
 
 /**
  * Returns the responses that a request requires. The default level is QUORUM.
  * @throws ClusterError CLUSTER_SETTINGS if the requirement can never be met
  */
-export function needOf(consistency: Consistency, of: NeedContext): QuorumNeed {
-  assert(of.keyspace === of.topology.keyspace, "the topology must belong to the keyspace");
+export function computeQuorumRequirement(
+  consistency: Consistency,
+  context: RequirementContext,
+): QuorumRequirement {
+  assert(
+    context.keyspace === context.topology.keyspace,
+    "the topology must belong to the keyspace",
+  );
   const { level, count, primaries } = consistency;
   if (level !== undefined && count !== undefined) {
-    throw refusal(
-      `level ${level} cannot be combined with ${letterOf(of)} ${count}; use only one of them`,
+    throw createSettingsError(
+      `level ${level} cannot be combined with ` +
+        `${getQuorumLetter(context)} ${count}; use only one of them`,
     );
   }
-  let need = count === undefined ? levelNeed(level ?? "QUORUM", of) : countNeed(count, of);
+  let requirement =
+    count === undefined
+      ? getLevelRequirement(level ?? "QUORUM", context)
+      : getCountRequirement(count, context);
   if (primaries !== undefined && primaries !== 0) {
-    checkCount(`P${letterOf(of)}`, primaries, 0, of);
-    need = { nodes: need.nodes, primaries, perDc: need.perDc };
+    checkCount(`P${getQuorumLetter(context)}`, primaries, 0, context);
+    requirement = { nodes: requirement.nodes, primaries, perDc: requirement.perDc };
   }
-  if (of.operation === "read" || of.pending.length === 0) return need;
-  return raise(need, of.pending);
+  if (context.operation === "read" || context.pending.length === 0) return requirement;
+  return addPendingNodes(requirement, context.pending);
 }
 
-function levelNeed(level: Level, of: NeedContext): QuorumNeed {
-  const place = LEVELS.indexOf(level);
-  if (place < 0) {
-    throw refusal(`unknown level ${JSON.stringify(level)}; use one of ${LEVELS.join(", ")}`);
+function getLevelRequirement(level: Level, context: RequirementContext): QuorumRequirement {
+  const index = LEVELS.indexOf(level);
+  if (index < 0) {
+    throw createSettingsError(
+      `unknown level ${JSON.stringify(level)}; use one of ${LEVELS.join(", ")}`,
+    );
   }
-  if (level === "ANY" && of.operation === "read") {
-    throw refusal("level ANY is valid only for writes; use ONE or higher for a read");
+  if (level === "ANY" && context.operation === "read") {
+    throw createSettingsError("level ANY is valid only for writes; use ONE or higher for a read");
   }
-  const memo = memoOf(of);
-  return (memo[place] ??= makeLevelNeed(level, of));
+  const cache = getCache(context);
+  return (cache[index] ??= createLevelRequirement(level, context));
 }
 
-function countNeed(count: number, of: NeedContext): QuorumNeed {
-  checkCount(letterOf(of), count, 1, of);
-  const memo = memoOf(of);
-  return (memo[LEVELS.length + count] ??= nodes(count));
+function getCountRequirement(count: number, context: RequirementContext): QuorumRequirement {
+  checkCount(getQuorumLetter(context), count, 1, context);
+  const cache = getCache(context);
+  return (cache[LEVELS.length + count] ??= requireNodes(count));
 }
 
-function memoOf({ topology, localDc }: NeedContext): (QuorumNeed | undefined)[] {
-  let byDc = memos.get(topology);
-  if (byDc === undefined) memos.set(topology, (byDc = new Map()));
-  let memo = byDc.get(localDc);
-  if (memo === undefined) {
-    memo = new Array(LEVELS.length + 1 + topology.n).fill(undefined);
-    byDc.set(localDc, memo);
+function getCache({ topology, localDc }: RequirementContext): (QuorumRequirement | undefined)[] {
+  let byDc = caches.get(topology);
+  if (byDc === undefined) caches.set(topology, (byDc = new Map()));
+  let cache = byDc.get(localDc);
+  if (cache === undefined) {
+    cache = new Array(LEVELS.length + 1 + topology.n).fill(undefined);
+    byDc.set(localDc, cache);
   }
-  return memo;
+  return cache;
 }
 
-function makeLevelNeed(level: Level, of: NeedContext): QuorumNeed {
-  const { n } = of.topology;
+function createLevelRequirement(level: Level, context: RequirementContext): QuorumRequirement {
+  const { n } = context.topology;
   switch (level) {
     case "ANY":
-      return nodes(0);
+      return requireNodes(0);
     case "ONE":
-      return nodes(1);
+      return requireNodes(1);
     case "TWO":
-      return atMost(2, level, of);
+      return requireFixedCount(2, level, context);
     case "THREE":
-      return atMost(3, level, of);
+      return requireFixedCount(3, level, context);
     case "QUORUM":
-      return nodes(quorumOf(n));
+      return requireNodes(computeMajority(n));
     case "LOCAL_ONE":
-      localReplicas(level, of);
-      return perDc([{ dc: of.localDc, nodes: 1 }]);
+      countLocalReplicas(level, context);
+      return requirePerDc([{ dc: context.localDc, nodes: 1 }]);
     case "LOCAL_QUORUM":
-      return perDc([{ dc: of.localDc, nodes: quorumOf(localReplicas(level, of)) }]);
+      return requirePerDc([
+        { dc: context.localDc, nodes: computeMajority(countLocalReplicas(level, context)) },
+      ]);
     case "EACH_QUORUM":
-      return perDc(
-        replicated(of.keyspace).map(([dc, replicas]) => ({ dc, nodes: quorumOf(replicas) })),
+      return requirePerDc(
+        listReplicatedCentres(context.keyspace).map(([dc, replicas]) => ({
+          dc,
+          nodes: computeMajority(replicas),
+        })),
       );
     case "ALL":
-      return nodes(n);
+      return requireNodes(n);
   }
 }
 
-function quorumOf(replicas: number): number {
+function computeMajority(replicas: number): number {
   return Math.floor(replicas / 2) + 1;
 }
 
-function nodes(count: number): QuorumNeed {
+function requireNodes(count: number): QuorumRequirement {
   return { nodes: count, primaries: 0, perDc: [] };
 }
 
-function perDc(counts: QuorumNeed["perDc"]): QuorumNeed {
+function requirePerDc(counts: QuorumRequirement["perDc"]): QuorumRequirement {
   return { nodes: 0, primaries: 0, perDc: counts };
 }
 
-function atMost(count: number, level: Level, { topology, keyspace }: NeedContext): QuorumNeed {
+function requireFixedCount(
+  count: number,
+  level: Level,
+  { topology, keyspace }: RequirementContext,
+): QuorumRequirement {
   const { n } = topology;
-  if (count <= n) return nodes(count);
+  if (count <= n) return requireNodes(count);
   const name = JSON.stringify(keyspace.name);
-  throw refusal(
+  throw createSettingsError(
     `level ${level} requires ${count} replicas, but N is ${n} in keyspace ${name}: use ONE, ` +
       "QUORUM or ALL, or a keyspace with more replicas",
   );
 }
 
 /** Returns the number of replicas in the coordinator's data centre, at least 1. */
-function localReplicas(level: Level, { keyspace, localDc }: NeedContext): number {
-  const centres = replicated(keyspace);
+function countLocalReplicas(level: Level, { keyspace, localDc }: RequirementContext): number {
+  const centres = listReplicatedCentres(keyspace);
   const local = centres.find(([dc]) => dc === localDc);
   if (local !== undefined) return local[1];
   const others = centres.map(([dc]) => dc).join(", ");
-  throw refusal(
+  throw createSettingsError(
     `level ${level} cannot be met in data centre ${JSON.stringify(localDc)}, ` +
       `where keyspace ${JSON.stringify(keyspace.name)} has no replicas: connect ` +
       `to a node in ${others}, or use QUORUM`,
   );
 }
 
-function replicated({ replicas }: Keyspace): [string, number][] {
+function listReplicatedCentres({ replicas }: Keyspace): [string, number][] {
   return Object.entries(replicas).filter(([, count]) => count > 0);
 }
 
-function raise(need: QuorumNeed, pending: readonly Contact[]): QuorumNeed {
+function addPendingNodes(
+  requirement: QuorumRequirement,
+  pending: readonly Contact[],
+): QuorumRequirement {
   // PW must be met on both the current ring and the next one.
-  const least = Math.max(need.nodes, need.primaries);
+  const required = Math.max(requirement.nodes, requirement.primaries);
   return {
-    nodes: least === 0 ? 0 : least + pending.length,
-    primaries: need.primaries,
-    perDc: need.perDc.map((centre) => ({
+    nodes: required === 0 ? 0 : required + pending.length,
+    primaries: requirement.primaries,
+    perDc: requirement.perDc.map((centre) => ({
       dc: centre.dc,
       nodes: centre.nodes + pending.filter(({ dc }) => dc === centre.dc).length,
     })),
   };
 }
 
-function letterOf({ operation }: NeedContext): "R" | "W" {
+function getQuorumLetter({ operation }: RequirementContext): "R" | "W" {
   return operation === "read" ? "R" : "W";
 }
 
-function checkCount(what: string, value: number, min: number, of: NeedContext): void {
-  const { n } = of.topology;
+function checkCount(label: string, value: number, min: number, context: RequirementContext): void {
+  const { n } = context.topology;
   if (Number.isInteger(value) && value >= min && value <= n) return;
-  const name = JSON.stringify(of.keyspace.name);
-  const wrong = value > n ? `exceeds N ${n}` : `is not a valid count for the ${n} replicas`;
-  throw refusal(
-    `${what} ${value} ${wrong} of keyspace ${name}: use an integer from ${min} to ${n}`,
+  const name = JSON.stringify(context.keyspace.name);
+  const problem = value > n ? `exceeds N ${n}` : `is not a valid count for the ${n} replicas`;
+  throw createSettingsError(
+    `${label} ${value} ${problem} of keyspace ${name}: use an integer from ${min} to ${n}`,
   );
 }
 
-function refusal(message: string): ClusterError {
+function createSettingsError(message: string): ClusterError {
   return new ClusterError("CLUSTER_SETTINGS", message);
 }
 
 /**
  * Returns the requirement unchanged, unless a simulation has injected a bug to test its checkers.
  */
-export function plantedNeed(
-  need: QuorumNeed,
+export function applyPlantedQuorumBugs(
+  requirement: QuorumRequirement,
   operation: "read" | "write",
   pending: readonly Contact[],
   probes: NodeProbes,
-): QuorumNeed {
-  const { nodes, primaries, perDc } = need;
+): QuorumRequirement {
+  const { nodes, primaries, perDc } = requirement;
   if (operation === "read" && nodes > 1 && probes.isPlanted("read-one-less")) {
     return { nodes: nodes - 1, primaries: Math.min(primaries, nodes - 1), perDc };
   }
@@ -217,28 +241,31 @@ export function plantedNeed(
     return { nodes: nodes - pending.length, primaries, perDc };
   }
   if (perDc.length > 1 && probes.isPlanted("each-quorum-by-sum")) {
-    return { nodes: perDc.reduce((sum, of) => sum + of.nodes, 0), primaries, perDc: [] };
+    return { nodes: perDc.reduce((sum, centre) => sum + centre.nodes, 0), primaries, perDc: [] };
   }
   if (perDc.length === 1 && probes.isPlanted("local-anywhere")) {
     return { nodes: perDc[0]!.nodes, primaries, perDc: [] };
   }
-  return need;
+  return requirement;
 }
 
 /**
  * Returns the earliest contacts that suffice for the requirement. If they cannot meet it, returns
  * all contacts that count towards it.
  */
-export function fewest(contacts: readonly Contact[], need: QuorumNeed): Contact[] {
-  let { nodes, primaries } = need;
-  const perDc = new Map(need.perDc.map(({ dc, nodes: count }) => [dc, count]));
+export function selectMinimalContacts(
+  contacts: readonly Contact[],
+  requirement: QuorumRequirement,
+): Contact[] {
+  let { nodes, primaries } = requirement;
+  const perDc = new Map(requirement.perDc.map(({ dc, nodes: count }) => [dc, count]));
   return contacts.filter(({ dc, role }) => {
-    const ofDc = perDc.get(dc) ?? 0;
+    const neededInDc = perDc.get(dc) ?? 0;
     const isPrimary = role === "primary";
-    if (nodes <= 0 && ofDc <= 0 && !(isPrimary && primaries > 0)) return false;
+    if (nodes <= 0 && neededInDc <= 0 && !(isPrimary && primaries > 0)) return false;
     nodes--;
     if (isPrimary) primaries--;
-    perDc.set(dc, ofDc - 1);
+    perDc.set(dc, neededInDc - 1);
     return true;
   });
 }
@@ -249,7 +276,7 @@ const CONTACTS_MAX = 32;
 export type QuorumState = "waiting" | "met" | "impossible";
 
 export class QuorumCount {
-  readonly #need: QuorumNeed;
+  readonly #requirement: QuorumRequirement;
   #contacts: readonly Contact[];
   #succeeded = 0;
   #failed = 0;
@@ -259,11 +286,11 @@ export class QuorumCount {
   #state: QuorumState = "waiting";
 
   /** @param contacts at most 32; the caller must not modify the array */
-  constructor(need: QuorumNeed, contacts: readonly Contact[]) {
+  constructor(requirement: QuorumRequirement, contacts: readonly Contact[]) {
     assert(contacts.length <= CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
-    this.#need = need;
+    this.#requirement = requirement;
     this.#contacts = contacts;
-    this.#judge();
+    this.#updateState();
   }
 
   get state(): QuorumState {
@@ -272,37 +299,38 @@ export class QuorumCount {
 
   /** Whether all contacts have succeeded or failed. */
   get isSettled(): boolean {
-    return (this.#succeeded | this.#failed) === this.#all();
+    return (this.#succeeded | this.#failed) === this.#getFullMask();
   }
 
   succeed(index: number): void {
-    if (this.#isAnswered(index)) return;
+    if (this.#hasResult(index)) return;
     this.#succeeded |= 1 << index;
-    if (this.#state === "waiting") this.#judge();
+    if (this.#state === "waiting") this.#updateState();
   }
 
   /** @param status the reason given by the contact, if any */
   fail(index: number, status: Status = Status.failed): void {
-    if (this.#isAnswered(index)) return;
+    if (this.#hasResult(index)) return;
     if (status === Status.epoch) this.#hasOtherRing = true;
     if (status === Status.rebuilding) this.#rebuilding |= 1 << index;
     this.#failed |= 1 << index;
-    if (this.#state === "waiting") this.#judge();
+    if (this.#state === "waiting") this.#updateState();
   }
 
   /**
    * Returns the error for too many failures. If some replicas have a different ring, the code is
    * CLUSTER_EPOCH, which makes the client retry.
    */
-  failure(): { readonly code: ClusterErrorCode; readonly message: string } {
-    const what = `too many replicas failed, with successful responses from ${this.shortfall()}`;
+  describeFailure(): { readonly code: ClusterErrorCode; readonly message: string } {
+    const what =
+      "too many replicas failed, with successful responses " + `from ${this.describeShortfall()}`;
     if (this.#hasOtherRing) {
       return {
         code: "CLUSTER_EPOCH",
         message: `${what}, and some have a different ring; retry the request`,
       };
     }
-    const advice = adviseOnRebuilds(this.rebuilding());
+    const advice = describeRebuildingReplicas(this.rebuilding());
     const otherwise = "; retry if the nodes are starting, or check their logs";
     return { code: "CLUSTER_QUORUM", message: `${what}${advice ?? otherwise}` };
   }
@@ -318,7 +346,7 @@ export class QuorumCount {
     const index = this.#contacts.length;
     assert(index < CONTACTS_MAX, `at most ${CONTACTS_MAX} contacts are supported`);
     this.#contacts = [...this.#contacts, contact];
-    if (this.#state === "impossible") this.#judge();
+    if (this.#state === "impossible") this.#updateState();
     return index;
   }
 
@@ -351,33 +379,33 @@ export class QuorumCount {
    * "dc1: 1 of 2 nodes". If both nodes and primaries fall short, the larger requirement is
    * described, or primaries if they are equal. Returns "" if the requirement is met.
    */
-  shortfall(): string {
-    return this.#missing(this.#succeeded);
+  describeShortfall(): string {
+    return this.#formatShortfall(this.#succeeded);
   }
 
   /** Describes the requirement that would be unmet even if all outstanding contacts succeeded. */
-  bestShortfall(): string {
-    return this.#missing(this.#all() & ~this.#failed);
+  describeBestCaseShortfall(): string {
+    return this.#formatShortfall(this.#getFullMask() & ~this.#failed);
   }
 
   /** Returns a new count with the same requirement and contacts. It inherits only the failures. */
-  again(): QuorumCount {
-    const count = new QuorumCount(this.#need, this.#contacts);
+  cloneWithFailures(): QuorumCount {
+    const count = new QuorumCount(this.#requirement, this.#contacts);
     for (let i = 0; i < this.#contacts.length; i++) if (this.hasFailed(i)) count.fail(i);
     count.#hasOtherRing = this.#hasOtherRing;
     count.#rebuilding = this.#rebuilding;
     return count;
   }
 
-  #missing(mask: number): string {
-    const { nodes, primaries, perDc } = this.#need;
-    const primariesHave = this.#countPrimaries(mask);
-    const nodesHave = this.#countNodes(mask);
-    const isNodesShort = nodesHave < nodes;
-    if (primariesHave < primaries && (primaries >= nodes || !isNodesShort)) {
-      return `${primariesHave} of ${primaries} primaries`;
+  #formatShortfall(mask: number): string {
+    const { nodes, primaries, perDc } = this.#requirement;
+    const primariesCounted = this.#countPrimaries(mask);
+    const nodesCounted = this.#countNodes(mask);
+    const isNodesShort = nodesCounted < nodes;
+    if (primariesCounted < primaries && (primaries >= nodes || !isNodesShort)) {
+      return `${primariesCounted} of ${primaries} primaries`;
     }
-    if (isNodesShort) return `${nodesHave} of ${nodes} nodes`;
+    if (isNodesShort) return `${nodesCounted} of ${nodes} nodes`;
     return perDc
       .map((centre) => ({ ...centre, have: this.#countNodes(mask, centre.dc) }))
       .filter((centre) => centre.have < centre.nodes)
@@ -385,25 +413,25 @@ export class QuorumCount {
       .join(", ");
   }
 
-  #isAnswered(index: number): boolean {
+  #hasResult(index: number): boolean {
     assert(index >= 0 && index < this.#contacts.length, "I1: contact index is out of range");
     return ((this.#succeeded | this.#failed) & (1 << index)) !== 0;
   }
 
-  #all(): number {
+  #getFullMask(): number {
     const { length } = this.#contacts;
     return length === CONTACTS_MAX ? -1 : (1 << length) - 1;
   }
 
-  #judge(): void {
+  #updateState(): void {
     if (this.#suffices(this.#succeeded)) this.#state = "met";
-    else if (this.#suffices(this.#all() & ~this.#failed)) this.#state = "waiting";
+    else if (this.#suffices(this.#getFullMask() & ~this.#failed)) this.#state = "waiting";
     else this.#state = "impossible";
   }
 
   /** Whether the contacts in the mask would be enough. */
   #suffices(mask: number): boolean {
-    const { nodes, primaries, perDc } = this.#need;
+    const { nodes, primaries, perDc } = this.#requirement;
     if (nodes > 0 && this.#countNodes(mask) < nodes) return false;
     if (primaries > 0 && this.#countPrimaries(mask) < primaries) return false;
     for (let i = 0; i < perDc.length; i++) {
@@ -443,25 +471,25 @@ export class QuorumCount {
 }
 
 /** Returns the error message for a request that is rejected because too few replicas are up. */
-export function tooFewUp(count: QuorumCount): string {
+export function describeTooFewReplicasUp(count: QuorumCount): string {
   return (
-    `too few replicas are up, ${count.bestShortfall()}; wait for ` +
+    `too few replicas are up, ${count.describeBestCaseShortfall()}; wait for ` +
     "them, or use a lower consistency level"
   );
 }
 
 /** Returns the error message for a request that did not reach its quorum by the deadline. */
-export function tooLate(count: QuorumCount): string {
-  const advice = adviseOnRebuilds(count.rebuilding());
+export function describeQuorumTimeout(count: QuorumCount): string {
+  const advice = describeRebuildingReplicas(count.rebuilding());
   const otherwise = "; check which nodes are slow, or use a lower consistency level";
-  return `timed out with responses from ${count.shortfall()}${advice ?? otherwise}`;
+  return `timed out with responses from ${count.describeShortfall()}${advice ?? otherwise}`;
 }
 
 /**
  * Returns the end of an error message that names the rebuilding replicas, or undefined if there are
  * none.
  */
-export function adviseOnRebuilds(rebuilding: readonly NodeId[]): string | undefined {
+export function describeRebuildingReplicas(rebuilding: readonly NodeId[]): string | undefined {
   if (rebuilding.length === 0) return undefined;
   const names = [...new Set(rebuilding)].sort();
   return (

@@ -24,11 +24,27 @@ import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, Runtime } from "../runtime.ts";
 import type { ConflictPolicy } from "../versioning/policy.ts";
-import { type Asker, Kind, type ReadMode, Status } from "../wire/message.ts";
-import type { Contact, QuorumNeed } from "./consistency.ts";
-import { fewest, QuorumCount, tooFewUp, tooLate } from "./quorum-count.ts";
-import { digestOf, type LocalKeyspace, mergeHere, readHere, UNREADABLE } from "./replica.ts";
-import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
+import { Kind, type ReadMode, type Requester, Status } from "../wire/message.ts";
+import type { Contact, QuorumRequirement } from "./consistency.ts";
+import {
+  describeQuorumTimeout,
+  describeTooFewReplicasUp,
+  QuorumCount,
+  selectMinimalContacts,
+} from "./quorum-count.ts";
+import {
+  computeVersionsDigest,
+  type LocalKeyspace,
+  mergeLocal,
+  readLocal,
+  UNREADABLE,
+} from "./replica.ts";
+import {
+  type EndCode,
+  type OpenRequest,
+  REQUEST_END_MESSAGES,
+  type ReplicaResponse,
+} from "./request-table.ts";
 
 /** Receives the outcome of a read. */
 export interface ReadListener {
@@ -39,18 +55,18 @@ export interface ReadListener {
   readFailed(request: ReadRequest, error: ClusterError): void;
 }
 
-interface ReadParts {
+interface ReadParams {
   readonly key: Uint8Array;
   /**
    * The nodes to contact; the first one gets the full read. The request does not modify the list.
    */
   readonly contacts: readonly Contact[];
-  readonly need: QuorumNeed;
+  readonly requirement: QuorumRequirement;
   readonly mode: ReadMode;
   readonly deadlineMs: number;
   readonly listener: ReadListener;
   /** The recipient of the response, which echoes the attempt number. */
-  readonly from: Asker;
+  readonly from: Requester;
   readonly attempt: number;
 }
 
@@ -59,7 +75,7 @@ interface ReadParts {
  * the error names a rebuilding replica. The client has the same deadline, and its own timeout error
  * cannot state that cause.
  */
-const REPORT_SHARE = 0.05;
+const ERROR_REPORT_FRACTION = 0.05;
 
 /** `first` is steps 1 and 2, `fetching` step 3, `repairing` step 4, and `after` step 6. */
 const Phase = { first: 0, fetching: 1, repairing: 2, after: 3, closed: 4 } as const;
@@ -67,16 +83,16 @@ type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class ReadRequest implements OpenRequest {
   /** The parameters of the read. */
-  readonly parts: ReadParts;
+  readonly parts: ReadParams;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
-  readonly #answers: ReadAnswers;
+  readonly #responses: ReadResponses;
   /** Step 2: the contacts that responded, with versions or a digest. */
   readonly #count: QuorumCount;
   /** Step 3, if the responses differ: the contacts whose versions are awaited. */
-  #first: FirstToAnswer | undefined;
+  #first: FirstResponders | undefined;
   /** Step 3: the contacts that sent their versions. */
-  #fullAnswers: QuorumCount | undefined;
+  #fullResponses: QuorumCount | undefined;
   /** Step 4: the contacts that hold the merged versions. */
   #repairs: QuorumCount | undefined;
   #number = 0;
@@ -84,35 +100,37 @@ export class ReadRequest implements OpenRequest {
   #startedMs = 0;
   /** The deadline, moved slightly earlier once a replica has reported that it is rebuilding. */
   #endMs: number;
-  #stopHedge: (() => void) | undefined;
+  #cancelHedge: (() => void) | undefined;
 
-  constructor(self: NodeContext, local: LocalKeyspace, parts: ReadParts) {
+  constructor(self: NodeContext, local: LocalKeyspace, params: ReadParams) {
     this.#node = self;
     this.local = local;
-    this.parts = parts;
-    this.#endMs = parts.deadlineMs;
-    const { contacts, need, mode } = parts;
-    const asked = mode.fanOut === "all" ? contacts : fewest(contacts, need);
-    this.#count = new QuorumCount(need, asked);
-    this.#answers = new ReadAnswers(local.policy, asked);
+    this.parts = params;
+    this.#endMs = params.deadlineMs;
+    const { contacts, requirement, mode } = params;
+    const contacted =
+      mode.fanOut === "all" ? contacts : selectMinimalContacts(contacts, requirement);
+    this.#count = new QuorumCount(requirement, contacted);
+    this.#responses = new ReadResponses(local.policy, contacted);
   }
 
   start(): void {
     if (this.#count.state === "impossible") {
       this.#phase = Phase.closed;
-      this.#tellFailed("CLUSTER_UNAVAILABLE", tooFewUp(this.#count));
+      this.#notifyFailure("CLUSTER_UNAVAILABLE", describeTooFewReplicasUp(this.#count));
       return;
     }
     const { mode } = this.parts;
     this.#number = this.#node.requests.open(this);
     if (mode.hedge) this.#startedMs = this.#node.runtime.clock.nowMs();
-    if (mode.hedge && mode.fanOut === "r") this.#hedgeLater();
+    if (mode.hedge && mode.fanOut === "r") this.#scheduleHedge();
     // The local replica is read last, because remote nodes take longer to respond.
-    for (let i = this.#answers.asked.length - 1; i >= 0; i--) this.#ask(i, mode.digests && i > 0);
+    for (let i = this.#responses.asked.length - 1; i >= 0; i--)
+      this.#sendRead(i, mode.digests && i > 0);
   }
 
-  onAnswer(from: NodeId, message: ReplicaAnswer): void {
-    const index = this.#answers.indexOf(from);
+  onResponse(from: NodeId, message: ReplicaResponse): void {
+    const index = this.#responses.indexOf(from);
     if (index < 0) return;
     if (message.kind === Kind.mergeAnswer) this.#onRepaired(index, message.status);
     if (message.kind !== Kind.readAnswer) return;
@@ -124,15 +142,15 @@ export class ReadRequest implements OpenRequest {
   onTick(nowMs: number, isCrowded: boolean): void {
     const isLate = nowMs >= this.#endMs;
     if (this.#phase === Phase.after && (isLate || isCrowded)) this.#close();
-    else if (isLate) this.#fail("CLUSTER_TIMEOUT", tooLate(this.#currentCount));
-    else if (this.#phase === Phase.fetching) this.#goOn();
+    else if (isLate) this.#fail("CLUSTER_TIMEOUT", describeQuorumTimeout(this.#currentCount));
+    else if (this.#phase === Phase.fetching) this.#advance();
   }
 
   onEnd(code: EndCode): void {
     const isOpen = this.#phase < Phase.after;
     this.#phase = Phase.closed;
-    this.#stopHedge?.();
-    if (isOpen) this.#tellFailed(code, END_TEXTS[code]);
+    this.#cancelHedge?.();
+    if (isOpen) this.#notifyFailure(code, REQUEST_END_MESSAGES[code]);
   }
 
   answeredBy(): ReturnType<QuorumCount["answeredBy"]> {
@@ -141,11 +159,11 @@ export class ReadRequest implements OpenRequest {
 
   /** The quorum that the request is currently waiting for. */
   get #currentCount(): QuorumCount {
-    return this.#repairs ?? this.#fullAnswers ?? this.#count;
+    return this.#repairs ?? this.#fullResponses ?? this.#count;
   }
 
-  #ask(index: number, isDigest: boolean): void {
-    const { node } = this.#answers.asked[index]!;
+  #sendRead(index: number, isDigest: boolean): void {
+    const { node } = this.#responses.asked[index]!;
     const { key, mode } = this.parts;
     const { runtime, epoch } = this.#node;
     const isDurable = mode.repair === "blocking";
@@ -156,14 +174,14 @@ export class ReadRequest implements OpenRequest {
       this.#node.send(node, { kind, number, epoch, keyspace, key, isDigest, isDurable });
       return;
     }
-    const found = readHere(this.local, key, isDurable);
-    if (found instanceof Promise) found.then((versions) => this.#onHere(index, versions));
-    else this.#onHere(index, found);
+    const found = readLocal(this.local, key, isDurable);
+    if (found instanceof Promise) found.then((versions) => this.#onLocalRead(index, versions));
+    else this.#onLocalRead(index, found);
   }
 
-  #onHere(index: number, versions: Uint8Array | undefined): void {
+  #onLocalRead(index: number, versions: Uint8Array | undefined): void {
     if (versions !== UNREADABLE) this.#onVersions(index, versions);
-    else if (this.local.completeness.isWhole) this.#onFailure(index, Status.failed);
+    else if (this.local.completeness.isComplete) this.#onFailure(index, Status.failed);
     else this.#onFailure(index, Status.rebuilding);
   }
 
@@ -171,39 +189,40 @@ export class ReadRequest implements OpenRequest {
     if (this.#phase === Phase.closed) return;
     if (status === Status.rebuilding) {
       const { deadlineMs } = this.parts;
-      this.#endMs = deadlineMs - REPORT_SHARE * (deadlineMs - this.#node.runtime.clock.nowMs());
+      this.#endMs =
+        deadlineMs - ERROR_REPORT_FRACTION * (deadlineMs - this.#node.runtime.clock.nowMs());
     }
     this.#count.fail(index, status);
-    this.#fullAnswers?.fail(index, status);
+    this.#fullResponses?.fail(index, status);
     this.#repairs?.fail(index, status);
-    const { dc } = this.#answers.asked[index]!;
+    const { dc } = this.#responses.asked[index]!;
     if (this.#phase === Phase.after) this.#closeWhenSettled();
-    else if (this.#phase !== Phase.first || !this.#askAnother(dc)) this.#goOn();
+    else if (this.#phase !== Phase.first || !this.#contactAnother(dc)) this.#advance();
   }
 
   #onDigest(index: number, digest: number): void {
-    if (this.#phase === Phase.closed || this.#answers.hasVersions(index)) return;
-    this.#answers.setDigest(index, digest);
+    if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
+    this.#responses.setDigest(index, digest);
     this.#count.succeed(index);
     if (this.#phase === Phase.after) this.#onLate(index);
-    else this.#goOn();
+    else this.#advance();
   }
 
   #onVersions(index: number, versions: Uint8Array | undefined): void {
-    if (this.#phase === Phase.closed || this.#answers.hasVersions(index)) return;
-    this.#answers.setVersions(index, versions);
+    if (this.#phase === Phase.closed || this.#responses.hasVersions(index)) return;
+    this.#responses.setVersions(index, versions);
     this.#count.succeed(index);
-    if (this.#phase === Phase.fetching) this.#fullAnswers!.succeed(index);
+    if (this.#phase === Phase.fetching) this.#fullResponses!.succeed(index);
     if (this.#phase === Phase.after) this.#onLate(index);
-    else this.#goOn();
+    else this.#advance();
   }
 
-  #goOn(): void {
+  #advance(): void {
     if (this.#phase >= Phase.after) return;
     const count = this.#currentCount;
     if (count.state === "waiting") return;
     if (count.state === "impossible") {
-      const { code, message } = count.failure();
+      const { code, message } = count.describeFailure();
       this.#fail(code, message);
     } else if (this.#phase === Phase.first) this.#compare();
     else if (this.#phase === Phase.repairing) this.#finish();
@@ -213,30 +232,35 @@ export class ReadRequest implements OpenRequest {
   /** Compares the responses once there is a quorum (step 3). */
   #compare(): void {
     const { runtime } = this.#node;
-    const agreement = this.#answers.agree(this.#count);
+    const agreement = this.#responses.checkAgreement(this.#count);
     if (agreement === "versions" || runtime.probes.isPlanted("digest-as-data")) {
       this.#finish();
       return;
     }
     if (agreement === "no") {
       runtime.probes.mark("digests differed");
-      this.#first = new FirstToAnswer(runtime, this.#answers, this.#count, this.parts.deadlineMs);
+      this.#first = new FirstResponders(
+        runtime,
+        this.#responses,
+        this.#count,
+        this.parts.deadlineMs,
+      );
     }
     this.#phase = Phase.fetching;
-    this.#fullAnswers = this.#count.again();
-    for (const i of this.#answers.withVersions()) this.#fullAnswers.succeed(i);
-    this.#goOn();
+    this.#fullResponses = this.#count.cloneWithFailures();
+    for (const i of this.#responses.listWithVersions()) this.#fullResponses.succeed(i);
+    this.#advance();
     if (this.#phase !== Phase.fetching) return;
-    for (let i = 0; i < this.#answers.asked.length; i++) {
-      if (!this.#answers.hasVersions(i) && !this.#count.hasFailed(i)) this.#ask(i, false);
+    for (let i = 0; i < this.#responses.asked.length; i++) {
+      if (!this.#responses.hasVersions(i) && !this.#count.hasFailed(i)) this.#sendRead(i, false);
     }
   }
 
   /** Merges the versions (end of step 3), and starts a blocking read repair (step 4). */
   #merge(): void {
     const { probes } = this.#node.runtime;
-    for (const i of this.#answers.withVersions()) {
-      this.#answers.take(i);
+    for (const i of this.#responses.listWithVersions()) {
+      this.#responses.mergeIntoResult(i);
       if (probes.isPlanted("read-first-answer")) break;
     }
     if (this.parts.mode.repair !== "blocking" || probes.isPlanted("repair-not-blocking")) {
@@ -244,17 +268,18 @@ export class ReadRequest implements OpenRequest {
       return;
     }
     this.#phase = Phase.repairing;
-    const held = this.#count.again();
-    this.#repairs = held;
-    for (const i of this.#answers.withVersions()) if (!this.#answers.differs(i)) held.succeed(i);
-    if (held.state === "waiting") {
+    const upToDate = this.#count.cloneWithFailures();
+    this.#repairs = upToDate;
+    for (const i of this.#responses.listWithVersions())
+      if (!this.#responses.differs(i)) upToDate.succeed(i);
+    if (upToDate.state === "waiting") {
       probes.mark("a read waited for its repair");
-      for (const index of this.#answers.lacking()) {
+      for (const index of this.#responses.listDifferingVersions()) {
         const repaired = (status: Status): void => this.#onRepaired(index, status);
-        repairOne(this.#node, this.local, this.#repairing(index, this.#number), repaired);
+        repairReplica(this.#node, this.local, this.#createRepair(index, this.#number), repaired);
       }
     }
-    this.#goOn();
+    this.#advance();
   }
 
   /** Responds (step 5), and starts the background repairs that are already possible (step 6). */
@@ -262,69 +287,71 @@ export class ReadRequest implements OpenRequest {
     assert(this.#phase < Phase.after, "I3: a read must finish only once");
     const { mode, listener } = this.parts;
     const { clock, probes } = this.#node.runtime;
-    this.#stopHedge?.();
+    this.#cancelHedge?.();
     this.#phase = Phase.after;
     if (mode.hedge) this.local.hedges.record(clock.nowMs() - this.#startedMs);
-    listener.readDone(this, this.#answers.result);
+    listener.readDone(this, this.#responses.result);
     if (mode.repair === "off" || probes.isPlanted("repair-not-blocking")) this.#close();
-    else if (this.#fullAnswers !== undefined) this.#repairLacking(this.#answers.resultDigest);
+    else if (this.#fullResponses !== undefined)
+      this.#repairStaleReplicas(this.#responses.resultDigest);
     this.#closeWhenSettled();
   }
 
   /** Handles a response that arrives after the client has its result (step 6). */
   #onLate(index: number): void {
-    if (this.#answers.differs(index)) {
+    if (this.#responses.differs(index)) {
       this.#node.runtime.probes.mark("a late answer differed");
-      if (!this.#answers.hasVersions(index)) {
-        this.#ask(index, false);
+      if (!this.#responses.hasVersions(index)) {
+        this.#sendRead(index, false);
         return;
       }
-      const before = this.#answers.resultDigest;
-      this.#answers.take(index);
-      this.#repairLacking(before);
+      const before = this.#responses.resultDigest;
+      this.#responses.mergeIntoResult(index);
+      this.#repairStaleReplicas(before);
     }
     this.#closeWhenSettled();
   }
 
   /** @param before the previous digest of the result; contacts with that digest are now stale */
-  #repairLacking(before: number): void {
-    for (const index of this.#answers.behind(before)) {
-      repairOne(this.#node, this.local, this.#repairing(index, 0), () => {});
-      this.#answers.setRepaired(index);
+  #repairStaleReplicas(before: number): void {
+    for (const index of this.#responses.listStale(before)) {
+      repairReplica(this.#node, this.local, this.#createRepair(index, 0), () => {});
+      this.#responses.setRepaired(index);
     }
   }
 
   /** @param number the request number, or 0 if the repair needs no acknowledgement */
-  #repairing(index: number, number: number): Repairing {
-    const { node } = this.#answers.asked[index]!;
-    return { node, key: this.parts.key, versions: this.#answers.result!, number };
+  #createRepair(index: number, number: number): ReadRepair {
+    const { node } = this.#responses.asked[index]!;
+    return { node, key: this.parts.key, versions: this.#responses.result!, number };
   }
 
   #onRepaired(index: number, status: Status): void {
     if (this.#phase !== Phase.repairing) return;
     if (status === Status.ok) this.#repairs!.succeed(index);
     else this.#repairs!.fail(index, status);
-    this.#goOn();
+    this.#advance();
   }
 
   /** With fan-out `r`, contacts one more replica, preferably in the given data centre. */
-  #askAnother(centre: string): boolean {
-    const next = this.#answers.nextOf(this.parts.contacts, centre);
+  #contactAnother(centre: string): boolean {
+    const next = this.#responses.findUncontacted(this.parts.contacts, centre);
     if (next === undefined) return false;
     const index = this.#count.add(next);
-    this.#answers.add(next);
-    this.#ask(index, false);
+    this.#responses.add(next);
+    this.#sendRead(index, false);
     return true;
   }
 
-  #hedgeLater(): void {
+  #scheduleHedge(): void {
     const { hedges } = this.local;
     const { timers, probes } = this.#node.runtime;
-    const delayMs = hedges.delayMs();
+    const delayMs = hedges.getDelayMs();
     if (delayMs === undefined) return;
-    this.#stopHedge = timers.after(delayMs, () => {
+    this.#cancelHedge = timers.after(delayMs, () => {
       if (this.#phase !== Phase.first || !hedges.tryHedge()) return;
-      if (this.#askAnother(this.#answers.lateCentre(this.#count))) probes.mark("a read was hedged");
+      if (this.#contactAnother(this.#responses.findSlowCentre(this.#count)))
+        probes.mark("a read was hedged");
     });
   }
 
@@ -333,12 +360,12 @@ export class ReadRequest implements OpenRequest {
   }
 
   #fail(code: ClusterErrorCode, message: string): void {
-    this.#stopHedge?.();
+    this.#cancelHedge?.();
     this.#close();
-    this.#tellFailed(code, message);
+    this.#notifyFailure(code, message);
   }
 
-  #tellFailed(code: ClusterErrorCode, message: string): void {
+  #notifyFailure(code: ClusterErrorCode, message: string): void {
     this.parts.listener.readFailed(this, new ClusterError(code, message));
   }
 
@@ -353,22 +380,22 @@ export class ReadRequest implements OpenRequest {
 const UNKNOWN = -1;
 
 /** The responses of the contacts of one read, and the result of merging them. */
-class ReadAnswers {
+class ReadResponses {
   readonly #policy: ConflictPolicy;
   /** The contacts that the read was sent to. All contact indexes refer to this list. */
   asked: readonly Contact[];
   readonly #digests: number[] = [];
   readonly #versions: (Uint8Array | undefined)[] = [];
   /** A bit mask of the contacts that sent their versions, rather than only a digest. */
-  #full = 0;
+  #fullMask = 0;
   /** The merged versions, or undefined as long as no contact has returned any. */
   result: Uint8Array | undefined;
   resultDigest = 0;
 
-  constructor(policy: ConflictPolicy, asked: readonly Contact[]) {
+  constructor(policy: ConflictPolicy, contacted: readonly Contact[]) {
     this.#policy = policy;
-    this.asked = asked;
-    for (let i = 0; i < asked.length; i++) this.#digests.push(UNKNOWN);
+    this.asked = contacted;
+    for (let i = 0; i < contacted.length; i++) this.#digests.push(UNKNOWN);
   }
 
   /** Returns the index of the node's contact, or -1 if the node was not contacted. */
@@ -378,13 +405,13 @@ class ReadAnswers {
   }
 
   /** Returns a replica that has not been contacted yet, preferably in the given data centre. */
-  nextOf(contacts: readonly Contact[], centre: string): Contact | undefined {
-    const left = contacts.filter(({ node }) => this.indexOf(node) < 0);
-    return left.find(({ dc }) => dc === centre) ?? left[0];
+  findUncontacted(contacts: readonly Contact[], centre: string): Contact | undefined {
+    const uncontacted = contacts.filter(({ node }) => this.indexOf(node) < 0);
+    return uncontacted.find(({ dc }) => dc === centre) ?? uncontacted[0];
   }
 
   /** Returns the data centre of the first contact that has not responded successfully. */
-  lateCentre(count: QuorumCount): string {
+  findSlowCentre(count: QuorumCount): string {
     return this.asked.find((_, i) => !count.hasSucceeded(i))!.dc;
   }
 
@@ -399,12 +426,12 @@ class ReadAnswers {
 
   setVersions(index: number, versions: Uint8Array | undefined): void {
     this.#versions[index] = versions;
-    this.#full |= 1 << index;
-    this.#digests[index] = digestOf(versions);
+    this.#fullMask |= 1 << index;
+    this.#digests[index] = computeVersionsDigest(versions);
   }
 
   hasVersions(index: number): boolean {
-    return (this.#full & (1 << index)) !== 0;
+    return (this.#fullMask & (1 << index)) !== 0;
   }
 
   /** Whether the contact has responded with something other than the result. */
@@ -414,14 +441,14 @@ class ReadAnswers {
   }
 
   /** Returns the contacts that sent their versions. */
-  withVersions(): number[] {
+  listWithVersions(): number[] {
     const indexes = [...this.asked.keys()];
     return indexes.filter((i) => this.hasVersions(i));
   }
 
   /** Returns the contacts that sent versions that differ from the result. */
-  lacking(): number[] {
-    return this.withVersions().filter((i) => this.differs(i));
+  listDifferingVersions(): number[] {
+    return this.listWithVersions().filter((i) => this.differs(i));
   }
 
   /**
@@ -429,7 +456,7 @@ class ReadAnswers {
    * versions, or their digest is `before`, the digest of an earlier result. A contact with any
    * other digest may hold versions that the result is missing.
    */
-  behind(before: number): number[] {
+  listStale(before: number): number[] {
     const indexes = [...this.asked.keys()];
     return indexes.filter((i) => {
       return this.differs(i) && (this.hasVersions(i) || this.#digests[i] === before);
@@ -445,7 +472,7 @@ class ReadAnswers {
    * Compares the successful responses. Returns "no" if they differ. If they agree, returns
    * "versions" if one contact sent its versions, which become the result, and otherwise "digests".
    */
-  agree(count: QuorumCount): "versions" | "digests" | "no" {
+  checkAgreement(count: QuorumCount): "versions" | "digests" | "no" {
     let full = -1;
     let digest = UNKNOWN;
     for (let i = 0; i < this.#digests.length; i++) {
@@ -461,7 +488,7 @@ class ReadAnswers {
   }
 
   /** Merges the versions of a contact into the result. */
-  take(index: number): void {
+  mergeIntoResult(index: number): void {
     const versions = this.#versions[index];
     if (versions === undefined || this.#digests[index] === this.resultDigest) return;
     const policy = this.#policy;
@@ -470,11 +497,11 @@ class ReadAnswers {
       const merged = policy.merge(policy.decode(this.result), policy.decode(versions));
       this.result = policy.encode(merged);
     }
-    this.resultDigest = digestOf(this.result);
+    this.resultDigest = computeVersionsDigest(this.result);
   }
 }
 
-interface Repairing {
+interface ReadRepair {
   readonly node: NodeId;
   readonly key: Uint8Array;
   readonly versions: Uint8Array;
@@ -487,17 +514,17 @@ interface Repairing {
  *
  * @param done called only after a local repair; a remote node sends its response to the request
  */
-function repairOne(
+function repairReplica(
   self: NodeContext,
   local: LocalKeyspace,
-  { node, key, versions, number }: Repairing,
+  { node, key, versions, number }: ReadRepair,
   done: (status: Status) => void,
 ): void {
   const { runtime, epoch } = self;
   runtime.probes.mark("a read repaired a replica");
   const standsInFor = undefined;
   if (node === runtime.nodeId) {
-    mergeHere(self, local, { key, versions, standsInFor }, done);
+    mergeLocal(self, local, { key, versions, standsInFor }, done);
     return;
   }
   const { name: keyspace } = local.keyspace;
@@ -509,7 +536,7 @@ function repairOne(
  * client gives up on a coordinator after a fifth of that time, so the coordinator must respond
  * sooner.
  */
-const PATIENCE_SHARE = 0.1;
+const FIRST_RESPONDER_WAIT_FRACTION = 0.1;
 
 /**
  * The replicas that responded first, when their responses differ. Other replicas might send their
@@ -518,27 +545,27 @@ const PATIENCE_SHARE = 0.1;
  * awaited unless they fail, but only briefly, because any quorum satisfies the consistency
  * guarantees.
  */
-class FirstToAnswer {
+class FirstResponders {
   readonly #runtime: Runtime;
-  readonly #answers: ReadAnswers;
+  readonly #responses: ReadResponses;
   readonly #indexes: readonly number[];
-  readonly #patienceEndMs: number;
+  readonly #waitUntilMs: number;
 
   /** @param count the quorum whose successful contacts are the first responders */
-  constructor(runtime: Runtime, answers: ReadAnswers, count: QuorumCount, deadlineMs: number) {
+  constructor(runtime: Runtime, responses: ReadResponses, count: QuorumCount, deadlineMs: number) {
     const nowMs = runtime.clock.nowMs();
     this.#runtime = runtime;
-    this.#answers = answers;
-    this.#indexes = [...answers.asked.keys()].filter((i) => count.hasSucceeded(i));
-    this.#patienceEndMs = nowMs + PATIENCE_SHARE * (deadlineMs - nowMs);
+    this.#responses = responses;
+    this.#indexes = [...responses.asked.keys()].filter((i) => count.hasSucceeded(i));
+    this.#waitUntilMs = nowMs + FIRST_RESPONDER_WAIT_FRACTION * (deadlineMs - nowMs);
   }
 
-  /** Whether to keep waiting. Contacts that have failed in `fullAnswers` are not awaited. */
-  isAwaited(fullAnswers: QuorumCount): boolean {
+  /** Whether to keep waiting. Contacts that have failed in `fullResponses` are not awaited. */
+  isAwaited(fullResponses: QuorumCount): boolean {
     const { clock, probes } = this.#runtime;
-    if (this.#indexes.every((i) => this.#answers.hasVersions(i) || fullAnswers.hasFailed(i)))
+    if (this.#indexes.every((i) => this.#responses.hasVersions(i) || fullResponses.hasFailed(i)))
       return false;
-    if (clock.nowMs() < this.#patienceEndMs) return true;
+    if (clock.nowMs() < this.#waitUntilMs) return true;
     probes.mark("a read went on without versions that it knew of");
     return false;
   }

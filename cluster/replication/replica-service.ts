@@ -22,17 +22,17 @@ import {
   type ScanPartMessage,
   Status,
 } from "../wire/message.ts";
-import { RecentCopies } from "./recent-copies.ts";
+import { DuplicateFilter } from "./duplicate-filter.ts";
 import {
-  coordinateHere,
-  digestOf,
+  computeVersionsDigest,
+  coordinateLocal,
   type LocalKeyspace,
-  mergeHere,
-  readHere,
+  mergeLocal,
+  readLocal,
   UNREADABLE,
 } from "./replica.ts";
-import { type LoadLimit, writeBytesOf } from "./request-table.ts";
-import { NO_PART, type PartFound, scanHere } from "./scan-request.ts";
+import { computeWriteBytes, type LoadLimit } from "./request-table.ts";
+import { FAILED_SCAN_PART, type ScanPartResult, scanLocal } from "./scan-request.ts";
 
 /**
  * A request to create a version is ignored if this many later requests from its coordinator arrived
@@ -40,18 +40,18 @@ import { NO_PART, type PartFound, scanHere } from "./scan-request.ts";
  * request number, after one or two thirds of the timeout. With a timeout of 5 s, such a request is
  * treated as lost if the coordinator handles 40,000 to 80,000 requests per second.
  */
-const WINDOW_TURNS = 2 ** 17;
+const DUPLICATE_WINDOW = 2 ** 17;
 /**
  * The probability that a coordinator restarts this close below its last sequence number is 2^-14.
  */
-const FAR_TURNS = 2 ** 22;
+const INCARNATION_GAP = 2 ** 22;
 
 export class ReplicaService {
   readonly #node: NodeContext;
   readonly #localKeyspaces: ReadonlyMap<string, LocalKeyspace>;
   /** Limits the number of writes that are waiting to become durable. */
   readonly #limit: LoadLimit;
-  readonly #copies = new RecentCopies<NodeId>(WINDOW_TURNS, FAR_TURNS);
+  readonly #duplicates = new DuplicateFilter<NodeId>(DUPLICATE_WINDOW, INCARNATION_GAP);
 
   constructor(
     self: NodeContext,
@@ -64,45 +64,47 @@ export class ReplicaService {
   }
 
   read(from: NodeId, message: ReadMessage): void {
-    const local = this.#localKeyspaceOf(from, message);
+    const local = this.#resolveKeyspace(from, message);
     if (typeof local === "number") {
-      this.#answerRead(from, message, local, undefined);
+      this.#sendReadResponse(from, message, local, undefined);
       return;
     }
     const { key, isDurable } = message;
-    const found = this.#failsRead() ? UNREADABLE : readHere(local, key, isDurable);
-    if (!(found instanceof Promise)) this.#answerFound(from, message, local, found);
-    else found.then((versions) => this.#answerFound(from, message, local, versions));
+    const found = this.#shouldInjectReadFailure() ? UNREADABLE : readLocal(local, key, isDurable);
+    if (!(found instanceof Promise)) this.#onReadResult(from, message, local, found);
+    else found.then((versions) => this.#onReadResult(from, message, local, versions));
   }
 
-  #answerFound(
+  #onReadResult(
     from: NodeId,
     message: ReadMessage,
     { completeness }: LocalKeyspace,
     versions: Uint8Array | undefined,
   ): void {
     if (versions !== UNREADABLE) {
-      this.#answerRead(from, message, Status.ok, versions);
+      this.#sendReadResponse(from, message, Status.ok, versions);
       return;
     }
-    const failure = completeness.isWhole ? Status.failed : Status.rebuilding;
-    const isMistaken = this.#node.runtime.probes.isPlanted("damage-is-nothing");
-    this.#answerRead(from, message, isMistaken ? Status.ok : failure, undefined);
+    const failure = completeness.isComplete ? Status.failed : Status.rebuilding;
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("damage-is-nothing");
+    this.#sendReadResponse(from, message, isBugPlanted ? Status.ok : failure, undefined);
   }
 
   coordinate(from: NodeId, message: CoordinateMessage): void {
     const { probes, random } = this.#node.runtime;
-    const isTwice = probes.isPlanted("mint-twice");
-    if (this.#copies.isCopy(from, message.number) && !isTwice) return;
+    const isDoubleWritePlanted = probes.isPlanted("mint-twice");
+    if (this.#duplicates.isDuplicate(from, message.number) && !isDoubleWritePlanted) return;
     const { number, key, value, standsInFor } = message;
-    const id = isTwice ? { ...message.id, number: random.nextBelow(2 ** 40) } : message.id;
-    const answer = (status: Status, versions?: Uint8Array): void => {
+    const id = isDoubleWritePlanted
+      ? { ...message.id, number: random.nextBelow(2 ** 40) }
+      : message.id;
+    const respond = (status: Status, versions?: Uint8Array): void => {
       this.#node.send(from, { kind: Kind.coordinateAnswer, number, status, versions });
     };
-    const bytes = writeBytesOf(key, value);
+    const bytes = computeWriteBytes(key, value);
     const local = this.#admit(from, message, bytes);
     if (typeof local === "number") {
-      answer(local);
+      respond(local);
       return;
     }
     let context: Context | undefined;
@@ -110,46 +112,46 @@ export class ReplicaService {
       context = message.context === undefined ? undefined : decodeContext(message.context);
     } catch {
       this.#limit.leave(bytes);
-      answer(Status.refused);
+      respond(Status.refused);
       return;
     }
-    coordinateHere(
+    coordinateLocal(
       this.#node,
       local,
       { key, value, context, id, standsInFor },
       (status, versions) => {
         this.#limit.leave(bytes);
-        answer(status, versions);
+        respond(status, versions);
       },
     );
   }
 
   merge(from: NodeId, message: MergeMessage): void {
     const { key, versions, number, standsInFor } = message;
-    const answer = (status: Status): void => {
+    const respond = (status: Status): void => {
       if (number !== 0) this.#node.send(from, { kind: Kind.mergeAnswer, number, status });
     };
-    const bytes = writeBytesOf(key, versions);
+    const bytes = computeWriteBytes(key, versions);
     const local = this.#admit(from, message, bytes);
     if (typeof local === "number") {
-      answer(local);
+      respond(local);
       return;
     }
-    mergeHere(this.#node, local, { key, versions, standsInFor }, (status) => {
+    mergeLocal(this.#node, local, { key, versions, standsInFor }, (status) => {
       this.#limit.leave(bytes);
-      answer(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);
+      respond(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);
     });
   }
 
   scanPart(from: NodeId, message: ScanPartMessage): void {
     const { number } = message;
-    const answer = ({ status, keys, versions, hasMore }: PartFound): void => {
+    const respond = ({ status, keys, versions, hasMore }: ScanPartResult): void => {
       this.#node.send(from, { kind: Kind.scanPartAnswer, number, status, keys, versions, hasMore });
     };
-    const local = this.#localKeyspaceOf(from, message);
-    if (typeof local === "number") answer({ ...NO_PART, status: local });
-    else if (this.#failsRead()) answer(NO_PART);
-    else scanHere(local, message).then(answer, () => answer(NO_PART));
+    const local = this.#resolveKeyspace(from, message);
+    if (typeof local === "number") respond({ ...FAILED_SCAN_PART, status: local });
+    else if (this.#shouldInjectReadFailure()) respond(FAILED_SCAN_PART);
+    else scanLocal(local, message).then(respond, () => respond(FAILED_SCAN_PART));
   }
 
   /**
@@ -161,7 +163,7 @@ export class ReplicaService {
     message: CoordinateMessage | MergeMessage,
     bytes: number,
   ): LocalKeyspace | Status {
-    const local = this.#localKeyspaceOf(from, message);
+    const local = this.#resolveKeyspace(from, message);
     if (typeof local === "number") return local;
     if (this.#node.runtime.probes.buggify("a replica says that it is overloaded")) {
       return Status.overloaded;
@@ -170,11 +172,11 @@ export class ReplicaService {
   }
 
   /** Occasionally true in a simulation, to exercise the handling of failed reads. */
-  #failsRead(): boolean {
+  #shouldInjectReadFailure(): boolean {
     return this.#node.runtime.probes.buggify("a replica fails a read");
   }
 
-  #localKeyspaceOf(
+  #resolveKeyspace(
     from: NodeId,
     { epoch, keyspace }: Pick<ReadMessage, "epoch" | "keyspace">,
   ): LocalKeyspace | Status {
@@ -185,13 +187,13 @@ export class ReplicaService {
     return this.#localKeyspaces.get(keyspace) ?? Status.refused;
   }
 
-  #answerRead(
+  #sendReadResponse(
     to: NodeId,
     { number, isDigest }: ReadMessage,
     status: Status,
     versions: Uint8Array | undefined,
   ): void {
-    const digest = isDigest ? digestOf(versions) : 0;
+    const digest = isDigest ? computeVersionsDigest(versions) : 0;
     const sent = isDigest ? undefined : versions;
     this.#node.send(to, {
       kind: Kind.readAnswer,

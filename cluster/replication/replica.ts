@@ -35,7 +35,7 @@ import type {
   CoordinateResult,
   ReplicaVersions,
 } from "../versioning/replica-versions.ts";
-import { keyText } from "../wire/bytes.ts";
+import { toMapKey } from "../wire/bytes.ts";
 import { Status } from "../wire/message.ts";
 import type { HedgeBudget } from "./hedge.ts";
 import type { Hint } from "./hint-entry.ts";
@@ -48,7 +48,7 @@ export interface LocalKeyspace {
   topology: Topology;
   readonly replica: Replica;
   /** The replica serves reads only while it has all its data (repair/completeness.ts). */
-  readonly completeness: { readonly isWhole: boolean; readsRefused: number };
+  readonly completeness: { readonly isComplete: boolean; readsRefused: number };
   readonly policy: ConflictPolicy;
   readonly hedges: HedgeBudget;
   /**
@@ -56,9 +56,9 @@ export interface LocalKeyspace {
    * timeout is rejected, because a late retry could resurrect the key after it was deleted and its
    * tombstone removed (docs/deletes.md).
    */
-  readonly triesMaxMs: number;
+  readonly retryWindowMs: number;
   /** Called before this node drops its copy of a key that it does not own (repair/witness.ts). */
-  readonly onGiving: (key: Uint8Array) => void;
+  readonly onDroppingCopy: (key: Uint8Array) => void;
 }
 
 /**
@@ -68,12 +68,12 @@ export interface LocalKeyspace {
 export const UNREADABLE = new Uint8Array(0);
 
 /** Returns the versions of a key, or UNREADABLE. */
-export function readHere(
+export function readLocal(
   { replica, completeness }: LocalKeyspace,
   key: Uint8Array,
   isDurable: boolean,
 ): MaybePromise<Uint8Array | undefined> {
-  if (!completeness.isWhole) {
+  if (!completeness.isComplete) {
     completeness.readsRefused++;
     return UNREADABLE;
   }
@@ -106,14 +106,14 @@ interface LocalMerge extends KeyToWrite {
  * after a failure, or when the version and its hint, if any, are durable. On success it receives
  * all versions of the key that this node holds.
  */
-export function coordinateHere(
+export function coordinateLocal(
   self: NodeContext,
   local: LocalKeyspace,
   { key, value, context, id, standsInFor }: LocalWrite,
   done: (status: Status, versions: Uint8Array | undefined) => void,
 ): void {
   const { clock, probes } = self.runtime;
-  const failed = (error: unknown): void => done(statusOf(error), undefined);
+  const onError = (error: unknown): void => done(errorToStatus(error), undefined);
   const coordinated = (result: CoordinateResult): void => {
     if (result.outcome === "refused") done(Status.siblings, undefined);
     else done(Status.ok, result.versions);
@@ -129,43 +129,43 @@ export function coordinateHere(
   };
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
-    if (!standIn(self, hint, value?.length ?? 0, coordinate, coordinated, failed)) {
+    if (!storeAsFallback(self, hint, value?.length ?? 0, coordinate, coordinated, onError)) {
       done(Status.overloaded, undefined);
     }
     return;
   }
   try {
     const result = coordinate();
-    if (result instanceof Promise) result.then(coordinated, failed);
+    if (result instanceof Promise) result.then(coordinated, onError);
     else coordinated(result);
   } catch (error) {
-    failed(error);
+    onError(error);
   }
 }
 
 /** Merges versions into the stored ones. `done` is called once, after a failure or when durable. */
-export function mergeHere(
+export function mergeLocal(
   self: NodeContext,
   local: LocalKeyspace,
   { key, versions, standsInFor }: LocalMerge,
   done: (status: Status) => void,
 ): void {
-  const failed = (error: unknown): void => done(statusOf(error));
+  const onError = (error: unknown): void => done(errorToStatus(error));
   const finished = (): void => done(Status.ok);
   if (standsInFor !== undefined) {
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
     const merge = (): MaybePromise<void> => local.replica.merge(key, versions);
-    if (standIn(self, hint, versions.length, merge, finished, failed)) return;
-    const isMistaken = self.runtime.probes.isPlanted("hint-refusal-is-done");
-    done(isMistaken ? Status.ok : Status.overloaded);
+    if (storeAsFallback(self, hint, versions.length, merge, finished, onError)) return;
+    const isBugPlanted = self.runtime.probes.isPlanted("hint-refusal-is-done");
+    done(isBugPlanted ? Status.ok : Status.overloaded);
     return;
   }
   try {
     const merged = local.replica.merge(key, versions);
     if (merged === undefined) finished();
-    else merged.then(finished, failed);
+    else merged.then(finished, onError);
   } catch (error) {
-    failed(error);
+    onError(error);
   }
 }
 
@@ -175,46 +175,46 @@ export function mergeHere(
  *
  * @param isOwner whether this node holds the versions anyway, so that they take no extra space
  */
-export function keepHere(
+export function storeHintedCopy(
   self: NodeContext,
   { keyspace, replica }: LocalKeyspace,
   { key, versions, standsInFor: target }: LocalMerge & { readonly standsInFor: string },
-  isOurs: boolean,
+  isOwner: boolean,
 ): void {
   const { hints, runtime } = self;
   const hint = { target, keyspace: keyspace.name, key };
-  const copyBytes = isOurs ? 0 : versions.length;
+  const copyBytes = isOwner ? 0 : versions.length;
   if (!hints.admits(hint, copyBytes)) return;
-  const kept = hints.keep(hint, copyBytes, () => replica.merge(key, versions));
-  kept.then(
+  const storing = hints.add(hint, copyBytes, () => replica.merge(key, versions));
+  storing.then(
     () => runtime.probes.mark("a hint was kept"),
     () => runtime.probes.mark("a hint could not be kept"),
   );
 }
 
 /** Stores the versions with a hint. Returns false, and stores nothing, if the hint is refused. */
-function standIn<T>(
+function storeAsFallback<T>(
   { hints, runtime }: NodeContext,
   hint: Hint,
   copyBytes: number,
   store: () => MaybePromise<T>,
   done: (stored: T) => void,
-  failed: (error: unknown) => void,
+  onError: (error: unknown) => void,
 ): boolean {
   if (!hints.admits(hint, copyBytes)) return false;
   runtime.probes.mark("a node stood in for a primary");
-  const isForgotten = runtime.probes.isPlanted("no-hints");
-  const kept = isForgotten ? (async () => store())() : hints.keep(hint, copyBytes, store);
-  kept.then(done, failed);
+  const isNoHintsPlanted = runtime.probes.isPlanted("no-hints");
+  const storing = isNoHintsPlanted ? (async () => store())() : hints.add(hint, copyBytes, store);
+  storing.then(done, onError);
   return true;
 }
 
-function statusOf(error: unknown): Status {
+function errorToStatus(error: unknown): Status {
   if (!(error instanceof VersioningError)) return Status.failed;
   return error.code === "VERSION_CLOCK_DRIFT" ? Status.clock : Status.refused;
 }
 
-interface ReplicaParts {
+interface ReplicaDeps {
   readonly engine: Engine;
   readonly versions: ReplicaVersions;
   readonly policy: ConflictPolicy;
@@ -228,39 +228,40 @@ interface ReplicaParts {
 type Change = (stored: Uint8Array | undefined) => Uint8Array | undefined;
 
 /** A sentinel that differs from every record, because records are never empty. */
-const NOTHING = new Uint8Array(0);
+const REMOVE = new Uint8Array(0);
 
 export class Replica {
-  readonly #parts: ReplicaParts;
+  readonly #deps: ReplicaDeps;
   /** Per-key locks: the last change of each key that waits for the engine to read or apply it. */
-  readonly #changing = new Map<string, Promise<void>>();
+  readonly #keyLocks = new Map<string, Promise<void>>();
   /**
    * The newest write that is not yet durable. When it becomes durable, so do all earlier writes.
    */
   #lastWrite: Promise<void> | undefined;
 
-  constructor(parts: ReplicaParts) {
-    this.#parts = parts;
+  constructor(deps: ReplicaDeps) {
+    this.#deps = deps;
   }
 
   /** Returns the encoded versions of a key, or undefined if it has none. Throws EngineError. */
   read(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const stored = engine.get(key);
-    if (stored instanceof Promise) return stored.then((record) => record && this.shared(record));
-    return stored && this.shared(stored);
+    if (stored instanceof Promise)
+      return stored.then((record) => record && this.extractVersions(record));
+    return stored && this.extractVersions(stored);
   }
 
   /**
    * Iterates over the records in key order. Use `extractVersions` to get the versions of a record.
    */
   scan(options: ScanOptions): Cursor {
-    return this.#parts.engine.scan(options);
+    return this.#deps.engine.scan(options);
   }
 
   /** Returns the versions in a stored record, as a view. Throws VERSION_STATE. */
-  shared(record: Uint8Array): Uint8Array {
-    return this.#parts.versions.shared(record);
+  extractVersions(record: Uint8Array): Uint8Array {
+    return this.#deps.versions.extractVersions(record);
   }
 
   /** Reads, and waits until the result is durable, so that a crash cannot undo what was read. */
@@ -281,7 +282,7 @@ export class Replica {
    * version is durable. A rejected write changes nothing. Throws EngineError and VersioningError.
    */
   coordinate(key: Uint8Array, write: ClientWrite): MaybePromise<CoordinateResult> {
-    const { versions, probes } = this.#parts;
+    const { versions, probes } = this.#deps;
     let result: CoordinateResult | undefined;
     const changed = this.#change(key, (stored) => {
       result = versions.coordinate(stored, write);
@@ -290,7 +291,7 @@ export class Replica {
         probes.mark("a retry met its own write");
         return undefined;
       }
-      if (result.tookEpoch) probes.mark("a key took an epoch");
+      if (result.usedNewEpoch) probes.mark("a key took an epoch");
       return result.record;
     });
     if (changed === undefined) return result!;
@@ -306,11 +307,11 @@ export class Replica {
 
   /** Merges versions from other nodes. Resolves when they are durable. Throws like `coordinate`. */
   merge(key: Uint8Array, received: Uint8Array): MaybePromise<void> {
-    const { versions, policy, clock, probes } = this.#parts;
+    const { versions, policy, clock, probes } = this.#deps;
     if (probes.isPlanted("tombstones-dropped") && isDeleted(policy, received)) return undefined;
     return this.#change(key, (stored) => {
       const result = versions.apply(stored, received, clock.wallMs());
-      if (result.hadAmnesia) probes.mark("a replica had forgotten its own events");
+      if (result.hadLostEvents) probes.mark("a replica had forgotten its own events");
       if (!result.isChanged && !probes.isPlanted("merge-overwrites")) return undefined;
       return probes.isPlanted("merge-overwrites") ? Buffer.concat([ZERO, received]) : result.record;
     });
@@ -321,11 +322,11 @@ export class Replica {
    * durable, to whether the record was removed. A later write of the key on this node starts a new
    * actor epoch, as after any data loss. Throws EngineError.
    */
-  drop(key: Uint8Array, isDue: (versions: Uint8Array) => boolean): MaybePromise<boolean> {
+  drop(key: Uint8Array, shouldDrop: (versions: Uint8Array) => boolean): MaybePromise<boolean> {
     let isDropped = false;
     const changed = this.#change(key, (stored) => {
-      isDropped = stored !== undefined && isDue(this.shared(stored));
-      return isDropped ? NOTHING : undefined;
+      isDropped = stored !== undefined && shouldDrop(this.extractVersions(stored));
+      return isDropped ? REMOVE : undefined;
     });
     return changed === undefined ? isDropped : changed.then(() => isDropped);
   }
@@ -333,16 +334,16 @@ export class Replica {
   /** Removes the key's record if `check` rejects it. Throws EngineError. */
   discard(key: Uint8Array): MaybePromise<void> {
     return this.#change(key, (stored) => {
-      return stored === undefined || this.#isSound(stored) ? undefined : NOTHING;
+      return stored === undefined || this.#isWellFormed(stored) ? undefined : REMOVE;
     });
   }
 
   /** Throws VERSION_STATE for a malformed record. */
   check(record: Uint8Array): void {
-    this.#parts.versions.read(record);
+    this.#deps.versions.read(record);
   }
 
-  #isSound(record: Uint8Array): boolean {
+  #isWellFormed(record: Uint8Array): boolean {
     try {
       this.check(record);
       return true;
@@ -355,57 +356,57 @@ export class Replica {
   /**
    * Resolves when every change that is currently waiting for the engine has been stored or failed.
    */
-  async settled(): Promise<void> {
-    await Promise.allSettled([...this.#changing.values()]);
+  async waitForChanges(): Promise<void> {
+    await Promise.allSettled([...this.#keyLocks.values()]);
   }
 
   #change(key: Uint8Array, change: Change): MaybePromise<void> {
-    if (this.#changing.size > 0) {
-      const before = this.#changing.get(keyText(key));
-      if (before !== undefined) return this.#later(key, before, change);
+    if (this.#keyLocks.size > 0) {
+      const before = this.#keyLocks.get(toMapKey(key));
+      if (before !== undefined) return this.#changeAsync(key, before, change);
     }
-    const stored = this.#parts.engine.get(key);
-    if (stored instanceof Promise) return this.#later(key, undefined, change, stored);
+    const stored = this.#deps.engine.get(key);
+    if (stored instanceof Promise) return this.#changeAsync(key, undefined, change, stored);
     const durable = this.#store(key, stored, change(stored));
-    if (durable !== undefined && !this.#isShown) this.#lockUntil(durable, key);
+    if (durable !== undefined && !this.#areWritesVisibleEarly) this.#lockUntil(durable, key);
     return durable;
   }
 
   /** Whether the engine makes a write visible to reads before it is durable. */
-  get #isShown(): boolean {
-    return this.#parts.engine.showsWrites === true;
+  get #areWritesVisibleEarly(): boolean {
+    return this.#deps.engine.showsWrites === true;
   }
 
   #lockUntil(durable: Promise<void>, key: Uint8Array): void {
-    const text = keyText(key);
+    const text = toMapKey(key);
     const unlock = (): void => {
-      if (this.#changing.get(text) === held) this.#changing.delete(text);
+      if (this.#keyLocks.get(text) === lock) this.#keyLocks.delete(text);
     };
-    const held = durable.then(unlock, unlock);
-    this.#changing.set(text, held);
+    const lock = durable.then(unlock, unlock);
+    this.#keyLocks.set(text, lock);
   }
 
   /** Applies a change that must wait for the engine, or for an earlier change to the same key. */
-  async #later(
+  async #changeAsync(
     key: Uint8Array,
     before: Promise<void> | undefined,
     change: Change,
     reading?: Promise<Uint8Array | undefined>,
   ): Promise<void> {
-    const text = keyText(key);
+    const text = toMapKey(key);
     let release: (() => void) | undefined;
-    const held = new Promise<void>((resolve) => {
+    const lock = new Promise<void>((resolve) => {
       release = resolve;
     });
-    this.#changing.set(text, held);
+    this.#keyLocks.set(text, lock);
     let durable: MaybePromise<void>;
     try {
       await before;
-      const stored = await (reading ?? this.#parts.engine.get(key));
+      const stored = await (reading ?? this.#deps.engine.get(key));
       durable = this.#store(key, stored, change(stored));
-      if (!this.#isShown) await durable;
+      if (!this.#areWritesVisibleEarly) await durable;
     } finally {
-      if (this.#changing.get(text) === held) this.#changing.delete(text);
+      if (this.#keyLocks.get(text) === lock) this.#keyLocks.delete(text);
       assert(release !== undefined, "I1: the key must be locked");
       release();
     }
@@ -417,11 +418,11 @@ export class Replica {
     stored: Uint8Array | undefined,
     record: Uint8Array | undefined,
   ): MaybePromise<void> {
-    const { engine, probes, index } = this.#parts;
+    const { engine, probes, index } = this.#deps;
     if (record === undefined) return this.#lastWrite;
-    const isGone = record === NOTHING;
-    const written = isGone ? engine.delete(key) : engine.put(key, record);
-    index?.stored(key, stored, isGone ? undefined : record, written);
+    const isRemoval = record === REMOVE;
+    const written = isRemoval ? engine.delete(key) : engine.put(key, record);
+    index?.stored(key, stored, isRemoval ? undefined : record, written);
     if (written === undefined) return undefined;
     if (probes.isPlanted("ack-before-durable")) {
       written.catch(() => {});
@@ -458,7 +459,7 @@ const hashBytes = new DataView(new ArrayBuffer(8));
  * (versioning/codec.ts). The digest is XXH64 (Y. Collet), truncated to 53 bits. It is not
  * collision-resistant against an attacker.
  */
-export function digestOf(versions: Uint8Array | undefined): number {
+export function computeVersionsDigest(versions: Uint8Array | undefined): number {
   if (versions === undefined) return 0;
   hashBytes.setBigInt64(0, hash64(versions, SEED));
   return (hashBytes.getUint32(0) & HIGH_MASK) * 2 ** 32 + hashBytes.getUint32(4) || 1;

@@ -31,15 +31,15 @@ import type {
 /** The maximum number of request numbers that can be open at once. */
 export const SLOTS = 2 ** 16;
 /** Keeps request numbers within the safe integers. The sequence wraps around here. */
-const TURNS_MAX = 2 ** 37;
+const SEQUENCE_MAX = 2 ** 37;
 
 /** Returns the sequence part of a request number, which grows with each number until it wraps. */
-export function turnOf(number: number): number {
+export function getRequestSequence(number: number): number {
   return Math.floor(number / SLOTS);
 }
 
 /** Uses `&`, which is exact for all safe integers, because `%` beyond 32 bits is a call into C. */
-function slotOf(number: number): number {
+function getSlot(number: number): number {
   return number & (SLOTS - 1);
 }
 
@@ -48,14 +48,14 @@ export class SlotTable<T> {
   readonly #numbers: number[] = [];
   readonly #values: (T | undefined)[] = [];
   readonly #free: number[] = [];
-  #turn: number;
+  #sequence: number;
   #size = 0;
 
   /**
    * @param sequence the first sequence number, 1 to 2^37 - 1; random if there was an earlier table
    */
-  constructor(turn: number) {
-    this.#turn = turn;
+  constructor(sequence: number) {
+    this.#sequence = sequence;
   }
 
   get size(): number {
@@ -70,8 +70,8 @@ export class SlotTable<T> {
   reserve(): number {
     assert(!this.isFull, "I1: the table must not be full");
     const slot = this.#free.pop() ?? this.#numbers.push(0) - 1;
-    const number = this.#turn * SLOTS + slot;
-    this.#turn = this.#turn + 1 < TURNS_MAX ? this.#turn + 1 : 1;
+    const number = this.#sequence * SLOTS + slot;
+    this.#sequence = this.#sequence + 1 < SEQUENCE_MAX ? this.#sequence + 1 : 1;
     this.#numbers[slot] = number;
     this.#size++;
     return number;
@@ -79,19 +79,19 @@ export class SlotTable<T> {
 
   /** Sets the value of a reserved number. */
   set(number: number, value: T): void {
-    const slot = slotOf(number);
+    const slot = getSlot(number);
     assert(this.#numbers[slot] === number, "I2: the number must be open");
     this.#values[slot] = value;
   }
 
   get(number: number): T | undefined {
-    const slot = slotOf(number);
+    const slot = getSlot(number);
     return this.#numbers[slot] === number ? this.#values[slot] : undefined;
   }
 
   /** Closes a number. Returns whether it was open. */
   delete(number: number): boolean {
-    const slot = slotOf(number);
+    const slot = getSlot(number);
     if (this.#numbers[slot] !== number) return false;
     this.#numbers[slot] = 0;
     this.#values[slot] = undefined;
@@ -116,9 +116,9 @@ export class SlotTable<T> {
 /** The interval at which open requests check the clock, and so the precision of deadlines. */
 const TICK_MS = 20;
 /** Large, so that two incarnations rarely have similar sequence numbers (recent-copies.ts). */
-const START_BOUND = 2 ** 36;
+const FIRST_SEQUENCE_BOUND = 2 ** 36;
 
-export type ReplicaAnswer =
+export type ReplicaResponse =
   | ReadAnswerMessage
   | CoordinateAnswerMessage
   | MergeAnswerMessage
@@ -127,13 +127,13 @@ export type ReplicaAnswer =
 /** The reasons for which a node ends all its requests at once. */
 export type EndCode = Extract<ClusterErrorCode, "CLUSTER_CLOSED" | "CLUSTER_EPOCH">;
 
-export const END_TEXTS: Readonly<Record<EndCode, string>> = {
+export const REQUEST_END_MESSAGES: Readonly<Record<EndCode, string>> = {
   CLUSTER_CLOSED: "the node is shutting down",
   CLUSTER_EPOCH: "the ring changed during the request; retry it",
 };
 
 export interface OpenRequest {
-  onAnswer(from: NodeId, message: ReplicaAnswer): void;
+  onResponse(from: NodeId, message: ReplicaResponse): void;
   /**
    * @param isCrowded whether the table is so full that a request that has responded must end (I4)
    */
@@ -152,7 +152,7 @@ export class RequestTable {
     this.#runtime = runtime;
     // Responses to an earlier incarnation of this node must not count (I1).
     const random = runtime.random.split("request numbers");
-    this.#open = new SlotTable(1 + random.nextBelow(START_BOUND));
+    this.#open = new SlotTable(1 + random.nextBelow(FIRST_SEQUENCE_BOUND));
   }
 
   get size(): number {
@@ -168,7 +168,7 @@ export class RequestTable {
   open(request: OpenRequest): number {
     const number = this.#open.reserve();
     this.#open.set(number, request);
-    if (!this.#isTicking) this.#tickLater();
+    if (!this.#isTicking) this.#scheduleTick();
     return number;
   }
 
@@ -177,12 +177,12 @@ export class RequestTable {
     assert(wasOpen, "a request must be closed only once");
   }
 
-  answer(from: NodeId, message: ReplicaAnswer): void {
-    this.#open.get(message.number)?.onAnswer(from, message);
+  dispatchResponse(from: NodeId, message: ReplicaResponse): void {
+    this.#open.get(message.number)?.onResponse(from, message);
   }
 
   /** Resolves when no request is open, or after `maxMs`. */
-  async settled(maxMs: number): Promise<void> {
+  async waitUntilEmpty(maxMs: number): Promise<void> {
     const { clock, timers } = this.#runtime;
     const endMs = clock.nowMs() + maxMs;
     while (this.#open.size > 0 && clock.nowMs() < endMs) {
@@ -202,7 +202,7 @@ export class RequestTable {
     for (const request of open) request.onEnd("CLUSTER_EPOCH");
   }
 
-  #tickLater(): void {
+  #scheduleTick(): void {
     this.#isTicking = true;
     this.#stopTicking = this.#runtime.timers.after(TICK_MS, () => this.#tick());
   }
@@ -211,7 +211,7 @@ export class RequestTable {
     const nowMs = this.#runtime.clock.nowMs();
     const isCrowded = this.#open.size > SLOTS / 4;
     for (const request of this.#open.values()) request.onTick(nowMs, isCrowded);
-    if (this.#open.size > 0) this.#tickLater();
+    if (this.#open.size > 0) this.#scheduleTick();
     else this.#isTicking = false;
   }
 }
@@ -244,14 +244,14 @@ export interface NodeLimits {
   readonly replicas: LoadLimit;
 }
 
-export function limitsOfNode({
+export function createNodeLimits({
   requestsMax = REQUESTS_MAX,
   requestBytesMax = REQUEST_BYTES_MAX,
 }: {
   readonly requestsMax?: number;
   readonly requestBytesMax?: number;
 }): NodeLimits {
-  const bytes = new HeldBytes(requestBytesMax);
+  const bytes = new WriteMemoryLimit(requestBytesMax);
   return {
     clients: new LoadLimit(requestsMax, bytes, true),
     replicas: new LoadLimit(requestsMax, bytes),
@@ -259,34 +259,34 @@ export function limitsOfNode({
 }
 
 /** The longest acceptable queuing delay for one event-loop tick. A request waits for several. */
-const WAITED_MS = 200;
+const TARGET_DELAY_MS = 200;
 const WINDOW_MS = 100;
 const ACTIVE_MIN = 64;
 const GROWTH = 1.25;
 
 export class LoadLimit {
   readonly #max: number;
-  readonly #bytes: HeldBytes | undefined;
-  readonly #isOfClients: boolean;
+  readonly #bytes: WriteMemoryLimit | undefined;
+  readonly #isForClients: boolean;
   /** The current limit of open requests. */
   #allowed: number;
   #active = 0;
   #refused = 0;
   /** The end of the current window, its peak number of open requests, and its shortest delay. */
   #windowEndMs = Number.NEGATIVE_INFINITY;
-  #activeMost = 0;
-  #leastMs = Number.POSITIVE_INFINITY;
+  #peakActive = 0;
+  #minDelayMs = Number.POSITIVE_INFINITY;
 
   /**
    * @param max the maximum number of open requests, at least 1
    * @param bytes the byte counter that all limits of the node share, or undefined for no byte limit
    */
-  constructor(max: number, bytes?: HeldBytes, isOfClients = false) {
+  constructor(max: number, bytes?: WriteMemoryLimit, isForClients = false) {
     assert(Number.isInteger(max) && max >= 1, "the limit must be a positive integer");
     this.#max = max;
     this.#allowed = max;
     this.#bytes = bytes;
-    this.#isOfClients = isOfClients;
+    this.#isForClients = isForClients;
   }
 
   /** The number of open requests. */
@@ -300,46 +300,46 @@ export class LoadLimit {
   }
 
   /** Records the queuing delay of a message, and adapts the limit at the end of a window. */
-  waited(waitedMs: number, nowMs: number): void {
-    if (waitedMs < this.#leastMs) this.#leastMs = waitedMs;
+  recordQueueDelay(waitedMs: number, nowMs: number): void {
+    if (waitedMs < this.#minDelayMs) this.#minDelayMs = waitedMs;
     if (nowMs < this.#windowEndMs) return;
-    const share = Math.max(0.5, WAITED_MS / this.#leastMs);
-    const allowed = share < 1 ? this.#activeMost * share : this.#allowed * GROWTH;
+    const factor = Math.max(0.5, TARGET_DELAY_MS / this.#minDelayMs);
+    const allowed = factor < 1 ? this.#peakActive * factor : this.#allowed * GROWTH;
     this.#allowed = Math.min(this.#max, Math.max(ACTIVE_MIN, allowed));
     // After a reduction, delays fall only once open requests have finished, so wait longer.
-    this.#windowEndMs = nowMs + WINDOW_MS + (share < 1 ? 2 * this.#leastMs : 0);
-    this.#activeMost = this.#active;
-    this.#leastMs = Number.POSITIVE_INFINITY;
+    this.#windowEndMs = nowMs + WINDOW_MS + (factor < 1 ? 2 * this.#minDelayMs : 0);
+    this.#peakActive = this.#active;
+    this.#minDelayMs = Number.POSITIVE_INFINITY;
   }
 
   /** Returns whether the request is admitted. If so, call `leave` once with the same `bytes`. */
   tryEnter(bytes = 0): boolean {
     const isFull = this.#active >= this.#allowed;
-    if (isFull || this.#bytes?.tryTake(bytes, this.#isOfClients) === false) {
+    if (isFull || this.#bytes?.tryReserve(bytes, this.#isForClients) === false) {
       this.#refused++;
       return false;
     }
     this.#active++;
-    if (this.#active > this.#activeMost) this.#activeMost = this.#active;
+    if (this.#active > this.#peakActive) this.#peakActive = this.#active;
     return true;
   }
 
   /** Counts a request that the caller rejects for some other reason. */
-  refuse(): void {
+  countRefusal(): void {
     this.#refused++;
   }
 
   leave(bytes = 0): void {
     assert(this.#active > 0, "leave() was called without a matching tryEnter()");
-    this.#bytes?.give(bytes);
+    this.#bytes?.release(bytes);
     this.#active--;
   }
 }
 
-const CLIENTS_SHARE = 0.5;
+const CLIENT_BYTES_FRACTION = 0.5;
 
 /** Returns how many bytes a write holds while it is open. */
-export function writeBytesOf(key: Uint8Array, value: Uint8Array | undefined): number {
+export function computeWriteBytes(key: Uint8Array, value: Uint8Array | undefined): number {
   return key.length + (value === undefined ? 0 : value.length);
 }
 
@@ -347,7 +347,7 @@ export function writeBytesOf(key: Uint8Array, value: Uint8Array | undefined): nu
  * Limits the memory held by open writes, which a few large writes can exhaust as easily as many
  * small ones.
  */
-export class HeldBytes {
+export class WriteMemoryLimit {
   readonly #max: number;
   #held = 0;
 
@@ -356,14 +356,14 @@ export class HeldBytes {
   }
 
   /** Returns whether the bytes were reserved. If so, call `release` once with the same `bytes`. */
-  tryTake(bytes: number, isClient: boolean): boolean {
-    const max = isClient ? CLIENTS_SHARE * this.#max : this.#max;
+  tryReserve(bytes: number, isClient: boolean): boolean {
+    const max = isClient ? CLIENT_BYTES_FRACTION * this.#max : this.#max;
     if (bytes > 0 && this.#held > 0 && this.#held + bytes > max) return false;
     this.#held += bytes;
     return true;
   }
 
-  give(bytes: number): void {
+  release(bytes: number): void {
     assert(this.#held >= bytes, "cannot release more bytes than were reserved");
     this.#held -= bytes;
   }

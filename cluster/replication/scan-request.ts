@@ -17,7 +17,7 @@ import assert from "node:assert";
 import { ClusterError, type ClusterErrorCode } from "../errors.ts";
 import type { NodeContext } from "../node-context.ts";
 import type { NodeId, NodeProbes } from "../runtime.ts";
-import { foundIn } from "../versioning/found-values.ts";
+import { extractValuesAndContext } from "../versioning/found-values.ts";
 import {
   type AnsweredBy,
   Kind,
@@ -26,29 +26,34 @@ import {
   type ScanPartMessage,
   Status,
 } from "../wire/message.ts";
-import type { Contact, QuorumNeed } from "./consistency.ts";
-import { adviseOnRebuilds, fewest, QuorumCount } from "./quorum-count.ts";
+import type { Contact, QuorumRequirement } from "./consistency.ts";
+import { describeRebuildingReplicas, QuorumCount, selectMinimalContacts } from "./quorum-count.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
+import {
+  type EndCode,
+  type OpenRequest,
+  REQUEST_END_MESSAGES,
+  type ReplicaResponse,
+} from "./request-table.ts";
 import type { Topology } from "./topology.ts";
 
-interface ScanFound {
+interface ScanPage {
   readonly entries: readonly ManyEntry[];
   /** The start of the next page, or undefined at the end of the range. */
   readonly next: Uint8Array | undefined;
   readonly answeredBy: AnsweredBy;
 }
 
-interface ScanParts {
+interface ScanParams {
   readonly message: Pick<ScanMessage, "from" | "to" | "limit">;
-  readonly need: QuorumNeed;
+  readonly requirement: QuorumRequirement;
   /** Returns the replicas of a vnode, nearest first. */
-  readonly contactsOf: (vnode: number) => readonly Contact[];
+  readonly getContacts: (vnode: number) => readonly Contact[];
   readonly deadlineMs: number;
 }
 
 /** One node's response for some vnodes. */
-interface Part extends PartFound {
+interface Part extends ScanPartResult {
   readonly node: NodeId;
   /** Whether the node is a primary for at least one of those vnodes. */
   readonly isPrimary: boolean;
@@ -58,51 +63,52 @@ interface Part extends PartFound {
 export async function scanPage(
   self: NodeContext,
   local: LocalKeyspace,
-  parts: ScanParts,
-): Promise<ScanFound> {
+  params: ScanParams,
+): Promise<ScanPage> {
   const failed = new Map<NodeId, Status>();
   const found: Part[] = [];
   const { topology } = local;
   assert(topology.n > 0, "a keyspace must have replicas");
-  let asked = [...wholeCoverage(self, local, parts)];
-  while (asked.length > 0) {
-    const answers = await Promise.all(
-      asked.map(([node, vnodes]) => {
-        const trySpare = (): boolean => {
-          if (!isSpare(vnodes, parts, new Map(failed).set(node, Status.failed))) return false;
+  let plan = [...getFullCoverage(self, local, params)];
+  while (plan.length > 0) {
+    const responses = await Promise.all(
+      plan.map(([node, vnodes]) => {
+        const tryReplace = (): boolean => {
+          if (!hasEnoughReplicas(vnodes, params, new Map(failed).set(node, Status.failed)))
+            return false;
           failed.set(node, Status.failed);
           return true;
         };
-        return askPart(self, local, parts, { node, vnodes, trySpare });
+        return requestPart(self, local, params, { node, vnodes, tryReplace });
       }),
     );
-    const again: number[] = [];
-    answers.forEach((answer, i) => {
-      const [node, own] = asked[i]!;
-      if (answer.status === Status.ok) {
-        const isPrimary = own.some((vnode) => isPrimaryOf(topology, vnode, node));
-        found.push({ ...answer, node, isPrimary });
+    const retryVnodes: number[] = [];
+    responses.forEach((response, i) => {
+      const [node, nodeVnodes] = plan[i]!;
+      if (response.status === Status.ok) {
+        const isPrimary = nodeVnodes.some((vnode) => isPrimaryForVnode(topology, vnode, node));
+        found.push({ ...response, node, isPrimary });
         return;
       }
       self.runtime.probes.mark("a scan went around a node");
-      failed.set(node, answer.status);
-      again.push(...own);
+      failed.set(node, response.status);
+      retryVnodes.push(...nodeVnodes);
     });
     // After a ring change, the same vnode numbers refer to different ranges.
-    if (again.length > 0 && local.topology !== topology) {
+    if (retryVnodes.length > 0 && local.topology !== topology) {
       throw new ClusterError("CLUSTER_EPOCH", "the ring changed during the scan; retry it");
     }
-    asked = [...coverage([...new Set(again)], parts, failed)];
+    plan = [...planCoverage([...new Set(retryVnodes)], params, failed)];
   }
-  const answeredBy = rolesOf(found, self);
-  return { ...mergeParts(local, found, parts.message, self.runtime.probes), answeredBy };
+  const answeredBy = summariseResponders(found, self);
+  return { ...mergeParts(local, found, params.message, self.runtime.probes), answeredBy };
 }
 
 /** The vnodes of each chosen node, in ascending order. */
 type Coverage = ReadonlyMap<NodeId, readonly number[]>;
 
-interface KnownCoverage {
-  readonly need: QuorumNeed;
+interface CachedCoverage {
+  readonly requirement: QuorumRequirement;
   /** The contacts of each vnode from which the coverage was computed. */
   readonly contacts: readonly (readonly Contact[])[];
   readonly coverage: Coverage;
@@ -112,55 +118,60 @@ interface KnownCoverage {
  * Caches the last coverage of the entire ring, which is the same for all scans until a node goes up
  * or down.
  */
-const known = new WeakMap<Topology, KnownCoverage>();
+const coverageCache = new WeakMap<Topology, CachedCoverage>();
 
 /** Returns the coverage plan for all vnodes (step 1). */
-function wholeCoverage(self: NodeContext, local: LocalKeyspace, parts: ScanParts): Coverage {
+function getFullCoverage(self: NodeContext, local: LocalKeyspace, params: ScanParams): Coverage {
   const { topology } = local;
-  const { need, contactsOf } = parts;
-  const last = known.get(topology);
-  if (last?.need === need && last.contacts.every((list, vnode) => list === contactsOf(vnode))) {
+  const { requirement, getContacts } = params;
+  const last = coverageCache.get(topology);
+  if (
+    last?.requirement === requirement &&
+    last.contacts.every((list, vnode) => list === getContacts(vnode))
+  ) {
     return last.coverage;
   }
   const vnodes = [...topology.ring.tokens.keys()];
-  const contacts = vnodes.map(contactsOf);
+  const contacts = vnodes.map(getContacts);
   // Each node starts at one of its own vnodes, so that different coordinators prefer different
   // nodes.
   const { nodeId } = self.runtime;
-  const own = vnodes.findIndex((vnode) => topology.contactsOf(vnode)[0]?.node === nodeId);
-  const order = [...vnodes.slice(own), ...vnodes.slice(0, own)];
-  const made = coverage(order, parts, new Map());
-  known.set(topology, { need, contacts, coverage: made });
-  return made;
+  const firstOwnVnode = vnodes.findIndex((vnode) => topology.contactsOf(vnode)[0]?.node === nodeId);
+  const order = [...vnodes.slice(firstOwnVnode), ...vnodes.slice(0, firstOwnVnode)];
+  const planned = planCoverage(order, params, new Map());
+  coverageCache.set(topology, { requirement, contacts, coverage: planned });
+  return planned;
 }
 
 /** Computes a coverage plan for the given vnodes that avoids the failed nodes (step 1). */
-function coverage(
+function planCoverage(
   vnodes: readonly number[],
-  { need, contactsOf }: ScanParts,
+  { requirement, getContacts }: ScanParams,
   failed: ReadonlyMap<NodeId, Status>,
 ): Coverage {
-  const asked = new Map<NodeId, number[]>();
+  const plan = new Map<NodeId, number[]>();
   for (const vnode of vnodes) {
-    const left = askedFirst(contactsOf(vnode), asked).filter(({ node }) => !failed.has(node));
-    const count = new QuorumCount(need, left);
+    const candidates = preferPlannedNodes(getContacts(vnode), plan).filter(
+      ({ node }) => !failed.has(node),
+    );
+    const count = new QuorumCount(requirement, candidates);
     if (count.state === "impossible") {
-      const nodes = contactsOf(vnode).map(({ node }) => node);
+      const nodes = getContacts(vnode).map(({ node }) => node);
       const rebuilding = nodes.filter((node) => failed.get(node) === Status.rebuilding);
-      const advice = adviseOnRebuilds(rebuilding) ?? "; wait for them to recover";
+      const advice = describeRebuildingReplicas(rebuilding) ?? "; wait for them to recover";
       const message =
         "too few replicas are available for part of the range, " +
-        `${count.bestShortfall()}${advice}`;
-      throw new ClusterError(codeOf([...failed.values()]), message);
+        `${count.describeBestCaseShortfall()}${advice}`;
+      throw new ClusterError(chooseErrorCode([...failed.values()]), message);
     }
-    for (const { node } of fewest(left, need)) {
-      const own = asked.get(node);
-      if (own === undefined) asked.set(node, [vnode]);
-      else own.push(vnode);
+    for (const { node } of selectMinimalContacts(candidates, requirement)) {
+      const nodeVnodes = plan.get(node);
+      if (nodeVnodes === undefined) plan.set(node, [vnode]);
+      else nodeVnodes.push(vnode);
     }
   }
-  for (const own of asked.values()) own.sort((a, b) => a - b);
-  return asked;
+  for (const nodeVnodes of plan.values()) nodeVnodes.sort((a, b) => a - b);
+  return plan;
 }
 
 /**
@@ -168,84 +179,85 @@ function coverage(
  * each additional node reads up to a full page. Fallbacks stay last, because they hold only the
  * writes that primaries missed.
  */
-function askedFirst(contacts: readonly Contact[], asked: Coverage): readonly Contact[] {
+function preferPlannedNodes(contacts: readonly Contact[], plan: Coverage): readonly Contact[] {
   const primaries = contacts.filter(({ role }) => role === "primary");
   const centres = [...new Set(primaries.map(({ dc }) => dc))];
   const ordered = centres.flatMap((centre) => {
-    const near = primaries.filter(({ dc }) => dc === centre);
-    const isAsked = ({ node }: Contact): boolean => asked.has(node);
-    return [...near.filter(isAsked), ...near.filter((contact) => !isAsked(contact))];
+    const inCentre = primaries.filter(({ dc }) => dc === centre);
+    const isPlanned = ({ node }: Contact): boolean => plan.has(node);
+    return [...inCentre.filter(isPlanned), ...inCentre.filter((contact) => !isPlanned(contact))];
   });
   return [...ordered, ...contacts.filter(({ role }) => role !== "primary")];
 }
 
 /** Whether the vnodes have enough replicas without the failed nodes. */
-function isSpare(
+function hasEnoughReplicas(
   vnodes: readonly number[],
-  { need, contactsOf }: ScanParts,
+  { requirement, getContacts }: ScanParams,
   failed: ReadonlyMap<NodeId, Status>,
 ): boolean {
   return vnodes.every((vnode) => {
-    const left = contactsOf(vnode).filter(({ node }) => !failed.has(node));
-    return new QuorumCount(need, left).state !== "impossible";
+    const candidates = getContacts(vnode).filter(({ node }) => !failed.has(node));
+    return new QuorumCount(requirement, candidates).state !== "impossible";
   });
 }
 
 /** Returns the error code for too few available replicas. */
-function codeOf(failures: readonly Status[]): ClusterErrorCode {
+function chooseErrorCode(failures: readonly Status[]): ClusterErrorCode {
   if (failures.includes(Status.epoch)) return "CLUSTER_EPOCH";
   return failures.length === 0 ? "CLUSTER_UNAVAILABLE" : "CLUSTER_QUORUM";
 }
 
-async function askPart(
+async function requestPart(
   self: NodeContext,
   local: LocalKeyspace,
-  { message, deadlineMs }: ScanParts,
-  { node, vnodes: all, trySpare }: Pick<PartAsked, "node" | "vnodes" | "trySpare">,
-): Promise<PartFound> {
+  { message, deadlineMs }: ScanParams,
+  { node, vnodes: all, tryReplace }: Pick<PartRequestOptions, "node" | "vnodes" | "tryReplace">,
+): Promise<ScanPartResult> {
   const vnodes = self.runtime.probes.isPlanted("scan-part-short") ? all.slice(1) : all;
   if (node !== self.runtime.nodeId) {
-    return new PartRequest(self, local, { ...message, node, vnodes, deadlineMs, trySpare }).answer;
+    return new PartRequest(self, local, { ...message, node, vnodes, deadlineMs, tryReplace })
+      .answer;
   }
   try {
-    return await scanHere(local, { ...message, vnodes });
+    return await scanLocal(local, { ...message, vnodes });
   } catch {
-    return NO_PART;
+    return FAILED_SCAN_PART;
   }
 }
 
-interface PartAsked extends Pick<ScanMessage, "from" | "to" | "limit"> {
+interface PartRequestOptions extends Pick<ScanMessage, "from" | "to" | "limit"> {
   readonly node: NodeId;
   readonly vnodes: readonly number[];
   readonly deadlineMs: number;
   /** Called once if the response is late. Returns whether other replicas will take over. */
-  readonly trySpare: () => boolean;
+  readonly tryReplace: () => boolean;
 }
 
 /**
  * The fraction of the remaining time after which a response is late. By default a client gives up
  * on a coordinator after a fifth of that time.
  */
-const PATIENCE_SHARE = 0.1;
+const LATE_FRACTION = 0.1;
 
 /** A request to another node for its part of a scan. */
 class PartRequest implements OpenRequest {
-  readonly answer: Promise<PartFound>;
+  readonly answer: Promise<ScanPartResult>;
   readonly #node: NodeContext;
   readonly #deadlineMs: number;
-  readonly #trySpare: () => boolean;
-  #patienceEndMs: number;
+  readonly #tryReplace: () => boolean;
+  #lateAfterMs: number;
   readonly #number: number;
-  #resolve: (found: PartFound) => void = () => {};
+  #resolve: (found: ScanPartResult) => void = () => {};
   #reject: (error: ClusterError) => void = () => {};
 
-  constructor(self: NodeContext, local: LocalKeyspace, asked: PartAsked) {
-    const { node, deadlineMs, trySpare, from, to, limit, vnodes } = asked;
+  constructor(self: NodeContext, local: LocalKeyspace, options: PartRequestOptions) {
+    const { node, deadlineMs, tryReplace, from, to, limit, vnodes } = options;
     const nowMs = self.runtime.clock.nowMs();
     this.#node = self;
     this.#deadlineMs = deadlineMs;
-    this.#trySpare = trySpare;
-    this.#patienceEndMs = nowMs + PATIENCE_SHARE * (deadlineMs - nowMs);
+    this.#tryReplace = tryReplace;
+    this.#lateAfterMs = nowMs + LATE_FRACTION * (deadlineMs - nowMs);
     this.answer = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
@@ -264,7 +276,7 @@ class PartRequest implements OpenRequest {
     });
   }
 
-  onAnswer(_from: NodeId, message: ReplicaAnswer): void {
+  onResponse(_from: NodeId, message: ReplicaResponse): void {
     if (message.kind !== Kind.scanPartAnswer) return;
     this.#node.requests.close(this.#number);
     this.#resolve(message);
@@ -272,11 +284,11 @@ class PartRequest implements OpenRequest {
 
   onTick(nowMs: number): void {
     if (nowMs < this.#deadlineMs) {
-      if (nowMs < this.#patienceEndMs) return;
-      this.#patienceEndMs = Number.POSITIVE_INFINITY;
-      if (!this.#trySpare()) return;
+      if (nowMs < this.#lateAfterMs) return;
+      this.#lateAfterMs = Number.POSITIVE_INFINITY;
+      if (!this.#tryReplace()) return;
       this.#node.requests.close(this.#number);
-      this.#resolve(NO_PART);
+      this.#resolve(FAILED_SCAN_PART);
       return;
     }
     this.#node.requests.close(this.#number);
@@ -285,7 +297,7 @@ class PartRequest implements OpenRequest {
   }
 
   onEnd(code: EndCode): void {
-    this.#reject(new ClusterError(code, END_TEXTS[code]));
+    this.#reject(new ClusterError(code, REQUEST_END_MESSAGES[code]));
   }
 }
 
@@ -295,7 +307,7 @@ function mergeParts(
   parts: readonly Part[],
   { limit }: Pick<ScanMessage, "limit">,
   probes: NodeProbes,
-): Omit<ScanFound, "answeredBy"> {
+): Omit<ScanPage, "answeredBy"> {
   const end = parts
     .filter(({ hasMore }) => hasMore && !probes.isPlanted("scan-beyond-parts"))
     .map(({ keys }) => keys.at(-1)!)
@@ -303,39 +315,45 @@ function mergeParts(
       (first, key) => (first === undefined || Buffer.compare(key, first) < 0 ? key : first),
       undefined,
     );
-  const places = parts.map(() => 0);
+  const positions = parts.map(() => 0);
   const entries: ManyEntry[] = [];
   for (;;) {
-    const key = smallest(parts, places);
+    const key = findSmallestKey(parts, positions);
     if (key === undefined) break;
     if (end !== undefined && Buffer.compare(key, end) > 0) break;
     if (entries.length === limit) {
       const isSkipped = probes.isPlanted("scan-skips-a-key");
       const isRepeated = probes.isPlanted("scan-repeats-a-key");
-      const next = isRepeated ? entries.at(-1)!.key : isSkipped ? after(key) : key;
+      const next = isRepeated ? entries.at(-1)!.key : isSkipped ? computeSuccessorKey(key) : key;
       return { entries, next };
     }
-    const { values, context } = foundIn(policy, mergeKey(parts, places, key, policy, probes));
+    const { values, context } = extractValuesAndContext(
+      policy,
+      mergeKey(parts, positions, key, policy, probes),
+    );
     if (values.length > 0) entries.push({ key, values, context });
   }
-  return { entries, next: end === undefined ? undefined : after(end) };
+  return { entries, next: end === undefined ? undefined : computeSuccessorKey(end) };
 }
 
-function isPrimaryOf(topology: Topology, vnode: number, node: NodeId): boolean {
-  return topology.contactsOf(vnode).some((it) => it.node === node && it.role === "primary");
+function isPrimaryForVnode(topology: Topology, vnode: number, node: NodeId): boolean {
+  return topology.contactsOf(vnode).some((item) => item.node === node && item.role === "primary");
 }
 
-function rolesOf(parts: readonly Part[], self: NodeContext): AnsweredBy {
-  const primaries = new Set(parts.filter((it) => it.isPrimary).map(({ node }) => node));
+function summariseResponders(parts: readonly Part[], self: NodeContext): AnsweredBy {
+  const primaries = new Set(parts.filter((item) => item.isPrimary).map(({ node }) => node));
   const fallbacks = new Set(parts.map(({ node }) => node).filter((node) => !primaries.has(node)));
-  const dcs = self.dcsOf(parts.map(({ node }) => node));
+  const dcs = self.listDataCentres(parts.map(({ node }) => node));
   return { primaries: [...primaries], fallbacks: [...fallbacks], dcs };
 }
 
-function smallest(parts: readonly Part[], places: readonly number[]): Uint8Array | undefined {
+function findSmallestKey(
+  parts: readonly Part[],
+  positions: readonly number[],
+): Uint8Array | undefined {
   let found: Uint8Array | undefined;
   parts.forEach(({ keys }, part) => {
-    const key = keys[places[part]!];
+    const key = keys[positions[part]!];
     if (key === undefined) return;
     if (found === undefined || Buffer.compare(key, found) < 0) found = key;
   });
@@ -345,22 +363,22 @@ function smallest(parts: readonly Part[], places: readonly number[]): Uint8Array
 /** Merges the key's versions from all parts, and advances each part's position past the key. */
 function mergeKey(
   parts: readonly Part[],
-  places: number[],
+  positions: number[],
   key: Uint8Array,
   policy: LocalKeyspace["policy"],
   probes: NodeProbes,
 ): Uint8Array {
   let merged: Uint8Array | undefined;
   parts.forEach(({ keys, versions }, part) => {
-    const place = places[part]!;
-    const here = keys[place];
-    if (here === undefined || Buffer.compare(here, key) !== 0) return;
-    places[part] = place + 1;
-    const held = versions[place]!;
-    if (merged === undefined) merged = held;
+    const position = positions[part]!;
+    const current = keys[position];
+    if (current === undefined || Buffer.compare(current, key) !== 0) return;
+    positions[part] = position + 1;
+    const encoded = versions[position]!;
+    if (merged === undefined) merged = encoded;
     else if (probes.isPlanted("scan-first-set")) return;
-    else if (Buffer.compare(merged, held) !== 0) {
-      merged = policy.encode(policy.merge(policy.decode(merged), policy.decode(held)));
+    else if (Buffer.compare(merged, encoded) !== 0) {
+      merged = policy.encode(policy.merge(policy.decode(merged), policy.decode(encoded)));
     }
   });
   assert(merged !== undefined, "at least one part must have the key");
@@ -368,7 +386,7 @@ function mergeKey(
 }
 
 /** Returns the next possible key in bytewise order. */
-function after(key: Uint8Array): Uint8Array {
+function computeSuccessorKey(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
@@ -377,7 +395,7 @@ function after(key: Uint8Array): Uint8Array {
 /** The approximate size limit of one node's part, in bytes. */
 const BYTES_MAX = 4 * 1024 * 1024;
 
-export interface PartFound {
+export interface ScanPartResult {
   readonly status: Status;
   readonly keys: readonly Uint8Array[];
   readonly versions: readonly Uint8Array[];
@@ -385,27 +403,32 @@ export interface PartFound {
   readonly hasMore: boolean;
 }
 
-export const NO_PART: PartFound = { status: Status.failed, keys: [], versions: [], hasMore: false };
+export const FAILED_SCAN_PART: ScanPartResult = {
+  status: Status.failed,
+  keys: [],
+  versions: [],
+  hasMore: false,
+};
 
 /**
  * Returns this node's part of a scan: its keys in some vnodes, in order, up to the limits.
  * @throws EngineError when the engine cannot read, or is not ordered
  */
-export async function scanHere(
+export async function scanLocal(
   local: LocalKeyspace,
   { from, to, limit, vnodes }: Pick<ScanPartMessage, "from" | "to" | "limit" | "vnodes">,
-): Promise<PartFound> {
+): Promise<ScanPartResult> {
   const { replica, topology, completeness } = local;
-  if (!completeness.isWhole) {
+  if (!completeness.isComplete) {
     completeness.readsRefused++;
-    return { ...NO_PART, status: Status.rebuilding };
+    return { ...FAILED_SCAN_PART, status: Status.rebuilding };
   }
-  const wanted = new Set(vnodes);
+  const requested = new Set(vnodes);
   const keys: Uint8Array[] = [];
   const versions: Uint8Array[] = [];
   let bytes = 0;
   // If all vnodes are requested, no key is skipped, so the engine can stop at the limit.
-  const isAll = wanted.size === topology.ring.tokens.length;
+  const isAll = requested.size === topology.ring.tokens.length;
   const cursor = replica.scan({
     gte: from,
     ...(to === undefined ? {} : { lt: to }),
@@ -417,14 +440,14 @@ export async function scanHere(
       if (chunk === undefined) return { status: Status.ok, keys, versions, hasMore: false };
       for (let i = 0; i < chunk.count; i++) {
         const key = chunk.key(i);
-        if (!isAll && !wanted.has(topology.vnodeOf(key))) continue;
+        if (!isAll && !requested.has(topology.vnodeOf(key))) continue;
         if (keys.length === limit || bytes > BYTES_MAX) {
           return { status: Status.ok, keys, versions, hasMore: true };
         }
-        const held = replica.shared(chunk.value(i)).slice();
+        const encoded = replica.extractVersions(chunk.value(i)).slice();
         keys.push(key.slice());
-        versions.push(held);
-        bytes += key.length + held.length;
+        versions.push(encoded);
+        bytes += key.length + encoded.length;
       }
     }
   } finally {

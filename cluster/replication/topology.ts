@@ -13,7 +13,7 @@ import assert from "node:assert";
 import { ClusterError } from "../errors.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { NodeContext } from "../node-context.ts";
-import { type Ownership, refined, ringsOf } from "../ownership/ownership.ts";
+import { getActiveRings, type Ownership, refineRing } from "../ownership/ownership.ts";
 import { activeList, fallbacksOf, PreferenceLists } from "../ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../ring/ring.ts";
 import type { NodeId } from "../runtime.ts";
@@ -70,23 +70,23 @@ export class Topology {
 
   /** Returns the targets of a write: the primaries in preference order, then the pending nodes. */
   contactsOf(vnode: number): readonly Contact[] {
-    return this.#of(vnode).all;
+    return this.#getVnodeContacts(vnode).all;
   }
 
   /** Returns the targets of a read: the primaries in preference order. */
   primariesOf(key: Uint8Array): readonly Contact[] {
-    return this.#of(this.vnodeOf(key)).primaries;
+    return this.#getVnodeContacts(this.vnodeOf(key)).primaries;
   }
 
   /**
    * Returns all other nodes that own a vnode, in the order in which they would act as fallbacks.
    */
   fallbacks(vnode: number): readonly NodeId[] {
-    const known = this.#fallbacks[vnode];
-    if (known !== undefined) return known;
-    const made = fallbacksOf(this.ring, vnode, this.#lists.at(vnode));
-    this.#fallbacks[vnode] = made;
-    return made;
+    const cached = this.#fallbacks[vnode];
+    if (cached !== undefined) return cached;
+    const created = fallbacksOf(this.ring, vnode, this.#lists.at(vnode));
+    this.#fallbacks[vnode] = created;
+    return created;
   }
 
   /** Returns all other nodes that are primaries for some key for which `node` is a primary too. */
@@ -105,21 +105,24 @@ export class Topology {
     return this.#dcs.get(node);
   }
 
-  #of(vnode: number): VnodeContacts {
+  #getVnodeContacts(vnode: number): VnodeContacts {
     const known = this.#contacts[vnode];
     if (known !== undefined) return known;
     const { nodes } = this.#lists.at(vnode);
     const primaries = nodes.map((node) => this.#primaryContacts.get(node)!);
-    const coming = new Set(this.#pending(vnode));
-    for (const node of nodes) coming.delete(node);
-    const pending = Array.from(coming, (node): Contact => {
+    const pendingNodes = new Set(this.#pending(vnode));
+    for (const node of nodes) pendingNodes.delete(node);
+    const pending = Array.from(pendingNodes, (node): Contact => {
       const dc = this.#dcs.get(node);
       assert(dc !== undefined, `I2: unknown pending node ${node}`);
       return { node, dc, role: "pending" };
     });
-    const made = { primaries, all: pending.length === 0 ? primaries : [...primaries, ...pending] };
-    this.#contacts[vnode] = made;
-    return made;
+    const created = {
+      primaries,
+      all: pending.length === 0 ? primaries : [...primaries, ...pending],
+    };
+    this.#contacts[vnode] = created;
+    return created;
   }
 }
 
@@ -131,11 +134,11 @@ export class Topology {
  *         later rings, in which the data centre's nodes may have been lost.
  */
 export function topologyOf(ownership: Ownership, keyspace: Keyspace): Topology {
-  const { reads, writes } = ringsOf(ownership);
+  const { reads, writes } = getActiveRings(ownership);
   if (ownership.epoch === ownership.firstEpoch) checkCentres(reads, keyspace);
   if (writes === undefined) return new Topology(reads, keyspace);
-  const ring = refined(reads, writes.tokens);
-  const lists = new PreferenceLists(refined(writes, reads.tokens), keyspace.replicas);
+  const ring = refineRing(reads, writes.tokens);
+  const lists = new PreferenceLists(refineRing(writes, reads.tokens), keyspace.replicas);
   // From the `switch` step on, nodes that are gone serve no reads, so they need no writes either.
   const gone = new Set(ownership.step === "switch" ? ownership.change!.gone : []);
   const pending = (vnode: number): readonly NodeId[] => {
@@ -180,22 +183,22 @@ export class ContactLists {
     this.#node = self;
   }
 
-  toRead(topology: Topology, vnode: number): readonly Contact[] {
-    const primaries = this.#primariesOf(topology, vnode);
+  getReadContacts(topology: Topology, vnode: number): readonly Contact[] {
+    const primaries = this.#getNearestPrimaries(topology, vnode);
     if (this.#areUp(primaries)) return primaries;
-    return this.#active(topology, vnode, primaries).contacts;
+    return this.#selectLiveContacts(topology, vnode, primaries).contacts;
   }
 
   /**
    * @param isAny whether a local hint suffices, so that this node is the fallback if no other is up
    */
-  toWrite(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
-    const all = this.#writersOf(topology, vnode);
+  getWriteContacts(topology: Topology, vnode: number, isAny: boolean): WriteContacts {
+    const all = this.#getAllWriteContacts(topology, vnode);
     if (this.#areUp(all.contacts)) return all;
-    const primaries = this.#primariesOf(topology, vnode);
-    const active = this.#active(topology, vnode, primaries);
+    const primaries = this.#getNearestPrimaries(topology, vnode);
+    const active = this.#selectLiveContacts(topology, vnode, primaries);
     const pending = all.contacts.filter(({ role }) => role === "pending");
-    const contacts = [...active.contacts, ...pending.filter((it) => this.#isUp(it.node))];
+    const contacts = [...active.contacts, ...pending.filter((contact) => this.#isUp(contact.node))];
     const { nodeId } = this.#node.runtime;
     if (isAny && active.contacts.length === 0) {
       const standsInFor = primaries[0]!.node;
@@ -205,20 +208,24 @@ export class ContactLists {
     return { contacts, down: active.down };
   }
 
-  #active(topology: Topology, vnode: number, primaries: readonly Contact[]): WriteContacts {
+  #selectLiveContacts(
+    topology: Topology,
+    vnode: number,
+    primaries: readonly Contact[],
+  ): WriteContacts {
     const up = primaries.filter(({ node }) => this.#isUp(node));
     const down = primaries.filter((contact) => !up.includes(contact)).map(({ node }) => node);
     const isStrict = topology.keyspace.quorum === "strict";
-    const isMistaken = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
-    if (isStrict && !isMistaken) return { contacts: up, down };
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
+    if (isStrict && !isBugPlanted) return { contacts: up, down };
     const list = { nodes: primaries.map(({ node }) => node), missing: NONE };
     const active = activeList(topology.ring, vnode, list, (node) => this.#isUp(node));
-    const standIns: Contact[] = [];
+    const fallbacks: Contact[] = [];
     for (const { node, standsInFor } of active.replicas) {
       if (standsInFor === undefined) continue;
-      standIns.push({ node, dc: topology.dcOf(node)!, role: "fallback", standsInFor });
+      fallbacks.push({ node, dc: topology.dcOf(node)!, role: "fallback", standsInFor });
     }
-    return { contacts: [...up, ...standIns], down: active.unfilled };
+    return { contacts: [...up, ...fallbacks], down: active.unfilled };
   }
 
   #areUp(contacts: readonly Contact[]): boolean {
@@ -230,25 +237,25 @@ export class ContactLists {
     return node === this.#node.runtime.nodeId || this.#node.liveness.isUp(node);
   }
 
-  #primariesOf(topology: Topology, vnode: number): readonly Contact[] {
-    const lists = memo(this.#primaries, topology);
-    return (lists[vnode] ??= this.#nearestFirst(
+  #getNearestPrimaries(topology: Topology, vnode: number): readonly Contact[] {
+    const lists = getCachedLists(this.#primaries, topology);
+    return (lists[vnode] ??= this.#sortByDistance(
       topology.contactsOf(vnode).filter(({ role }) => role === "primary"),
     ));
   }
 
-  #writersOf(topology: Topology, vnode: number): WriteContacts {
-    const lists = memo(this.#writers, topology);
+  #getAllWriteContacts(topology: Topology, vnode: number): WriteContacts {
+    const lists = getCachedLists(this.#writers, topology);
     return (lists[vnode] ??= {
       contacts: [
-        ...this.#primariesOf(topology, vnode),
+        ...this.#getNearestPrimaries(topology, vnode),
         ...topology.contactsOf(vnode).filter(({ role }) => role === "pending"),
       ],
       down: NONE,
     });
   }
 
-  #nearestFirst(contacts: readonly Contact[]): readonly Contact[] {
+  #sortByDistance(contacts: readonly Contact[]): readonly Contact[] {
     const { dc, runtime } = this.#node;
     const distance = (contact: Contact): number => {
       if (contact.node === runtime.nodeId) return 0;
@@ -258,7 +265,7 @@ export class ContactLists {
   }
 }
 
-function memo<T>(
+function getCachedLists<T>(
   lists: WeakMap<Topology, (T | undefined)[]>,
   topology: Topology,
 ): (T | undefined)[] {

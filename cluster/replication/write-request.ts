@@ -27,11 +27,16 @@ import type { NodeContext } from "../node-context.ts";
 import type { NodeId } from "../runtime.ts";
 import type { Context } from "../versioning/codec.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
-import { type Asker, Kind, Status } from "../wire/message.ts";
-import type { Contact, QuorumNeed } from "./consistency.ts";
-import { QuorumCount, tooFewUp } from "./quorum-count.ts";
-import { coordinateHere, keepHere, type LocalKeyspace, mergeHere } from "./replica.ts";
-import { END_TEXTS, type EndCode, type OpenRequest, type ReplicaAnswer } from "./request-table.ts";
+import { Kind, type Requester, Status } from "../wire/message.ts";
+import type { Contact, QuorumRequirement } from "./consistency.ts";
+import { describeTooFewReplicasUp, QuorumCount } from "./quorum-count.ts";
+import { coordinateLocal, type LocalKeyspace, mergeLocal, storeHintedCopy } from "./replica.ts";
+import {
+  type EndCode,
+  type OpenRequest,
+  REQUEST_END_MESSAGES,
+  type ReplicaResponse,
+} from "./request-table.ts";
 
 /** A coordinator abandons a write after this time, even if the client's timeout is longer. */
 export const LONGEST_WRITE_MS = 10_000;
@@ -43,7 +48,7 @@ export interface WriteListener {
   writeFailed(request: WriteRequest, error: ClusterError): void;
 }
 
-interface WriteParts {
+interface WriteParams {
   readonly key: Uint8Array;
   /** Undefined for a delete. */
   readonly value: Uint8Array | undefined;
@@ -55,18 +60,18 @@ interface WriteParts {
   readonly contacts: readonly Contact[];
   /** Primaries that are not among the contacts. */
   readonly down: readonly NodeId[];
-  readonly need: QuorumNeed;
+  readonly requirement: QuorumRequirement;
   readonly deadlineMs: number;
   readonly listener: WriteListener;
   /** The recipient of the response, which echoes the attempt number. */
-  readonly from: Asker;
+  readonly from: Requester;
   readonly attempt: number;
   /** Whether the response should include the key's values after the write. */
   readonly wantsValues: boolean;
 }
 
 /** A replica that does not create the version within this fraction of the timeout is skipped. */
-const PATIENCE_SHARE = 0.3;
+const COORDINATE_TIMEOUT_FRACTION = 0.3;
 
 /** `coordinating` is step 2, `replicating` step 3, and `after` follows the response of step 4. */
 const Phase = { coordinating: 0, replicating: 1, after: 2, closed: 3 } as const;
@@ -74,7 +79,7 @@ type Phase = (typeof Phase)[keyof typeof Phase];
 
 export class WriteRequest implements OpenRequest {
   /** The parameters of the write. */
-  readonly parts: WriteParts;
+  readonly parts: WriteParams;
   readonly local: LocalKeyspace;
   readonly #node: NodeContext;
   readonly #count: QuorumCount;
@@ -82,19 +87,19 @@ export class WriteRequest implements OpenRequest {
   #number = 0;
   /** The contact that is currently to create the version, and when that request was sent. */
   #chosen = -1;
-  #askedMs = 0;
-  #patienceMs = 0;
+  #sentMs = 0;
+  #coordinateTimeoutMs = 0;
   /** A bit mask of the contacts that were sent a request to create the version. */
   #tried = 0;
   #versions: Uint8Array | undefined;
   /** A bit mask of the contacts that may have created the version. */
-  #mayHaveIt = 0;
+  #mayHaveStored = 0;
 
-  constructor(self: NodeContext, local: LocalKeyspace, parts: WriteParts) {
+  constructor(self: NodeContext, local: LocalKeyspace, params: WriteParams) {
     this.#node = self;
     this.local = local;
-    this.parts = parts;
-    this.#count = new QuorumCount(parts.need, parts.contacts);
+    this.parts = params;
+    this.#count = new QuorumCount(params.requirement, params.contacts);
   }
 
   /** Begins with step 2, because the caller has already chosen the contacts. */
@@ -103,20 +108,26 @@ export class WriteRequest implements OpenRequest {
     if (this.#count.state === "impossible") {
       this.#phase = Phase.closed;
       if (runtime.probes.isPlanted("refused-is-written")) {
-        coordinateHere(this.#node, this.local, { ...this.parts, standsInFor: undefined }, () => {});
+        coordinateLocal(
+          this.#node,
+          this.local,
+          { ...this.parts, standsInFor: undefined },
+          () => {},
+        );
       }
-      this.#tellFailed("CLUSTER_UNAVAILABLE", tooFewUp(this.#count));
+      this.#notifyFailure("CLUSTER_UNAVAILABLE", describeTooFewReplicasUp(this.#count));
       return;
     }
     this.#number = requests.open(this);
     const ownIndex = this.parts.contacts.findIndex(
       ({ node, role }) => node === runtime.nodeId && role !== "pending",
     );
-    this.#patienceMs = PATIENCE_SHARE * (this.parts.deadlineMs - runtime.clock.nowMs());
+    this.#coordinateTimeoutMs =
+      COORDINATE_TIMEOUT_FRACTION * (this.parts.deadlineMs - runtime.clock.nowMs());
     this.#coordinate(Math.max(0, ownIndex));
   }
 
-  onAnswer(from: NodeId, message: ReplicaAnswer): void {
+  onResponse(from: NodeId, message: ReplicaResponse): void {
     const index = this.parts.contacts.findIndex(({ node }) => node === from);
     if (index < 0) return;
     const { status } = message;
@@ -128,7 +139,10 @@ export class WriteRequest implements OpenRequest {
   onTick(nowMs: number, isCrowded: boolean): void {
     if (nowMs >= this.parts.deadlineMs || (isCrowded && this.#phase === Phase.after)) {
       this.#onDeadline();
-    } else if (this.#phase === Phase.coordinating && nowMs - this.#askedMs > this.#patienceMs) {
+    } else if (
+      this.#phase === Phase.coordinating &&
+      nowMs - this.#sentMs > this.#coordinateTimeoutMs
+    ) {
       this.#node.runtime.probes.mark("a silent replica was passed over");
       this.#coordinateElsewhere(false);
     }
@@ -136,9 +150,9 @@ export class WriteRequest implements OpenRequest {
 
   onEnd(code: EndCode): void {
     const isOpen = this.#phase < Phase.after;
-    if (code === "CLUSTER_EPOCH" && this.#phase !== Phase.coordinating) this.#hintTheSilent();
+    if (code === "CLUSTER_EPOCH" && this.#phase !== Phase.coordinating) this.#hintUnacknowledged();
     this.#phase = Phase.closed;
-    if (isOpen) this.#tellFailed(code, END_TEXTS[code]);
+    if (isOpen) this.#notifyFailure(code, REQUEST_END_MESSAGES[code]);
   }
 
   answeredBy(): ReturnType<QuorumCount["answeredBy"]> {
@@ -151,13 +165,13 @@ export class WriteRequest implements OpenRequest {
     const { key, value, contextBytes, id } = this.parts;
     const { node, standsInFor } = this.parts.contacts[index]!;
     this.#chosen = index;
-    this.#askedMs = runtime.clock.nowMs();
+    this.#sentMs = runtime.clock.nowMs();
     this.#tried |= 1 << index;
-    this.#mayHaveIt |= 1 << index;
+    this.#mayHaveStored |= 1 << index;
     if (node === runtime.nodeId) {
       const { context } = this.parts;
       const write = { key, value, context, id, standsInFor };
-      coordinateHere(this.#node, this.local, write, (status, versions) =>
+      coordinateLocal(this.#node, this.local, write, (status, versions) =>
         this.#onCoordinated(index, status, versions),
       );
       return;
@@ -190,13 +204,13 @@ export class WriteRequest implements OpenRequest {
     this.#count.succeed(index);
     this.#replicate(index);
     if (this.#node.runtime.probes.isPlanted("ack-after-one")) this.#finish();
-    this.#goOn();
+    this.#advance();
   }
 
   #onRefused(index: number, status: Status): void {
     if (index !== this.#chosen) return;
     // A replica whose disk failed may have stored the write (I3).
-    if (status !== Status.failed) this.#mayHaveIt &= ~(1 << index);
+    if (status !== Status.failed) this.#mayHaveStored &= ~(1 << index);
     if (status === Status.siblings) this.#fail("CLUSTER_SIBLINGS", SIBLINGS_MESSAGE);
     else if (status === Status.clock) this.#fail("CLUSTER_CLOCK", CLOCK_MESSAGE);
     else {
@@ -217,7 +231,7 @@ export class WriteRequest implements OpenRequest {
       this.#coordinate(next);
     } else {
       // All contacts are unresponsive, so only the deadline can end the request.
-      this.#askedMs = Number.POSITIVE_INFINITY;
+      this.#sentMs = Number.POSITIVE_INFINITY;
     }
   }
 
@@ -236,34 +250,34 @@ export class WriteRequest implements OpenRequest {
       const { node, standsInFor } = contacts[i]!;
       if (node === runtime.nodeId) {
         const write = { key, versions, standsInFor };
-        mergeHere(this.#node, this.local, write, (status) => this.#onMerged(i, status));
+        mergeLocal(this.#node, this.local, write, (status) => this.#onMerged(i, status));
       } else {
         const kind = Kind.merge;
         this.#node.send(node, { kind, number, epoch, keyspace, key, versions, standsInFor });
       }
     }
-    for (const target of this.parts.down) this.#hint(target);
+    for (const target of this.parts.down) this.#storeHint(target);
   }
 
   #onMerged(index: number, status: Status): void {
     if (this.#phase !== Phase.replicating && this.#phase !== Phase.after) return;
     if (status === Status.ok) this.#count.succeed(index);
     else this.#count.fail(index, status);
-    this.#goOn();
+    this.#advance();
   }
 
-  #goOn(): void {
+  #advance(): void {
     const { state } = this.#count;
     if (this.#phase === Phase.replicating) {
       if (state === "met") this.#finish();
       else if (state === "impossible") {
-        this.#hintTheSilent();
+        this.#hintUnacknowledged();
         this.#failQuorum();
         return;
       }
     }
     if (this.#phase === Phase.after && this.#count.isSettled) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
       this.#close();
     }
   }
@@ -277,58 +291,58 @@ export class WriteRequest implements OpenRequest {
 
   #onDeadline(): void {
     if (this.#phase === Phase.after) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
       this.#close();
       return;
     }
     if (this.#phase === Phase.replicating) {
-      this.#hintTheSilent();
+      this.#hintUnacknowledged();
       if (this.#node.runtime.probes.isPlanted("hints-count")) {
         this.#finish();
         this.#close();
         return;
       }
     }
-    const shortfall = this.#count.shortfall();
-    const cure = "read the key to check the outcome, or retry with the same request id";
-    const message = `the write timed out with responses from ${shortfall}; ${cure}`;
+    const shortfall = this.#count.describeShortfall();
+    const advice = "read the key to check the outcome, or retry with the same request id";
+    const message = `the write timed out with responses from ${shortfall}; ${advice}`;
     this.#fail("CLUSTER_TIMEOUT", message);
   }
 
   /** Stores hints for the primaries that have not acknowledged the write (step 5). */
-  #hintTheSilent(): void {
+  #hintUnacknowledged(): void {
     const { contacts } = this.parts;
     for (let i = 0; i < contacts.length; i++) {
       const { node, role, standsInFor } = contacts[i]!;
       if (this.#count.hasSucceeded(i)) continue;
-      if (role === "primary") this.#hint(node);
-      else if (standsInFor !== undefined) this.#hint(standsInFor);
+      if (role === "primary") this.#storeHint(node);
+      else if (standsInFor !== undefined) this.#storeHint(standsInFor);
     }
   }
 
   /** Stores the write and a hint locally for a primary. This does not count towards the quorum. */
-  #hint(target: NodeId): void {
+  #storeHint(target: NodeId): void {
     const { nodeId, probes } = this.#node.runtime;
     if (target === nodeId || probes.isPlanted("no-hints")) return;
     const { key, contacts } = this.parts;
-    const isOurs = contacts.some(({ node }) => node === nodeId);
+    const isOwner = contacts.some(({ node }) => node === nodeId);
     const hinted = { key, versions: this.#versions!, standsInFor: target };
-    keepHere(this.#node, this.local, hinted, isOurs);
+    storeHintedCopy(this.#node, this.local, hinted, isOwner);
   }
 
   #failQuorum(): void {
-    const { code, message } = this.#count.failure();
+    const { code, message } = this.#count.describeFailure();
     this.#fail(code, message);
   }
 
   #fail(code: ClusterErrorCode, message: string): void {
     this.#close();
-    this.#tellFailed(code, message);
+    this.#notifyFailure(code, message);
   }
 
-  #tellFailed(code: ClusterErrorCode, message: string): void {
-    const isMistaken = this.#node.runtime.probes.isPlanted("always-not-done");
-    const fate: WriteFate = this.#mayHaveIt !== 0 && !isMistaken ? "unknown" : "not-done";
+  #notifyFailure(code: ClusterErrorCode, message: string): void {
+    const isBugPlanted = this.#node.runtime.probes.isPlanted("always-not-done");
+    const fate: WriteFate = this.#mayHaveStored !== 0 && !isBugPlanted ? "unknown" : "not-done";
     this.parts.listener.writeFailed(this, new ClusterError(code, message, { fate }));
   }
 

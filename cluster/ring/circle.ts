@@ -12,19 +12,19 @@
 import assert from "node:assert";
 
 /** Marks a slot that has no node. */
-export const NOBODY = -1;
+export const NO_NODE = -1;
 
 /** A conflict on one node costs this many rack conflicts, because one failure loses both copies. */
 const NODE_WEIGHT = 16;
 
-export interface CircleShape {
+export interface CircleConstraints {
   /** The rack of each node, as a number. */
   readonly racks: Int32Array;
   /** The minimum and maximum number of slots per node, both inclusive. */
-  readonly lows: Int32Array;
-  readonly highs: Int32Array;
+  readonly minCounts: Int32Array;
+  readonly maxCounts: Int32Array;
   /** The index of each slot's previous owner, or NO_NODE. */
-  readonly homes: Int32Array;
+  readonly previousOwners: Int32Array;
   /** The number of consecutive slots that should be on different nodes, at least 1. */
   readonly nodeWindow: number;
   /** The number of consecutive slots that should be in different racks, at least 1. */
@@ -39,7 +39,7 @@ export interface CircleScore {
 }
 
 export class Circle {
-  readonly shape: CircleShape;
+  readonly constraints: CircleConstraints;
   readonly size: number;
   readonly owners: Int32Array;
   readonly counts: Int32Array;
@@ -49,22 +49,22 @@ export class Circle {
   readonly #rackReach: number;
   readonly #racks: Int32Array;
 
-  constructor(shape: CircleShape, owners: Int32Array) {
-    this.shape = shape;
-    this.size = shape.homes.length;
+  constructor(constraints: CircleConstraints, owners: Int32Array) {
+    this.constraints = constraints;
+    this.size = constraints.previousOwners.length;
     assert.equal(owners.length, this.size);
     this.owners = owners;
-    this.counts = new Int32Array(shape.racks.length);
-    for (const owner of owners) if (owner !== NOBODY) this.counts[owner] = this.counts[owner]! + 1;
+    this.counts = new Int32Array(constraints.racks.length);
+    for (const owner of owners) if (owner !== NO_NODE) this.counts[owner] = this.counts[owner]! + 1;
     // A window longer than the circle would make a slot its own neighbour.
-    this.#nodeReach = Math.min(shape.nodeWindow, this.size);
-    this.#rackReach = Math.min(shape.rackWindow, this.size);
+    this.#nodeReach = Math.min(constraints.nodeWindow, this.size);
+    this.#rackReach = Math.min(constraints.rackWindow, this.size);
     this.#reach = Math.max(this.#nodeReach, this.#rackReach) - 1;
-    this.#racks = shape.racks;
+    this.#racks = constraints.racks;
   }
 
   /** Returns the weighted conflicts that the slot would have if `node` held it. */
-  conflictAt(slot: number, node: number): number {
+  computeConflicts(slot: number, node: number): number {
     const { owners, size } = this;
     const racks = this.#racks;
     const rack = racks[node]!;
@@ -93,33 +93,33 @@ export class Circle {
   /** Assigns the slot to a node and updates the counts (I1). */
   assign(slot: number, node: number): void {
     const old = this.owners[slot]!;
-    if (old !== NOBODY) this.counts[old] = this.counts[old]! - 1;
-    if (node !== NOBODY) this.counts[node] = this.counts[node]! + 1;
+    if (old !== NO_NODE) this.counts[old] = this.counts[old]! - 1;
+    if (node !== NO_NODE) this.counts[node] = this.counts[node]! + 1;
     this.owners[slot] = node;
   }
 
   /**
    * Returns 1 if `node` would take the slot from a previous owner that is still on the ring (I2).
    */
-  moveCost(slot: number, node: number): number {
-    const home = this.shape.homes[slot]!;
-    return home !== NOBODY && home !== node ? 1 : 0;
+  computeMoveCost(slot: number, node: number): number {
+    const previousOwner = this.constraints.previousOwners[slot]!;
+    return previousOwner !== NO_NODE && previousOwner !== node ? 1 : 0;
   }
 
-  score(): CircleScore {
+  computeScore(): CircleScore {
     let conflicts = 0;
     let moves = 0;
     for (let slot = 0; slot < this.size; slot++) {
       const owner = this.owners[slot]!;
-      if (owner === NOBODY) continue;
-      conflicts += this.conflictAt(slot, owner);
-      moves += this.moveCost(slot, owner);
+      if (owner === NO_NODE) continue;
+      conflicts += this.computeConflicts(slot, owner);
+      moves += this.computeMoveCost(slot, owner);
     }
     return { conflicts: conflicts / 2, moves };
   }
 }
 
-export function isBetter(a: CircleScore, b: CircleScore): boolean {
+export function isBetterScore(a: CircleScore, b: CircleScore): boolean {
   return a.conflicts === b.conflicts ? a.moves < b.moves : a.conflicts < b.conflicts;
 }
 
@@ -130,41 +130,51 @@ export function isBetter(a: CircleScore, b: CircleScore): boolean {
 // evenly over the windows, because the sum is convex. Nodes and racks are considered separately, so
 // the best placement may be worse than this bound.
 
-export function scoreFloor(shape: CircleShape): CircleScore {
-  const { racks, lows, highs, homes, nodeWindow, rackWindow } = shape;
-  const byRack = (counts: Int32Array): Int32Array => {
+export function computeScoreLowerBound(constraints: CircleConstraints): CircleScore {
+  const { racks, minCounts, maxCounts, previousOwners, nodeWindow, rackWindow } = constraints;
+  const sumByRack = (counts: Int32Array): Int32Array => {
     const sums = new Int32Array(racks.reduce((most, rack) => Math.max(most, rack), -1) + 1);
     racks.forEach((rack, node) => {
       sums[rack] = sums[rack]! + counts[node]!;
     });
     return sums;
   };
-  const ofNodes = fewestPairs(lows, highs, homes.length, nodeWindow);
-  const ofRacks = fewestPairs(byRack(lows), byRack(highs), homes.length, rackWindow);
-  return { conflicts: NODE_WEIGHT * ofNodes + ofRacks, moves: fewestMoves(shape) };
+  const nodePairs = computeMinPairs(minCounts, maxCounts, previousOwners.length, nodeWindow);
+  const rackPairs = computeMinPairs(
+    sumByRack(minCounts),
+    sumByRack(maxCounts),
+    previousOwners.length,
+    rackWindow,
+  );
+  return { conflicts: NODE_WEIGHT * nodePairs + rackPairs, moves: computeMinMoves(constraints) };
 }
 
 /** Returns the fewest conflicting pairs for any counts within the bounds that add up to `size`. */
-function fewestPairs(lows: Int32Array, highs: Int32Array, size: number, window: number): number {
+function computeMinPairs(
+  minCounts: Int32Array,
+  maxCounts: Int32Array,
+  size: number,
+  window: number,
+): number {
   const length = Math.min(window, size);
-  const counts = lows.slice();
-  const costs = counts.map((count) => pairsOf(count, size, length));
-  let left = size - counts.reduce((sum, count) => sum + count, 0);
-  assert(left >= 0, "the minimum counts must not exceed the number of slots");
+  const counts = minCounts.slice();
+  const costs = counts.map((count) => countPairs(count, size, length));
+  let remaining = size - counts.reduce((sum, count) => sum + count, 0);
+  assert(remaining >= 0, "the minimum counts must not exceed the number of slots");
   // Costs are convex, so adding the cheapest slot first is optimal.
-  for (; left > 0; left--) {
-    let best = NOBODY;
-    let least = Number.POSITIVE_INFINITY;
+  for (; remaining > 0; remaining--) {
+    let best = NO_NODE;
+    let bestCost = Number.POSITIVE_INFINITY;
     for (let i = 0; i < counts.length; i++) {
-      if (counts[i]! >= highs[i]!) continue;
-      const more = pairsOf(counts[i]! + 1, size, length) - costs[i]!;
-      if (more >= least) continue;
+      if (counts[i]! >= maxCounts[i]!) continue;
+      const addedCost = countPairs(counts[i]! + 1, size, length) - costs[i]!;
+      if (addedCost >= bestCost) continue;
       best = i;
-      least = more;
+      bestCost = addedCost;
     }
-    assert(best !== NOBODY, "the maximum counts must cover all slots");
+    assert(best !== NO_NODE, "the maximum counts must cover all slots");
     counts[best] = counts[best]! + 1;
-    costs[best] = costs[best]! + least;
+    costs[best] = costs[best]! + bestCost;
   }
   return costs.reduce((sum, cost) => sum + cost, 0);
 }
@@ -172,25 +182,25 @@ function fewestPairs(lows: Int32Array, highs: Int32Array, size: number, window: 
 /**
  * Returns the fewest pairs, summed over all `size` windows, for a node or rack with `count` slots.
  */
-function pairsOf(count: number, size: number, length: number): number {
-  const each = Math.floor((count * length) / size);
-  const more = count * length - each * size;
-  return (size * each * (each - 1)) / 2 + more * each;
+function countPairs(count: number, size: number, length: number): number {
+  const perWindow = Math.floor((count * length) / size);
+  const remainder = count * length - perWindow * size;
+  return (size * perWindow * (perWindow - 1)) / 2 + remainder * perWindow;
 }
 
 /** Returns how many slots must be taken from nodes that stay on the ring, to satisfy the counts. */
-function fewestMoves({ homes, highs, lows }: CircleShape): number {
-  const held = new Int32Array(highs.length);
+function computeMinMoves({ previousOwners, maxCounts, minCounts }: CircleConstraints): number {
+  const held = new Int32Array(maxCounts.length);
   let free = 0;
-  for (const home of homes) {
-    if (home === NOBODY) free++;
-    else held[home] = held[home]! + 1;
+  for (const previousOwner of previousOwners) {
+    if (previousOwner === NO_NODE) free++;
+    else held[previousOwner] = held[previousOwner]! + 1;
   }
   let tooMany = 0;
   let missing = 0;
   held.forEach((count, node) => {
-    tooMany += Math.max(0, count - highs[node]!);
-    missing += Math.max(0, lows[node]! - count);
+    tooMany += Math.max(0, count - maxCounts[node]!);
+    missing += Math.max(0, minCounts[node]! - count);
   });
   return Math.max(tooMany, missing - free);
 }

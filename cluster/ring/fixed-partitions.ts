@@ -9,7 +9,7 @@
 //     (place-slots.ts), because the walk takes a data centre's replicas only from its own slots.
 
 import type { RandomStream } from "../runtime.ts";
-import { type CircleShape, NOBODY } from "./circle.ts";
+import { type CircleConstraints, NO_NODE } from "./circle.ts";
 import { placeSlots } from "./place-slots.ts";
 import {
   type PlacementRules,
@@ -20,10 +20,10 @@ import {
 } from "./ring.ts";
 import {
   type Centre,
-  centresOf,
+  countWindowViolations,
+  groupByDataCentre,
   type Placement,
   type RingStrategy,
-  windowViolations,
 } from "./strategy.ts";
 
 /** The maximum number of partitions in a ring. */
@@ -42,7 +42,7 @@ export function fixedPartitions(partitions: number): RingStrategy {
   return {
     name: "fixed-partitions",
     place: (current, nodes, rules, random) => place(partitions, current, nodes, rules, random),
-    violations: windowViolations,
+    violations: countWindowViolations,
   };
 }
 
@@ -66,15 +66,15 @@ function place(
     throw new RingError("RING_OPTIONS", message);
   }
   const weights = nodes.map(({ capacity }) => capacity);
-  const quotas = quotasOf(weights, partitions);
-  const homes = homesOf(current, nodes, partitions);
-  const centres = centresOf(nodes, rules).filter(({ members }) => members.length > 0);
-  const slots = centreSlots(centres, weights, homes, quotas);
+  const quotas = computeQuotas(weights, partitions);
+  const previousOwners = findPreviousOwners(current, nodes, partitions);
+  const centres = groupByDataCentre(nodes, rules).filter(({ members }) => members.length > 0);
+  const slots = assignCentreSlots(centres, weights, previousOwners, quotas);
   const owners = new Uint16Array(partitions);
   centres.forEach((centre, index) => {
-    const shape = shapeOf(centre, slots[index]!, homes, quotas);
-    if (shape.homes.length === 0) return;
-    const placed = placeSlots(shape, random.split(centre.name), centre.holdAll);
+    const constraints = createConstraints(centre, slots[index]!, previousOwners, quotas);
+    if (constraints.previousOwners.length === 0) return;
+    const placed = placeSlots(constraints, random.split(centre.name), centre.isFullyReplicated);
     placed.forEach((member, i) => {
       owners[slots[index]![i]!] = centre.members[member]!;
     });
@@ -86,58 +86,68 @@ function place(
 /**
  * Returns each slot's previous owner as an index into `nodes`, or NO_NODE if it has been removed.
  */
-function homesOf(
+function findPreviousOwners(
   current: Ring | undefined,
   nodes: readonly RingNode[],
   partitions: number,
 ): Int32Array {
-  if (current === undefined) return new Int32Array(partitions).fill(NOBODY);
-  const indexOf = new Map(nodes.map(({ id }, index) => [id, index]));
+  if (current === undefined) return new Int32Array(partitions).fill(NO_NODE);
+  const indexById = new Map(nodes.map(({ id }, index) => [id, index]));
   return Int32Array.from(current.owners, (owner) => {
-    return indexOf.get(current.nodes[owner]!.id) ?? NOBODY;
+    return indexById.get(current.nodes[owner]!.id) ?? NO_NODE;
   });
 }
 
 /** Returns the slots of each data centre, in ascending order (step 2). */
-function centreSlots(
+function assignCentreSlots(
   centres: readonly Centre[],
   weights: readonly number[],
-  homes: Int32Array,
+  previousOwners: Int32Array,
   quotas: Quotas,
 ): number[][] {
-  const centreOf = new Int32Array(weights.length);
-  const rackOf = new Int32Array(weights.length);
+  const centreByNode = new Int32Array(weights.length);
+  const rackByNode = new Int32Array(weights.length);
   centres.forEach(({ members, racks }, index) => {
     members.forEach((node, member) => {
-      centreOf[node] = index;
-      rackOf[node] = racks[member]!;
+      centreByNode[node] = index;
+      rackByNode[node] = racks[member]!;
     });
   });
   const racksApart = Int32Array.from(centres, (centre) => centre.racksApart);
-  const now = new Int32Array(centres.length);
-  for (const home of homes) if (home !== NOBODY) now[centreOf[home]!]!++;
+  const currentCounts = new Int32Array(centres.length);
+  for (const previousOwner of previousOwners)
+    if (previousOwner !== NO_NODE) currentCounts[centreByNode[previousOwner]!]!++;
   const sums = centres.map(({ members }) => members.reduce((sum, x) => sum + weights[x]!, 0));
-  const targets = nearestCounts(quotasOf(sums, homes.length), now, homes.length);
+  const targets = computeNearestCounts(
+    computeQuotas(sums, previousOwners.length),
+    currentCounts,
+    previousOwners.length,
+  );
   const slots: number[][] = centres.map(() => []);
-  slotCentres({ homes, centreOf, rackOf, racksApart, quotas }, targets).forEach((centre, slot) => {
-    slots[centre]!.push(slot);
-  });
+  chooseCentres({ previousOwners, centreByNode, rackByNode, racksApart, quotas }, targets).forEach(
+    (centre, slot) => {
+      slots[centre]!.push(slot);
+    },
+  );
   return slots;
 }
 
 /** Returns the constraints for step 3, with nodes numbered within their data centre. */
-function shapeOf(
+function createConstraints(
   centre: Centre,
   slots: readonly number[],
-  homes: Int32Array,
-  { lows, highs }: Quotas,
-): CircleShape {
-  const memberOf = new Map(centre.members.map((node, member) => [node, member]));
+  previousOwners: Int32Array,
+  { minCounts, maxCounts }: Quotas,
+): CircleConstraints {
+  const memberByNode = new Map(centre.members.map((node, member) => [node, member]));
   return {
     racks: centre.racks,
-    lows: Int32Array.from(centre.members, (node) => lows[node]!),
-    highs: Int32Array.from(centre.members, (node) => highs[node]!),
-    homes: Int32Array.from(slots, (slot) => memberOf.get(homes[slot]!) ?? NOBODY),
+    minCounts: Int32Array.from(centre.members, (node) => minCounts[node]!),
+    maxCounts: Int32Array.from(centre.members, (node) => maxCounts[node]!),
+    previousOwners: Int32Array.from(
+      slots,
+      (slot) => memberByNode.get(previousOwners[slot]!) ?? NO_NODE,
+    ),
     nodeWindow: centre.nodesApart,
     rackWindow: centre.racksApart,
   };
@@ -156,32 +166,35 @@ const FREE = -1;
 
 interface SlotState {
   /** The previous owner of each slot, or FREE. */
-  readonly homes: Int32Array;
+  readonly previousOwners: Int32Array;
   /** The data centre of each node. */
-  readonly centreOf: Int32Array;
+  readonly centreByNode: Int32Array;
   /** The rack of each node, numbered within its data centre. */
-  readonly rackOf: Int32Array;
+  readonly rackByNode: Int32Array;
   /** The number of consecutive slots of each centre that should be in different racks. */
   readonly racksApart: Int32Array;
   readonly quotas: Quotas;
 }
 
 /** Assigns a data centre to each slot, so that each gets its number of slots in `targets`. */
-function slotCentres(state: SlotState, targets: Int32Array): Int32Array {
-  const { homes, centreOf } = state;
-  if (homes.every((home) => home === FREE)) return dealCentres(homes.length, targets);
-  const centres = homes.map((home) => (home === FREE ? FREE : centreOf[home]!));
+function chooseCentres(state: SlotState, targets: Int32Array): Int32Array {
+  const { previousOwners, centreByNode } = state;
+  if (previousOwners.every((previousOwner) => previousOwner === FREE))
+    return interleaveCentres(previousOwners.length, targets);
+  const centres = previousOwners.map((previousOwner) =>
+    previousOwner === FREE ? FREE : centreByNode[previousOwner]!,
+  );
   const counts = new Int32Array(targets.length);
   for (const centre of centres) if (centre !== FREE) counts[centre]!++;
-  const held = new Int32Array(centreOf.length);
-  for (const home of homes) if (home !== FREE) held[home]!++;
+  const held = new Int32Array(centreByNode.length);
+  for (const previousOwner of previousOwners) if (previousOwner !== FREE) held[previousOwner]!++;
   for (let centre = 0; centre < targets.length; centre++) {
     while (counts[centre]! < targets[centre]!) {
-      const slot = bestSlot(state, centres, centre, { counts, held, targets });
-      const loser = centres[slot]!;
-      if (loser !== FREE) {
-        counts[loser]!--;
-        held[homes[slot]!]!--;
+      const slot = findBestSlot(state, centres, centre, { counts, held, targets });
+      const donor = centres[slot]!;
+      if (donor !== FREE) {
+        counts[donor]!--;
+        held[previousOwners[slot]!]!--;
       }
       centres[slot] = centre;
       counts[centre]!++;
@@ -191,53 +204,53 @@ function slotCentres(state: SlotState, targets: Int32Array): Int32Array {
 }
 
 /** Assigns the slots of a new ring to data centres (step 1 above). */
-function dealCentres(size: number, targets: Int32Array): Int32Array {
+function interleaveCentres(size: number, targets: Int32Array): Int32Array {
   const centres = new Int32Array(size);
-  const given = new Int32Array(targets.length);
+  const assigned = new Int32Array(targets.length);
   for (let slot = 0; slot < size; slot++) {
     let best = 0;
     let bestLag = Number.NEGATIVE_INFINITY;
     for (let centre = 0; centre < targets.length; centre++) {
-      const lag = ((slot + 1) * targets[centre]!) / size - given[centre]!;
-      if (given[centre]! < targets[centre]! && lag > bestLag) {
+      const lag = ((slot + 1) * targets[centre]!) / size - assigned[centre]!;
+      if (assigned[centre]! < targets[centre]! && lag > bestLag) {
         best = centre;
         bestLag = lag;
       }
     }
-    given[best]!++;
+    assigned[best]!++;
     centres[slot] = best;
   }
   return centres;
 }
 
-interface Tally {
+interface SlotCounts {
   readonly counts: Int32Array;
   readonly held: Int32Array;
   readonly targets: Int32Array;
 }
 
 /** Finds the best slot for a data centre to take (step 2 above). */
-function bestSlot(
+function findBestSlot(
   state: SlotState,
   centres: Int32Array,
   centre: number,
-  { counts, held, targets }: Tally,
+  { counts, held, targets }: SlotCounts,
 ): number {
-  const { homes, quotas } = state;
-  const size = homes.length;
-  const distances = distancesTo(centres, centre);
-  const gives = targets.map((target, other) => (counts[other]! > target ? 1 : 0));
-  const closing = closingCosts(state, centres, gives);
+  const { previousOwners, quotas } = state;
+  const size = previousOwners.length;
+  const distances = computeDistances(centres, centre);
+  const hasSurplus = targets.map((target, other) => (counts[other]! > target ? 1 : 0));
+  const removalCosts = computeRemovalCosts(state, centres, hasSurplus);
   let best = 0;
   let bestScore = Number.NEGATIVE_INFINITY;
   for (let slot = 0; slot < size; slot++) {
-    const loser = centres[slot]!;
-    if (loser === centre) continue;
+    const donor = centres[slot]!;
+    if (donor === centre) continue;
     let rank = 3;
-    if (loser !== FREE) {
-      if (counts[loser]! <= targets[loser]!) continue;
-      const spare = held[homes[slot]!]! - quotas.lows[homes[slot]!]!;
-      rank = Math.min(2, spare) - closing[slot]!;
+    if (donor !== FREE) {
+      if (counts[donor]! <= targets[donor]!) continue;
+      const spare = held[previousOwners[slot]!]! - quotas.minCounts[previousOwners[slot]!]!;
+      rank = Math.min(2, spare) - removalCosts[slot]!;
     }
     const score = rank * size + distances[slot]!;
     if (score > bestScore) {
@@ -249,30 +262,32 @@ function bestSlot(
 }
 
 /** Returns, for each slot, how many same-rack pairs its removal would bring too close together. */
-function closingCosts(
-  { homes, rackOf, racksApart }: SlotState,
+function computeRemovalCosts(
+  { previousOwners, rackByNode, racksApart }: SlotState,
   centres: Int32Array,
-  gives: Int32Array,
+  hasSurplus: Int32Array,
 ): Int32Array {
-  const closing = new Int32Array(homes.length);
-  gives.forEach((giving, centre) => {
-    if (giving === 0) return;
+  const removalCosts = new Int32Array(previousOwners.length);
+  hasSurplus.forEach((isDonor, centre) => {
+    if (isDonor === 0) return;
     const slots = [...centres.keys()].filter((slot) => centres[slot] === centre);
-    const racks = slots.map((slot) => (homes[slot]! === FREE ? FREE : rackOf[homes[slot]!]!));
+    const racks = slots.map((slot) =>
+      previousOwners[slot]! === FREE ? FREE : rackByNode[previousOwners[slot]!]!,
+    );
     const window = racksApart[centre]!;
     for (let i = 0; i < slots.length; i++) {
       for (let back = 1; back < window; back++) {
         const left = racks[(i - back + slots.length) % slots.length]!;
         const right = racks[(i + window - back) % slots.length]!;
-        if (left === right && left !== FREE) closing[slots[i]!]!++;
+        if (left === right && left !== FREE) removalCosts[slots[i]!]!++;
       }
     }
   });
-  return closing;
+  return removalCosts;
 }
 
 /** Returns the distance from each slot to the data centre's nearest slot, in either direction. */
-function distancesTo(centres: Int32Array, centre: number): Int32Array {
+function computeDistances(centres: Int32Array, centre: number): Int32Array {
   const size = centres.length;
   const distances = new Int32Array(size).fill(size - 1);
   for (const direction of [1, -1]) {
@@ -290,21 +305,21 @@ function distancesTo(centres: Int32Array, centre: number): Int32Array {
 // The code below divides a number of equal items in proportion to weights.
 
 /** Quotas this close to an integer are rounded to it, since weights are sums of fractions. */
-const ROUNDING = 1e-9;
+const ROUNDING_TOLERANCE = 1e-9;
 
 interface Quotas {
-  readonly lows: Int32Array;
+  readonly minCounts: Int32Array;
   /** Each entry is at most one above its entry in `minCounts`. */
-  readonly highs: Int32Array;
+  readonly maxCounts: Int32Array;
 }
 
 /** Returns each weight's exact share of `total`, rounded down and rounded up. */
-function quotasOf(weights: readonly number[], total: number): Quotas {
+function computeQuotas(weights: readonly number[], total: number): Quotas {
   const sum = weights.reduce((a, b) => a + b, 0);
   const quotas = weights.map((weight) => (weight / sum) * total);
   return {
-    lows: Int32Array.from(quotas, (quota) => Math.floor(quota + ROUNDING)),
-    highs: Int32Array.from(quotas, (quota) => Math.ceil(quota - ROUNDING)),
+    minCounts: Int32Array.from(quotas, (quota) => Math.floor(quota + ROUNDING_TOLERANCE)),
+    maxCounts: Int32Array.from(quotas, (quota) => Math.ceil(quota - ROUNDING_TOLERANCE)),
   };
 }
 
@@ -312,15 +327,21 @@ function quotasOf(weights: readonly number[], total: number): Quotas {
  * Returns counts within their quotas that add up to `total` and are as close as possible to the
  * current counts. In a tie, earlier entries get more.
  */
-function nearestCounts({ lows, highs }: Quotas, now: Int32Array, total: number): Int32Array {
-  const counts = lows.slice();
-  let left = total - lows.reduce((a, b) => a + b, 0);
-  const wanting = [...counts.keys()].sort((a, b) => now[b]! - lows[b]! - (now[a]! - lows[a]!));
-  for (const i of wanting) {
-    if (left === 0) break;
-    if (lows[i]! === highs[i]!) continue;
+function computeNearestCounts(
+  { minCounts, maxCounts }: Quotas,
+  currentCounts: Int32Array,
+  total: number,
+): Int32Array {
+  const counts = minCounts.slice();
+  let remaining = total - minCounts.reduce((a, b) => a + b, 0);
+  const bySurplus = [...counts.keys()].sort(
+    (a, b) => currentCounts[b]! - minCounts[b]! - (currentCounts[a]! - minCounts[a]!),
+  );
+  for (const i of bySurplus) {
+    if (remaining === 0) break;
+    if (minCounts[i]! === maxCounts[i]!) continue;
     counts[i] = counts[i]! + 1;
-    left--;
+    remaining--;
   }
   return counts;
 }

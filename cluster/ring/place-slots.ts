@@ -1,8 +1,9 @@
 // Assigns the slots of a circle (circle.ts) to nodes, for a new ring or after a change.
 //
 //  1. The current placement is kept as far as possible, and improved (`optimise`).
-//  2. If avoidable conflicts remain, fresh placements (`spreadAfresh`) are tried too. Each is
-//     rotated so that the fewest slots move, and then improved. The one with fewer conflicts wins.
+//  2. If avoidable conflicts remain, fresh placements (`createFreshPlacement`) are tried too. Each
+//     is rotated so that the fewest slots move, and then improved. The one with fewer conflicts
+//     wins.
 //  3. The first placement of a ring is shuffled without creating conflicts. With a regular pattern,
 //     a single neighbour would take over the entire load of a failed node.
 //  4. If every node holds every key, conflicts cost nothing. A change then runs only the first step
@@ -12,15 +13,15 @@ import assert from "node:assert";
 import type { RandomStream } from "../runtime.ts";
 import {
   Circle,
+  type CircleConstraints,
   type CircleScore,
-  type CircleShape,
-  isBetter,
-  NOBODY,
-  scoreFloor,
+  computeScoreLowerBound,
+  isBetterScore,
+  NO_NODE,
 } from "./circle.ts";
 
 /** The maximum number of rotations tried for a new placement. */
-const TURNS_MAX = 1024;
+const ROTATIONS_MAX = 1024;
 /** The number of random swaps per slot when shuffling. */
 const SWAPS_PER_SLOT = 16;
 
@@ -28,21 +29,28 @@ const SWAPS_PER_SLOT = 16;
  * Returns the owner of each slot, with each node's slot count within the constraints.
  * @param holdAll whether each node holds a copy of every key, regardless of its slots
  */
-export function placeSlots(shape: CircleShape, random: RandomStream, holdAll: boolean): Int32Array {
-  const floor = scoreFloor(shape);
-  const isNew = shape.homes.every((home) => home === NOBODY);
+export function placeSlots(
+  constraints: CircleConstraints,
+  random: RandomStream,
+  holdAll: boolean,
+): Int32Array {
+  const lowerBound = computeScoreLowerBound(constraints);
+  const isNew = constraints.previousOwners.every((previousOwner) => previousOwner === NO_NODE);
   if (holdAll && !isNew) {
-    const kept = new Circle(shape, shape.homes.slice());
+    const kept = new Circle(constraints, constraints.previousOwners.slice());
     fill(kept, random);
     return kept.owners;
   }
-  let best = isNew ? undefined : settle(shape, floor, shape.homes, random);
+  let best = isNew
+    ? undefined
+    : optimise(constraints, lowerBound, constraints.previousOwners, random);
   for (const mixed of [false, true]) {
-    if (best !== undefined && best.score().conflicts === floor.conflicts) break;
-    const afresh = spreadAfresh(shape, mixed);
-    const start = isNew ? afresh : turnToHomes(afresh, shape);
-    const fresh = settle(shape, floor, start, random);
-    if (best === undefined || isBetter(fresh.score(), best.score())) best = fresh;
+    if (best !== undefined && best.computeScore().conflicts === lowerBound.conflicts) break;
+    const freshOwners = createFreshPlacement(constraints, mixed);
+    const start = isNew ? freshOwners : rotateToMinimiseMoves(freshOwners, constraints);
+    const fresh = optimise(constraints, lowerBound, start, random);
+    if (best === undefined || isBetterScore(fresh.computeScore(), best.computeScore()))
+      best = fresh;
   }
   assert(best !== undefined);
   if (isNew) shuffle(best, random);
@@ -55,31 +63,34 @@ function shuffle(circle: Circle, random: RandomStream): void {
   for (let swap = 0; swap < size * SWAPS_PER_SLOT; swap++) {
     const a = random.nextBelow(size);
     const b = random.nextBelow(size);
-    const ofA = owners[a]!;
-    const ofB = owners[b]!;
-    if (ofA === ofB) continue;
-    const before = circle.conflictAt(a, ofA) + circle.conflictAt(b, ofB);
-    owners[a] = ofB;
-    owners[b] = ofA;
-    if (circle.conflictAt(a, ofB) + circle.conflictAt(b, ofA) <= before) continue;
-    owners[a] = ofA;
-    owners[b] = ofB;
+    const ownerA = owners[a]!;
+    const ownerB = owners[b]!;
+    if (ownerA === ownerB) continue;
+    const before = circle.computeConflicts(a, ownerA) + circle.computeConflicts(b, ownerB);
+    owners[a] = ownerB;
+    owners[b] = ownerA;
+    if (circle.computeConflicts(a, ownerB) + circle.computeConflicts(b, ownerA) <= before) continue;
+    owners[a] = ownerA;
+    owners[b] = ownerB;
   }
 }
 
 /** Step 2: rotates the circle so that most slots keep their owners. */
-function turnToHomes(owners: Int32Array, { homes }: CircleShape): Int32Array {
+function rotateToMinimiseMoves(
+  owners: Int32Array,
+  { previousOwners }: CircleConstraints,
+): Int32Array {
   const size = owners.length;
-  const stride = Math.ceil(size / TURNS_MAX);
+  const stride = Math.ceil(size / ROTATIONS_MAX);
   let best = 0;
   let bestKept = -1;
-  for (let turn = 0; turn < size; turn += stride) {
+  for (let rotation = 0; rotation < size; rotation += stride) {
     let kept = 0;
     for (let slot = 0; slot < size; slot++) {
-      if (homes[slot] === owners[(slot + turn) % size]) kept++;
+      if (previousOwners[slot] === owners[(slot + rotation) % size]) kept++;
     }
     if (kept > bestKept) {
-      best = turn;
+      best = rotation;
       bestKept = kept;
     }
   }
@@ -99,25 +110,25 @@ function turnToHomes(owners: Int32Array, { homes }: CircleShape): Int32Array {
 //  3. The cost of a conflict relative to a move rises from round to round, so that early rounds
 //     minimise moves and later rounds remove conflicts. The last rounds start at a higher
 //     temperature, to escape local optima. Each round starts from the best placement so far.
-//  4. The search ends early when it reaches the lower bound (`scoreFloor`).
+//  4. The search ends early when it reaches the lower bound (`computeScoreLowerBound`).
 
 interface Round {
   /** The cost of a conflict, in moves. */
   readonly weight: number;
   /** The temperature of the first step, in moves. */
-  readonly warm: number;
+  readonly startTemperature: number;
 }
 
 const ROUNDS: readonly Round[] = [
-  { weight: 6, warm: 0.25 },
-  { weight: 12, warm: 0.25 },
-  { weight: 24, warm: 0.25 },
-  { weight: 96, warm: 0.25 },
-  { weight: 6, warm: 0.5 },
-  { weight: 12, warm: 0.5 },
+  { weight: 6, startTemperature: 0.25 },
+  { weight: 12, startTemperature: 0.25 },
+  { weight: 24, startTemperature: 0.25 },
+  { weight: 96, startTemperature: 0.25 },
+  { weight: 6, startTemperature: 0.5 },
+  { weight: 12, startTemperature: 0.5 },
 ];
 /** The temperature of the last step, in moves. */
-const COLD = 0.1;
+const END_TEMPERATURE = 0.1;
 const STEPS_PER_SLOT = 600;
 /**
  * The minimum number of steps, for circles with few slots. It is lower for a ring change than for
@@ -132,22 +143,22 @@ const SCAN_MAX = 2048;
  * Returns the best placement found from `start`, which may have unassigned slots.
  * @param lowerBound the score at which the search ends
  */
-function settle(
-  shape: CircleShape,
-  floor: CircleScore,
+function optimise(
+  constraints: CircleConstraints,
+  lowerBound: CircleScore,
   start: Int32Array,
   random: RandomStream,
 ): Circle {
-  const filled = new Circle(shape, start.slice());
+  const filled = new Circle(constraints, start.slice());
   fill(filled, random);
   let best = filled;
-  let bestScore = filled.score();
-  for (const { weight, warm } of ROUNDS) {
-    if (!isBetter(floor, bestScore)) break;
-    const round = new Annealing(new Circle(shape, best.owners.slice()), weight, random);
-    const score = round.run(warm, floor);
-    if (isBetter(score, bestScore)) {
-      best = new Circle(shape, round.best);
+  let bestScore = filled.computeScore();
+  for (const { weight, startTemperature } of ROUNDS) {
+    if (!isBetterScore(lowerBound, bestScore)) break;
+    const round = new Annealing(new Circle(constraints, best.owners.slice()), weight, random);
+    const score = round.run(startTemperature, lowerBound);
+    if (isBetterScore(score, bestScore)) {
+      best = new Circle(constraints, round.best);
       bestScore = score;
     }
   }
@@ -156,18 +167,18 @@ function settle(
 
 /** Brings each node's slot count within its bounds (step 1 of `optimise`). */
 function fill(circle: Circle, random: RandomStream): void {
-  const { lows, highs } = circle.shape;
-  for (let node = 0; node < lows.length; node++) {
-    while (circle.counts[node]! < lows[node]!) takeCheapest(circle, node, random);
+  const { minCounts, maxCounts } = circle.constraints;
+  for (let node = 0; node < minCounts.length; node++) {
+    while (circle.counts[node]! < minCounts[node]!) takeCheapest(circle, node, random);
   }
   for (let slot = 0; slot < circle.size; slot++) {
     const owner = circle.owners[slot]!;
-    if (owner !== NOBODY && circle.counts[owner]! <= highs[owner]!) continue;
-    let best = NOBODY;
+    if (owner !== NO_NODE && circle.counts[owner]! <= maxCounts[owner]!) continue;
+    let best = NO_NODE;
     let bestCost = Number.POSITIVE_INFINITY;
-    for (let node = 0; node < highs.length; node++) {
-      if (circle.counts[node]! >= highs[node]!) continue;
-      const cost = circle.conflictAt(slot, node);
+    for (let node = 0; node < maxCounts.length; node++) {
+      if (circle.counts[node]! >= maxCounts[node]!) continue;
+      const cost = circle.computeConflicts(slot, node);
       if (cost < bestCost) {
         best = node;
         bestCost = cost;
@@ -179,19 +190,19 @@ function fill(circle: Circle, random: RandomStream): void {
 
 /** Gives the node the cheapest slot that is free or that another node can spare. */
 function takeCheapest(circle: Circle, node: number, random: RandomStream): void {
-  const { lows, highs } = circle.shape;
+  const { minCounts, maxCounts } = circle.constraints;
   const first = random.nextBelow(circle.size);
-  let best = NOBODY;
+  let best = NO_NODE;
   let bestCost = Number.POSITIVE_INFINITY;
-  for (let i = 0; i < circle.size && (i < SCAN_MAX || best === NOBODY); i++) {
+  for (let i = 0; i < circle.size && (i < SCAN_MAX || best === NO_NODE); i++) {
     const slot = (first + i) % circle.size;
     const owner = circle.owners[slot]!;
     if (owner === node) continue;
-    let cost = circle.conflictAt(slot, node);
-    if (owner !== NOBODY) {
-      const spare = circle.counts[owner]! - highs[owner]!;
-      if (circle.counts[owner]! <= lows[owner]!) continue;
-      cost += 0.5 - circle.conflictAt(slot, owner) + (spare > 0 ? 0 : 0.25);
+    let cost = circle.computeConflicts(slot, node);
+    if (owner !== NO_NODE) {
+      const spare = circle.counts[owner]! - maxCounts[owner]!;
+      if (circle.counts[owner]! <= minCounts[owner]!) continue;
+      cost += 0.5 - circle.computeConflicts(slot, owner) + (spare > 0 ? 0 : 0.25);
     }
     if (cost < bestCost) {
       best = slot;
@@ -207,85 +218,87 @@ class Annealing {
   readonly #circle: Circle;
   readonly #weight: number;
   readonly #random: RandomStream;
-  #temperature = COLD;
+  #temperature = END_TEMPERATURE;
   #conflicts: number;
   #moves: number;
   /** The slots that have a conflict or have moved. The list is refreshed periodically. */
-  readonly #wrong: Int32Array;
-  #wrongCount = 0;
+  readonly #costlySlots: Int32Array;
+  #costlyCount = 0;
 
   constructor(circle: Circle, weight: number, random: RandomStream) {
     this.#circle = circle;
     this.#weight = weight;
     this.#random = random;
     this.best = circle.owners.slice();
-    const score = circle.score();
+    const score = circle.computeScore();
     this.#conflicts = score.conflicts;
     this.#moves = score.moves;
-    this.#wrong = new Int32Array(circle.size);
+    this.#costlySlots = new Int32Array(circle.size);
   }
 
-  run(warm: number, floor: CircleScore): CircleScore {
-    const { size, shape } = this.#circle;
-    const isFirst = shape.homes.every((home) => home === NOBODY);
+  run(startTemperature: number, lowerBound: CircleScore): CircleScore {
+    const { size, constraints } = this.#circle;
+    const isFirst = constraints.previousOwners.every((previousOwner) => previousOwner === NO_NODE);
     const stepsMin = isFirst ? STEPS_MIN.first : STEPS_MIN.later;
     const steps = Math.min(STEPS_MAX, Math.max(stepsMin, size * STEPS_PER_SLOT));
-    const cooling = (COLD / warm) ** (1 / steps);
-    this.#temperature = warm;
-    let bestScore = this.#score();
+    const cooling = (END_TEMPERATURE / startTemperature) ** (1 / steps);
+    this.#temperature = startTemperature;
+    let bestScore = this.#getScore();
     for (let step = 0; step < steps; step++) {
-      if (step % size === 0) this.#findWrong();
+      if (step % size === 0) this.#findCostlySlots();
       this.#temperature *= cooling;
       this.#step();
-      if (this.#conflicts > bestScore.conflicts || !isBetter(this.#score(), bestScore)) continue;
-      bestScore = this.#score();
+      if (this.#conflicts > bestScore.conflicts || !isBetterScore(this.#getScore(), bestScore))
+        continue;
+      bestScore = this.#getScore();
       this.best.set(this.#circle.owners);
-      if (!isBetter(floor, bestScore)) break;
+      if (!isBetterScore(lowerBound, bestScore)) break;
     }
     return bestScore;
   }
 
-  #score(): CircleScore {
+  #getScore(): CircleScore {
     return { conflicts: this.#conflicts, moves: this.#moves };
   }
 
-  #findWrong(): void {
+  #findCostlySlots(): void {
     const circle = this.#circle;
-    this.#wrongCount = 0;
+    this.#costlyCount = 0;
     for (let slot = 0; slot < circle.size; slot++) {
       const owner = circle.owners[slot]!;
-      if (circle.conflictAt(slot, owner) > 0 || circle.moveCost(slot, owner) > 0) {
-        this.#wrong[this.#wrongCount++] = slot;
+      if (circle.computeConflicts(slot, owner) > 0 || circle.computeMoveCost(slot, owner) > 0) {
+        this.#costlySlots[this.#costlyCount++] = slot;
       }
     }
   }
 
   #step(): void {
-    const { size, owners, shape } = this.#circle;
+    const { size, owners, constraints } = this.#circle;
     const random = this.#random;
     const draw = random.nextInt32();
     const slot =
-      (draw & 1) === 1 && this.#wrongCount > 0
-        ? this.#wrong[random.nextBelow(this.#wrongCount)]!
+      (draw & 1) === 1 && this.#costlyCount > 0
+        ? this.#costlySlots[random.nextBelow(this.#costlyCount)]!
         : random.nextBelow(size);
     const kind = (draw >>> 1) & 3;
     if (kind === 0) {
-      this.#give(slot, random.nextBelow(shape.racks.length));
+      this.#tryAssign(slot, random.nextBelow(constraints.racks.length));
       return;
     }
     const other = random.nextBelow(size);
-    const home = shape.homes[slot]!;
+    const previousOwner = constraints.previousOwners[slot]!;
     const owner = owners[slot]!;
-    if (kind === 1 && home !== NOBODY && home !== owner) this.#sendHome(slot, other);
-    else if (owner !== owners[other]) this.#tryBoth(slot, owners[other]!, other, owner);
+    if (kind === 1 && previousOwner !== NO_NODE && previousOwner !== owner)
+      this.#tryRestoreOwner(slot, other);
+    else if (owner !== owners[other]) this.#tryAssignPair(slot, owners[other]!, other, owner);
   }
 
-  #give(slot: number, node: number): void {
+  #tryAssign(slot: number, node: number): void {
     const circle = this.#circle;
     const owner = circle.owners[slot]!;
-    if (owner === node || !this.#canTrade(owner, node)) return;
-    const conflicts = circle.conflictAt(slot, node) - circle.conflictAt(slot, owner);
-    const moves = circle.moveCost(slot, node) - circle.moveCost(slot, owner);
+    if (owner === node || !this.#canTransfer(owner, node)) return;
+    const conflicts = circle.computeConflicts(slot, node) - circle.computeConflicts(slot, owner);
+    const moves = circle.computeMoveCost(slot, node) - circle.computeMoveCost(slot, owner);
     if (!this.#accepts(conflicts, moves)) return;
     circle.assign(slot, node);
     this.#conflicts += conflicts;
@@ -295,38 +308,41 @@ class Annealing {
   /**
    * Tries to return a moved slot to its previous owner. Its current owner takes `other` instead.
    */
-  #sendHome(slot: number, other: number): void {
-    const { owners, shape } = this.#circle;
-    const home = shape.homes[slot]!;
-    const loser = owners[other]!;
+  #tryRestoreOwner(slot: number, other: number): void {
+    const { owners, constraints } = this.#circle;
+    const previousOwner = constraints.previousOwners[slot]!;
+    const donor = owners[other]!;
     const node = owners[slot]!;
-    if (loser === node || other === slot) return;
-    if (home !== loser && !this.#canTrade(loser, home)) return;
-    this.#tryBoth(slot, home, other, node);
+    if (donor === node || other === slot) return;
+    if (previousOwner !== donor && !this.#canTransfer(donor, previousOwner)) return;
+    this.#tryAssignPair(slot, previousOwner, other, node);
   }
 
-  #canTrade(loser: number, winner: number): boolean {
-    const { counts, shape } = this.#circle;
-    return counts[loser]! > shape.lows[loser]! && counts[winner]! < shape.highs[winner]!;
+  #canTransfer(donor: number, recipient: number): boolean {
+    const { counts, constraints } = this.#circle;
+    return (
+      counts[donor]! > constraints.minCounts[donor]! &&
+      counts[recipient]! < constraints.maxCounts[recipient]!
+    );
   }
 
   /** Reassigns both slots at once if the step is accepted; otherwise nothing changes. */
-  #tryBoth(a: number, nodeOfA: number, b: number, nodeOfB: number): void {
+  #tryAssignPair(a: number, nodeOfA: number, b: number, nodeOfB: number): void {
     const circle = this.#circle;
     const oldA = circle.owners[a]!;
     const oldB = circle.owners[b]!;
-    let conflicts = -circle.conflictAt(a, oldA);
+    let conflicts = -circle.computeConflicts(a, oldA);
     circle.owners[a] = nodeOfA;
-    conflicts += circle.conflictAt(a, nodeOfA) - circle.conflictAt(b, oldB);
+    conflicts += circle.computeConflicts(a, nodeOfA) - circle.computeConflicts(b, oldB);
     circle.owners[b] = nodeOfB;
-    conflicts += circle.conflictAt(b, nodeOfB);
+    conflicts += circle.computeConflicts(b, nodeOfB);
     circle.owners[a] = oldA;
     circle.owners[b] = oldB;
     const moves =
-      circle.moveCost(a, nodeOfA) +
-      circle.moveCost(b, nodeOfB) -
-      circle.moveCost(a, oldA) -
-      circle.moveCost(b, oldB);
+      circle.computeMoveCost(a, nodeOfA) +
+      circle.computeMoveCost(b, nodeOfB) -
+      circle.computeMoveCost(a, oldA) -
+      circle.computeMoveCost(b, oldB);
     if (!this.#accepts(conflicts, moves)) return;
     circle.assign(a, nodeOfA);
     circle.assign(b, nodeOfB);
@@ -353,56 +369,63 @@ class Annealing {
 //  3. The slots of a rack are distributed round-robin to its nodes, in proportion to their counts.
 
 /** Returns the owner of each slot, with each node's slot count within the constraints. */
-function spreadAfresh(shape: CircleShape, mixed: boolean): Int32Array {
-  const size = shape.homes.length;
-  const counts = chooseCounts(shape);
-  const nodesOfRack = new Map<number, number[]>();
-  shape.racks.forEach((rack, node) => {
-    const nodes = nodesOfRack.get(rack);
-    if (nodes === undefined) nodesOfRack.set(rack, [node]);
+function createFreshPlacement(constraints: CircleConstraints, mixed: boolean): Int32Array {
+  const size = constraints.previousOwners.length;
+  const counts = chooseCounts(constraints);
+  const nodesByRack = new Map<number, number[]>();
+  constraints.racks.forEach((rack, node) => {
+    const nodes = nodesByRack.get(rack);
+    if (nodes === undefined) nodesByRack.set(rack, [node]);
     else nodes.push(node);
   });
   const totals = new Map<number, number>();
-  for (const [rack, nodes] of nodesOfRack) {
+  for (const [rack, nodes] of nodesByRack) {
     totals.set(
       rack,
       nodes.reduce((sum, node) => sum + counts[node]!, 0),
     );
   }
   const racks = [...totals.keys()].sort((x, y) => totals.get(y)! - totals.get(x)! || x - y);
-  const window = Math.max(1, Math.min(shape.rackWindow, size));
+  const window = Math.max(1, Math.min(constraints.rackWindow, size));
   const blocks = Math.max(1, Math.floor(size / window));
-  const cells = cellsInOrder(size, blocks);
-  const whole = mixed ? racks.filter((rack) => totals.get(rack)! >= blocks).length : racks.length;
-  const rackOfSlot = new Int32Array(size);
+  const fillOrder = listSlotsInFillOrder(size, blocks);
+  const sequentialRacks = mixed
+    ? racks.filter((rack) => totals.get(rack)! >= blocks).length
+    : racks.length;
+  const rackBySlot = new Int32Array(size);
   let next = 0;
-  for (const rack of racks.slice(0, whole)) {
-    for (let i = totals.get(rack)!; i > 0; i--) rackOfSlot[cells[next++]!] = rack;
+  for (const rack of racks.slice(0, sequentialRacks)) {
+    for (let i = totals.get(rack)!; i > 0; i--) rackBySlot[fillOrder[next++]!] = rack;
   }
-  const left = cells.slice(next).sort();
-  const sharing = racks.slice(whole);
-  dealInTurn(left, sharing, (rack) => totals.get(rack)!, rackOfSlot);
-  const owners = new Int32Array(size).fill(NOBODY);
-  for (const [rack, nodes] of nodesOfRack) {
-    const slots = cells.filter((slot) => rackOfSlot[slot] === rack).sort();
-    dealInTurn(slots, nodes, (node) => counts[node]!, owners);
+  const remaining = fillOrder.slice(next).sort();
+  const interleavedRacks = racks.slice(sequentialRacks);
+  distributeByQuota(remaining, interleavedRacks, (rack) => totals.get(rack)!, rackBySlot);
+  const owners = new Int32Array(size).fill(NO_NODE);
+  for (const [rack, nodes] of nodesByRack) {
+    const slots = fillOrder.filter((slot) => rackBySlot[slot] === rack).sort();
+    distributeByQuota(slots, nodes, (node) => counts[node]!, owners);
   }
   return owners;
 }
 
-/** Chooses each node's slot count (step 1 of `spreadAfresh`). */
-function chooseCounts({ racks, lows, highs, homes }: CircleShape): Int32Array {
-  const counts = lows.slice();
+/** Chooses each node's slot count (step 1 of `createFreshPlacement`). */
+function chooseCounts({
+  racks,
+  minCounts,
+  maxCounts,
+  previousOwners,
+}: CircleConstraints): Int32Array {
+  const counts = minCounts.slice();
   const totals = new Map<number, number>();
   racks.forEach((rack, node) => {
     totals.set(rack, (totals.get(rack) ?? 0) + counts[node]!);
   });
-  let left = homes.length - counts.reduce((sum, count) => sum + count, 0);
-  for (; left > 0; left--) {
-    let best = NOBODY;
+  let remaining = previousOwners.length - counts.reduce((sum, count) => sum + count, 0);
+  for (; remaining > 0; remaining--) {
+    let best = NO_NODE;
     for (let node = 0; node < counts.length; node++) {
-      if (counts[node]! >= highs[node]!) continue;
-      if (best === NOBODY || totals.get(racks[node]!)! < totals.get(racks[best]!)!) best = node;
+      if (counts[node]! >= maxCounts[node]!) continue;
+      if (best === NO_NODE || totals.get(racks[node]!)! < totals.get(racks[best]!)!) best = node;
     }
     counts[best] = counts[best]! + 1;
     totals.set(racks[best]!, totals.get(racks[best]!)! + 1);
@@ -410,40 +433,40 @@ function chooseCounts({ racks, lows, highs, homes }: CircleShape): Int32Array {
   return counts;
 }
 
-/** Returns all slots in the order in which racks fill them (step 2 of `spreadAfresh`). */
-function cellsInOrder(size: number, blocks: number): Int32Array {
-  const cells = new Int32Array(size);
-  const startOf = (block: number) => Math.floor((block * size) / blocks);
+/** Returns all slots in the order in which racks fill them (step 2 of `createFreshPlacement`). */
+function listSlotsInFillOrder(size: number, blocks: number): Int32Array {
+  const fillOrder = new Int32Array(size);
+  const getBlockStart = (block: number) => Math.floor((block * size) / blocks);
   let next = 0;
   for (let offset = 0; next < size; offset++) {
     for (let block = 0; block < blocks; block++) {
-      const slot = startOf(block) + offset;
-      if (slot < startOf(block + 1)) cells[next++] = slot;
+      const slot = getBlockStart(block) + offset;
+      if (slot < getBlockStart(block + 1)) fillOrder[next++] = slot;
     }
   }
-  return cells;
+  return fillOrder;
 }
 
 /** Gives each slot to the recipient furthest below its quota. The quotas add up to all slots. */
-function dealInTurn(
+function distributeByQuota(
   slots: Int32Array,
-  takers: readonly number[],
-  dueOf: (taker: number) => number,
+  recipients: readonly number[],
+  getQuota: (recipient: number) => number,
   result: Int32Array,
 ): void {
-  const given = new Int32Array(takers.length);
-  const due = takers.map(dueOf);
-  for (let turn = 0; turn < slots.length; turn++) {
+  const assigned = new Int32Array(recipients.length);
+  const quotas = recipients.map(getQuota);
+  for (let index = 0; index < slots.length; index++) {
     let best = 0;
     let bestLag = Number.NEGATIVE_INFINITY;
-    for (let i = 0; i < takers.length; i++) {
-      const lag = ((turn + 1) * due[i]!) / slots.length - given[i]!;
-      if (given[i]! < due[i]! && lag > bestLag) {
+    for (let i = 0; i < recipients.length; i++) {
+      const lag = ((index + 1) * quotas[i]!) / slots.length - assigned[i]!;
+      if (assigned[i]! < quotas[i]! && lag > bestLag) {
         best = i;
         bestLag = lag;
       }
     }
-    given[best]!++;
-    result[slots[turn]!] = takers[best]!;
+    assigned[best]!++;
+    result[slots[index]!] = recipients[best]!;
   }
 }

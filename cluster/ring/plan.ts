@@ -15,7 +15,7 @@ import {
   RingError,
   type RingNode,
 } from "./ring.ts";
-import { centresOf, type RingStrategy, type Violations } from "./strategy.ts";
+import { groupByDataCentre, type RingStrategy, type Violations } from "./strategy.ts";
 
 export interface RingPlan {
   /** The current ring itself if nothing changes; otherwise a ring with the next epoch. */
@@ -53,17 +53,17 @@ export function plan(
     nodes: checked,
     ...placement,
   });
-  const ring = current !== undefined && isSame(current, next) ? current : next;
+  const ring = current !== undefined && hasSamePlacement(current, next) ? current : next;
   return {
     ring,
-    moves: movesBetween(current, ring),
+    moves: computeRingMoves(current, ring),
     violations: strategy.violations(ring, rules),
-    imbalance: imbalanceOf(ring, rules.replicas),
+    imbalance: computeImbalance(ring, rules.replicas),
   };
 }
 
 /** Whether two rings differ only in their epoch. */
-function isSame(a: Ring, b: Ring): boolean {
+function hasSamePlacement(a: Ring, b: Ring): boolean {
   return (
     JSON.stringify(a.nodes) === JSON.stringify(b.nodes) &&
     a.tokens.length === b.tokens.length &&
@@ -87,7 +87,7 @@ export interface Move {
 /**
  * Returns the moves in ascending order, without overlaps. There are none without a previous ring.
  */
-export function movesBetween(before: Ring | undefined, after: Ring): Move[] {
+export function computeRingMoves(before: Ring | undefined, after: Ring): Move[] {
   if (before === undefined) return [];
   const ends = Float64Array.from([...before.tokens, ...after.tokens, RING_POSITIONS - 1]).sort();
   const moves: Move[] = [];
@@ -110,13 +110,14 @@ export function movedShare(moves: readonly Move[]): number {
 
 /** Returns the smallest fraction that must move for ownership to be proportional to capacity. */
 export function idealShare(before: readonly RingNode[], after: readonly RingNode[]): number {
-  const due = (nodes: readonly RingNode[]) => {
+  const computeTargets = (nodes: readonly RingNode[]) => {
     const sum = nodes.reduce((total, { capacity }) => total + capacity, 0);
     return new Map(nodes.map(({ id, capacity }) => [id, capacity / sum]));
   };
-  const dueBefore = due(before);
+  const targetsBefore = computeTargets(before);
   let gained = 0;
-  for (const [id, share] of due(after)) gained += Math.max(0, share - (dueBefore.get(id) ?? 0));
+  for (const [id, share] of computeTargets(after))
+    gained += Math.max(0, share - (targetsBefore.get(id) ?? 0));
   return gained;
 }
 
@@ -136,7 +137,7 @@ export interface Imbalance {
 }
 
 /** Returns the fraction of all positions that each node owns, from 0 to 1. */
-function ownershipOf(ring: Ring): Float64Array {
+function computeOwnedFractions(ring: Ring): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   ring.owners.forEach((owner, vnode) => {
     shares[owner]! += ring.sizeOf(vnode) / RING_POSITIONS;
@@ -145,39 +146,41 @@ function ownershipOf(ring: Ring): Float64Array {
 }
 
 /** Returns the fraction of all positions for which each node holds a copy, from 0 to 1. */
-function replicaLoadOf(ring: Ring, rule: ReplicationRule): Float64Array {
+function computeReplicaFractions(ring: Ring, rule: ReplicationRule): Float64Array {
   const shares = new Float64Array(ring.nodes.length);
   const walk = new PlacementWalk(ring, rule);
   ring.owners.forEach((_, vnode) => {
-    for (const node of walk.from(vnode)) shares[node]! += ring.sizeOf(vnode) / RING_POSITIONS;
+    for (const node of walk.findReplicas(vnode))
+      shares[node]! += ring.sizeOf(vnode) / RING_POSITIONS;
   });
   return shares;
 }
 
-function imbalanceOf(ring: Ring, rule: ReplicationRule): Imbalance {
+function computeImbalance(ring: Ring, rule: ReplicationRule): Imbalance {
   const sum = ring.nodes.reduce((total, { capacity }) => total + capacity, 0);
-  const owned = ring.nodes.map(({ capacity }) => capacity / sum);
-  const copies = ring.nodes.map(() => 0);
-  for (const { members, replicas } of centresOf(ring.nodes, { replicas: rule })) {
+  const ownershipTargets = ring.nodes.map(({ capacity }) => capacity / sum);
+  const replicaTargets = ring.nodes.map(() => 0);
+  for (const { members, replicas } of groupByDataCentre(ring.nodes, { replicas: rule })) {
     const capacity = members.reduce((total, node) => total + ring.nodes[node]!.capacity, 0);
     for (const node of members) {
-      copies[node] = (Math.min(replicas, members.length) * ring.nodes[node]!.capacity) / capacity;
+      replicaTargets[node] =
+        (Math.min(replicas, members.length) * ring.nodes[node]!.capacity) / capacity;
     }
   }
   return {
-    ownership: balanceOf(ownershipOf(ring), owned),
-    replicas: balanceOf(replicaLoadOf(ring, rule), copies),
+    ownership: computeBalance(computeOwnedFractions(ring), ownershipTargets),
+    replicas: computeBalance(computeReplicaFractions(ring, rule), replicaTargets),
   };
 }
 
 /** Compares actual with target loads. Both results are 1 if every target is 0. */
-function balanceOf(shares: Float64Array, due: readonly number[]): Balance {
+function computeBalance(shares: Float64Array, targets: readonly number[]): Balance {
   let heaviest = Number.NEGATIVE_INFINITY;
   let lightest = Number.POSITIVE_INFINITY;
   shares.forEach((share, node) => {
-    if (due[node]! === 0) return;
-    heaviest = Math.max(heaviest, share / due[node]!);
-    lightest = Math.min(lightest, share / due[node]!);
+    if (targets[node]! === 0) return;
+    heaviest = Math.max(heaviest, share / targets[node]!);
+    lightest = Math.min(lightest, share / targets[node]!);
   });
   return heaviest < 0 ? { heaviest: 1, lightest: 1 } : { heaviest, lightest };
 }

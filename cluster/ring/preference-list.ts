@@ -39,7 +39,7 @@ export class PreferenceLists {
     const walk = new PlacementWalk(ring, rule);
     const missing = walk.missing();
     this.#lists = Array.from(ring.tokens, (_, vnode) => ({
-      nodes: walk.from(vnode).map((node) => ring.nodes[node]!.id),
+      nodes: walk.findReplicas(vnode).map((node) => ring.nodes[node]!.id),
       missing,
     }));
   }
@@ -56,7 +56,7 @@ export class PreferenceLists {
 }
 
 /** The state of a walk for one data centre. */
-interface Centre {
+interface CentreWalkState {
   readonly name: string;
   /** The number of replicas that the rule requires in this data centre. */
   readonly asked: number;
@@ -65,17 +65,17 @@ interface Centre {
   racks: number;
   taken: number;
   racksTaken: number;
-  readonly aside: number[];
+  readonly deferred: number[];
 }
 
 /** Performs the ring walk, identifying nodes by their index in `ring.nodes`. */
 export class PlacementWalk {
   readonly #ring: Ring;
-  readonly #centres: Centre[] = [];
-  readonly #centreOf: Int32Array;
-  readonly #rackOf: Int32Array;
+  readonly #centres: CentreWalkState[] = [];
+  readonly #centreByNode: Int32Array;
+  readonly #rackByNode: Int32Array;
   /** The number of the last walk that visited each node, and that selected a node in each rack. */
-  readonly #nodeMet: Int32Array;
+  readonly #nodeVisited: Int32Array;
   readonly #rackTaken: Int32Array;
   #walks = 0;
 
@@ -83,74 +83,74 @@ export class PlacementWalk {
     this.#ring = ring;
     const centres = new Map<string, number>();
     const racks = new Map<string, number>();
-    const owning = new Set(ring.owners);
-    this.#centreOf = new Int32Array(ring.nodes.length);
-    this.#rackOf = new Int32Array(ring.nodes.length);
+    const nodesWithVnodes = new Set(ring.owners);
+    this.#centreByNode = new Int32Array(ring.nodes.length);
+    this.#rackByNode = new Int32Array(ring.nodes.length);
     for (const name of [...Object.keys(rule), ...ring.nodes.map(({ dc }) => dc)]) {
       if (centres.has(name)) continue;
       centres.set(name, this.#centres.length);
-      const asked = Object.hasOwn(rule, name) ? rule[name]! : 0;
+      const required = Object.hasOwn(rule, name) ? rule[name]! : 0;
       this.#centres.push({
         name,
-        asked,
+        asked: required,
         nodes: 0,
         racks: 0,
         taken: 0,
         racksTaken: 0,
-        aside: [],
+        deferred: [],
       });
     }
     ring.nodes.forEach(({ dc, rack }, node) => {
       const centre = centres.get(dc)!;
       const rackName = JSON.stringify([dc, rack]);
-      this.#centreOf[node] = centre;
-      if (!owning.has(node)) return;
+      this.#centreByNode[node] = centre;
+      if (!nodesWithVnodes.has(node)) return;
       this.#centres[centre]!.nodes++;
       if (!racks.has(rackName)) {
         racks.set(rackName, racks.size);
         this.#centres[centre]!.racks++;
       }
-      this.#rackOf[node] = racks.get(rackName)!;
+      this.#rackByNode[node] = racks.get(rackName)!;
     });
-    this.#nodeMet = new Int32Array(ring.nodes.length);
+    this.#nodeVisited = new Int32Array(ring.nodes.length);
     this.#rackTaken = new Int32Array(racks.size);
   }
 
   /** Returns the missing replicas. They depend only on the nodes, so they apply to every list. */
   missing(): readonly MissingReplicas[] {
     return this.#centres
-      .filter(({ asked, nodes }) => asked > nodes)
-      .map(({ name, asked, nodes }) => ({ dc: name, replicas: asked - nodes }));
+      .filter(({ asked: required, nodes }) => required > nodes)
+      .map(({ name, asked: required, nodes }) => ({ dc: name, replicas: required - nodes }));
   }
 
   /** Returns the preference list of a vnode, as indices into `ring.nodes`. */
-  from(vnode: number): number[] {
+  findReplicas(vnode: number): number[] {
     const { owners } = this.#ring;
     this.#walks++;
-    let open = 0;
+    let listLength = 0;
     for (const centre of this.#centres) {
       centre.taken = 0;
       centre.racksTaken = 0;
-      centre.aside.length = 0;
-      open += Math.min(centre.asked, centre.nodes);
+      centre.deferred.length = 0;
+      listLength += Math.min(centre.asked, centre.nodes);
     }
     const list: number[] = [];
-    for (let steps = 0; list.length < open && steps < owners.length; steps++) {
+    for (let steps = 0; list.length < listLength && steps < owners.length; steps++) {
       const node = owners[(vnode + steps) % owners.length]!;
-      if (this.#nodeMet[node] === this.#walks) continue;
-      this.#nodeMet[node] = this.#walks;
-      this.#meet(node, list);
+      if (this.#nodeVisited[node] === this.#walks) continue;
+      this.#nodeVisited[node] = this.#walks;
+      this.#visit(node, list);
     }
     return list;
   }
 
-  #meet(node: number, list: number[]): void {
-    const centre = this.#centres[this.#centreOf[node]!]!;
+  #visit(node: number, list: number[]): void {
+    const centre = this.#centres[this.#centreByNode[node]!]!;
     if (centre.taken >= centre.asked) return;
-    const rack = this.#rackOf[node]!;
+    const rack = this.#rackByNode[node]!;
     const isNewRack = this.#rackTaken[rack] !== this.#walks;
     if (!isNewRack && centre.racksTaken < centre.racks) {
-      centre.aside.push(node);
+      centre.deferred.push(node);
       return;
     }
     list.push(node);
@@ -158,9 +158,9 @@ export class PlacementWalk {
     if (!isNewRack) return;
     this.#rackTaken[rack] = this.#walks;
     if (++centre.racksTaken < centre.racks) return;
-    for (const waiting of centre.aside) {
+    for (const deferredNode of centre.deferred) {
       if (centre.taken >= centre.asked) return;
-      list.push(waiting);
+      list.push(deferredNode);
       centre.taken++;
     }
   }
@@ -206,13 +206,13 @@ export function activeList(
   if (up.length === list.nodes.length) {
     return { replicas: up.map((node) => ({ node })), unfilled: [] };
   }
-  const dcOf = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
+  const dcByNode = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
   const free = fallbacksOf(ring, vnode, list).filter(isUp);
   const replicas: ActiveReplica[] = up.map((node) => ({ node }));
   const unfilled: NodeId[] = [];
   for (const primary of list.nodes) {
     if (up.includes(primary)) continue;
-    const index = free.findIndex((node) => dcOf.get(node) === dcOf.get(primary));
+    const index = free.findIndex((node) => dcByNode.get(node) === dcByNode.get(primary));
     if (index < 0) unfilled.push(primary);
     else replicas.push({ node: free.splice(index, 1)[0]!, standsInFor: primary });
   }

@@ -5,11 +5,11 @@
 //     capacity. A node whose token count shrinks gives up the tokens that matter least for balance.
 //  2. Data centres are planned separately, because the ring walk (preference-list.ts) considers the
 //     tokens of one data centre at a time. New nodes get their tokens one after another,
-//     alternating between racks (`growTokens`).
+//     alternating between racks (`addMissingTokens`).
 
 import assert from "node:assert";
 import type { RandomStream } from "../runtime.ts";
-import { type CircleShape, NOBODY } from "./circle.ts";
+import { type CircleConstraints, NO_NODE } from "./circle.ts";
 import { placeSlots } from "./place-slots.ts";
 import {
   type PlacementRules,
@@ -20,10 +20,10 @@ import {
 } from "./ring.ts";
 import {
   type Centre,
-  centresOf,
+  countWalkViolations,
+  groupByDataCentre,
   type Placement,
   type RingStrategy,
-  walkViolations,
 } from "./strategy.ts";
 import { TokenCircle, type TokenTargets } from "./token-circle.ts";
 
@@ -43,7 +43,7 @@ export function randomTokens(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",
     place: (current, nodes, rules, random) => place(tokensPerNode, current, nodes, rules, random),
-    violations: walkViolations,
+    violations: countWalkViolations,
   };
 }
 
@@ -54,15 +54,18 @@ function place(
   rules: PlacementRules,
   random: RandomStream,
 ): Placement {
-  const before = predecessors(current, nodes);
-  const held = heldTokens(current, before);
-  const counts = countsOf(tokensPerNode, nodes, before, held);
+  const before = findPredecessors(current, nodes);
+  const held = listExistingTokens(current, before);
+  const counts = computeTokenCounts(tokensPerNode, nodes, before, held);
   const taken = new Set<number>(held.flat());
   const placed: { token: number; node: number }[] = [];
-  for (const centre of centresOf(nodes, rules)) {
+  for (const centre of groupByDataCentre(nodes, rules)) {
     if (centre.members.length === 0) continue;
-    const state: CentreTokens = { centre, nodes, counts, taken, ...tokensOf(centre, held) };
-    const { tokens, owners } = growTokens(shedTokens(state), random.split(centre.name));
+    const state: CentreTokens = { centre, nodes, counts, taken, ...listCentreTokens(centre, held) };
+    const { tokens, owners } = addMissingTokens(
+      removeExcessTokens(state),
+      random.split(centre.name),
+    );
     tokens.forEach((token, i) => {
       placed.push({ token, node: centre.members[owners[i]!]! });
     });
@@ -77,39 +80,39 @@ function place(
 /**
  * Returns each node's entry in the current ring, or the node it replaces; undefined if it is new.
  */
-function predecessors(
+function findPredecessors(
   current: Ring | undefined,
   nodes: readonly RingNode[],
 ): (RingNode | undefined)[] {
   const old = new Map(current?.nodes.map((node) => [node.id, node]));
   const staying = new Set(nodes.map(({ id }) => id));
-  const left = [...old.values()].filter(({ id }) => !staying.has(id));
+  const removed = [...old.values()].filter(({ id }) => !staying.has(id));
   return nodes.map((node) => {
     if (old.has(node.id)) return old.get(node.id);
-    const place = left.findIndex(
+    const index = removed.findIndex(
       ({ dc, rack, capacity }) =>
         dc === node.dc && rack === node.rack && capacity === node.capacity,
     );
-    return place < 0 ? undefined : left.splice(place, 1)[0];
+    return index < 0 ? undefined : removed.splice(index, 1)[0];
   });
 }
 
 /** Returns the tokens that each node of the plan already has. */
-function heldTokens(
+function listExistingTokens(
   current: Ring | undefined,
   before: readonly (RingNode | undefined)[],
 ): number[][] {
   const held: number[][] = before.map(() => []);
-  const indexOf = new Map(before.map((node, index) => [node?.id, index]));
+  const indexById = new Map(before.map((node, index) => [node?.id, index]));
   current?.owners.forEach((owner, vnode) => {
-    const node = indexOf.get(current.nodes[owner]!.id);
+    const node = indexById.get(current.nodes[owner]!.id);
     if (node !== undefined) held[node]!.push(current.tokens[vnode]!);
   });
   return held;
 }
 
 /** Returns each node's token count, at least 1. It changes only if the node's capacity changes. */
-function countsOf(
+function computeTokenCounts(
   tokensPerNode: number,
   nodes: readonly RingNode[],
   before: readonly (RingNode | undefined)[],
@@ -127,7 +130,7 @@ function countsOf(
 }
 
 /** Returns a data centre's tokens in ascending order, with owners as indices into its members. */
-function tokensOf(centre: Centre, held: readonly (readonly number[])[]) {
+function listCentreTokens(centre: Centre, held: readonly (readonly number[])[]) {
   const pairs = centre.members
     .flatMap((node, member) => held[node]!.map((token) => ({ token, member })))
     .sort((a, b) => a.token - b.token);
@@ -154,7 +157,7 @@ function tokensOf(centre: Centre, held: readonly (readonly number[])[]) {
 const FIRST_WEIGHT = 1.2;
 const SWEEPS = 16;
 /** Moving a token leaves each range at least 1/16 of the mean width. */
-const NARROWEST = 16;
+const MIN_WIDTH_DIVISOR = 16;
 
 interface CentreTokens {
   readonly centre: Centre;
@@ -169,17 +172,17 @@ interface CentreTokens {
 }
 
 /** Removes tokens from nodes that have too many. */
-function shedTokens(state: CentreTokens): CentreTokens {
-  const held = heldOf(state);
-  const targets = targetsOf(state.centre, state.nodes, new Set(state.owners), 1);
+function removeExcessTokens(state: CentreTokens): CentreTokens {
+  const held = countTokensByMember(state);
+  const targets = computeTargets(state.centre, state.nodes, new Set(state.owners), 1);
   const circle = new TokenCircle(targets, state.tokens, state.owners);
   held.forEach((count, member) => {
-    for (let over = count - wantedOf(state, member); over > 0; over--) {
+    for (let excess = count - getTargetCount(state, member); excess > 0; excess--) {
       let best = -1;
       let bestGain = Number.NEGATIVE_INFINITY;
       circle.owners.forEach((owner, i) => {
         if (owner !== member) return;
-        const gain = circle.gainOfRemoval(i);
+        const gain = circle.computeRemovalGain(i);
         if (gain > bestGain) {
           best = i;
           bestGain = gain;
@@ -193,12 +196,12 @@ function shedTokens(state: CentreTokens): CentreTokens {
 }
 
 /** Adds tokens to nodes that have too few. */
-function growTokens(state: CentreTokens, random: RandomStream): CentreTokens {
+function addMissingTokens(state: CentreTokens, random: RandomStream): CentreTokens {
   const fixed = new Set(state.tokens);
-  const held = heldOf(state);
-  let next = fixed.size === 0 ? layFirst(state, random) : state;
-  for (const member of fixed.size === 0 ? [] : inTurn(state.centre)) {
-    const missing = wantedOf(state, member) - held[member]!;
+  const held = countTokensByMember(state);
+  let next = fixed.size === 0 ? placeFirstTokens(state, random) : state;
+  for (const member of fixed.size === 0 ? [] : interleaveByRack(state.centre)) {
+    const missing = getTargetCount(state, member) - held[member]!;
     if (missing > 0) next = addTokens(next, member, missing, random);
   }
   if (next.tokens.length === fixed.size) return next;
@@ -206,20 +209,24 @@ function growTokens(state: CentreTokens, random: RandomStream): CentreTokens {
 }
 
 /** Step 1 of placing new tokens. */
-function layFirst(state: CentreTokens, random: RandomStream): CentreTokens {
+function placeFirstTokens(state: CentreTokens, random: RandomStream): CentreTokens {
   const { centre, taken } = state;
-  const counts = Int32Array.from(centre.members, (_, member) => wantedOf(state, member));
+  const counts = Int32Array.from(centre.members, (_, member) => getTargetCount(state, member));
   const size = counts.reduce((sum, count) => sum + count, 0);
   const tokens = spaceEvenly(size, taken, random).sort((a, b) => a - b);
-  const shape: CircleShape = {
+  const constraints: CircleConstraints = {
     racks: centre.racks,
-    lows: counts,
-    highs: counts,
-    homes: new Int32Array(size).fill(NOBODY),
+    minCounts: counts,
+    maxCounts: counts,
+    previousOwners: new Int32Array(size).fill(NO_NODE),
     nodeWindow: centre.nodesApart,
     rackWindow: centre.racksApart,
   };
-  return { ...state, tokens, owners: [...placeSlots(shape, random, centre.holdAll)] };
+  return {
+    ...state,
+    tokens,
+    owners: [...placeSlots(constraints, random, centre.isFullyReplicated)],
+  };
 }
 
 /** Steps 2 to 4 of placing new tokens, for one node. */
@@ -231,18 +238,21 @@ function addTokens(
 ): CentreTokens {
   const { centre, nodes, taken, tokens, owners } = state;
   const present = new Set(owners);
-  const racksBefore = new Set(Array.from(present, (each) => centre.racks[each]!));
-  const targets = targetsOf(centre, nodes, present.add(member), FIRST_WEIGHT);
-  if (!racksBefore.has(centre.racks[member]!) && racksBefore.size < targets.racksWanted) {
+  const racksBefore = new Set(Array.from(present, (owner) => centre.racks[owner]!));
+  const targets = computeTargets(centre, nodes, present.add(member), FIRST_WEIGHT);
+  if (!racksBefore.has(centre.racks[member]!) && racksBefore.size < targets.requiredRacks) {
     const all = [
       ...tokens.map((token, i) => ({ token, owner: owners[i]! })),
       ...spaceEvenly(missing, taken, random).map((token) => ({ token, owner: member })),
     ].sort((a, b) => a.token - b.token);
-    const pick = { tokens: all.map(({ token }) => token), owners: all.map(({ owner }) => owner) };
-    return { ...state, ...pick };
+    const combined = {
+      tokens: all.map(({ token }) => token),
+      owners: all.map(({ owner }) => owner),
+    };
+    return { ...state, ...combined };
   }
   const circle = new TokenCircle(targets, tokens, owners);
-  cutBest(circle, member, missing, taken);
+  splitBestRanges(circle, member, missing, taken);
   const before = new Set(tokens);
   const grown = { ...state, tokens: circle.tokens, owners: circle.owners };
   return slideTokens(grown, (token) => !before.has(token));
@@ -251,19 +261,19 @@ function addTokens(
 /**
  * Returns all members in this order: the first of each rack, then the second of each, and so on.
  */
-function inTurn({ members, racks, rackCount }: Centre): number[] {
+function interleaveByRack({ members, racks, rackCount }: Centre): number[] {
   const seen = new Int32Array(rackCount);
   return members
-    .map((_, member) => ({ member, turn: seen[racks[member]!]!++ }))
-    .sort((a, b) => a.turn - b.turn || a.member - b.member)
+    .map((_, member) => ({ member, rankInRack: seen[racks[member]!]!++ }))
+    .sort((a, b) => a.rankInRack - b.rankInRack || a.member - b.member)
     .map(({ member }) => member);
 }
 
-function wantedOf({ centre, counts }: CentreTokens, member: number): number {
+function getTargetCount({ centre, counts }: CentreTokens, member: number): number {
   return counts[centre.members[member]!]!;
 }
 
-function heldOf({ centre, owners }: CentreTokens): Int32Array {
+function countTokensByMember({ centre, owners }: CentreTokens): Int32Array {
   const held = new Int32Array(centre.members.length);
   for (const owner of owners) held[owner]!++;
   return held;
@@ -281,16 +291,21 @@ function spaceEvenly(count: number, taken: Set<number>, random: RandomStream): n
 }
 
 /** Step 3 of placing new tokens. */
-function cutBest(circle: TokenCircle, node: number, count: number, taken: Set<number>): void {
+function splitBestRanges(
+  circle: TokenCircle,
+  node: number,
+  count: number,
+  taken: Set<number>,
+): void {
   const before = circle.owners.filter((owner) => owner === node).length;
-  const widthMin = narrowest(circle);
+  const widthMin = computeMinWidth(circle);
   for (let placed = 1; placed <= count; placed++) {
-    circle.aimAt(node, (before + placed) / (before + count));
+    circle.setGoal(node, (before + placed) / (before + count));
     let best = -1;
     let bestToken = 0;
     let bestGain = Number.NEGATIVE_INFINITY;
     for (let i = 0; i < circle.tokens.length; i++) {
-      const cut = circle.bestCut(i, node, widthMin);
+      const cut = circle.findBestCut(i, node, widthMin);
       if (cut === undefined || cut.gain <= bestGain || taken.has(cut.token)) continue;
       best = i;
       bestToken = cut.token;
@@ -305,12 +320,12 @@ function cutBest(circle: TokenCircle, node: number, count: number, taken: Set<nu
 /** Step 4 of placing new tokens, for those that `maySlide` selects. */
 function slideTokens(state: CentreTokens, maySlide: (token: number) => boolean): CentreTokens {
   const { centre, nodes, taken, tokens, owners } = state;
-  const circle = new TokenCircle(targetsOf(centre, nodes, new Set(owners), 1), tokens, owners);
+  const circle = new TokenCircle(computeTargets(centre, nodes, new Set(owners), 1), tokens, owners);
   const sliding = [...tokens.keys()].filter((i) => maySlide(tokens[i]!));
-  const widthMin = narrowest(circle);
+  const widthMin = computeMinWidth(circle);
   for (let sweep = 0; sweep < SWEEPS; sweep++) {
     for (const i of sliding) {
-      const token = circle.bestToken(i, widthMin);
+      const token = circle.findBestPosition(i, widthMin);
       if (taken.has(token)) continue;
       taken.delete(circle.tokens[i]!);
       taken.add(token);
@@ -321,14 +336,14 @@ function slideTokens(state: CentreTokens, maySlide: (token: number) => boolean):
 }
 
 /** Returns the minimum width that a range should keep after a split, in positions. */
-function narrowest(circle: TokenCircle): number {
-  return Math.ceil(RING_POSITIONS / circle.tokens.length / NARROWEST);
+function computeMinWidth(circle: TokenCircle): number {
+  return Math.ceil(RING_POSITIONS / circle.tokens.length / MIN_WIDTH_DIVISOR);
 }
 
 // The code below computes the target load of each node in a data centre.
 
 /** The target load of a node that should hold nothing. Not 0, because the balance divides by it. */
-const NOTHING = 1e-9;
+const MIN_TARGET_LOAD = 1e-9;
 
 /**
  * Returns the target loads of the `present` members (indices into the data centre's members). If
@@ -337,7 +352,7 @@ const NOTHING = 1e-9;
  *
  * @param firstWeight the weight of the first node of a walk; the other nodes have weight 1
  */
-function targetsOf(
+function computeTargets(
   centre: Centre,
   nodes: readonly RingNode[],
   present: ReadonlySet<number>,
@@ -352,44 +367,46 @@ function targetsOf(
     rackWeights[centre.racks[member]!]! += weight;
   });
   const racksPresent = rackWeights.filter((weight) => weight > 0).length;
-  let due = shareOut(weights, replicas);
+  let targetLoads = divideCapped(weights, replicas);
   if (racksPresent >= replicas) {
     // A walk selects no rack twice, so a rack's target is at most one copy of everything.
-    const rackDue = shareOut(rackWeights, replicas);
-    due = weights.map((weight, member) => {
+    const rackTargets = divideCapped(rackWeights, replicas);
+    targetLoads = weights.map((weight, member) => {
       const rack = centre.racks[member]!;
-      return weight === 0 ? 0 : (rackDue[rack]! * weight) / rackWeights[rack]!;
+      return weight === 0 ? 0 : (rackTargets[rack]! * weight) / rackWeights[rack]!;
     });
   }
   // The loads add up to `replicas` copies, one of which has the weight `firstWeight`.
-  const weightOfAll = (replicas - 1 + firstWeight) / replicas;
+  const meanWeight = (replicas - 1 + firstWeight) / replicas;
   return {
     racks: centre.racks,
     replicas,
-    racksWanted: Math.min(replicas, racksPresent),
+    requiredRacks: Math.min(replicas, racksPresent),
     firstWeight,
-    due: Float64Array.from(due, (share) => Math.max(NOTHING, share * weightOfAll)),
+    targetLoads: Float64Array.from(targetLoads, (share) =>
+      Math.max(MIN_TARGET_LOAD, share * meanWeight),
+    ),
   };
 }
 
 /**
  * Divides `total` in proportion to the weights, caps each part at 1, and redistributes the excess.
  */
-function shareOut(weights: readonly number[], total: number): number[] {
+function divideCapped(weights: readonly number[], total: number): number[] {
   const parts = weights.map(() => 0);
-  const open = new Set([...weights.keys()].filter((i) => weights[i]! > 0));
-  let left = total;
+  const uncapped = new Set([...weights.keys()].filter((i) => weights[i]! > 0));
+  let remaining = total;
   for (;;) {
-    const sum = [...open].reduce((s, i) => s + weights[i]!, 0);
-    const full = [...open].filter((i) => (weights[i]! / sum) * left > 1);
-    if (full.length === 0) {
-      for (const i of open) parts[i] = (weights[i]! / sum) * left;
+    const sum = [...uncapped].reduce((s, i) => s + weights[i]!, 0);
+    const capped = [...uncapped].filter((i) => (weights[i]! / sum) * remaining > 1);
+    if (capped.length === 0) {
+      for (const i of uncapped) parts[i] = (weights[i]! / sum) * remaining;
       return parts;
     }
-    for (const i of full) {
+    for (const i of capped) {
       parts[i] = 1;
-      open.delete(i);
+      uncapped.delete(i);
     }
-    left -= full.length;
+    remaining -= capped.length;
   }
 }

@@ -14,7 +14,7 @@ import type { NodeId } from "../runtime.ts";
 /** The strategy that placed the tokens. */
 export type StrategyName = "fixed-partitions" | "random-tokens";
 
-interface RingParts {
+interface RingFields {
   /** The version number of the ring: a positive integer that grows with each change. */
   readonly epoch: number;
   readonly strategy: StrategyName;
@@ -24,7 +24,7 @@ interface RingParts {
   readonly owners: Uint16Array;
 }
 
-export class Ring implements RingParts {
+export class Ring implements RingFields {
   readonly epoch: number;
   readonly strategy: StrategyName;
   readonly nodes: readonly RingNode[];
@@ -35,8 +35,8 @@ export class Ring implements RingParts {
   readonly #bucketShift: number;
 
   /** @throws RingError `RING_NODES` */
-  constructor(parts: RingParts) {
-    const { epoch, strategy, nodes, tokens, owners } = parts;
+  constructor(fields: RingFields) {
+    const { epoch, strategy, nodes, tokens, owners } = fields;
     assert(Number.isSafeInteger(epoch) && epoch >= 1, "the epoch must be a positive integer");
     assert(
       tokens.length > 0 && tokens.length === owners.length,
@@ -117,22 +117,22 @@ const REPLICAS_MAX = 32;
 /** Returns the nodes sorted by id. @throws RingError `RING_NODES` */
 export function checkNodes(nodes: readonly RingNode[]): readonly RingNode[] {
   if (nodes.length === 0 || nodes.length > NODES_MAX) {
-    throw wrongNodes(`a ring must have 1 to ${NODES_MAX} nodes, got ${nodes.length}`);
+    throw createNodesError(`a ring must have 1 to ${NODES_MAX} nodes, got ${nodes.length}`);
   }
   const ids = new Set<NodeId>();
   for (const { id, capacity, rack, dc } of nodes) {
     if (typeof id !== "string" || id === "")
-      throw wrongNodes("every node must have a non-empty id");
-    if (ids.has(id)) throw wrongNodes(`duplicate node id ${id}; node ids must be unique`);
+      throw createNodesError("every node must have a non-empty id");
+    if (ids.has(id)) throw createNodesError(`duplicate node id ${id}; node ids must be unique`);
     ids.add(id);
     if (typeof capacity !== "number" || !(capacity > 0 && capacity < Number.POSITIVE_INFINITY)) {
-      throw wrongNodes(
+      throw createNodesError(
         `the capacity of node ${id} must be a finite number above 0, got ${capacity}`,
       );
     }
-    for (const [what, name] of Object.entries({ rack, dc })) {
+    for (const [field, name] of Object.entries({ rack, dc })) {
       if (typeof name !== "string" || name === "")
-        throw wrongNodes(`node ${id} must have a non-empty ${what}`);
+        throw createNodesError(`node ${id} must have a non-empty ${field}`);
     }
   }
   const plain = nodes.map(({ id, capacity, rack, dc }) => ({ id, capacity, rack, dc }));
@@ -166,7 +166,7 @@ export function checkRule(rule: ReplicationRule): void {
   }
 }
 
-function wrongNodes(message: string): RingError {
+function createNodesError(message: string): RingError {
   return new RingError("RING_NODES", message);
 }
 
@@ -209,22 +209,25 @@ export function encodeRing(ring: Ring): string {
 
 /** @throws RingError `RING_TEXT` when any part is missing, out of range or out of order */
 export function decodeRing(text: string): Ring {
-  const parts = parse(text);
-  if (parts.format !== FORMAT) {
-    throw wrong(`unsupported format ${parts.format}, which requires the version that wrote it`);
+  const fields = parse(text);
+  if (fields.format !== FORMAT) {
+    throw createDecodeError(
+      `unsupported format ${fields.format}, which requires the version that wrote it`,
+    );
   }
-  const { epoch, strategy } = parts;
+  const { epoch, strategy } = fields;
   if (!Number.isSafeInteger(epoch) || (epoch as number) < 1)
-    throw wrong("the epoch must be a positive integer");
-  if (!STRATEGIES.includes(strategy as StrategyName)) throw wrong("unknown strategy");
-  const nodes = readNodes(parts.nodes);
-  const tokens = readIntegers("tokens", parts.tokens, RING_POSITIONS);
-  const owners = readIntegers("owners", parts.owners, nodes.length);
-  if (tokens.length === 0) throw wrong("the list of tokens is empty");
-  if (owners.length !== tokens.length) throw wrong("the numbers of owners and tokens differ");
+    throw createDecodeError("the epoch must be a positive integer");
+  if (!STRATEGIES.includes(strategy as StrategyName)) throw createDecodeError("unknown strategy");
+  const nodes = readNodes(fields.nodes);
+  const tokens = readIntegers("tokens", fields.tokens, RING_POSITIONS);
+  const owners = readIntegers("owners", fields.owners, nodes.length);
+  if (tokens.length === 0) throw createDecodeError("the list of tokens is empty");
+  if (owners.length !== tokens.length)
+    throw createDecodeError("the numbers of owners and tokens differ");
   tokens.forEach((token, i) => {
     if (i > 0 && token <= tokens[i - 1]!)
-      throw wrong(`token ${i} is not greater than the previous token`);
+      throw createDecodeError(`token ${i} is not greater than the previous token`);
   });
   return new Ring({
     epoch: epoch as number,
@@ -240,42 +243,43 @@ function parse(text: string): Readonly<Record<string, unknown>> {
   try {
     value = JSON.parse(text);
   } catch {
-    throw wrong("the text is not valid JSON");
+    throw createDecodeError("the text is not valid JSON");
   }
-  if (typeof value !== "object" || value === null) throw wrong("the text is not a JSON object");
+  if (typeof value !== "object" || value === null)
+    throw createDecodeError("the text is not a JSON object");
   return value as Readonly<Record<string, unknown>>;
 }
 
 function readNodes(value: unknown): readonly RingNode[] {
   const isObject = (node: unknown) => typeof node === "object" && node !== null;
   if (!Array.isArray(value) || !value.every(isObject))
-    throw wrong('"nodes" must be a list of objects');
+    throw createDecodeError('"nodes" must be a list of objects');
   const nodes = value as RingNode[];
   let ordered: readonly RingNode[];
   try {
     ordered = checkNodes(nodes);
   } catch (error) {
-    if (error instanceof RingError) throw wrong(error.message);
+    if (error instanceof RingError) throw createDecodeError(error.message);
     throw error;
   }
   // In any other order, the owner indices would refer to the wrong nodes.
   if (ordered.some(({ id }, i) => id !== nodes[i]!.id))
-    throw wrong("the nodes are not sorted by id");
+    throw createDecodeError("the nodes are not sorted by id");
   return ordered;
 }
 
-function readIntegers(what: string, value: unknown, limit: number): number[] {
-  if (!Array.isArray(value)) throw wrong(`"${what}" must be a list`);
-  for (const [i, each] of value.entries()) {
-    if (Number.isInteger(each) && each >= 0 && each < limit) continue;
-    throw wrong(`${what}[${i}] is out of range`);
+function readIntegers(field: string, value: unknown, limit: number): number[] {
+  if (!Array.isArray(value)) throw createDecodeError(`"${field}" must be a list`);
+  for (const [i, item] of value.entries()) {
+    if (Number.isInteger(item) && item >= 0 && item < limit) continue;
+    throw createDecodeError(`${field}[${i}] is out of range`);
   }
   return value;
 }
 
-function wrong(what: string): RingError {
-  const cure = "fetch the ring again from the nodes that hold it";
-  return new RingError("RING_TEXT", `cannot decode the ring: ${what}; ${cure}`);
+function createDecodeError(problem: string): RingError {
+  const advice = "fetch the ring again from the nodes that hold it";
+  return new RingError("RING_TEXT", `cannot decode the ring: ${problem}; ${advice}`);
 }
 
 // Errors in user input about rings. Dispatch on `code`, never on the message.

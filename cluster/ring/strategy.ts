@@ -59,13 +59,13 @@ const LISTED_MAX = 256;
  * of the two, as in riak_core. The walk skips a repeated node, so a violation harms the balance but
  * does not lose a copy. If every node holds every key, a violation is harmless and is not counted.
  */
-export function windowViolations(ring: Ring, rules: PlacementRules): Violations {
-  const tally = new Tally();
-  for (const centre of centresOf(ring.nodes, rules)) {
-    tally.addMissing(centre.name, centre.replicas - centre.members.length);
-    if (centre.holdAll) continue;
-    const rackOf = new Map(centre.members.map((node, i) => [node, centre.racks[i]!]));
-    const vnodes = [...ring.owners.keys()].filter((vnode) => rackOf.has(ring.owners[vnode]!));
+export function countWindowViolations(ring: Ring, rules: PlacementRules): Violations {
+  const counter = new ViolationCounter();
+  for (const centre of groupByDataCentre(ring.nodes, rules)) {
+    counter.addMissing(centre.name, centre.replicas - centre.members.length);
+    if (centre.isFullyReplicated) continue;
+    const rackByNode = new Map(centre.members.map((node, i) => [node, centre.racks[i]!]));
+    const vnodes = [...ring.owners.keys()].filter((vnode) => rackByNode.has(ring.owners[vnode]!));
     const reach = Math.min(Math.max(centre.nodesApart, centre.racksApart), vnodes.length);
     for (const [i, vnode] of vnodes.entries()) {
       const owner = ring.owners[vnode]!;
@@ -73,27 +73,33 @@ export function windowViolations(ring: Ring, rules: PlacementRules): Violations 
         const other = ring.owners[vnodes[(i + distance) % vnodes.length]!]!;
         const nodes = [ring.nodes[owner]!.id, ring.nodes[other]!.id] as const;
         if (other === owner) {
-          tally.add({ kind: "node", dc: centre.name, vnode, nodes }, centre.nodesApart - distance);
+          counter.add(
+            { kind: "node", dc: centre.name, vnode, nodes },
+            centre.nodesApart - distance,
+          );
         }
-        if (rackOf.get(other) === rackOf.get(owner)) {
-          tally.add({ kind: "rack", dc: centre.name, vnode, nodes }, centre.racksApart - distance);
+        if (rackByNode.get(other) === rackByNode.get(owner)) {
+          counter.add(
+            { kind: "rack", dc: centre.name, vnode, nodes },
+            centre.racksApart - distance,
+          );
         }
       }
     }
   }
-  return tally;
+  return counter;
 }
 
 /** Counts the violations of a plan that relies on the walk to find distinct nodes and racks. */
-export function walkViolations(ring: Ring, rules: PlacementRules): Violations {
-  const tally = new Tally();
-  for (const centre of centresOf(ring.nodes, rules)) {
-    tally.addMissing(centre.name, centre.replicas - centre.members.length);
+export function countWalkViolations(ring: Ring, rules: PlacementRules): Violations {
+  const counter = new ViolationCounter();
+  for (const centre of groupByDataCentre(ring.nodes, rules)) {
+    counter.addMissing(centre.name, centre.replicas - centre.members.length);
   }
-  return tally;
+  return counter;
 }
 
-class Tally implements Violations {
+class ViolationCounter implements Violations {
   node = 0;
   rack = 0;
   dc = 0;
@@ -138,13 +144,13 @@ export interface Centre {
   /**
    * Whether each member holds a copy of every key, because there are no more members than replicas.
    */
-  readonly holdAll: boolean;
+  readonly isFullyReplicated: boolean;
 }
 
 /**
  * Returns the data centres in order of their first node, then those that only the rules mention.
  */
-export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
+export function groupByDataCentre(nodes: readonly RingNode[], rules: PlacementRules): Centre[] {
   const members = new Map<string, number[]>();
   nodes.forEach(({ dc }, node) => {
     if (!members.has(dc)) members.set(dc, []);
@@ -157,8 +163,8 @@ export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Ce
       const { rack } = nodes[node]!;
       if (!racks.has(rack)) racks.set(rack, racks.size);
     }
-    const replicas = ruleFor(rules.replicas, name) ?? 0;
-    const racksApart = ruleFor(rules.racksApart ?? {}, name) ?? Math.min(replicas, racks.size);
+    const replicas = getRuleValue(rules.replicas, name) ?? 0;
+    const racksApart = getRuleValue(rules.racksApart ?? {}, name) ?? Math.min(replicas, racks.size);
     return {
       name,
       members: indices,
@@ -167,11 +173,11 @@ export function centresOf(nodes: readonly RingNode[], rules: PlacementRules): Ce
       replicas,
       nodesApart: Math.max(1, Math.min(replicas, indices.length)),
       racksApart: Math.max(1, racksApart),
-      holdAll: indices.length <= replicas,
+      isFullyReplicated: indices.length <= replicas,
     };
   });
 }
 
-function ruleFor(rule: Readonly<Record<string, number>>, dc: string): number | undefined {
+function getRuleValue(rule: Readonly<Record<string, number>>, dc: string): number | undefined {
   return Object.hasOwn(rule, dc) ? rule[dc] : undefined;
 }

@@ -9,7 +9,7 @@
 //      that one, whose walks end no later.
 
 import assert from "node:assert";
-import { NOBODY } from "./circle.ts";
+import { NO_NODE } from "./circle.ts";
 import { RING_POSITIONS } from "./ring.ts";
 
 export class TokenCircle {
@@ -18,7 +18,7 @@ export class TokenCircle {
   readonly loads: Float64Array;
   readonly #targets: TokenTargets;
   /** Each node's current goal: its target load, or less while it is still receiving tokens. */
-  readonly #aims: Float64Array;
+  readonly #goals: Float64Array;
   readonly #walk: TokenWalk;
   /** The load changes of a tentative modification, and the affected nodes. */
   readonly #changes: Float64Array;
@@ -33,26 +33,26 @@ export class TokenCircle {
     this.owners = [...owners];
     const nodes = targets.racks.length;
     this.loads = new Float64Array(nodes);
-    this.#aims = targets.due.slice();
+    this.#goals = targets.targetLoads.slice();
     this.#walk = new TokenWalk(targets);
     this.#changes = new Float64Array(nodes);
     this.#slopes = new Float64Array(nodes);
     for (let i = 0; i < tokens.length; i++) {
-      this.#walk.run(this.owners, i, NOBODY, 0);
-      this.#change(this.#sizeOf(i));
+      this.#walk.run(this.owners, i, NO_NODE, 0);
+      this.#addLoadChange(this.#getRingFraction(i));
     }
     this.#apply();
   }
 
   /** Returns the number of positions in range i, from 1 to 2^32. */
-  widthOf(i: number): number {
+  getWidth(i: number): number {
     const before = i > 0 ? this.tokens[i - 1]! : this.tokens.at(-1)! - RING_POSITIONS;
     return this.tokens[i]! - before;
   }
 
   /** Sets the node's current goal to a fraction, from 0 to 1, of its target load. */
-  aimAt(node: number, share: number): void {
-    this.#aims[node] = this.#targets.due[node]! * share;
+  setGoal(node: number, fraction: number): void {
+    this.#goals[node] = this.#targets.targetLoads[node]! * fraction;
   }
 
   /**
@@ -63,34 +63,39 @@ export class TokenCircle {
    *
    * @param widthMin the minimum width of both parts, capped at half of the range
    */
-  bestCut(i: number, node: number, widthMin: number): { token: number; gain: number } | undefined {
-    const width = this.widthOf(i);
+  findBestCut(
+    i: number,
+    node: number,
+    widthMin: number,
+  ): { token: number; gain: number } | undefined {
+    const width = this.getWidth(i);
     if (width < 2) return undefined;
-    this.#tryCut(i, 0, node, 1);
+    this.#recordCut(i, 0, node, 1);
     const slopes = this.#slopes;
     this.#slopeNodes.length = 0;
     this.#walk.run(this.owners, i, node, 0);
     this.#addSlopes(1);
     this.#walk.run(this.owners, i, node, this.tokens.length);
     this.#addSlopes(-1);
-    const { due } = this.#targets;
+    const { targetLoads } = this.#targets;
     let slope = 0;
-    let bend = 0;
-    for (const each of this.#slopeNodes) {
-      const off = this.loads[each]! - this.#aims[each]! + this.#changes[each]!;
-      slope += (slopes[each]! * off) / due[each]!;
-      bend += slopes[each]! ** 2 / due[each]!;
+    let curvature = 0;
+    for (const affected of this.#slopeNodes) {
+      const deviation = this.loads[affected]! - this.#goals[affected]! + this.#changes[affected]!;
+      slope += (slopes[affected]! * deviation) / targetLoads[affected]!;
+      curvature += slopes[affected]! ** 2 / targetLoads[affected]!;
     }
-    const least = Math.max(1, Math.min(widthMin, Math.floor(width / 2)));
-    const best = bend === 0 ? width / 2 : (-slope / bend) * RING_POSITIONS;
-    const front = Math.max(least, Math.min(width - least, Math.round(best)));
-    for (const each of this.#slopeNodes) {
-      if (this.#changes[each] === 0) this.#touched.push(each);
-      this.#changes[each] = this.#changes[each]! + slopes[each]! * (front / RING_POSITIONS);
-      slopes[each] = 0;
+    const minWidth = Math.max(1, Math.min(widthMin, Math.floor(width / 2)));
+    const best = curvature === 0 ? width / 2 : (-slope / curvature) * RING_POSITIONS;
+    const front = Math.max(minWidth, Math.min(width - minWidth, Math.round(best)));
+    for (const affected of this.#slopeNodes) {
+      if (this.#changes[affected] === 0) this.#touched.push(affected);
+      this.#changes[affected] =
+        this.#changes[affected]! + slopes[affected]! * (front / RING_POSITIONS);
+      slopes[affected] = 0;
     }
     const token = (this.tokens[i]! - (width - front) + RING_POSITIONS) % RING_POSITIONS;
-    return { token, gain: this.#takeBack() };
+    return { token, gain: this.#discardChanges() };
   }
 
   #addSlopes(sign: 1 | -1): void {
@@ -104,29 +109,29 @@ export class TokenCircle {
 
   /** Cuts range i at `token` for `node`. Returns the index of the new token. */
   insert(i: number, token: number, node: number): number {
-    this.#tryCut(i, this.#frontOf(i, token), node, 1);
+    this.#recordCut(i, this.#getFrontWidth(i, token), node, 1);
     this.#apply();
     // The first range wraps around, so a cut in it may lie after the last token.
-    const at = i === 0 && token > this.tokens.at(-1)! ? this.tokens.length : i;
-    this.tokens.splice(at, 0, token);
-    this.owners.splice(at, 0, node);
-    assert(at === 0 || this.tokens[at - 1]! < token, "I1: tokens must be ascending");
-    return at;
+    const index = i === 0 && token > this.tokens.at(-1)! ? this.tokens.length : i;
+    this.tokens.splice(index, 0, token);
+    this.owners.splice(index, 0, node);
+    assert(index === 0 || this.tokens[index - 1]! < token, "I1: tokens must be ascending");
+    return index;
   }
 
   /** Returns the gain in balance from removing token i, which must not be the only token. */
-  gainOfRemoval(i: number): number {
+  computeRemovalGain(i: number): number {
     const token = this.tokens[i]!;
     const node = this.owners[i]!;
-    this.#takeOut(i);
-    const gain = this.#takeBack();
+    this.#recordRemoval(i);
+    const gain = this.#discardChanges();
     this.tokens.splice(i, 0, token);
     this.owners.splice(i, 0, node);
     return gain;
   }
 
   remove(i: number): void {
-    this.#takeOut(i);
+    this.#recordRemoval(i);
     this.#apply();
   }
 
@@ -136,38 +141,38 @@ export class TokenCircle {
    *
    * @param widthMin the minimum width of both adjacent ranges, if they are that wide now
    */
-  bestToken(i: number, widthMin: number): number {
-    const { due } = this.#targets;
+  findBestPosition(i: number, widthMin: number): number {
+    const { targetLoads } = this.#targets;
     const next = (i + 1) % this.tokens.length;
     if (next === i) return this.tokens[i]!;
-    this.#walk.run(this.owners, i, NOBODY, 0);
-    this.#change(1);
-    this.#walk.run(this.owners, next, NOBODY, 0);
-    this.#change(-1);
+    this.#walk.run(this.owners, i, NO_NODE, 0);
+    this.#addLoadChange(1);
+    this.#walk.run(this.owners, next, NO_NODE, 0);
+    this.#addLoadChange(-1);
     let slope = 0;
-    let bend = 0;
+    let curvature = 0;
     for (const node of this.#touched) {
       const change = this.#changes[node]!;
-      slope += (change * (this.loads[node]! - this.#aims[node]!)) / due[node]!;
-      bend += (change * change) / due[node]!;
+      slope += (change * (this.loads[node]! - this.#goals[node]!)) / targetLoads[node]!;
+      curvature += (change * change) / targetLoads[node]!;
       this.#changes[node] = 0;
     }
     this.#touched.length = 0;
-    if (bend === 0) return this.tokens[i]!;
-    const back = Math.min(this.tokens[i]!, Math.max(0, this.widthOf(i) - widthMin));
-    const room = Math.max(0, this.widthOf(next) - widthMin);
-    const ahead = Math.min(RING_POSITIONS - 1 - this.tokens[i]!, room);
-    const shift = Math.round((-slope / bend) * RING_POSITIONS);
+    if (curvature === 0) return this.tokens[i]!;
+    const back = Math.min(this.tokens[i]!, Math.max(0, this.getWidth(i) - widthMin));
+    const slack = Math.max(0, this.getWidth(next) - widthMin);
+    const ahead = Math.min(RING_POSITIONS - 1 - this.tokens[i]!, slack);
+    const shift = Math.round((-slope / curvature) * RING_POSITIONS);
     return this.tokens[i]! + Math.max(-back, Math.min(ahead, shift));
   }
 
   /** Moves token i to a position between its neighbours. */
   slide(i: number, token: number): void {
-    const share = (token - this.tokens[i]!) / RING_POSITIONS;
-    this.#walk.run(this.owners, i, NOBODY, 0);
-    this.#change(share);
-    this.#walk.run(this.owners, (i + 1) % this.tokens.length, NOBODY, 0);
-    this.#change(-share);
+    const fraction = (token - this.tokens[i]!) / RING_POSITIONS;
+    this.#walk.run(this.owners, i, NO_NODE, 0);
+    this.#addLoadChange(fraction);
+    this.#walk.run(this.owners, (i + 1) % this.tokens.length, NO_NODE, 0);
+    this.#addLoadChange(-fraction);
     this.#apply();
     this.tokens[i] = token;
     assert(i === 0 || this.tokens[i - 1]! < token, "I1: tokens must be ascending");
@@ -177,51 +182,51 @@ export class TokenCircle {
     );
   }
 
-  #takeOut(i: number): void {
+  #recordRemoval(i: number): void {
     const [token] = this.tokens.splice(i, 1);
     const [node] = this.owners.splice(i, 1);
     assert(this.tokens.length > 0, "the last token must not be removed");
     const next = i % this.tokens.length;
-    this.#tryCut(next, this.#frontOf(next, token!), node!, -1);
+    this.#recordCut(next, this.#getFrontWidth(next, token!), node!, -1);
   }
 
   /** Returns the number of positions that a cut at `token` splits off the front of range i. */
-  #frontOf(i: number, token: number): number {
+  #getFrontWidth(i: number, token: number): number {
     const end = this.tokens[i]! >= token ? this.tokens[i]! : this.tokens[i]! + RING_POSITIONS;
-    return this.widthOf(i) - (end - token);
+    return this.getWidth(i) - (end - token);
   }
 
   /**
    * Records the load changes of cutting off the first `positions` of range i for `node`. With sign
    * -1, records the changes of undoing such a cut.
    */
-  #tryCut(i: number, positions: number, node: number, sign: 1 | -1): void {
+  #recordCut(i: number, positions: number, node: number, sign: 1 | -1): void {
     const count = this.tokens.length;
     const front = positions / RING_POSITIONS;
-    const back = this.#sizeOf(i) - front;
-    this.#walk.run(this.owners, i, NOBODY, 0);
-    this.#change(-sign * (front + back));
+    const back = this.#getRingFraction(i) - front;
+    this.#walk.run(this.owners, i, NO_NODE, 0);
+    this.#addLoadChange(-sign * (front + back));
     this.#walk.run(this.owners, i, node, count);
-    this.#change(sign * back);
+    this.#addLoadChange(sign * back);
     this.#walk.run(this.owners, i, node, 0);
-    this.#change(sign * front);
+    this.#addLoadChange(sign * front);
     let start = i;
     for (let steps = 1; steps < count; steps++) {
       start = start === 0 ? count - 1 : start - 1;
-      if (!this.#walk.run(this.owners, start, NOBODY, steps)) break;
-      const size = this.#sizeOf(start);
-      this.#change(-sign * size);
+      if (!this.#walk.run(this.owners, start, NO_NODE, steps)) break;
+      const size = this.#getRingFraction(start);
+      this.#addLoadChange(-sign * size);
       this.#walk.run(this.owners, start, node, steps);
-      this.#change(sign * size);
+      this.#addLoadChange(sign * size);
     }
   }
 
-  #sizeOf(i: number): number {
-    return this.widthOf(i) / RING_POSITIONS;
+  #getRingFraction(i: number): number {
+    return this.getWidth(i) / RING_POSITIONS;
   }
 
   /** Adds `size` to the load changes of all nodes that the last walk selected. */
-  #change(size: number): void {
+  #addLoadChange(size: number): void {
     for (let i = 0; i < this.#walk.count; i++) {
       const node = this.#walk.taken[i]!;
       if (this.#changes[node] === 0) this.#touched.push(node);
@@ -234,19 +239,19 @@ export class TokenCircle {
    * Returns the decrease in the sum of (load - goal)^2 / target. A node listed twice counts once.
    */
   #gain(): number {
-    const { due } = this.#targets;
+    const { targetLoads } = this.#targets;
     let gain = 0;
     for (let i = 0; i < this.#touched.length; i++) {
       const node = this.#touched[i]!;
       const change = this.#changes[node]!;
       if (this.#touched.indexOf(node) !== i) continue;
-      const off = this.loads[node]! - this.#aims[node]!;
-      gain -= (change * (2 * off + change)) / due[node]!;
+      const deviation = this.loads[node]! - this.#goals[node]!;
+      gain -= (change * (2 * deviation + change)) / targetLoads[node]!;
     }
     return gain;
   }
 
-  #takeBack(): number {
+  #discardChanges(): number {
     const gain = this.#gain();
     for (const node of this.#touched) this.#changes[node] = 0;
     this.#touched.length = 0;
@@ -275,9 +280,9 @@ export interface TokenTargets {
   /**
    * How many distinct racks a walk must visit: at most `replicas`, and at most the number of racks.
    */
-  readonly racksWanted: number;
+  readonly requiredRacks: number;
   /** The target load of each node; above 0. */
-  readonly due: Float64Array;
+  readonly targetLoads: Float64Array;
   /** The weight of the first node of a walk; the other nodes have weight 1. */
   readonly firstWeight: number;
 }
@@ -288,20 +293,20 @@ class TokenWalk {
   count = 0;
   readonly #targets: TokenTargets;
   /** The number of the last run that visited each node or rack. */
-  readonly #nodeMet: Int32Array;
-  readonly #rackMet: Int32Array;
-  readonly #aside: Int32Array;
-  #asideCount = 0;
-  #racksMet = 0;
+  readonly #nodeVisited: Int32Array;
+  readonly #rackVisited: Int32Array;
+  readonly #deferred: Int32Array;
+  #deferredCount = 0;
+  #racksVisited = 0;
   #runs = 0;
 
   constructor(targets: TokenTargets) {
     const nodes = targets.racks.length;
     this.#targets = targets;
     this.taken = new Int32Array(targets.replicas);
-    this.#nodeMet = new Int32Array(nodes);
-    this.#rackMet = new Int32Array(nodes);
-    this.#aside = new Int32Array(nodes);
+    this.#nodeVisited = new Int32Array(nodes);
+    this.#rackVisited = new Int32Array(nodes);
+    this.#deferred = new Int32Array(nodes);
   }
 
   /**
@@ -311,37 +316,37 @@ class TokenWalk {
   run(owners: readonly number[], i: number, node: number, steps: number): boolean {
     this.#runs++;
     this.count = 0;
-    this.#racksMet = 0;
-    this.#asideCount = 0;
-    let at = i;
+    this.#racksVisited = 0;
+    this.#deferredCount = 0;
+    let index = i;
     for (let step = 0; step < owners.length; step++) {
-      if (step === steps && node !== NOBODY && this.#meet(node)) return true;
-      if (this.#meet(owners[at]!)) return step >= steps;
-      if (++at === owners.length) at = 0;
+      if (step === steps && node !== NO_NODE && this.#visit(node)) return true;
+      if (this.#visit(owners[index]!)) return step >= steps;
+      if (++index === owners.length) index = 0;
     }
-    if (steps === owners.length && node !== NOBODY) this.#meet(node);
+    if (steps === owners.length && node !== NO_NODE) this.#visit(node);
     return true;
   }
 
   /** Selects or defers the node. Returns true when the walk is complete. */
-  #meet(node: number): boolean {
-    const { racks, replicas, racksWanted } = this.#targets;
-    if (this.#nodeMet[node] === this.#runs) return false;
-    this.#nodeMet[node] = this.#runs;
+  #visit(node: number): boolean {
+    const { racks, replicas, requiredRacks } = this.#targets;
+    if (this.#nodeVisited[node] === this.#runs) return false;
+    this.#nodeVisited[node] = this.#runs;
     const rack = racks[node]!;
-    if (this.#rackMet[rack] !== this.#runs) {
-      this.#rackMet[rack] = this.#runs;
-      this.#racksMet++;
+    if (this.#rackVisited[rack] !== this.#runs) {
+      this.#rackVisited[rack] = this.#runs;
+      this.#racksVisited++;
       this.taken[this.count++] = node;
-    } else if (this.#racksMet < racksWanted) {
-      this.#aside[this.#asideCount++] = node;
+    } else if (this.#racksVisited < requiredRacks) {
+      this.#deferred[this.#deferredCount++] = node;
       return false;
     } else this.taken[this.count++] = node;
-    if (this.#racksMet < racksWanted) return false;
-    for (let k = 0; k < this.#asideCount && this.count < replicas; k++) {
-      this.taken[this.count++] = this.#aside[k]!;
+    if (this.#racksVisited < requiredRacks) return false;
+    for (let k = 0; k < this.#deferredCount && this.count < replicas; k++) {
+      this.taken[this.count++] = this.#deferred[k]!;
     }
-    this.#asideCount = 0;
+    this.#deferredCount = 0;
     return this.count === replicas;
   }
 }

@@ -30,11 +30,11 @@ export interface Credential {
   readonly key: string;
 }
 
-export async function newAuthority(cluster: string, nowMs: number, days: number) {
+export async function createAuthority(cluster: string, nowMs: number, days: number) {
   const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ["sign", "verify"]);
   const certificate = await X509CertificateGenerator.createSelfSigned({
     name: `CN=${cluster} development authority`,
-    ...validity(nowMs, days),
+    ...computeValidity(nowMs, days),
     signingAlgorithm: ALGORITHM,
     keys: keys as webcrypto.CryptoKeyPair,
     extensions: [
@@ -43,11 +43,11 @@ export async function newAuthority(cluster: string, nowMs: number, days: number)
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
     ],
   });
-  return { cert: certificate.toString("pem"), key: await keyText(keys.privateKey) };
+  return { cert: certificate.toString("pem"), key: await exportKeyAsPem(keys.privateKey) };
 }
 
 /** Returns the time at which a certificate expires, in ms since 1970. */
-export function endOf(cert: string): number {
+export function getCertificateExpiryMs(cert: string): number {
   return new X509Certificate(cert).notAfter.getTime();
 }
 
@@ -71,7 +71,7 @@ export async function signCredential(
   const der = PemConverter.decodeFirst(authority.key);
   const signingKey = await webcrypto.subtle.importKey("pkcs8", der, ALGORITHM, false, ["sign"]);
   const issuer = new X509Certificate(authority.cert);
-  const { notBefore, notAfter } = validity(nowMs, days);
+  const { notBefore, notAfter } = computeValidity(nowMs, days);
   const certificate = await X509CertificateGenerator.create({
     subject: `CN=${name}, OU=${role}`,
     issuer: issuer.subject,
@@ -83,30 +83,34 @@ export async function signCredential(
     extensions: [
       new ExtendedKeyUsageExtension([ExtendedKeyUsage.clientAuth, ExtendedKeyUsage.serverAuth]),
       await SubjectKeyIdentifierExtension.create(keys.publicKey),
-      await identifierOf(issuer),
-      ...(names.length === 0 ? [] : [new SubjectAlternativeNameExtension(names.map(hostName))]),
+      await createAuthorityKeyIdentifier(issuer),
+      ...(names.length === 0
+        ? []
+        : [new SubjectAlternativeNameExtension(names.map(toSubjectAltName))]),
     ],
   });
-  return { cert: certificate.toString("pem"), key: await keyText(keys.privateKey) };
+  return { cert: certificate.toString("pem"), key: await exportKeyAsPem(keys.privateKey) };
 }
 
 /** Returns the key identifier in the authority's certificate, or else one derived from its key. */
-async function identifierOf(issuer: X509Certificate): Promise<AuthorityKeyIdentifierExtension> {
-  const own = issuer.getExtension(SubjectKeyIdentifierExtension);
-  return own === null
+async function createAuthorityKeyIdentifier(
+  issuer: X509Certificate,
+): Promise<AuthorityKeyIdentifierExtension> {
+  const subjectKeyId = issuer.getExtension(SubjectKeyIdentifierExtension);
+  return subjectKeyId === null
     ? AuthorityKeyIdentifierExtension.create(issuer.publicKey)
-    : new AuthorityKeyIdentifierExtension(own.keyId);
+    : new AuthorityKeyIdentifierExtension(subjectKeyId.keyId);
 }
 
-function hostName(value: string) {
+function toSubjectAltName(value: string) {
   return { type: /^[\d.]+$|:/.test(value) ? "ip" : "dns", value } as const;
 }
 
 /** Returns a validity period that starts a day early, because machines' clocks may differ. */
-function validity(nowMs: number, days: number) {
+function computeValidity(nowMs: number, days: number) {
   return { notBefore: new Date(nowMs - DAY_MS), notAfter: new Date(nowMs + days * DAY_MS) };
 }
 
-async function keyText(key: CryptoKey): Promise<string> {
+async function exportKeyAsPem(key: CryptoKey): Promise<string> {
   return PemConverter.encode(await webcrypto.subtle.exportKey("pkcs8", key), "PRIVATE KEY");
 }

@@ -14,61 +14,64 @@ import type { StatusResponse } from "../transport/grpc/admin-service.ts";
 import { isLoopback } from "./security.ts";
 
 /** Slow requests are aborted after this time. */
-const REQUEST_MS_MAX = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 const CONNECTIONS_MAX = 64;
 
-interface HttpParts {
+interface HttpDeps {
   readonly files: FileSystem;
   readonly metrics: Registry;
   readonly status: () => Promise<StatusResponse>;
   readonly ring: () => Ring;
 }
 
-type Answer = readonly [type: string, body: string | Uint8Array];
+type ResponseContent = readonly [type: string, body: string | Uint8Array];
 
 /** Starts the server. Throws ClusterError CLUSTER_SETTINGS if it cannot listen on the address. */
 export async function serveHttp(
   address: string,
-  parts: HttpParts,
+  deps: HttpDeps,
   identity: Identity | undefined,
 ): Promise<Server> {
-  const answers: Readonly<Record<string, () => Promise<Answer>>> = {
-    "/": async () => ["text/html; charset=utf-8", assetOf(parts.files, "./status-page.html")],
-    "/status.json": async () => ["application/json", JSON.stringify(await documentOf(parts))],
-    "/metrics": async () => [parts.metrics.contentType, await parts.metrics.metrics()],
+  const routes: Readonly<Record<string, () => Promise<ResponseContent>>> = {
+    "/": async () => ["text/html; charset=utf-8", readAsset(deps.files, "./status-page.html")],
+    "/status.json": async () => [
+      "application/json",
+      JSON.stringify(await createStatusDocument(deps)),
+    ],
+    "/metrics": async () => [deps.metrics.contentType, await deps.metrics.metrics()],
   };
   const listener: RequestListener = (request, response) => {
-    const answer = answers[(request.url ?? "").split("?")[0]!];
+    const route = routes[(request.url ?? "").split("?")[0]!];
     if (request.method !== "GET")
-      end(response, 405, ["text/plain", "method not allowed; use GET\n"]);
-    else if (answer === undefined)
-      end(response, 404, ["text/plain", "not found; use / or /metrics\n"]);
+      sendResponse(response, 405, ["text/plain", "method not allowed; use GET\n"]);
+    else if (route === undefined)
+      sendResponse(response, 404, ["text/plain", "not found; use / or /metrics\n"]);
     else {
-      answer().then(
-        (given) => end(response, 200, given),
-        (error: Error) => end(response, 503, ["text/plain", `${error.message}\n`]),
+      route().then(
+        (content) => sendResponse(response, 200, content),
+        (error: Error) => sendResponse(response, 503, ["text/plain", `${error.message}\n`]),
       );
     }
   };
-  const limits = { requestTimeout: REQUEST_MS_MAX };
+  const limits = { requestTimeout: REQUEST_TIMEOUT_MS };
   const server =
     identity === undefined || isLoopback(address)
       ? createServer(limits, listener)
       : https.createServer({ ...limits, ...identity, requestCert: true }, listener);
   server.maxConnections = CONNECTIONS_MAX;
-  const at = address.lastIndexOf(":");
-  const host = address.slice(0, at).replace(/^\[|\]$/g, "");
+  const colonIndex = address.lastIndexOf(":");
+  const host = address.slice(0, colonIndex).replace(/^\[|\]$/g, "");
   await new Promise<void>((resolve, reject) => {
     server.once("error", () => {
-      const cure = "check whether another process uses the port, or set another address";
-      reject(new ClusterError("CLUSTER_SETTINGS", `http: cannot listen on ${address}; ${cure}`));
+      const advice = "check whether another process uses the port, or set another address";
+      reject(new ClusterError("CLUSTER_SETTINGS", `http: cannot listen on ${address}; ${advice}`));
     });
-    server.listen(Number(address.slice(at + 1)), host, resolve);
+    server.listen(Number(address.slice(colonIndex + 1)), host, resolve);
   });
   return server;
 }
 
-function end(response: ServerResponse, code: number, [type, body]: Answer): void {
+function sendResponse(response: ServerResponse, code: number, [type, body]: ResponseContent): void {
   response.writeHead(code, {
     "content-type": type,
     "cache-control": "no-store",
@@ -78,7 +81,7 @@ function end(response: ServerResponse, code: number, [type, body]: Answer): void
   response.end(body);
 }
 
-function assetOf(files: FileSystem, name: string): Uint8Array {
+function readAsset(files: FileSystem, name: string): Uint8Array {
   return files.readFileSync(fileURLToPath(new URL(name, import.meta.url)));
 }
 
@@ -86,64 +89,67 @@ function assetOf(files: FileSystem, name: string): Uint8Array {
  * Returns the node's status plus the ring's ranges with their owners. `until` is the end of a
  * range, as a fraction of the ring.
  */
-async function documentOf({ status, ring }: HttpParts) {
+async function createStatusDocument({ status, ring }: HttpDeps) {
   const { nodes, tokens, owners } = ring();
-  const parts = [...tokens].map((token, vnode) => {
+  const ranges = [...tokens].map((token, vnode) => {
     return { until: token / 2 ** 32, node: nodes[owners[vnode]!]!.id };
   });
-  return { ...(await status()), ring: parts };
+  return { ...(await status()), ring: ranges };
 }
 
-type Read = (node: ClusterNode) => number;
+type MetricReader = (node: ClusterNode) => number;
 
-const COUNTERS: readonly (readonly [string, string, Read])[] = [
+const COUNTERS: readonly (readonly [string, string, MetricReader])[] = [
   [
     "requests_total",
     "Requests received from clients and other nodes.",
-    (it) => it.stats().requests,
+    (node) => node.stats().requests,
   ],
   [
     "shed_requests_total",
     "Requests rejected because too many were open.",
-    (it) => it.stats().shedRequests,
+    (node) => node.stats().shedRequests,
   ],
-  ["malformed_total", "Datagrams that could not be decoded.", (it) => it.stats().malformed],
-  ["hints_stored_total", "Hints stored for other nodes.", (it) => it.stats().hints.stored],
+  ["malformed_total", "Datagrams that could not be decoded.", (node) => node.stats().malformed],
+  ["hints_stored_total", "Hints stored for other nodes.", (node) => node.stats().hints.stored],
   [
     "hints_delivered_total",
     "Hints delivered to their target nodes.",
-    (it) => it.stats().hints.delivered,
+    (node) => node.stats().hints.delivered,
   ],
   [
     "hints_refused_total",
     "Hints refused because a limit was reached.",
-    (it) => it.stats().hints.refused,
+    (node) => node.stats().hints.refused,
   ],
 ];
 
-const GAUGES: readonly (readonly [string, string, Read])[] = [
+const GAUGES: readonly (readonly [string, string, MetricReader])[] = [
   [
     "open_requests",
     "Requests that this node is currently coordinating.",
-    (it) => it.stats().openRequests,
+    (node) => node.stats().openRequests,
   ],
-  ["hints_pending", "Hints waiting to be delivered.", (it) => it.stats().hints.pending],
+  ["hints_pending", "Hints waiting to be delivered.", (node) => node.stats().hints.pending],
   [
     "stored_bytes",
     "Size of the keys that the ring assigns to this node.",
-    (it) => it.stats().storedBytes,
+    (node) => node.stats().storedBytes,
   ],
-  ["ring_epoch", "Epoch of the ring that this node uses.", (it) => it.epoch],
-  ["members_up", "Ring members that this node considers to be up.", upCount],
+  ["ring_epoch", "Epoch of the ring that this node uses.", (node) => node.epoch],
+  ["members_up", "Ring members that this node considers to be up.", countMembersUp],
 ];
 
-function upCount(node: ClusterNode): number {
+function countMembersUp(node: ClusterNode): number {
   // A node counts itself as up once it has joined.
   return node.ownership.ring.nodes.filter(({ id }) => node.liveness.isUp(id)).length;
 }
 
 /** Creates the Prometheus registry of a node. The metrics are read on each scrape. */
-export function metricsOf(node: ClusterNode, labels: Readonly<Record<string, string>>): Registry {
+export function createNodeMetrics(
+  node: ClusterNode,
+  labels: Readonly<Record<string, string>>,
+): Registry {
   const registry = new Registry();
   registry.setDefaultLabels(labels);
   collectDefaultMetrics({ register: registry });

@@ -10,19 +10,19 @@ import { DURABILITIES } from "../../engines/engine.ts";
 import { ClusterError } from "../errors.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
 
-const ENVIRONMENT = "RINGBENCH_NODE_";
+const ENV_PREFIX = "RINGBENCH_NODE_";
 
 const name = z
   .string()
   .regex(NODE_NAME, 'must be 1 to 64 letters, digits or characters from "._-"');
 const ADDRESS = /^(\[[0-9a-fA-F:]+\]|[^\s:*[\]]+):\d{1,5}$/;
 const address = z.string().regex(ADDRESS, "must be HOST:PORT");
-const ownAddress = z
+const listenAddress = z
   .string()
   .regex(ADDRESS, "must be HOST:PORT; use 0.0.0.0 for all addresses of this machine");
 const count = z.int().min(0);
 
-const place = {
+const placementFields = {
   dc: name
     .default("dc1")
     .describe("The data centre of the node. Replicas are set per data centre."),
@@ -88,7 +88,7 @@ export const nodeConfigSchema = z
       "The name of the node, unique in the cluster. It must never " +
         "change, because the node's data is tied to it.",
     ),
-    listen: ownAddress.describe(
+    listen: listenAddress.describe(
       "The address to listen on for clients and other nodes. Port 0 selects a free port.",
     ),
     advertise: address
@@ -119,9 +119,9 @@ export const nodeConfigSchema = z
         "Allows a power loss to destroy all data, whatever the durability setting. Intended " +
           "for benchmarks at durability os.",
       ),
-    ...place,
+    ...placementFields,
     nodes: z
-      .array(z.strictObject({ id: name, address, ...place }))
+      .array(z.strictObject({ id: name, address, ...placementFields }))
       .default([])
       .describe(
         "The initial nodes of the cluster, the same in every node's file. Omit this for a " +
@@ -132,7 +132,7 @@ export const nodeConfigSchema = z
       .default([])
       .describe("The addresses that a joining node contacts. One reachable seed is enough."),
     keyspaces: z.array(keyspace).min(1),
-    http: ownAddress
+    http: listenAddress
       .exactOptional()
       .describe(
         "The address that serves a status page, and /metrics for Prometheus. Default: none.",
@@ -236,93 +236,103 @@ export function parseNodeConfig(
   environment: Readonly<Record<string, string | undefined>> = {},
   file = "the node's settings",
 ): NodeConfig {
-  const wrong = (what: string) => new ClusterError("CLUSTER_SETTINGS", `${file}: ${what}`);
-  const document = readYaml(text, wrong);
+  const createError = (problem: string) =>
+    new ClusterError("CLUSTER_SETTINGS", `${file}: ${problem}`);
+  const document = readYaml(text, createError);
   if (typeof document !== "object" || document === null || Array.isArray(document)) {
-    throw wrong("expected a mapping of settings, such as `id: n1`");
+    throw createError("expected a mapping of settings, such as `id: n1`");
   }
-  const own = overrides(environment);
-  const result = nodeConfigSchema.safeParse({ ...document, ...own });
+  const fromEnvironment = readOverrides(environment);
+  const result = nodeConfigSchema.safeParse({ ...document, ...fromEnvironment });
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => {
     const [setting = ""] = path;
-    const from = Object.hasOwn(own, setting) ? ", from the environment" : "";
+    const from = Object.hasOwn(fromEnvironment, setting) ? ", from the environment" : "";
     return path.length === 0 ? message : `${path.join(".")}${from}: ${message}`;
   });
-  throw wrong(problems.join("; "));
+  throw createError(problems.join("; "));
 }
 
 /** Parses YAML. Throws the error that `createError` returns for the first problem. */
-function readYaml(text: string, wrong: (what: string) => ClusterError): unknown {
+function readYaml(text: string, createError: (problem: string) => ClusterError): unknown {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter });
   const [error] = document.errors;
-  if (error !== undefined) throw wrong(`invalid YAML: ${error.message.split(/:?\n/)[0]}`);
-  const placeOf = (node: Node, above: readonly unknown[]) => {
-    const setting = above.flatMap((each) => (isPair(each) ? String(each.key) : [])).join(".");
+  if (error !== undefined) throw createError(`invalid YAML: ${error.message.split(/:?\n/)[0]}`);
+  const formatLocation = (node: Node, ancestors: readonly unknown[]) => {
+    const setting = ancestors
+      .flatMap((ancestor) => (isPair(ancestor) ? String(ancestor.key) : []))
+      .join(".");
     return `${setting}, line ${lineCounter.linePos(node.range![0]).line}`;
   };
   visit(document, {
-    Scalar: (_, scalar, above) => {
+    Scalar: (_, scalar, ancestors) => {
       // YAML reads 64.000 as 64, but the author may have meant 64 thousand.
-      const [, whole] = /^(\d+)\.000$/.exec(scalar.source ?? "") ?? [];
-      if (whole === undefined || typeof scalar.value !== "number") return;
-      const readings = `${whole}.000 is ambiguous; write either ${whole} or ${whole}000`;
-      throw wrong(`${placeOf(scalar, above)}: ${readings}`);
+      const [, integerPart] = /^(\d+)\.000$/.exec(scalar.source ?? "") ?? [];
+      if (integerPart === undefined || typeof scalar.value !== "number") return;
+      const problem =
+        `${integerPart}.000 is ambiguous; write either ` + `${integerPart} or ${integerPart}000`;
+      throw createError(`${formatLocation(scalar, ancestors)}: ${problem}`);
     },
-    Alias: (_, alias, above) => {
+    Alias: (_, alias, ancestors) => {
       if (alias.resolve(document) !== undefined) return;
-      const what = `${placeOf(alias, above)}: YAML reads *${alias.source} as an alias`;
-      throw wrong(`${what}; put it in quotes, or use 0.0.0.0 for all addresses of this machine`);
+      const problem =
+        `${formatLocation(alias, ancestors)}: YAML reads ` + `*${alias.source} as an alias`;
+      throw createError(
+        `${problem}; put it in quotes, or use 0.0.0.0 for all addresses of this machine`,
+      );
     },
   });
   try {
     return document.toJS();
   } catch (cause) {
     // The parser rejects deeply nested aliases, which could exhaust memory.
-    throw wrong(`invalid YAML: ${(cause as Error).message}`);
+    throw createError(`invalid YAML: ${(cause as Error).message}`);
   }
 }
 
 /** Whether the address stands for all of the machine's addresses, which peers cannot connect to. */
-export function isWildcard(address: string): boolean {
+export function isWildcardAddress(address: string): boolean {
   return /^(0\.0\.0\.0|\[::\]):/.test(address);
 }
 
 /** Returns the address at which peers and clients reach a node that listens on `port`. */
-export function reachableAt({ id, listen, advertise, nodes }: NodeConfig, port: number): string {
+export function getAdvertisedAddress(
+  { id, listen, advertise, nodes }: NodeConfig,
+  port: number,
+): string {
   if (advertise !== undefined) return advertise;
-  const listed = isWildcard(listen) ? nodes.find((node) => node.id === id) : undefined;
+  const listed = isWildcardAddress(listen) ? nodes.find((node) => node.id === id) : undefined;
   return listed?.address ?? listen.replace(/:\d+$/, `:${port}`);
 }
 
 /** Whether the setting accepts this string as it is. A name, for example, may consist of digits. */
-function takesText(setting: string, text: string): boolean {
+function acceptsString(setting: string, text: string): boolean {
   const fields: Readonly<Record<string, z.ZodType | undefined>> = nodeConfigSchema.shape;
   return fields[setting]?.safeParse(text).success === true;
 }
 
-function wordValue(text: string): string | number | boolean {
+function parseScalar(text: string): string | number | boolean {
   if (text === "true" || text === "false") return text === "true";
   // As in the file, 64.000 is not a number.
   return /^\d+(\.(?!000$)\d+)?$/.test(text) ? Number(text) : text;
 }
 
 /** Returns the settings in environment variables. Numbers, `true` and `false` are converted. */
-function overrides(
+function readOverrides(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, unknown> {
   const given = Object.entries(environment).filter(
-    ([key, text]) => key.startsWith(ENVIRONMENT) && text !== undefined,
+    ([key, text]) => key.startsWith(ENV_PREFIX) && text !== undefined,
   );
   return Object.fromEntries(
     given.map(([key, text]) => {
-      const words = key.slice(ENVIRONMENT.length).toLowerCase().split("_");
-      const setting = words.map((word, i) =>
-        i === 0 ? word : word[0]!.toUpperCase() + word.slice(1),
+      const segments = key.slice(ENV_PREFIX.length).toLowerCase().split("_");
+      const setting = segments.map((segment, i) =>
+        i === 0 ? segment : segment[0]!.toUpperCase() + segment.slice(1),
       );
       const name = setting.join("");
-      return [name, takesText(name, text!) ? text : wordValue(text!)];
+      return [name, acceptsString(name, text!) ? text : parseScalar(text!)];
     }),
   );
 }

@@ -13,7 +13,7 @@ import path from "node:path";
 import type { Engine, EngineModule } from "../../engines/engine.ts";
 import { completeOptions } from "../../engines/options.ts";
 import { ClusterError } from "../errors.ts";
-import { createKeyspace, type Keyspace, mostReplicas } from "../keyspace.ts";
+import { computeMaxReplicas, createKeyspace, type Keyspace } from "../keyspace.ts";
 import { ClusterNode } from "../node.ts";
 import type { NodeEvent, NodeParts } from "../node-parts.ts";
 import type { Provider } from "../ownership/autoscale-settings.ts";
@@ -21,21 +21,21 @@ import { fixedPartitions } from "../ring/fixed-partitions.ts";
 import { plan } from "../ring/plan.ts";
 import type { Ring, RingNode } from "../ring/ring.ts";
 import type { NodeId, RandomStream, Runtime } from "../runtime.ts";
-import { adminHandlers, statusOfNode } from "../transport/grpc/admin-service.ts";
+import { createAdminHandlers, getNodeStatus } from "../transport/grpc/admin-service.ts";
 import { encodeWelcome } from "../transport/grpc/connect.ts";
-import { dialWith } from "../transport/grpc/dial.ts";
+import { createDialler } from "../transport/grpc/dial.ts";
 import { KeyValueService } from "../transport/grpc/key-value-service.ts";
 import { GrpcNetwork } from "../transport/grpc/network.ts";
 import { GrpcServer } from "../transport/grpc/server.ts";
 import { UnaryNetwork } from "../transport/grpc/unary-network.ts";
 import type { Turns } from "../transport/local.ts";
 import { NODE_NAME } from "../wire/bytes.ts";
-import { isWildcard, type NodeConfig, reachableAt } from "./node-config.ts";
-import { type Security, securityOf } from "./security.ts";
+import { getAdvertisedAddress, isWildcardAddress, type NodeConfig } from "./node-config.ts";
+import { loadSecurity, type Security } from "./security.ts";
 
-const SEEDS_EVERY_MS = 500;
+const SEED_RETRY_MS = 500;
 
-interface ProcessParts {
+interface NodeProcessOptions {
   readonly config: NodeConfig;
   /** The node's runtime without the network, which `NodeProcess` creates. */
   readonly runtime: Omit<Runtime, "network">;
@@ -60,7 +60,7 @@ interface ProcessParts {
 export class NodeProcess {
   /** The address at which other nodes and clients reach this node. */
   readonly address: string;
-  readonly #parts: ProcessParts;
+  readonly #parts: NodeProcessOptions;
   readonly #security: Security;
   readonly #server: GrpcServer;
   readonly #network: GrpcNetwork;
@@ -72,7 +72,7 @@ export class NodeProcess {
   #http: Server | undefined;
 
   private constructor(
-    parts: ProcessParts,
+    parts: NodeProcessOptions,
     server: GrpcServer,
     address: string,
     security: Security,
@@ -90,7 +90,7 @@ export class NodeProcess {
     this.#network = new GrpcNetwork({
       ...runtime,
       turns,
-      dial: dialWith(credentials, secrets),
+      dial: createDialler(credentials, secrets),
       self,
       onRefused: (other, why) => warn(`${other}: ${why}`),
       welcome: (isReadOnly) => {
@@ -99,22 +99,22 @@ export class NodeProcess {
       },
     });
     const streams = this.#network;
-    const addressOf = (node: NodeId): string | undefined => streams.addressOf(node);
+    const getAddress = (node: NodeId): string | undefined => streams.getAddress(node);
     const isUnary = config.replicaCalls === "unary";
-    const baseline = { self, streams, addressOf, credentials, secrets };
-    this.#unary = isUnary ? new UnaryNetwork(baseline) : undefined;
+    const unaryOptions = { self, streams, getAddress, credentials, secrets };
+    this.#unary = isUnary ? new UnaryNetwork(unaryOptions) : undefined;
   }
 
   /**
    * Starts a node. On failure, closes everything that it opened.
    * @throws ClusterError, with CLUSTER_CLOSED if `signal` aborted the start; EngineError
    */
-  static async start(parts: ProcessParts): Promise<NodeProcess> {
+  static async start(parts: NodeProcessOptions): Promise<NodeProcess> {
     const { config, runtime } = parts;
-    const security = securityOf(config, runtime.files);
+    const security = loadSecurity(config, runtime.files);
     if (security.access.isProofKnownToClients) {
-      const what = "with fewer than two `tokens`, a client can impersonate a node";
-      parts.warn(`${what}: add a token that no client uses, or set \`tls\``);
+      const problem = "with fewer than two `tokens`, a client can impersonate a node";
+      parts.warn(`${problem}: add a token that no client uses, or set \`tls\``);
     }
     const server = new GrpcServer({
       ...security,
@@ -125,15 +125,15 @@ export class NodeProcess {
       onRefused: (peer, why) => parts.warn(`rejected ${peer}: ${why}`),
     });
     const port = await server.listen(config.listen);
-    const address = reachableAt(config, port);
-    if (isWildcard(address)) {
+    const address = getAdvertisedAddress(config, port);
+    if (isWildcardAddress(address)) {
       parts.warn(
         `other nodes cannot reach ${address}: set \`advertise\` to an address of this machine`,
       );
     }
     const started = new NodeProcess(parts, server, address, security);
     try {
-      await started.#begin();
+      await started.#startNode();
       return started;
     } catch (error) {
       await started.stop().catch(() => {});
@@ -147,7 +147,7 @@ export class NodeProcess {
     return this.#node;
   }
 
-  async #begin(): Promise<void> {
+  async #startNode(): Promise<void> {
     const { config, runtime } = this.#parts;
     const { cluster, id } = config;
     this.#server.servePeers(this.#network, this.#unary);
@@ -157,10 +157,10 @@ export class NodeProcess {
       runtime,
     });
     this.#server.serve("KeyValue", service.handlers());
-    const seeds = await meetSeeds(this.#parts, this.#network);
+    const seeds = await connectToSeeds(this.#parts, this.#network);
     const node = new ClusterNode(
       { ...runtime, network: this.#unary ?? this.#network },
-      { ...nodeParts(this.#parts, this.#keyspaces, seeds), openEngine: this.#openEngine },
+      { ...buildNodeOptions(this.#parts, this.#keyspaces, seeds), openEngine: this.#openEngine },
     );
     this.#node = node;
     await node.start();
@@ -170,12 +170,12 @@ export class NodeProcess {
       nodeId: id,
       cluster,
       addresses: () => this.#network.addresses,
-      reaches: (other: NodeId) => this.#network.reaches(other),
-      compactionFailures: () => this.#compactionFailures(),
+      reaches: (other: NodeId) => this.#network.checkConnection(other),
+      compactionFailures: () => this.#listCompactionFailures(),
     };
     this.#server.serve(
       "Admin",
-      adminHandlers({
+      createAdminHandlers({
         ...admin,
         drain: this.#parts.onDrain,
         snapshot: (name) => this.#snapshot(name),
@@ -184,11 +184,11 @@ export class NodeProcess {
     if (config.http !== undefined) {
       // Imported lazily: loading it takes a tenth of the startup time, and most nodes serve no
       // HTTP.
-      const { metricsOf, serveHttp } = await import("./http.ts");
-      const metrics = metricsOf(node, { cluster, node: id });
-      const shown = { files: runtime.files, metrics, status: () => statusOfNode(admin) };
+      const { createNodeMetrics, serveHttp } = await import("./http.ts");
+      const metrics = createNodeMetrics(node, { cluster, node: id });
+      const sources = { files: runtime.files, metrics, status: () => getNodeStatus(admin) };
       const ring = (): Ring => node.ownership.ring;
-      this.#http = await serveHttp(config.http, { ...shown, ring }, this.#security.identity);
+      this.#http = await serveHttp(config.http, { ...sources, ring }, this.#security.identity);
     }
     this.#server.isServing = true;
   }
@@ -196,16 +196,16 @@ export class NodeProcess {
   readonly #openEngine: NodeParts["openEngine"] = async (name, durability, dir) => {
     const { config, engine } = this.#parts;
     const { cacheBytes, engineSettings, scratch } = config;
-    const isOfUsers = this.#keyspaces.some((keyspace) => keyspace.name === name);
-    const settings = isOfUsers ? engineSettings : {};
+    const isUserKeyspace = this.#keyspaces.some((keyspace) => keyspace.name === name);
+    const settings = isUserKeyspace ? engineSettings : {};
     const options = { dir, durability, cacheBytes, settings, scratch };
-    const serving = { writeGrouping: "tick", spreadsWork: true } as const;
-    const opened = await engine.open(completeOptions({ ...options, ...serving }));
-    if (isOfUsers) this.#engines.set(name, opened);
+    const servingOptions = { writeGrouping: "tick", spreadsWork: true } as const;
+    const opened = await engine.open(completeOptions({ ...options, ...servingOptions }));
+    if (isUserKeyspace) this.#engines.set(name, opened);
     return opened;
   };
 
-  #compactionFailures(): string[] {
+  #listCompactionFailures(): string[] {
     const failures = [...this.#engines.values()].map((engine) => {
       return engine.stats().recovery?.backgroundFailure;
     });
@@ -240,8 +240,8 @@ export class NodeProcess {
   }
 }
 
-function nodeParts(
-  parts: ProcessParts,
+function buildNodeOptions(
+  parts: NodeProcessOptions,
   keyspaces: NodeParts["keyspaces"],
   seeds: readonly NodeId[],
 ): Omit<NodeParts, "openEngine"> {
@@ -265,7 +265,7 @@ function nodeParts(
     requestBytesMax,
     upkeepBytesPerSecond,
     onEvent,
-    ...(isFounder ? { ring: firstRing(founders, keyspaces, ringRandom) } : {}),
+    ...(isFounder ? { ring: createInitialRing(founders, keyspaces, ringRandom) } : {}),
     membership: { profile: "lan", detector: failureDetector },
     hints: { windowMs: hintWindowSeconds * 1000 },
     antiEntropy: { intervalMs: antiEntropySeconds * 1000 },
@@ -279,21 +279,25 @@ function nodeParts(
  * addresses in their settings, and connect on demand. A joining node retries until at least one
  * seed responds; if no seed accepts it and one refuses it, startup fails.
  */
-async function meetSeeds(parts: ProcessParts, network: GrpcNetwork): Promise<readonly NodeId[]> {
+async function connectToSeeds(
+  parts: NodeProcessOptions,
+  network: GrpcNetwork,
+): Promise<readonly NodeId[]> {
   const { config, runtime, warn, signal } = parts;
-  network.learn(config.nodes.map(({ id, address }) => ({ id, address, sinceMs: 0 })));
+  network.applyFields(config.nodes.map(({ id, address }) => ({ id, address, sinceMs: 0 })));
   if (config.nodes.some(({ id }) => id === config.id)) return [];
-  const addresses = config.seeds.length > 0 ? config.seeds : config.nodes.map((it) => it.address);
+  const addresses =
+    config.seeds.length > 0 ? config.seeds : config.nodes.map((founder) => founder.address);
   for (let round = 0; signal?.aborted !== true; round++) {
-    const met = await Promise.allSettled(addresses.map((each) => network.meet(each)));
-    const seeds = met.filter((each) => each.status === "fulfilled").map(({ value }) => value);
+    const attempts = await Promise.allSettled(addresses.map((each) => network.connect(each)));
+    const seeds = attempts.filter((each) => each.status === "fulfilled").map(({ value }) => value);
     if (seeds.length > 0) return seeds;
-    const reasons = met.map((each) => (each as PromiseRejectedResult).reason as ClusterError);
+    const reasons = attempts.map((each) => (each as PromiseRejectedResult).reason as ClusterError);
     const refused = reasons.find(({ code }) => code === "CLUSTER_REFUSED");
     if (refused !== undefined) throw refused;
     if (round === 0)
       warn(`no seed has responded yet: ${reasons.map(({ message }) => message).join("; ")}`);
-    await new Promise<void>((resolve) => void runtime.timers.after(SEEDS_EVERY_MS, resolve));
+    await new Promise<void>((resolve) => void runtime.timers.after(SEED_RETRY_MS, resolve));
   }
   throw new ClusterError("CLUSTER_CLOSED", "the node was stopped while waiting for a seed");
 }
@@ -306,12 +310,12 @@ const PARTITIONS_PER_NODE = 32;
  *
  * @throws RingError
  */
-function firstRing(
+function createInitialRing(
   nodes: readonly RingNode[],
   keyspaces: readonly Keyspace[],
   random: RandomStream,
 ): Ring {
-  const rules = { replicas: mostReplicas(keyspaces) };
+  const rules = { replicas: computeMaxReplicas(keyspaces) };
   const partitions = 2 ** Math.ceil(Math.log2(nodes.length * PARTITIONS_PER_NODE));
   const sorted = [...nodes].sort((a, b) => (a.id < b.id ? -1 : 1));
   return plan(undefined, sorted, rules, fixedPartitions(partitions), random).ring;

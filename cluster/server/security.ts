@@ -7,7 +7,7 @@
 import { ChannelCredentials } from "@grpc/grpc-js";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { ClusterError } from "../errors.ts";
-import { Access, clientCredentials, type Identity } from "../transport/grpc/access.ts";
+import { Access, createClientCredentials, type Identity } from "../transport/grpc/access.ts";
 import type { NodeConfig } from "./node-config.ts";
 
 export interface Security {
@@ -23,32 +23,33 @@ const UTF_16: Readonly<Record<string, string>> = { fffe: "utf-16le", feff: "utf-
 const LOOPBACK = /^(127(\.\d+){3}|localhost|\[::1\]):/;
 
 /** @throws ClusterError CLUSTER_SETTINGS */
-export function securityOf(config: NodeConfig, files: FileSystem): Security {
+export function loadSecurity(config: NodeConfig, files: FileSystem): Security {
   const { listen, http = listen, tls, tokens } = config;
-  const access = new Access(tokens && textOf(files, "tokens", tokens), tls !== undefined);
+  const access = new Access(tokens && readTextFile(files, "tokens", tokens), tls !== undefined);
   if (tls === undefined) {
-    const open = [listen, http].find((address) => !isLoopback(address));
-    if (open !== undefined) {
-      const cure = "set `tls` (create certificates with `ringbench certs`), or listen on 127.0.0.1";
+    const exposed = [listen, http].find((address) => !isLoopback(address));
+    if (exposed !== undefined) {
+      const advice =
+        "set `tls` (create certificates with `ringbench certs`), or listen on 127.0.0.1";
       const message =
-        `${open} is reachable from other machines, but TLS ` + `is not configured: ${cure}`;
+        `${exposed} is reachable from other machines, but TLS ` + `is not configured: ${advice}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     return { access, client: ChannelCredentials.createInsecure() };
   }
   const identity = {
-    ca: textOf(files, "tls.ca", tls.ca),
-    cert: textOf(files, "tls.cert", tls.cert),
-    key: textOf(files, "tls.key", tls.key),
+    ca: readTextFile(files, "tls.ca", tls.ca),
+    cert: readTextFile(files, "tls.cert", tls.cert),
+    key: readTextFile(files, "tls.key", tls.key),
   };
-  return { access, identity, client: clientCredentials(identity) };
+  return { access, identity, client: createClientCredentials(identity) };
 }
 
 export function isLoopback(address: string): boolean {
   return LOOPBACK.test(address);
 }
 
-function textOf(files: FileSystem, setting: string, file: string): string {
+function readTextFile(files: FileSystem, setting: string, file: string): string {
   try {
     const bytes = files.readFileSync(file);
     // Invalid bytes are tolerated, because existing files have them in comments.

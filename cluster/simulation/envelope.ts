@@ -18,20 +18,20 @@ import type { Scenario, SeedPlan } from "./scenario.ts";
 import type { SimulatedFault } from "./world/faults.ts";
 
 /** The fault counts of one plan, or their maxima over several. Field names match Envelope's. */
-export interface PlanUse {
+export interface EnvelopeUsage {
   readonly diskLosses: number;
   readonly diskLossesBetweenRepairs: number;
   readonly membershipChanges: number;
 }
 
-export const NO_USE: PlanUse = {
+export const ZERO_ENVELOPE_USAGE: EnvelopeUsage = {
   diskLosses: 0,
   diskLossesBetweenRepairs: 0,
   membershipChanges: 0,
 };
 
 /** Returns the maximum of each field. */
-export function worseUse(a: PlanUse, b: PlanUse): PlanUse {
+export function maxEnvelopeUsage(a: EnvelopeUsage, b: EnvelopeUsage): EnvelopeUsage {
   return {
     diskLosses: Math.max(a.diskLosses, b.diskLosses),
     diskLossesBetweenRepairs: Math.max(a.diskLossesBetweenRepairs, b.diskLossesBetweenRepairs),
@@ -40,20 +40,20 @@ export function worseUse(a: PlanUse, b: PlanUse): PlanUse {
 }
 
 /** Measures the plan. Throws when it exceeds the envelope of the scenario (I1, I2). */
-export function measurePlan(scenario: Scenario, plan: SeedPlan): PlanUse {
+export function measurePlan(scenario: Scenario, plan: SeedPlan): EnvelopeUsage {
   const { envelope, repairMs = Number.POSITIVE_INFINITY } = scenario;
   const holders = scenario.holders?.(plan) ?? [plan.nodes.map(({ id }) => id)];
-  const use: PlanUse = {
+  const usage: EnvelopeUsage = {
     diskLosses: plan.faults.filter(({ kind }) => kind === "disk-loss").length,
     diskLossesBetweenRepairs: Math.max(
       0,
-      ...betweenRepairs(plan.faults, repairMs).flatMap((faults) => {
-        return holders.map((nodes) => losersOf(faults, nodes).size);
+      ...groupBetweenRepairs(plan.faults, repairMs).flatMap((faults) => {
+        return holders.map((nodes) => findNodesWithDiskLoss(faults, nodes).size);
       }),
     ),
     membershipChanges: plan.ringChanges?.length ?? 0,
   };
-  for (const [name, count] of Object.entries(use)) {
+  for (const [name, count] of Object.entries(usage)) {
     const allowed = envelope[name];
     if (typeof allowed !== "number") continue;
     assert(
@@ -62,7 +62,7 @@ export function measurePlan(scenario: Scenario, plan: SeedPlan): PlanUse {
     );
   }
   const { durability = envelope.durability, diskLossesMax = Number.POSITIVE_INFINITY } = plan;
-  const losses = use.diskLossesBetweenRepairs;
+  const losses = usage.diskLossesBetweenRepairs;
   assert(
     losses <= diskLossesMax,
     `I1: the plan loses ${losses} disks, but at most ${diskLossesMax} may be lost`,
@@ -73,29 +73,32 @@ export function measurePlan(scenario: Scenario, plan: SeedPlan): PlanUse {
       `I2: fault ${kind} is not allowed at durability ${durability}`,
     );
   }
-  return use;
+  return usage;
 }
 
-const POWER: readonly Durability[] = ["group", "sync"];
-const DEATH: readonly Durability[] = ["os", ...POWER];
+const SURVIVES_POWER_LOSS: readonly Durability[] = ["group", "sync"];
+const SURVIVES_KILL: readonly Durability[] = ["os", ...SURVIVES_POWER_LOSS];
 /**
  * The durability levels at which acknowledged writes survive each fault. Faults that are not listed
  * destroy either nothing or the entire disk.
  */
-const SAFE_FROM: Partial<Record<SimulatedFault["kind"], readonly Durability[]>> = {
-  "power-loss": POWER,
-  blackout: POWER,
-  kill: DEATH,
-  "kill-in-write": DEATH,
+const SAFE_DURABILITIES: Partial<Record<SimulatedFault["kind"], readonly Durability[]>> = {
+  "power-loss": SURVIVES_POWER_LOSS,
+  blackout: SURVIVES_POWER_LOSS,
+  kill: SURVIVES_KILL,
+  "kill-in-write": SURVIVES_KILL,
 };
 
 /** Whether acknowledged writes at this durability survive the fault (I2). */
 export function survives(durability: Durability, kind: SimulatedFault["kind"]): boolean {
-  return SAFE_FROM[kind]?.includes(durability) ?? true;
+  return SAFE_DURABILITIES[kind]?.includes(durability) ?? true;
 }
 
 /** Groups the faults by time. A fault-free period of `repairMs` ends a group. */
-function betweenRepairs(faults: readonly SimulatedFault[], repairMs: number): SimulatedFault[][] {
+function groupBetweenRepairs(
+  faults: readonly SimulatedFault[],
+  repairMs: number,
+): SimulatedFault[][] {
   const groups: SimulatedFault[][] = [];
   let endMs = Number.NEGATIVE_INFINITY;
   for (const fault of [...faults].sort((a, b) => a.atMs - b.atMs)) {
@@ -106,10 +109,13 @@ function betweenRepairs(faults: readonly SimulatedFault[], repairMs: number): Si
   return groups;
 }
 
-function losersOf(faults: readonly SimulatedFault[], nodes: readonly NodeId[]): Set<NodeId> {
-  const losers = new Set<NodeId>();
+function findNodesWithDiskLoss(
+  faults: readonly SimulatedFault[],
+  nodes: readonly NodeId[],
+): Set<NodeId> {
+  const affected = new Set<NodeId>();
   for (const fault of faults) {
-    if (fault.kind === "disk-loss" && nodes.includes(fault.node)) losers.add(fault.node);
+    if (fault.kind === "disk-loss" && nodes.includes(fault.node)) affected.add(fault.node);
   }
-  return losers;
+  return affected;
 }

@@ -7,7 +7,7 @@ import type { GuaranteeCount, SessionsVerdict } from "../checking/sessions.ts";
 import type { NodeEvent } from "../node-parts.ts";
 import type { NodeId } from "../runtime.ts";
 import { describeFault, type SimulatedFault } from "./world/faults.ts";
-import { errorText, type World } from "./world/world.ts";
+import { formatErrorWithStack, type World } from "./world/world.ts";
 
 /** The outcome of the run of one seed. */
 export interface SeedOutcome {
@@ -52,7 +52,7 @@ export interface TimelineEvent {
 }
 
 /** Builds the outcome of a completed run. */
-export function outcomeOf(
+export function buildSeedOutcome(
   world: World,
   history: readonly HistoryEvent[],
   verdicts: readonly Verdict[],
@@ -65,22 +65,22 @@ export function outcomeOf(
     faultsByKind: world.counts.byKind(),
     marks: world.probes.marks(),
     verdicts,
-    measures: measuresOf(verdicts),
+    measures: sumMeasures(verdicts),
     history,
-    timeline: timelineOf(world.faults, world.nodeEvents),
+    timeline: buildTimeline(world.faults, world.nodeEvents),
   };
 }
 
 /** Builds the outcome of a run in which a client, the simulator or a checker threw an error. */
-export function outcomeOfError(error: unknown): SeedOutcome {
-  const violations = [{ message: errorText(error), key: "", events: [] }];
+export function buildErrorOutcome(error: unknown): SeedOutcome {
+  const violations = [{ message: formatErrorWithStack(error), key: "", events: [] }];
   const verdict: Verdict = { checker: "processes", operations: 0, violations, undecided: [] };
-  const nothing = { virtualMs: 0, events: 0, operations: 0, faultsByKind: {}, marks: {} };
-  return { ...nothing, digest: "0".repeat(16), verdicts: [verdict], measures: {}, history: [] };
+  const empty = { virtualMs: 0, events: 0, operations: 0, faultsByKind: {}, marks: {} };
+  return { ...empty, digest: "0".repeat(16), verdicts: [verdict], measures: {}, history: [] };
 }
 
 /** Sums the counts in the verdicts. */
-function measuresOf(verdicts: readonly Verdict[]): Measures {
+function sumMeasures(verdicts: readonly Verdict[]): Measures {
   return verdicts.reduce<Measures>((sum, verdict) => {
     const { guarantees, lostUpdates } = verdict as Partial<SessionsVerdict & LostWritesVerdict>;
     return addMeasures(sum, {
@@ -93,7 +93,7 @@ function measuresOf(verdicts: readonly Verdict[]): Measures {
 export function addMeasures(a: Measures, b: Measures): Measures {
   const lostUpdates = (a.lostUpdates ?? 0) + (b.lostUpdates ?? 0);
   const sums: Record<string, { checked: number; violated: number }> = {};
-  for (const [name, { checked, violated }] of [a, b].flatMap(countsOf)) {
+  for (const [name, { checked, violated }] of [a, b].flatMap(listGuaranteeCounts)) {
     const sum = (sums[name] ??= { checked: 0, violated: 0 });
     sum.checked += checked;
     sum.violated += violated;
@@ -110,25 +110,25 @@ export function addMeasures(a: Measures, b: Measures): Measures {
 /** Adds two groups. A name that occurs in both must be a count in both, or a group in both. */
 function addCounts(a: Counts, b: Counts): Counts {
   const sums: Record<string, number | Counts> = { ...a };
-  for (const [name, more] of Object.entries(b)) {
+  for (const [name, addend] of Object.entries(b)) {
     const sum = sums[name];
-    if (typeof more === "number") {
+    if (typeof addend === "number") {
       assert(typeof sum !== "object", `cannot add the count ${name} to a group of the same name`);
-      sums[name] = (sum ?? 0) + more;
+      sums[name] = (sum ?? 0) + addend;
     } else {
       assert(typeof sum !== "number", `cannot add the group ${name} to a count of the same name`);
-      sums[name] = addCounts(sum ?? {}, more);
+      sums[name] = addCounts(sum ?? {}, addend);
     }
   }
   return sums;
 }
 
-function countsOf({ guarantees = {} }: Measures) {
+function listGuaranteeCounts({ guarantees = {} }: Measures) {
   return Object.entries(guarantees);
 }
 
 /** Adds each count to the sum with the same name. */
-export function addUp(
+export function accumulateCounts(
   sums: Record<string, number>,
   counts: Readonly<Record<string, number>>,
 ): void {
@@ -136,21 +136,23 @@ export function addUp(
 }
 
 /** Returns all faults and node events, sorted by start time. */
-function timelineOf(
+function buildTimeline(
   faults: readonly SimulatedFault[],
-  told: readonly { readonly node: NodeId; readonly event: NodeEvent }[],
+  nodeEvents: readonly { readonly node: NodeId; readonly event: NodeEvent }[],
 ): TimelineEvent[] {
-  const events = told.flatMap(({ node, event }) => (isNews(event) ? [ofNode(node, event)] : []));
-  return [...faults.map(ofFault), ...events].sort((a, b) => a.startMs - b.startMs);
+  const events = nodeEvents.flatMap(({ node, event }) =>
+    isNotable(event) ? [convertNodeEvent(node, event)] : [],
+  );
+  return [...faults.map(convertFault), ...events].sort((a, b) => a.startMs - b.startMs);
 }
 
-function ofFault(fault: SimulatedFault): TimelineEvent {
+function convertFault(fault: SimulatedFault): TimelineEvent {
   const { kind, atMs } = fault;
   const endMs = atMs + ("forMs" in fault ? fault.forMs : 0);
   return { kind: `fault ${kind}`, startMs: atMs, endMs, detail: describeFault(fault) };
 }
 
-function ofNode(node: NodeId, event: NodeEvent): TimelineEvent {
+function convertNodeEvent(node: NodeId, event: NodeEvent): TimelineEvent {
   const { kind, atMs, ...rest } = event;
   const fields = Object.entries(rest).filter(([, value]) => isShown(value));
   const detail = [`at ${node}`, ...fields.map(([name, value]) => `${name} ${value}`)].join(", ");
@@ -159,7 +161,7 @@ function ofNode(node: NodeId, event: NodeEvent): TimelineEvent {
 }
 
 /** Omits routine events: anti-entropy exchanges that found no difference, and no-op scaling. */
-function isNews(event: NodeEvent): boolean {
+function isNotable(event: NodeEvent): boolean {
   if (event.kind === "scaling") return event.action !== "none";
   return event.kind !== "exchange" || event.end !== "equal";
 }

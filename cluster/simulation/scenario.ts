@@ -64,8 +64,8 @@ export interface Envelope {
 }
 
 /** Counts, rates, and groups of them. Names must not clash with a simulation's general metrics. */
-export interface Figures {
-  readonly [name: string]: number | Figures;
+export interface ScenarioMetrics {
+  readonly [name: string]: number | ScenarioMetrics;
 }
 
 export interface Scenario {
@@ -85,5 +85,5 @@ export interface Scenario {
   /** Runs the plan and checks the outcome. `planted` is the name of the bug to enable, if any. */
   run(plan: SeedPlan, random: RandomStream, planted: string | undefined): Promise<SeedOutcome>;
   /** Converts the checkers' counts, summed over all seeds, to metrics. */
-  figures?(counts: Counts): Figures;
+  computeMetrics?(counts: Counts): ScenarioMetrics;
 }

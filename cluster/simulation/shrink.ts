@@ -12,25 +12,25 @@ import assert from "node:assert";
 import type { SeedPlan } from "./scenario.ts";
 
 /** The faults and operations to keep, as ascending indexes into the lists of the original plan. */
-export interface KeptPart {
+export interface PlanSubset {
   readonly faults: readonly number[];
   readonly operations: readonly number[];
 }
 
-export interface Shrunk {
-  readonly kept: KeptPart;
+export interface ShrinkResult {
+  readonly kept: PlanSubset;
   /** The number of runs that the search made. */
   readonly attempts: number;
   /** Whether the search reached its limit on runs, in which case `kept` may not be minimal. */
-  readonly isStopped: boolean;
+  readonly hasReachedLimit: boolean;
 }
 
-export function keepAll(plan: SeedPlan): KeptPart {
+export function keepAll(plan: SeedPlan): PlanSubset {
   return { faults: [...plan.faults.keys()], operations: [...plan.operations.keys()] };
 }
 
 /** Returns the plan with only the kept faults and operations. */
-export function reduce(plan: SeedPlan, kept: KeptPart): SeedPlan {
+export function selectPlanSubset(plan: SeedPlan, kept: PlanSubset): SeedPlan {
   const pick = <T>(items: readonly T[], indexes: readonly number[]): T[] =>
     indexes.map((index) => {
       assert(index < items.length, "a kept index must be within the plan");
@@ -51,31 +51,31 @@ export async function shrinkPlan(
   plan: SeedPlan,
   fails: (plan: SeedPlan) => Promise<boolean>,
   attemptsMax: number,
-): Promise<Shrunk> {
+): Promise<ShrinkResult> {
   let kept = keepAll(plan);
   let attempts = 0;
   let isStopped = false;
-  const stillFails = async (candidate: KeptPart): Promise<boolean> => {
+  const stillFails = async (candidate: PlanSubset): Promise<boolean> => {
     if (attempts >= attemptsMax) {
       isStopped = true;
       return false;
     }
     attempts++;
-    return fails(reduce(plan, candidate));
+    return fails(selectPlanSubset(plan, candidate));
   };
-  const beginning = await shortestBeginning(kept.operations, (operations) =>
+  const prefix = await findShortestFailingPrefix(kept.operations, (operations) =>
     stillFails({ ...kept, operations }),
   );
-  kept = { ...kept, operations: beginning };
+  kept = { ...kept, operations: prefix };
   for (const list of ["faults", "operations"] as const) {
     const smallest = await ddmin(kept[list], (items) => stillFails({ ...kept, [list]: items }));
     kept = { ...kept, [list]: smallest };
   }
-  return { kept, attempts, isStopped };
+  return { kept, attempts, hasReachedLimit: isStopped };
 }
 
 /** Finds the shortest prefix that fails, to within a sixteenth of the list. */
-async function shortestBeginning(
+async function findShortestFailingPrefix(
   items: readonly number[],
   fails: (items: readonly number[]) => Promise<boolean>,
 ): Promise<readonly number[]> {
@@ -93,28 +93,28 @@ async function ddmin(
   fails: (items: readonly number[]) => Promise<boolean>,
 ): Promise<readonly number[]> {
   if (items.length > 0 && (await fails([]))) return [];
-  let left = items;
+  let remaining = items;
   let pieces = 2;
-  while (left.length >= 2) {
-    const size = Math.ceil(left.length / pieces);
-    const without = await firstThat(fails, left, size);
-    if (without !== undefined) {
-      left = without;
+  while (remaining.length >= 2) {
+    const size = Math.ceil(remaining.length / pieces);
+    const complement = await findFailingComplement(fails, remaining, size);
+    if (complement !== undefined) {
+      remaining = complement;
       pieces = Math.max(2, pieces - 1);
     } else if (size === 1) break;
-    else pieces = Math.min(left.length, pieces * 2);
+    else pieces = Math.min(remaining.length, pieces * 2);
   }
-  return left;
+  return remaining;
 }
 
-async function firstThat(
+async function findFailingComplement(
   fails: (items: readonly number[]) => Promise<boolean>,
   items: readonly number[],
   size: number,
 ): Promise<readonly number[] | undefined> {
   for (let from = 0; from < items.length; from += size) {
-    const without = [...items.slice(0, from), ...items.slice(from + size)];
-    if (await fails(without)) return without;
+    const complement = [...items.slice(0, from), ...items.slice(from + size)];
+    if (await fails(complement)) return complement;
   }
   return undefined;
 }

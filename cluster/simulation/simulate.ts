@@ -3,12 +3,23 @@
 
 import type { HistoryEvent } from "../checking/history.ts";
 import type { RandomStream } from "../runtime.ts";
-import { measurePlan, NO_USE, type PlanUse, worseUse } from "./envelope.ts";
-import { addMeasures, addUp, type Measures, outcomeOfError, type SeedOutcome } from "./outcome.ts";
+import {
+  type EnvelopeUsage,
+  maxEnvelopeUsage,
+  measurePlan,
+  ZERO_ENVELOPE_USAGE,
+} from "./envelope.ts";
+import {
+  accumulateCounts,
+  addMeasures,
+  buildErrorOutcome,
+  type Measures,
+  type SeedOutcome,
+} from "./outcome.ts";
 import type { Scenario, SeedPlan } from "./scenario.ts";
-import { type KeptPart, reduce, shrinkPlan } from "./shrink.ts";
-import { realTurn } from "./world/guard.ts";
-import { RunInterrupted, whileWatched } from "./world/run-watch.ts";
+import { type PlanSubset, selectPlanSubset, shrinkPlan } from "./shrink.ts";
+import { waitForEventLoopTick } from "./world/guard.ts";
+import { RunInterrupted, runWithWatch } from "./world/run-watch.ts";
 import { RunTrace } from "./world/trace.ts";
 
 export interface SimulationOptions {
@@ -19,11 +30,11 @@ export interface SimulationOptions {
   /** The name of one of the scenario's planted bugs: deliberate bugs that test the checkers. */
   readonly planted?: string;
   /** Runs only these faults and operations of the plan; requires a single seed. */
-  readonly kept?: KeptPart;
+  readonly kept?: PlanSubset;
   /** The maximum number of runs spent on shrinking a failing plan; 0 disables shrinking. */
   readonly shrinkAttemptsMax: number;
   /** Returns the random stream of a seed. */
-  readonly randomOf: (seed: number) => RandomStream;
+  readonly createRandom: (seed: number) => RandomStream;
   /** Called after the run of each seed, before a failing plan is shrunk. */
   readonly onSeed?: (seed: number, outcome: SeedOutcome) => void;
   /** Called after each run made while shrinking a plan. */
@@ -54,15 +65,15 @@ export interface SimulationViolation {
   readonly message: string;
   /** The complete plan. `kept` is a subset that still fails, or undefined if it was not shrunk. */
   readonly plan: SeedPlan;
-  readonly kept: KeptPart | undefined;
+  readonly kept: PlanSubset | undefined;
   /** Whether shrinking reached its limit on runs, in which case a smaller subset may also fail. */
   readonly isShrinkStopped: boolean;
   /** The violation in the shrunk plan or in the requested subset; undefined if there is neither. */
-  readonly shown: Shown | undefined;
+  readonly trace: ViolationTrace | undefined;
 }
 
 /** A violation with its history; `events` are 1-based lines of that history. */
-export interface Shown {
+export interface ViolationTrace {
   readonly message: string;
   readonly events: readonly number[];
   readonly history: readonly HistoryEvent[];
@@ -78,7 +89,7 @@ export interface SimulationResult {
   readonly marks: Record<string, number>;
   readonly envelope: Scenario["envelope"];
   /** The highest values that any plan reached of the fault limits in `envelope`. */
-  readonly used: PlanUse;
+  readonly used: EnvelopeUsage;
   readonly measures: Measures;
   readonly violations: readonly SimulationViolation[];
   /** The number of operations that each checker checked. */
@@ -96,8 +107,8 @@ const MS_PER_MINUTE = 60_000;
 export async function simulate(options: SimulationOptions): Promise<SimulationResult> {
   const trace = new RunTrace();
   const { marks = [] } = options.scenario;
-  const noMarks = Object.fromEntries(marks.map((name) => [name, 0]));
-  const sums = { faultsByKind: {}, marks: noMarks, checked: {} } as {
+  const zeroMarks = Object.fromEntries(marks.map((name) => [name, 0]));
+  const sums = { faultsByKind: {}, marks: zeroMarks, checked: {} } as {
     faultsByKind: Record<string, number>;
     marks: Record<string, number>;
     checked: Record<string, number>;
@@ -105,15 +116,15 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const violations: SimulationViolation[] = [];
   const seedsWithoutReads: number[] = [];
   let [seeds, virtualMs, events, operations, runNs] = [0, 0, 0, 0, 0];
-  let used = NO_USE;
+  let used = ZERO_ENVELOPE_USAGE;
   let measures: Measures = {};
   for (const seed of options.seeds) {
-    const { scenario, randomOf, minutes, now = () => 0 } = options;
-    const drawn = drawPlan(scenario, randomOf(seed), minutes);
-    const plan = options.kept === undefined ? drawn : reduce(drawn, options.kept);
+    const { scenario, createRandom, minutes, now = () => 0 } = options;
+    const drawn = drawPlan(scenario, createRandom(seed), minutes);
+    const plan = options.kept === undefined ? drawn : selectPlanSubset(drawn, options.kept);
     // A plan that exceeds the scenario's fault limits (its envelope) would prove nothing, so it
     // must not run. Shrunk plans stay within the limits.
-    used = worseUse(used, measurePlan(scenario, plan));
+    used = maxEnvelopeUsage(used, measurePlan(scenario, plan));
     const startNs = now();
     const outcome = await runPlan(options, seed, plan);
     if (outcome === undefined) break;
@@ -124,14 +135,14 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
     virtualMs += outcome.virtualMs;
     events += outcome.events;
     operations += outcome.operations;
-    addUp(sums.faultsByKind, outcome.faultsByKind);
-    addUp(sums.marks, outcome.marks);
+    accumulateCounts(sums.faultsByKind, outcome.faultsByKind);
+    accumulateCounts(sums.marks, outcome.marks);
     for (const verdict of outcome.verdicts) {
-      addUp(sums.checked, { [verdict.checker]: verdict.operations });
+      accumulateCounts(sums.checked, { [verdict.checker]: verdict.operations });
     }
     if (haveAllReadsFailed(outcome.history, plan.chaosMs)) seedsWithoutReads.push(seed);
     options.onSeed?.(seed, outcome);
-    violations.push(...(await violationsOf(options, seed, plan, outcome)));
+    violations.push(...(await collectViolations(options, seed, plan, outcome)));
     if (options.isInterrupted?.() === true) break;
   }
   return {
@@ -167,24 +178,24 @@ async function runPlan(
   seed: number,
   plan: SeedPlan,
 ): Promise<SeedOutcome | undefined> {
-  const { scenario, randomOf, planted } = options;
+  const { scenario, createRandom, planted } = options;
   const watch = {
     onTime: (virtualMs: number) => options.onTime?.(seed, virtualMs),
     isInterrupted: () => options.isInterrupted?.() === true,
   };
   try {
-    const run = () => scenario.run(plan, randomOf(seed).split("run"), planted);
-    const outcome = await whileWatched(watch, run);
+    const run = () => scenario.run(plan, createRandom(seed).split("run"), planted);
+    const outcome = await runWithWatch(watch, run);
     // Checkers never yield to the event loop, so yield here to let an interrupt signal be handled.
-    await realTurn();
+    await waitForEventLoopTick();
     return outcome;
   } catch (error) {
-    return error instanceof RunInterrupted ? undefined : outcomeOfError(error);
+    return error instanceof RunInterrupted ? undefined : buildErrorOutcome(error);
   }
 }
 
 /** Returns the first violation of each checker, with the smallest failing plan found for it. */
-async function violationsOf(
+async function collectViolations(
   options: SimulationOptions,
   seed: number,
   plan: SeedPlan,
@@ -196,34 +207,39 @@ async function violationsOf(
     if (first === undefined) continue;
     let attempts = 0;
     // The violation of the last failing run, which had the smallest plan.
-    let shown = shownBy(outcome, checker)!;
+    let violationTrace = findViolationTrace(outcome, checker)!;
     const fails = async (smaller: SeedPlan): Promise<boolean> => {
       if (options.isInterrupted?.() === true) return false;
-      const ran = await runPlan(options, seed, smaller);
-      if (ran === undefined) return false;
-      const now = shownBy(ran, checker);
-      shown = now ?? shown;
-      const isFailing = now !== undefined;
+      const rerun = await runPlan(options, seed, smaller);
+      if (rerun === undefined) return false;
+      const current = findViolationTrace(rerun, checker);
+      violationTrace = current ?? violationTrace;
+      const isFailing = current !== undefined;
       options.onAttempt?.({ seed, checker, attempts: ++attempts, plan: smaller, isFailing });
       return isFailing;
     };
-    const isWhole = options.kept === undefined && options.shrinkAttemptsMax > 0;
-    const shrunk = isWhole ? await shrinkPlan(plan, fails, options.shrinkAttemptsMax) : undefined;
+    const shouldShrink = options.kept === undefined && options.shrinkAttemptsMax > 0;
+    const shrunk = shouldShrink
+      ? await shrinkPlan(plan, fails, options.shrinkAttemptsMax)
+      : undefined;
     found.push({
       checker,
       seed,
       message: first.message,
       plan,
       kept: shrunk?.kept,
-      isShrinkStopped: shrunk?.isStopped ?? false,
-      shown: isWhole || options.kept !== undefined ? shown : undefined,
+      isShrinkStopped: shrunk?.hasReachedLimit ?? false,
+      trace: shouldShrink || options.kept !== undefined ? violationTrace : undefined,
     });
   }
   return found;
 }
 
 /** Returns the first violation of the given checker in a run, if any. */
-function shownBy({ verdicts, history }: SeedOutcome, checker: string): Shown | undefined {
+function findViolationTrace(
+  { verdicts, history }: SeedOutcome,
+  checker: string,
+): ViolationTrace | undefined {
   const failing = verdicts.find((it) => it.checker === checker && it.violations.length > 0);
   const first = failing?.violations[0];
   return first === undefined

@@ -28,7 +28,7 @@ export interface Turns {
 
 /** The number of deliveries before yielding to the event loop; they take about a millisecond. */
 const DELIVERIES_MAX = 1024;
-const QUEUE_START = 256;
+const INITIAL_CAPACITY = 256;
 
 type Handler = (from: NodeId, datagram: Uint8Array) => void;
 
@@ -57,9 +57,11 @@ class Port implements NodeNetwork {
  * per datagram.
  */
 class Queue {
-  #ports: (Port | undefined)[] = new Array<Port | undefined>(QUEUE_START).fill(undefined);
-  #senders: (NodeId | undefined)[] = new Array<NodeId | undefined>(QUEUE_START).fill(undefined);
-  #datagrams: (Uint8Array | undefined)[] = new Array<Uint8Array | undefined>(QUEUE_START).fill(
+  #ports: (Port | undefined)[] = new Array<Port | undefined>(INITIAL_CAPACITY).fill(undefined);
+  #senders: (NodeId | undefined)[] = new Array<NodeId | undefined>(INITIAL_CAPACITY).fill(
+    undefined,
+  );
+  #datagrams: (Uint8Array | undefined)[] = new Array<Uint8Array | undefined>(INITIAL_CAPACITY).fill(
     undefined,
   );
   #head = 0;
@@ -88,28 +90,28 @@ class Queue {
 
   /** Doubles the capacity, which stays a power of two. */
   #grow(): void {
-    const unrolled = <T>(old: readonly T[]): (T | undefined)[] => {
+    const grow = <T>(old: readonly T[]): (T | undefined)[] => {
       const grown = new Array<T | undefined>(2 * old.length).fill(undefined);
       for (let i = 0; i < old.length; i++) grown[i] = old[(this.#head + i) & (old.length - 1)];
       return grown;
     };
-    this.#ports = unrolled(this.#ports);
-    this.#senders = unrolled(this.#senders);
-    this.#datagrams = unrolled(this.#datagrams);
+    this.#ports = grow(this.#ports);
+    this.#senders = grow(this.#senders);
+    this.#datagrams = grow(this.#datagrams);
     this.#head = 0;
   }
 }
 
 export class LocalNetwork {
-  readonly #turns: Turns;
+  readonly #scheduler: Turns;
   readonly #ports = new Map<NodeId, Port>();
   readonly #queue = new Queue();
   #isScheduled = false;
   /** The number of deliveries left before yielding to the event loop. */
-  #left = DELIVERIES_MAX;
+  #deliveriesLeft = DELIVERIES_MAX;
 
-  constructor(turns: Turns) {
-    this.#turns = turns;
+  constructor(scheduler: Turns) {
+    this.#scheduler = scheduler;
   }
 
   /** Attaches a node or client, and returns its network. The name must not be attached already. */
@@ -138,22 +140,22 @@ export class LocalNetwork {
 
   #schedule(): void {
     this.#isScheduled = true;
-    if (this.#left > 0) this.#turns.microtask(this.#round);
-    else this.#turns.nextTurn(this.#freshRound);
+    if (this.#deliveriesLeft > 0) this.#scheduler.microtask(this.#runRound);
+    else this.#scheduler.nextTurn(this.#runRoundAfterYield);
   }
 
-  readonly #freshRound = (): void => {
-    this.#left = DELIVERIES_MAX;
-    this.#round();
+  readonly #runRoundAfterYield = (): void => {
+    this.#deliveriesLeft = DELIVERIES_MAX;
+    this.#runRound();
   };
 
-  readonly #round = (): void => {
+  readonly #runRound = (): void => {
     assert(this.#isScheduled, "I3: a round runs only after it was scheduled");
     const queue = this.#queue;
-    let due = Math.min(queue.count, this.#left);
-    this.#left -= due;
+    let remaining = Math.min(queue.count, this.#deliveriesLeft);
+    this.#deliveriesLeft -= remaining;
     try {
-      while (due-- > 0) queue.deliver();
+      while (remaining-- > 0) queue.deliver();
     } finally {
       // This also runs when a handler throws, so that the other datagrams are delivered.
       this.#isScheduled = false;

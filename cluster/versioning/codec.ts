@@ -20,12 +20,12 @@
 import { hashKey } from "../../engines/storage/record.ts";
 import { ByteReader, ByteWriter, NODE_BYTES_MAX } from "../wire/bytes.ts";
 import {
-  asSeen,
   compareActors,
   DvvEntry,
   type DvvSet,
   EMPTY_SET,
   isLive,
+  supersedeAll,
   Version,
   VersionState,
 } from "./dvv-set.ts";
@@ -35,7 +35,7 @@ import { contextError, stateError, VersioningError } from "./errors.ts";
 export const PolicyTag = { dvv: 1, vectorClock: 2, lww: 3 } as const;
 export type PolicyTag = (typeof PolicyTag)[keyof typeof PolicyTag];
 
-const TIMED = 4;
+const HAS_TIMESTAMP = 4;
 const STATE_MASK = 3;
 /** The maximum size of an entry without its slots, and of a slot without its value. */
 const ENTRY_BYTES_MAX = NODE_BYTES_MAX + 1 + 3 * 8;
@@ -45,7 +45,7 @@ const writer = new ByteWriter();
 
 /** Encodes a set, which must have no anonymous values. */
 export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
-  writer.begin(9 + entriesBytesMax(set.entries));
+  writer.begin(9 + computeEntriesBytesMax(set.entries));
   writer.number(tag);
   writeEntries(writer, set.entries);
   return writer.take();
@@ -70,7 +70,7 @@ export function decodeSet(bytes: Uint8Array, tag: PolicyTag): DvvSet {
 }
 
 /** Returns an upper bound for the encoded size of the entries. */
-function entriesBytesMax(entries: readonly DvvEntry[]): number {
+function computeEntriesBytesMax(entries: readonly DvvEntry[]): number {
   let total = 8;
   for (const { slots } of entries) {
     total += ENTRY_BYTES_MAX + slots.length * SLOT_BYTES_MAX;
@@ -92,11 +92,11 @@ function writeEntries(out: ByteWriter, entries: readonly DvvEntry[]): void {
 }
 
 function writeSlot(out: ByteWriter, slot: Version): void {
-  const isTimed = isLive(slot) && (slot.timeMs !== 0 || slot.timeCounter !== 0);
-  out.number(slot.state | (isTimed ? TIMED : 0));
+  const hasTimestamp = isLive(slot) && (slot.timeMs !== 0 || slot.timeCounter !== 0);
+  out.number(slot.state | (hasTimestamp ? HAS_TIMESTAMP : 0));
   out.number(slot.client);
   out.number(slot.number);
-  if (isTimed) {
+  if (hasTimestamp) {
     out.number(slot.timeMs);
     out.number(slot.timeCounter);
   }
@@ -127,7 +127,11 @@ function readEntries(reader: ByteReader): DvvEntry[] {
 function readSlot(reader: ByteReader): Version {
   const flags = reader.number();
   const state = flags & STATE_MASK;
-  if (flags > (STATE_MASK | TIMED) || state > VersionState.tombstone || flags === TIMED) {
+  if (
+    flags > (STATE_MASK | HAS_TIMESTAMP) ||
+    state > VersionState.tombstone ||
+    flags === HAS_TIMESTAMP
+  ) {
     reader.fail(`invalid slot flags ${flags}`);
   }
   const client = reader.number();
@@ -135,7 +139,7 @@ function readSlot(reader: ByteReader): Version {
   if (client === 0) reader.fail("an event with the invalid client id 0");
   let timeMs = 0;
   let timeCounter = 0;
-  if (flags >= TIMED) {
+  if (flags >= HAS_TIMESTAMP) {
     timeMs = reader.number();
     timeCounter = reader.number();
     if (timeMs === 0 && timeCounter === 0) reader.fail("a timestamp of 0");
@@ -179,7 +183,7 @@ export interface Context {
 }
 
 /** Returns the context that a client gets from reading the set. */
-export function contextOf(set: DvvSet): Context {
+export function computeContext(set: DvvSet): Context {
   let timeMs = 0;
   let timeCounter = 0;
   for (const { slots } of set.entries) {
@@ -190,13 +194,18 @@ export function contextOf(set: DvvSet): Context {
       timeMs = slot.timeMs;
     }
   }
-  return { entries: asSeen(set.entries), timeMs, timeCounter };
+  return { entries: supersedeAll(set.entries), timeMs, timeCounter };
 }
 
 export function encodeContext(context: Context): Uint8Array {
-  beginContext(writer, entriesBytesMax(context.entries), context.timeMs, context.timeCounter);
+  beginContext(
+    writer,
+    computeEntriesBytesMax(context.entries),
+    context.timeMs,
+    context.timeCounter,
+  );
   writeEntries(writer, context.entries);
-  return takeContext(writer);
+  return finishContext(writer);
 }
 
 /** Starts encoding a context, whose entries take at most `entriesBytes`. */
@@ -213,7 +222,7 @@ export function beginContext(
 }
 
 /** Completes the context and returns its bytes. */
-export function takeContext(writer: ByteWriter): Uint8Array {
+export function finishContext(writer: ByteWriter): Uint8Array {
   const { start } = writer;
   const body = start + HEADER_BYTES;
   const checksum = hashKey(writer.bytes, body, writer.at - body);
@@ -255,28 +264,28 @@ export function formatContext(context: Context): string {
 export function parseContext(text: string): Context {
   const scanner = new TextScanner(text);
   const entries: DvvEntry[] = [];
-  scanner.take("{");
+  scanner.expect("{");
   if (!scanner.skip("}")) {
     do entries.push(parseActor(scanner, entries.at(-1)));
     while (scanner.skip(","));
-    scanner.take("}");
+    scanner.expect("}");
   }
   let timeMs = 0;
   let timeCounter = 0;
   if (scanner.skip("~")) {
     timeMs = scanner.number();
-    scanner.take(".");
+    scanner.expect(".");
     timeCounter = scanner.number();
   }
   scanner.finish();
   return { entries, timeMs, timeCounter };
 }
 
-function parseActor(scanner: TextScanner, before: DvvEntry | undefined): DvvEntry {
+function parseActor(scanner: TextScanner, previous: DvvEntry | undefined): DvvEntry {
   const node = scanner.match(/[A-Za-z0-9._-]{1,64}/y, "a node name");
-  scanner.take("@");
+  scanner.expect("@");
   const epoch = scanner.number();
-  scanner.take(":");
+  scanner.expect(":");
   const counter = scanner.number();
   if (counter === 0) scanner.fail("an actor with a counter of 0");
   const slots: Version[] = [];
@@ -284,14 +293,14 @@ function parseActor(scanner: TextScanner, before: DvvEntry | undefined): DvvEntr
     do {
       const client = scanner.number();
       if (client === 0) scanner.fail("invalid client id 0");
-      scanner.take("#");
+      scanner.expect("#");
       slots.push(new Version(client, scanner.number(), VersionState.superseded));
     } while (scanner.skip(","));
-    scanner.take("]");
+    scanner.expect("]");
   }
   if (slots.length > counter) scanner.fail("an actor with more slots than its counter");
   const entry = new DvvEntry({ node, epoch }, counter, slots);
-  if (before !== undefined && compareActors(before, entry) >= 0) {
+  if (previous !== undefined && compareActors(previous, entry) >= 0) {
     scanner.fail("actors out of order");
   }
   return entry;
@@ -312,7 +321,7 @@ class TextScanner {
     return true;
   }
 
-  take(character: string): void {
+  expect(character: string): void {
     if (!this.skip(character)) this.fail(`expected "${character}"`);
   }
 
@@ -366,7 +375,7 @@ class TextScanner {
 
 /** The word that ends an actor's versions. It cannot be a slot position, since those start at 1. */
 const END = 0;
-const HIGH = 2 ** 32;
+const HIGH_SCALE = 2 ** 32;
 
 class Lanes {
   #a = 0;
@@ -379,12 +388,12 @@ class Lanes {
     this.#length = 0;
   }
 
-  word(word: number): void {
+  addWord(word: number): void {
     this.#a = mixA(this.#a, word);
     this.#b = mixB(this.#b, word);
   }
 
-  bytes(bytes: Uint8Array, start: number, end: number): void {
+  addBytes(bytes: Uint8Array, start: number, end: number): void {
     let a = this.#a;
     let b = this.#b;
     let at = start;
@@ -409,7 +418,7 @@ class Lanes {
   end(isDeleted: boolean): number {
     const low = finish(this.#a ^ this.#length);
     const high = finish(this.#b ^ Math.imul(this.#length, 0x9e3779b1)) & 0xffff;
-    return markedHash(high * HIGH + (low >>> 0), isDeleted);
+    return setDeletedBit(high * HIGH_SCALE + (low >>> 0), isDeleted);
   }
 }
 
@@ -434,78 +443,78 @@ function finish(lane: number): number {
 }
 
 const lanes = new Lanes();
-const hashed = new ByteReader(new Uint8Array(0), 0, stateError);
+const hashReader = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /**
  * Returns the hash of a key and the versions in its stored record: 1 to 2^48 - 1. The replica's own
  * epoch, with which the record begins, is omitted. Throws VERSION_STATE for bytes that do not have
  * the structure of a record, but does not check everything that decoding would.
  */
-export function recordHashOf(key: Uint8Array, record: Uint8Array): number {
-  hashed.bytes = record;
-  hashed.at = 0;
-  hashed.number();
-  return hashOf(key);
+export function computeRecordHash(key: Uint8Array, record: Uint8Array): number {
+  hashReader.bytes = record;
+  hashReader.at = 0;
+  hashReader.number();
+  return hashKeyAndEntries(key);
 }
 
-/** Like `recordHashOf`, but returns undefined for a malformed record. */
-export function hashIfSound(key: Uint8Array, record: Uint8Array): number | undefined {
+/** Like `computeRecordHash`, but returns undefined for a malformed record. */
+export function tryComputeRecordHash(key: Uint8Array, record: Uint8Array): number | undefined {
   try {
-    return recordHashOf(key, record);
+    return computeRecordHash(key, record);
   } catch (error) {
     if (error instanceof VersioningError) return undefined;
     throw error;
   }
 }
 
-/** Like `recordHashOf`, for versions as they are sent to other nodes. Throws VERSION_STATE. */
-export function versionsHashOf(key: Uint8Array, versions: Uint8Array): number {
-  hashed.bytes = versions;
-  hashed.at = 0;
-  return hashOf(key);
+/** Like `computeRecordHash`, for versions as they are sent to other nodes. Throws VERSION_STATE. */
+export function computeVersionsHash(key: Uint8Array, versions: Uint8Array): number {
+  hashReader.bytes = versions;
+  hashReader.at = 0;
+  return hashKeyAndEntries(key);
 }
 
-function hashOf(key: Uint8Array): number {
+function hashKeyAndEntries(key: Uint8Array): number {
   lanes.begin();
-  lanes.bytes(key, 0, key.length);
+  lanes.addBytes(key, 0, key.length);
   const values = hashEntries();
   return lanes.end(values === 0);
 }
 
 /** Returns the number of live values. */
 function hashEntries(): number {
-  const { bytes } = hashed;
-  lanes.word(hashed.number());
+  const { bytes } = hashReader;
+  lanes.addWord(hashReader.number());
   let values = 0;
-  for (let count = hashed.number(); count > 0; count--) {
-    const start = hashed.at;
-    hashed.skip(hashed.number());
-    hashed.number();
-    hashed.number();
-    lanes.bytes(bytes, start, hashed.at);
-    const slots = hashed.number();
-    for (let place = 1; place <= slots; place++) values += hashSlot(bytes, place);
-    lanes.word(END);
+  for (let count = hashReader.number(); count > 0; count--) {
+    const start = hashReader.at;
+    hashReader.skip(hashReader.number());
+    hashReader.number();
+    hashReader.number();
+    lanes.addBytes(bytes, start, hashReader.at);
+    const slots = hashReader.number();
+    for (let position = 1; position <= slots; position++) values += hashSlot(bytes, position);
+    lanes.addWord(END);
   }
-  if (hashed.at !== bytes.length) hashed.fail("unexpected trailing data");
+  if (hashReader.at !== bytes.length) hashReader.fail("unexpected trailing data");
   return values;
 }
 
-function hashSlot(bytes: Uint8Array, place: number): number {
-  const start = hashed.at;
-  const flags = hashed.number();
-  hashed.number();
-  hashed.number();
+function hashSlot(bytes: Uint8Array, position: number): number {
+  const start = hashReader.at;
+  const flags = hashReader.number();
+  hashReader.number();
+  hashReader.number();
   const state = flags & STATE_MASK;
   if (state === VersionState.superseded) return 0;
-  if (flags >= TIMED) {
-    hashed.number();
-    hashed.number();
+  if (flags >= HAS_TIMESTAMP) {
+    hashReader.number();
+    hashReader.number();
   }
-  const length = state === VersionState.value ? hashed.number() : 0;
-  lanes.word(place);
-  lanes.bytes(bytes, start, hashed.at);
-  hashed.skip(length);
+  const length = state === VersionState.value ? hashReader.number() : 0;
+  lanes.addWord(position);
+  lanes.addBytes(bytes, start, hashReader.at);
+  hashReader.skip(length);
   return state === VersionState.value ? 1 : 0;
 }
 
@@ -518,7 +527,7 @@ export const NO_HASH = 0;
  * Sets the lowest bit of the hash for a deleted key, and clears it otherwise. Never returns
  * NO_HASH.
  */
-function markedHash(hash: number, isDeleted: boolean): number {
+function setDeletedBit(hash: number, isDeleted: boolean): number {
   const even = hash - (hash % 2);
   if (isDeleted) return even + 1;
   return even === NO_HASH ? 2 : even;

@@ -55,30 +55,30 @@ export function compareActors(a: Actor, b: Actor): number {
  * other.
  */
 export function compareClocks(a: VectorClock, b: VectorClock): Order {
-  let more = false;
-  let less = false;
+  let isAhead = false;
+  let isBehind = false;
   let i = 0;
   let k = 0;
   while (i < a.length || k < b.length) {
     const x = a[i];
     const y = b[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    const known = side <= 0 ? x!.counter : 0;
-    const other = side >= 0 ? y!.counter : 0;
-    if (known > other) more = true;
-    if (known < other) less = true;
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
+    const known = actorOrder <= 0 ? x!.counter : 0;
+    const other = actorOrder >= 0 ? y!.counter : 0;
+    if (known > other) isAhead = true;
+    if (known < other) isBehind = true;
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
-  return orderOf(more, less);
+  return toOrder(isAhead, isBehind);
 }
 
 /**
  * Converts "the first has seen more" and "the first has seen less" to an order; both may be true.
  */
-function orderOf(more: boolean, less: boolean): Order {
-  if (more) return less ? "concurrent" : "after";
-  return less ? "before" : "equal";
+function toOrder(isAhead: boolean, isBehind: boolean): Order {
+  if (isAhead) return isBehind ? "concurrent" : "after";
+  return isBehind ? "before" : "equal";
 }
 
 /** Returns the clock that covers every event of either clock. */
@@ -89,23 +89,23 @@ export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
   while (i < a.length || k < b.length) {
     const x = a[i];
     const y = b[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    merged.push(side < 0 ? x! : side > 0 ? y! : x!.counter >= y!.counter ? x! : y!);
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
+    merged.push(actorOrder < 0 ? x! : actorOrder > 0 ? y! : x!.counter >= y!.counter ? x! : y!);
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
   return merged;
 }
 
 /** Returns the clock's counter for the actor, or 0 if it has none. */
-export function counterOf(clock: VectorClock, actor: Actor): number {
+export function getActorCounter(clock: VectorClock, actor: Actor): number {
   for (const entry of clock) {
     if (entry.epoch === actor.epoch && entry.node === actor.node) return entry.counter;
   }
   return 0;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY_BYTES = new Uint8Array(0);
 
 /** Uniquely identifies a request: each client picks a random id, and numbers its requests. */
 export interface RequestId {
@@ -141,7 +141,7 @@ export class Version implements RequestId {
     client: number,
     number: number,
     state: VersionState,
-    bytes: Uint8Array = NOTHING,
+    bytes: Uint8Array = EMPTY_BYTES,
     start = 0,
     end: number = bytes.length,
     timeMs = 0,
@@ -207,9 +207,9 @@ export interface DvvSet {
 /** Returns whether `a` is not newer than `b`. The actor is undefined for an anonymous value. */
 export type LessOrEqual = (
   a: Version,
-  aBy: Actor | undefined,
+  aActor: Actor | undefined,
   b: Version,
-  bBy: Actor | undefined,
+  bActor: Actor | undefined,
 ) => boolean;
 
 export const EMPTY_SET: DvvSet = { entries: NONE, anonymous: NONE };
@@ -230,7 +230,7 @@ function values(set: DvvSet): Version[] {
 }
 
 /** Returns the number of live values. */
-export function liveCount(set: DvvSet): number {
+export function countLiveVersions(set: DvvSet): number {
   let count = set.anonymous.length;
   for (const { slots } of set.entries) for (const slot of slots) if (isLive(slot)) count++;
   return count;
@@ -253,10 +253,10 @@ function syncEntries(
   while (i < a.length && k < b.length) {
     const x = a[i]!;
     const y = b[k]!;
-    const side = compareActors(x, y);
-    merged.push(side < 0 ? x : side > 0 ? y : mergeEntry(x, y, dropped));
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    const actorOrder = compareActors(x, y);
+    merged.push(actorOrder < 0 ? x : actorOrder > 0 ? y : mergeEntry(x, y, dropped));
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
   while (i < a.length) merged.push(a[i++]!);
   while (k < b.length) merged.push(b[k++]!);
@@ -267,7 +267,10 @@ function syncEntries(
  * Returns `given` itself if `merged` has the same events, as when `given` dominated the other side;
  * otherwise returns `merged`.
  */
-function unlessSame(merged: readonly DvvEntry[], given: readonly DvvEntry[]): readonly DvvEntry[] {
+function reuseIfEqual(
+  merged: readonly DvvEntry[],
+  given: readonly DvvEntry[],
+): readonly DvvEntry[] {
   if (merged.length !== given.length) return merged;
   for (let i = 0; i < merged.length; i++) {
     const [entry, other] = [merged[i]!, given[i]!];
@@ -290,11 +293,11 @@ function mergeEntry(a: DvvEntry, b: DvvEntry, dropped: Version[]): DvvEntry {
   const lowSlots = low.slots;
   const highLength = high.slots.length;
   // The older slots can only be appended without a gap.
-  const reaches = gap <= highLength && gap + lowSlots.length > highLength;
+  const appendsOlderSlots = gap <= highLength && gap + lowSlots.length > highLength;
   if (gap > highLength) {
     for (let i = 0; i < lowSlots.length; i++) if (isLive(lowSlots[i]!)) dropped.push(lowSlots[i]!);
   }
-  const length = reaches ? gap + lowSlots.length : highLength;
+  const length = appendsOlderSlots ? gap + lowSlots.length : highLength;
   let slots: Version[] | undefined;
   for (let i = gap; i < length; i++) {
     const x = i < highLength ? high.slots[i]! : undefined;
@@ -316,15 +319,15 @@ function mergeSlot(a: Version | undefined, b: Version | undefined): Version {
 }
 
 /**
- * Removes each entry's oldest superseded slots, until `memory` slots are left or the oldest slot is
- * live.
+ * Removes each entry's oldest superseded slots, until `retainedRequests` slots are left or the
+ * oldest slot is live.
  */
-export function trim(entries: readonly DvvEntry[], memory: number): readonly DvvEntry[] {
+export function trim(entries: readonly DvvEntry[], retainedRequests: number): readonly DvvEntry[] {
   let trimmed: DvvEntry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
     let length = entry.slots.length;
-    while (length > memory && !isLive(entry.slots[length - 1]!)) length--;
+    while (length > retainedRequests && !isLive(entry.slots[length - 1]!)) length--;
     if (length === entry.slots.length) continue;
     trimmed ??= entries.slice();
     trimmed[i] = new DvvEntry(entry, entry.counter, entry.slots.slice(0, length));
@@ -334,11 +337,14 @@ export function trim(entries: readonly DvvEntry[], memory: number): readonly Dvv
 
 /**
  * Merges two sets as in the papers: commutative, associative, idempotent. Retains the request ids
- * of superseded events among each actor's last `memory` events. If `b` dominates `a`, the result
- * shares `b`'s entries array.
+ * of superseded events among each actor's last `retainedRequests` events. If `b` dominates `a`, the
+ * result shares `b`'s entries array.
  */
-export function sync(a: DvvSet, b: DvvSet, memory = 0): DvvSet {
-  const entries = unlessSame(trim(syncEntries(a.entries, b.entries, []), memory), b.entries);
+export function sync(a: DvvSet, b: DvvSet, retainedRequests = 0): DvvSet {
+  const entries = reuseIfEqual(
+    trim(syncEntries(a.entries, b.entries, []), retainedRequests),
+    b.entries,
+  );
   return { entries, anonymous: syncAnonymous(a, b) };
 }
 
@@ -371,10 +377,15 @@ export function event(entries: readonly DvvEntry[], actor: Actor, version: Versi
  * Turns the single anonymous value of `written` into an event of the actor, and drops the versions
  * of `stored` that the write's context covers.
  */
-export function update(written: DvvSet, stored: DvvSet, actor: Actor, memory = 0): DvvSet {
-  const known = sync({ entries: written.entries, anonymous: NONE }, stored, memory);
+export function update(
+  written: DvvSet,
+  stored: DvvSet,
+  actor: Actor,
+  retainedRequests = 0,
+): DvvSet {
+  const known = sync({ entries: written.entries, anonymous: NONE }, stored, retainedRequests);
   const entries = event(known.entries, actor, written.anonymous[0]!);
-  return { entries: trim(entries, memory), anonymous: known.anonymous };
+  return { entries: trim(entries, retainedRequests), anonymous: known.anonymous };
 }
 
 /** The winning value, and the entry that holds it; an anonymous value has no entry. */
@@ -411,7 +422,7 @@ export function last(lessOrEqual: LessOrEqual, set: DvvSet): Version | undefined
  * Reduces the set to its newest value. The request ids of the other values are retained as in
  * `sync`.
  */
-export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
+export function lww(lessOrEqual: LessOrEqual, set: DvvSet, retainedRequests = 0): DvvSet {
   const winner = findLast(lessOrEqual, set);
   const entries: DvvEntry[] = [];
   for (const entry of set.entries) {
@@ -422,7 +433,10 @@ export function lww(lessOrEqual: LessOrEqual, set: DvvSet, memory = 0): DvvSet {
     entries.push(new DvvEntry(entry, entry.counter, slots));
   }
   const isAnonymous = winner !== undefined && winner.by === undefined;
-  return { entries: trim(entries, memory), anonymous: isAnonymous ? [winner.version] : NONE };
+  return {
+    entries: trim(entries, retainedRequests),
+    anonymous: isAnonymous ? [winner.version] : NONE,
+  };
 }
 
 /** Replaces all values with the result of `resolve`, as an anonymous value. */
@@ -432,24 +446,24 @@ export function reconcile(resolve: (versions: readonly Version[]) => Version, se
 
 /** Compares two sets by the events that each has seen, and those that each has seen overwritten. */
 export function compareSets(a: DvvSet, b: DvvSet): Order {
-  let more = false;
-  let less = false;
+  let isAhead = false;
+  let isBehind = false;
   let i = 0;
   let k = 0;
   while (i < a.entries.length || k < b.entries.length) {
     const x = a.entries[i];
     const y = b.entries[k];
-    const side = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    if (side < 0) more = true;
-    else if (side > 0) less = true;
+    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
+    if (actorOrder < 0) isAhead = true;
+    else if (actorOrder > 0) isBehind = true;
     else {
-      if (x!.counter > y!.counter || supersedes(x!, y!)) more = true;
-      if (x!.counter < y!.counter || supersedes(y!, x!)) less = true;
+      if (x!.counter > y!.counter || supersedes(x!, y!)) isAhead = true;
+      if (x!.counter < y!.counter || supersedes(y!, x!)) isBehind = true;
     }
-    if (side <= 0) i++;
-    if (side >= 0) k++;
+    if (actorOrder <= 0) i++;
+    if (actorOrder >= 0) k++;
   }
-  return orderOf(more, less);
+  return toOrder(isAhead, isBehind);
 }
 
 /** Returns whether an event that is live in `b` is overwritten in `a`. */
@@ -474,34 +488,38 @@ const SCAN_MAX = 24;
  *
  * A write that has seen one event of a request has seen the request. So when an event is
  * superseded, every other event of its request is as well, even one that arrives later. To
- * recognize those, each actor's last `memory` events keep their request id when they are
+ * recognize those, each actor's last `retainedRequests` events keep their request id when they are
  * superseded. Two live events of one request both stay, since a later write may have seen either;
  * readers get them as one sibling.
  *
  * Steps of a merge:
  *  1. Merge the sets, including superseded slots.
  *  2. Mark a live slot superseded if its request is superseded anywhere.
- *  3. Drop the superseded slots beyond each actor's last `memory` events.
+ *  3. Drop the superseded slots beyond each actor's last `retainedRequests` events.
  *
- * A duplicate that arrives after the original's actor has had more than `memory` later events
- * appears as a sibling, which the next write resolves. So dropping request ids loses no data.
+ * A duplicate that arrives after the original's actor has had more than `retainedRequests` later
+ * events appears as a sibling, which the next write resolves. So dropping request ids loses no
+ * data.
  *
  * Returns `b` itself if `b` dominates `a`.
  */
 export function syncRequests(
   a: readonly DvvEntry[],
   b: readonly DvvEntry[],
-  memory: number,
+  retainedRequests: number,
 ): readonly DvvEntry[] {
   const dropped: Version[] = [];
-  return unlessSame(trim(supersedeTwins(syncEntries(a, b, dropped), dropped), memory), b);
+  return reuseIfEqual(
+    trim(supersedeDuplicates(syncEntries(a, b, dropped), dropped), retainedRequests),
+    b,
+  );
 }
 
 /**
  * Performs step 2 of `syncRequests`. `dropped` holds the superseded versions that are no longer in
  * the entries.
  */
-function supersedeTwins(
+function supersedeDuplicates(
   entries: readonly DvvEntry[],
   dropped: readonly Version[],
 ): readonly DvvEntry[] {
@@ -514,7 +532,7 @@ function supersedeTwins(
     }
   }
   if (live === 0 || superseded === 0) return entries;
-  const gone = live > SCAN_MAX ? supersededKeys(entries, dropped) : undefined;
+  const supersededRequests = live > SCAN_MAX ? collectSupersededKeys(entries, dropped) : undefined;
   let result: DvvEntry[] | undefined;
   for (let i = 0; i < entries.length; i++) {
     const entry = entries[i]!;
@@ -522,11 +540,11 @@ function supersedeTwins(
     for (let k = 0; k < entry.slots.length; k++) {
       const slot = entry.slots[k]!;
       if (!isLive(slot)) continue;
-      const isGone =
-        gone === undefined
+      const isDuplicate =
+        supersededRequests === undefined
           ? isSuperseded(entries, slot) || includes(dropped, slot)
-          : gone.has(keyOf(slot));
-      if (!isGone) continue;
+          : supersededRequests.has(formatRequestKey(slot));
+      if (!isDuplicate) continue;
       slots ??= entry.slots.slice();
       slots[k] = slot.superseded();
     }
@@ -546,29 +564,33 @@ function isSuperseded(entries: readonly DvvEntry[], request: RequestId): boolean
   return false;
 }
 
-function supersededKeys(entries: readonly DvvEntry[], dropped: readonly Version[]): Set<string> {
-  const keys = new Set(dropped.map(keyOf));
+function collectSupersededKeys(
+  entries: readonly DvvEntry[],
+  dropped: readonly Version[],
+): Set<string> {
+  const keys = new Set(dropped.map(formatRequestKey));
   for (const { slots } of entries) {
-    for (const slot of slots) if (!isLive(slot)) keys.add(keyOf(slot));
+    for (const slot of slots) if (!isLive(slot)) keys.add(formatRequestKey(slot));
   }
   return keys;
 }
 
-function keyOf(request: RequestId): string {
+function formatRequestKey(request: RequestId): string {
   return `${request.client}#${request.number}`;
 }
 
 /** Returns the live versions, one per request, in order of actors. */
-export function siblingsOf(set: DvvSet): Version[] {
+export function listSiblings(set: DvvSet): Version[] {
   const siblings: Version[] = [];
   let seen: Set<string> | undefined;
   for (const { slots } of set.entries) {
     for (const slot of slots) {
       if (!isLive(slot)) continue;
-      if (siblings.length === SCAN_MAX) seen ??= new Set(siblings.map(keyOf));
-      if (seen === undefined ? includes(siblings, slot) : seen.has(keyOf(slot))) continue;
+      if (siblings.length === SCAN_MAX) seen ??= new Set(siblings.map(formatRequestKey));
+      if (seen === undefined ? includes(siblings, slot) : seen.has(formatRequestKey(slot)))
+        continue;
       siblings.push(slot);
-      seen?.add(keyOf(slot));
+      seen?.add(formatRequestKey(slot));
     }
   }
   return siblings;
@@ -590,7 +612,7 @@ export function findRequest(entries: readonly DvvEntry[], request: RequestId): D
 }
 
 /** Returns the entries as they appear in a reader's context: the same events, all superseded. */
-export function asSeen(entries: readonly DvvEntry[]): readonly DvvEntry[] {
+export function supersedeAll(entries: readonly DvvEntry[]): readonly DvvEntry[] {
   return entries.map((entry) => {
     const slots = entry.slots.map((slot) => (isLive(slot) ? slot.superseded() : slot));
     return new DvvEntry(entry, entry.counter, slots);

@@ -21,17 +21,17 @@ export class VersioningError extends Error {
 }
 
 /** Creates the error for bytes that are not a valid version set under the keyspace's policy. */
-export function stateError(position: number, what: string): VersioningError {
+export function stateError(position: number, problem: string): VersioningError {
   const message =
-    `invalid version set at byte ${position}: ${what}; read the key from another replica, ` +
+    `invalid version set at byte ${position}: ${problem}; read the key from another replica, ` +
     "and check the keyspace's conflict policy";
   return new VersioningError("VERSION_STATE", message, position);
 }
 
 /** Creates the error for a context that was not returned by a read. */
-export function contextError(position: number, what: string): VersioningError {
+export function contextError(position: number, problem: string): VersioningError {
   const message =
-    `invalid context at position ${position}: ${what}; read the key again, and pass the ` +
+    `invalid context at position ${position}: ${problem}; read the key again, and pass the ` +
     "context from that response unchanged";
   return new VersioningError("VERSION_CONTEXT", message, position);
 }

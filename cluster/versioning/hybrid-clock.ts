@@ -45,7 +45,7 @@ export class HybridClock {
    * is more than `maxDriftMs` ahead of `wallMs`.
    */
   receive(timeMs: number, counter: number, wallMs: number): void {
-    const aheadMs = timeMs - wholeMs(wallMs);
+    const aheadMs = timeMs - floorMs(wallMs);
     if (aheadMs > this.maxDriftMs) {
       const message =
         `a timestamp is ${aheadMs} ms ahead of this node's clock, but at most ` +
@@ -63,20 +63,23 @@ export class HybridClock {
   }
 
   #advance(wallMs: number, messageMs: number, messageCounter: number): void {
-    const physicalMs = wholeMs(wallMs);
+    const physicalMs = floorMs(wallMs);
     const beforeMs = this.timeMs;
-    const before = this.counter;
+    const beforeCounter = this.counter;
     const timeMs = Math.max(beforeMs, messageMs, physicalMs);
-    const own = timeMs === beforeMs ? before : -1;
+    const own = timeMs === beforeMs ? beforeCounter : -1;
     const message = timeMs === messageMs ? messageCounter : -1;
     this.timeMs = timeMs;
     const microseconds = timeMs === physicalMs ? Math.floor((wallMs - physicalMs) * 1000) : 0;
     this.counter = Math.max(own + 1, message + 1, microseconds);
-    assert(compareTimes(timeMs, this.counter, beforeMs, before) > 0, "I1: the clock is monotonic");
+    assert(
+      compareTimes(timeMs, this.counter, beforeMs, beforeCounter) > 0,
+      "I1: the clock is monotonic",
+    );
   }
 }
 
-function wholeMs(wallMs: number): number {
+function floorMs(wallMs: number): number {
   assert(Number.isFinite(wallMs), "the wall-clock time is finite");
   return Math.max(0, Math.floor(wallMs));
 }

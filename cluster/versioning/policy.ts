@@ -15,27 +15,28 @@
 
 import assert from "node:assert";
 import { hashKey } from "../../engines/storage/record.ts";
-import { type Context, contextOf, decodeSet, encodeSet, PolicyTag } from "./codec.ts";
+import { type Context, computeContext, decodeSet, encodeSet, PolicyTag } from "./codec.ts";
+import { isEncodedSetDominated } from "./dominance.ts";
 import {
   type Actor,
   compareActors,
   compareClocks,
   compareSets,
-  counterOf,
+  countLiveVersions,
   type Dot,
   type DvvEntry,
   type DvvSet,
   EMPTY_SET,
   event,
   findRequest,
+  getActorCounter,
   isLive,
   isSameRequest,
-  liveCount,
+  listSiblings,
   lww,
   newWithContext,
   type Order,
   type RequestId,
-  siblingsOf,
   sync,
   syncRequests,
   trim,
@@ -44,7 +45,6 @@ import {
   VersionState,
 } from "./dvv-set.ts";
 import { compareTimes, HybridClock } from "./hybrid-clock.ts";
-import { isPast } from "./past.ts";
 
 export type PolicyName = "dvv" | "vector-clock" | "lww";
 
@@ -88,7 +88,7 @@ type UpdateResult =
     }
   | { readonly outcome: "refused"; readonly siblings: number; readonly siblingsMax: number };
 
-export interface Reading {
+export interface SiblingsAndContext {
   /** One version per request, tombstones included; empty when nothing was ever written. */
   readonly siblings: readonly Version[];
   readonly context: Context;
@@ -106,8 +106,8 @@ export interface ConflictPolicy {
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult;
   merge(a: DvvSet, b: DvvSet): DvvSet;
   /** Whether a merge would yield the incoming set, determined from the encoded bytes (past.ts). */
-  isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, own: number): boolean;
-  read(set: DvvSet): Reading;
+  isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean;
+  read(set: DvvSet): SiblingsAndContext;
   /** Returns `before` if `b` has seen everything that `a` has, and more. */
   compare(a: DvvSet, b: DvvSet): Order;
   /** Returns whether both sets have seen the same events, and the same events are live in both. */
@@ -124,7 +124,7 @@ export interface ConflictPolicy {
 
 const SIBLINGS_MAX = 100;
 /** The default of `requestMemory`. */
-const REQUEST_MEMORY = 3;
+const DEFAULT_RETAINED_REQUESTS = 3;
 const NONE: readonly never[] = [];
 
 /**
@@ -149,7 +149,7 @@ abstract class SiblingPolicy implements ConflictPolicy {
 
   constructor(options: PolicyOptions) {
     this.#siblingsMax = options.siblingsMax ?? SIBLINGS_MAX;
-    this.memory = options.requestMemory ?? REQUEST_MEMORY;
+    this.memory = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
     assert(this.#siblingsMax >= 1, "siblingsMax is at least 1");
     assert(this.memory >= 0, "requestMemory is at least 0");
   }
@@ -180,10 +180,10 @@ abstract class SiblingPolicy implements ConflictPolicy {
     if (context.length === 0 && siblings >= this.#siblingsMax) {
       return { outcome: "refused", siblings, siblingsMax: this.#siblingsMax };
     }
-    const left = this.discard(set.entries, context);
-    const entries = trim(event(left, write.actor, versionOf(write)), this.memory);
+    const remaining = this.discard(set.entries, context);
+    const entries = trim(event(remaining, write.actor, createVersion(write)), this.memory);
     const { node, epoch } = write.actor;
-    const dot = { node, epoch, counter: counterOf(entries, write.actor) };
+    const dot = { node, epoch, counter: getActorCounter(entries, write.actor) };
     const updated = { entries, anonymous: NONE };
     return { outcome: "written", set: updated, dot, siblings: this.siblingCount(updated) };
   }
@@ -192,12 +192,12 @@ abstract class SiblingPolicy implements ConflictPolicy {
     return { entries: syncRequests(a.entries, b.entries, this.memory), anonymous: NONE };
   }
 
-  isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, own: number): boolean {
-    return isPast(this.tag, stored, storedAt, incoming, this.memory, own);
+  isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean {
+    return isEncodedSetDominated(this.tag, stored, storedAt, incoming, this.memory, ownEpoch);
   }
 
-  read(set: DvvSet): Reading {
-    return { siblings: siblingsOf(set), context: contextOf(set) };
+  read(set: DvvSet): SiblingsAndContext {
+    return { siblings: listSiblings(set), context: computeContext(set) };
   }
 
   compare(a: DvvSet, b: DvvSet): Order {
@@ -209,7 +209,7 @@ abstract class SiblingPolicy implements ConflictPolicy {
   }
 
   siblingCount(set: DvvSet): number {
-    return siblingsOf(set).length;
+    return listSiblings(set).length;
   }
 
   admit(_set: DvvSet, _nowWallMs: number): void {}
@@ -241,15 +241,17 @@ class VectorClockPolicy extends SiblingPolicy {
     // seen are added only for actors without a live sibling: for the other actors, advancing the
     // counter past a sibling would require distinguishing the sibling from the events in between.
     const known = context.filter((entry) => {
-      const held = stored.find((other) => counterOf([other], entry) > 0);
-      return held === undefined || (held.counter < entry.counter && !held.slots.some(isLive));
+      const current = stored.find((other) => getActorCounter([other], entry) > 0);
+      return (
+        current === undefined || (current.counter < entry.counter && !current.slots.some(isLive))
+      );
     });
     return syncRequests(stored, known, this.memory);
   }
 }
 
 /** Creates the version that a write stores. */
-function versionOf(write: PolicyWrite, timeMs = 0, timeCounter = 0): Version {
+function createVersion(write: PolicyWrite, timeMs = 0, timeCounter = 0): Version {
   const { value, request } = write;
   const state = value === undefined ? VersionState.tombstone : VersionState.value;
   const { client, number } = request;
@@ -297,7 +299,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 
   constructor(options: PolicyOptions) {
     this.#clock = new HybridClock(options.maxDriftMs ?? MAX_DRIFT_MS);
-    this.#memory = options.requestMemory ?? REQUEST_MEMORY;
+    this.#memory = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
     this.#isWallClock = options.isWallClock === true;
     assert(this.#memory >= 0, "requestMemory is at least 0");
   }
@@ -319,24 +321,24 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     const known = findRequest(set.entries, write.request);
     if (known !== undefined) return { outcome: "duplicate", set, dot: known, siblings: 1 };
     const { context, actor } = write;
-    const held = newestOf(set);
-    const clock = this.#clockOf(held, write);
-    const version = versionOf(write, clock.timeMs, clock.counter);
+    const current = findLiveVersion(set);
+    const clock = this.#advanceClock(current, write);
+    const version = createVersion(write, clock.timeMs, clock.counter);
     assert(
       this.#isWallClock ||
-        held === undefined ||
-        compareTimes(held.timeMs, held.timeCounter, version.timeMs, version.timeCounter) < 0,
+        current === undefined ||
+        compareTimes(current.timeMs, current.timeCounter, version.timeMs, version.timeCounter) < 0,
       "I2: a new version is newer than the stored one",
     );
     const written = newWithContext(context?.entries ?? NONE, version);
     const updated = this.#reduce(update(written, set, actor, this.#memory));
     const { node, epoch } = actor;
-    const dot = { node, epoch, counter: counterOf(updated.entries, actor) };
+    const dot = { node, epoch, counter: getActorCounter(updated.entries, actor) };
     return { outcome: "written", set: updated, dot, siblings: 1 };
   }
 
   /** Returns a clock that is advanced to the timestamp of the write (I2). */
-  #clockOf(held: Version | undefined, { context, nowWallMs }: PolicyWrite): HybridClock {
+  #advanceClock(current: Version | undefined, { context, nowWallMs }: PolicyWrite): HybridClock {
     if (this.#isWallClock) {
       const wall = new HybridClock(this.#clock.maxDriftMs);
       wall.tick(nowWallMs);
@@ -344,7 +346,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     }
     const clock = this.#clock;
     if (context !== undefined) clock.receive(context.timeMs, context.timeCounter, nowWallMs);
-    if (held !== undefined) clock.restore(held.timeMs, held.timeCounter);
+    if (current !== undefined) clock.restore(current.timeMs, current.timeCounter);
     clock.tick(nowWallMs);
     return clock;
   }
@@ -363,9 +365,9 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 
   /** Reduces the set to its newest version, and counts the dropped versions as lost updates. */
   #reduce(set: DvvSet): DvvSet {
-    if (liveCount(set) <= 1) return set;
+    if (countLiveVersions(set) <= 1) return set;
     const reduced = lww(isNotNewer, set, this.#memory);
-    const winner = newestOf(reduced)!;
+    const winner = findLiveVersion(reduced)!;
     for (const { slots } of set.entries) {
       for (const slot of slots) {
         if (isLive(slot) && !isSameRequest(slot, winner)) this.#lostUpdates++;
@@ -374,8 +376,8 @@ class LastWriteWinsPolicy implements ConflictPolicy {
     return reduced;
   }
 
-  read(set: DvvSet): Reading {
-    return { siblings: siblingsOf(set), context: contextOf(set) };
+  read(set: DvvSet): SiblingsAndContext {
+    return { siblings: listSiblings(set), context: computeContext(set) };
   }
 
   compare(a: DvvSet, b: DvvSet): Order {
@@ -387,11 +389,11 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   }
 
   siblingCount(set: DvvSet): number {
-    return liveCount(set);
+    return countLiveVersions(set);
   }
 
   admit(set: DvvSet, nowWallMs: number): void {
-    const newest = newestOf(set);
+    const newest = findLiveVersion(set);
     if (newest !== undefined) {
       this.#clock.receive(newest.timeMs, newest.timeCounter, nowWallMs);
     }
@@ -399,7 +401,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
 }
 
 /** Returns the live version (I1). */
-function newestOf(set: DvvSet): Version | undefined {
+function findLiveVersion(set: DvvSet): Version | undefined {
   for (const { slots } of set.entries) {
     for (const slot of slots) if (isLive(slot)) return slot;
   }
@@ -408,13 +410,13 @@ function newestOf(set: DvvSet): Version | undefined {
 
 function isNotNewer(
   a: Version,
-  aBy: Actor | undefined,
+  aActor: Actor | undefined,
   b: Version,
-  bBy: Actor | undefined,
+  bActor: Actor | undefined,
 ): boolean {
   const byTime = compareTimes(a.timeMs, a.timeCounter, b.timeMs, b.timeCounter);
   if (byTime !== 0) return byTime < 0;
-  const byActor = compareActors(aBy!, bBy!);
+  const byActor = compareActors(aActor!, bActor!);
   if (byActor !== 0) return byActor < 0;
   return compareValues(a, b) <= 0;
 }

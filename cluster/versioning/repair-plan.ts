@@ -32,13 +32,14 @@ export function repairs<V>(
   for (const { versions } of replies) {
     for (const version of versions) addNewest(newest, version, compare);
   }
-  const held = new Map<NodeId, V[]>();
+  const versionsByNode = new Map<NodeId, V[]>();
   for (const { node, versions } of replies)
-    held.set(node, [...(held.get(node) ?? []), ...versions]);
+    versionsByNode.set(node, [...(versionsByNode.get(node) ?? []), ...versions]);
   const plan: Repair<V>[] = [];
-  for (const [node, own] of held) {
+  for (const [node, nodeVersions] of versionsByNode) {
     for (const version of newest) {
-      if (!own.some((other) => compare(other, version) === "equal")) plan.push({ node, version });
+      if (!nodeVersions.some((other) => compare(other, version) === "equal"))
+        plan.push({ node, version });
     }
   }
   return plan;

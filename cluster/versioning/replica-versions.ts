@@ -21,21 +21,21 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import { EngineError, ioError, unknownFormat } from "../../engines/errors.ts";
+import { createUnknownFormatError, EngineError, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes, hashKey } from "../../engines/storage/record.ts";
 import type { NodeId, NodeProbes, RandomStream } from "../runtime.ts";
 import { ByteReader, ByteWriter, NODE_NAME } from "../wire/bytes.ts";
-import { counterOf, type Dot, type DvvSet } from "./dvv-set.ts";
+import { type Dot, type DvvSet, getActorCounter } from "./dvv-set.ts";
 import { stateError } from "./errors.ts";
-import type { ConflictPolicy, PolicyWrite, Reading } from "./policy.ts";
+import type { ConflictPolicy, PolicyWrite, SiblingsAndContext } from "./policy.ts";
 
 const NO_EPOCH = 0;
-const OWN_BYTES_MAX = 8;
+const EPOCH_BYTES_MAX = 8;
 
 const writer = new ByteWriter();
-const head = new ByteReader(new Uint8Array(0), 0, stateError);
+const epochReader = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /**
  * With `off`, a node numbers all its writes as a single actor, whose counter restarts at 1 after
@@ -62,7 +62,7 @@ export type CoordinateResult =
       readonly versions: Uint8Array;
       readonly dot: Dot;
       readonly siblings: number;
-      readonly tookEpoch: boolean;
+      readonly usedNewEpoch: boolean;
     }
   | { readonly outcome: "refused"; readonly siblings: number; readonly siblingsMax: number };
 
@@ -71,10 +71,10 @@ interface ApplyResult {
   /** False when the stored record already had everything; `record` is then that record. */
   readonly isChanged: boolean;
   /** Whether this replica had lost events of its own, and so needed a new epoch. */
-  readonly hadAmnesia: boolean;
+  readonly hadLostEvents: boolean;
 }
 
-interface Held {
+interface DecodedRecord {
   /** The epoch under which this replica numbers its writes of the key; NO_EPOCH if it has none. */
   readonly own: number;
   readonly set: DvvSet;
@@ -84,7 +84,7 @@ export class ReplicaVersions {
   readonly #policy: ConflictPolicy;
   readonly #epochs: ActorEpochs;
   readonly #node: NodeId;
-  readonly #isOn: boolean;
+  readonly #usesEpochs: boolean;
   readonly #probes: NodeProbes | undefined;
   /** Epochs of this run that must not be used again. */
   readonly #abandoned = new Set<number>();
@@ -93,7 +93,7 @@ export class ReplicaVersions {
     this.#policy = options.policy;
     this.#epochs = options.epochs;
     this.#node = options.epochs.node;
-    this.#isOn = (options.mode ?? "on") === "on";
+    this.#usesEpochs = (options.mode ?? "on") === "on";
     this.#probes = options.probes;
     assert(NODE_NAME.test(this.#node), "the epochs belong to a node with a valid name");
   }
@@ -104,25 +104,25 @@ export class ReplicaVersions {
    * case nothing is changed.
    */
   coordinate(stored: Uint8Array | undefined, write: ClientWrite): CoordinateResult {
-    const held = stored === undefined ? undefined : this.#decode(stored);
-    const own = this.#continuable(held, write);
-    const epoch = own ?? this.#epochs.next();
+    const current = stored === undefined ? undefined : this.#decode(stored);
+    const ownEpoch = this.#findResumableEpoch(current, write);
+    const epoch = ownEpoch ?? this.#epochs.next();
     const actor = { node: this.#node, epoch };
-    const result = this.#policy.update(held?.set, { ...write, actor });
+    const result = this.#policy.update(current?.set, { ...write, actor });
     if (result.outcome === "refused") return result;
     const { outcome, dot, siblings } = result;
     if (outcome === "duplicate") {
-      const versions = stored!.subarray(setStart(stored!));
-      return { outcome, record: stored!, versions, dot, siblings, tookEpoch: false };
+      const versions = stored!.subarray(findSetStart(stored!));
+      return { outcome, record: stored!, versions, dot, siblings, usedNewEpoch: false };
     }
     const versions = this.#policy.encode(result.set);
     return {
       outcome,
-      record: recordOf(this.#isOn ? epoch : NO_EPOCH, versions),
+      record: encodeRecord(this.#usesEpochs ? epoch : NO_EPOCH, versions),
       versions,
       dot,
       siblings,
-      tookEpoch: own === undefined,
+      usedNewEpoch: ownEpoch === undefined,
     };
   }
 
@@ -132,27 +132,27 @@ export class ReplicaVersions {
    */
   apply(stored: Uint8Array | undefined, incoming: Uint8Array, nowWallMs: number): ApplyResult {
     if (stored !== undefined) {
-      head.bytes = stored;
-      head.at = 0;
-      const own = head.number();
-      if (this.#policy.isPast(stored, head.at, incoming, own)) {
-        return { record: recordOf(own, incoming), isChanged: true, hadAmnesia: false };
+      epochReader.bytes = stored;
+      epochReader.at = 0;
+      const ownEpoch = epochReader.number();
+      if (this.#policy.isPast(stored, epochReader.at, incoming, ownEpoch)) {
+        return { record: encodeRecord(ownEpoch, incoming), isChanged: true, hadLostEvents: false };
       }
     }
     const received = this.#policy.decode(incoming);
     this.#policy.admit(received, nowWallMs);
     if (stored === undefined) {
-      return { record: recordOf(NO_EPOCH, incoming), isChanged: true, hadAmnesia: false };
+      return { record: encodeRecord(NO_EPOCH, incoming), isChanged: true, hadLostEvents: false };
     }
-    const held = this.#decode(stored);
-    const hadAmnesia = held.own !== NO_EPOCH && this.#knowsMore(received, held);
-    const merged = this.#policy.merge(held.set, received);
-    const isChanged = hadAmnesia || !this.#policy.isEqual(merged, held.set);
-    if (!isChanged) return { record: stored, isChanged, hadAmnesia };
-    const own = hadAmnesia ? NO_EPOCH : held.own;
-    const isWhole = merged.entries === received.entries;
-    const versions = isWhole ? incoming : this.#policy.encode(merged);
-    return { record: recordOf(own, versions), isChanged, hadAmnesia };
+    const current = this.#decode(stored);
+    const hadAmnesia = current.own !== NO_EPOCH && this.#hasMoreOwnEvents(received, current);
+    const merged = this.#policy.merge(current.set, received);
+    const isChanged = hadAmnesia || !this.#policy.isEqual(merged, current.set);
+    if (!isChanged) return { record: stored, isChanged, hadLostEvents: hadAmnesia };
+    const ownEpoch = hadAmnesia ? NO_EPOCH : current.own;
+    const equalsIncoming = merged.entries === received.entries;
+    const versions = equalsIncoming ? incoming : this.#policy.encode(merged);
+    return { record: encodeRecord(ownEpoch, versions), isChanged, hadLostEvents: hadAmnesia };
   }
 
   /**
@@ -160,52 +160,53 @@ export class ReplicaVersions {
    * run nor a later one uses that epoch again.
    */
   abandon(record: Uint8Array): void {
-    const { own } = this.#decode(record);
-    if (own === NO_EPOCH) return;
-    this.#abandoned.add(own);
-    this.#epochs.forget();
+    const { own: ownEpoch } = this.#decode(record);
+    if (ownEpoch === NO_EPOCH) return;
+    this.#abandoned.add(ownEpoch);
+    this.#epochs.preventResume();
   }
 
   /** Returns the siblings and context of a stored record. Throws VERSION_STATE. */
-  read(stored: Uint8Array): Reading {
+  read(stored: Uint8Array): SiblingsAndContext {
     return this.#policy.read(this.#decode(stored).set);
   }
 
   /** Returns the part of a record that is sent to other nodes, as a view. Throws VERSION_STATE. */
-  shared(stored: Uint8Array): Uint8Array {
-    return stored.subarray(setStart(stored));
+  extractVersions(stored: Uint8Array): Uint8Array {
+    return stored.subarray(findSetStart(stored));
   }
 
   /** Returns the stored epoch if this write may be numbered under it (I1); otherwise undefined. */
-  #continuable(held: Held | undefined, write: ClientWrite): number | undefined {
-    if (!this.#isOn) return NO_EPOCH;
-    if (held === undefined) return undefined;
-    if (held.own === NO_EPOCH) return this.#mistakenEpoch(write);
-    if (!this.#epochs.isCurrent(held.own) || this.#abandoned.has(held.own)) return undefined;
+  #findResumableEpoch(current: DecodedRecord | undefined, write: ClientWrite): number | undefined {
+    if (!this.#usesEpochs) return NO_EPOCH;
+    if (current === undefined) return undefined;
+    if (current.own === NO_EPOCH) return this.#findEpochForInjectedBug(write);
+    if (!this.#epochs.isCurrent(current.own) || this.#abandoned.has(current.own)) return undefined;
     if (this.#probes?.buggify("an epoch ends early")) return undefined;
-    if (write.context !== undefined && this.#knowsMore(write.context, held)) return undefined;
-    return held.own;
+    if (write.context !== undefined && this.#hasMoreOwnEvents(write.context, current))
+      return undefined;
+    return current.own;
   }
 
   /**
    * Returns undefined, unless a simulation has injected the bug "merge-keeps-epoch". The bug reuses
    * an older epoch of this node, whose writes this replica may have lost.
    */
-  #mistakenEpoch({ context }: ClientWrite): number | undefined {
+  #findEpochForInjectedBug({ context }: ClientWrite): number | undefined {
     if (this.#probes?.isPlanted("merge-keeps-epoch") !== true) return undefined;
     return context?.entries.findLast(({ node }) => node === this.#node)?.epoch;
   }
 
-  #knowsMore(other: Pick<DvvSet, "entries">, held: Held): boolean {
-    if (!this.#isOn) return false;
-    const actor = { node: this.#node, epoch: held.own };
-    return counterOf(other.entries, actor) > counterOf(held.set.entries, actor);
+  #hasMoreOwnEvents(other: Pick<DvvSet, "entries">, current: DecodedRecord): boolean {
+    if (!this.#usesEpochs) return false;
+    const actor = { node: this.#node, epoch: current.own };
+    return getActorCounter(other.entries, actor) > getActorCounter(current.set.entries, actor);
   }
 
-  #decode(record: Uint8Array): Held {
+  #decode(record: Uint8Array): DecodedRecord {
     const reader = new ByteReader(record, 0, stateError);
-    const own = reader.number();
-    return { own, set: this.#policy.decode(record.subarray(reader.at)) };
+    const ownEpoch = reader.number();
+    return { own: ownEpoch, set: this.#policy.decode(record.subarray(reader.at)) };
   }
 }
 
@@ -213,16 +214,16 @@ export class ReplicaVersions {
  * Returns the offset of the set in a record. The set follows the epoch, a varint that ends with the
  * first byte below 128.
  */
-function setStart(record: Uint8Array): number {
-  for (let at = 0; at < OWN_BYTES_MAX && at < record.length; at++) {
+function findSetStart(record: Uint8Array): number {
+  for (let at = 0; at < EPOCH_BYTES_MAX && at < record.length; at++) {
     if (record[at]! < 128) return at + 1;
   }
   throw stateError(0, "the record does not begin with an epoch");
 }
 
-function recordOf(own: number, set: Uint8Array): Uint8Array {
-  writer.begin(OWN_BYTES_MAX + set.length);
-  writer.number(own);
+function encodeRecord(ownEpoch: number, set: Uint8Array): Uint8Array {
+  writer.begin(EPOCH_BYTES_MAX + set.length);
+  writer.number(ownEpoch);
   writer.copy(set, 0, set.length);
   return writer.take();
 }
@@ -302,7 +303,7 @@ export class ActorEpochs {
   #next: number;
   #leaseEnd: number;
   #failure: EngineError | undefined;
-  #isForgotten = false;
+  #isResumePrevented = false;
 
   /** Throws EngineError when the file can be neither read nor replaced. */
   constructor(options: ActorEpochsOptions) {
@@ -316,7 +317,7 @@ export class ActorEpochs {
     this.#dir = dir;
     const found = this.#read();
     this.start = typeof found === "string" ? found : found.isClean ? "clean" : "crashed";
-    const { first, next } = typeof found === "string" ? randomSequence(options) : found;
+    const { first, next } = typeof found === "string" ? createRandomSequence(options) : found;
     this.#first = first;
     this.#next = next;
     this.#leaseEnd = next;
@@ -341,8 +342,8 @@ export class ActorEpochs {
   }
 
   /** Prevents the next run from resuming any existing epoch, however this run ends. */
-  forget(): void {
-    this.#isForgotten = true;
+  preventResume(): void {
+    this.#isResumePrevented = true;
   }
 
   /**
@@ -351,7 +352,7 @@ export class ActorEpochs {
    * it was flushed to the device.
    */
   close(options: { readonly dataIsDurable: boolean }): void {
-    if (options.dataIsDurable && !this.#isForgotten && this.#failure === undefined) {
+    if (options.dataIsDurable && !this.#isResumePrevented && this.#failure === undefined) {
       this.#write({ first: this.#first, next: this.#next }, this.#next, CLEAN);
     }
     this.#failure ??= new EngineError("ENGINE_CLOSED", "the actor epochs are closed");
@@ -391,7 +392,7 @@ export class ActorEpochs {
   }
 }
 
-function randomSequence({ random, nowWallMs }: ActorEpochsOptions): Sequence {
+function createRandomSequence({ random, nowWallMs }: ActorEpochsOptions): Sequence {
   const wall = (Math.max(0, Math.floor(nowWallMs)) * LEASE_EPOCHS) % START_BOUND;
   const first = 1 + ((random.nextBelow(START_BOUND) + wall) % START_BOUND);
   return { first, next: first };
@@ -403,7 +404,7 @@ function encodeFile(node: NodeId, sequence: Sequence, leaseEnd: number, flags: n
   view.setUint32(0, MAGIC, true);
   view.setUint32(4, FORMAT, true);
   view.setUint32(8, flags, true);
-  view.setUint32(12, nodeHash(node), true);
+  view.setUint32(12, hashNodeName(node), true);
   view.setFloat64(16, sequence.first, true);
   view.setFloat64(24, sequence.next, true);
   view.setFloat64(32, leaseEnd, true);
@@ -423,14 +424,14 @@ function decodeFile(
   if (view.getUint32(CHECKSUM_AT, true) !== checksum) return "damaged";
   if (view.getUint32(0, true) !== MAGIC) return "damaged";
   const format = view.getUint32(4, true);
-  if (format !== FORMAT) throw unknownFormat(file, 4, format);
-  if (view.getUint32(12, true) !== nodeHash(node)) return "damaged";
+  if (format !== FORMAT) throw createUnknownFormatError(file, 4, format);
+  if (view.getUint32(12, true) !== hashNodeName(node)) return "damaged";
   const leaseEnd = view.getFloat64(32, true);
   // Every epoch of the lease may have been allocated before the crash.
   if (view.getUint32(8, true) !== CLEAN) return { first: leaseEnd, next: leaseEnd, isClean: false };
   return { first: view.getFloat64(16, true), next: view.getFloat64(24, true), isClean: true };
 }
 
-function nodeHash(node: NodeId): number {
+function hashNodeName(node: NodeId): number {
   return hashKey(new TextEncoder().encode(node));
 }

@@ -8,7 +8,7 @@
 // constantly, so each is decoded to a string once, and then looked up by its bytes.
 
 import assert from "node:assert";
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 
@@ -25,15 +25,15 @@ const LOW_BOUND = 2 ** 28;
 const HIGH_BOUND = 2 ** 25;
 
 /** Creates the error for malformed bytes at a position. */
-export type ErrorMaker = (position: number, what: string) => Error;
+export type DecodeErrorFactory = (position: number, problem: string) => Error;
 
 /** Reads what `ByteWriter` writes, and fails with the given error on anything else. */
 export class ByteReader {
   bytes: Uint8Array;
   at: number;
-  readonly #error: ErrorMaker;
+  readonly #error: DecodeErrorFactory;
 
-  constructor(bytes: Uint8Array, at: number, error: ErrorMaker) {
+  constructor(bytes: Uint8Array, at: number, error: DecodeErrorFactory) {
     this.bytes = bytes;
     this.at = at;
     this.#error = error;
@@ -117,8 +117,8 @@ export class ByteReader {
     return start;
   }
 
-  fail(what: string): never {
-    throw this.#error(this.at, what);
+  fail(problem: string): never {
+    throw this.#error(this.at, problem);
   }
 }
 
@@ -127,7 +127,7 @@ const SLAB_BYTES = 16_384;
 /** Up to this length a copying loop is faster than creating the view that `set` needs. */
 const COPY_LOOP_MAX = 64;
 /** The same limit for copying an entire array, where `set` needs no view. */
-const WHOLE_LOOP_MAX = 16;
+const FULL_COPY_LOOP_MAX = 16;
 
 /** Writes byte strings: `begin` starts one, and `take` returns it. */
 export class ByteWriter {
@@ -182,7 +182,7 @@ export class ByteWriter {
   copy(source: Uint8Array, start: number, end: number): void {
     const { bytes } = this;
     let { at } = this;
-    if (end - start === source.length && end > WHOLE_LOOP_MAX) bytes.set(source, at);
+    if (end - start === source.length && end > FULL_COPY_LOOP_MAX) bytes.set(source, at);
     else if (end - start > COPY_LOOP_MAX) bytes.set(source.subarray(start, end), at);
     else for (let i = start; i < end; i++) bytes[at++] = source[i]!;
     this.at += end - start;
@@ -210,7 +210,7 @@ class NameTable {
     for (let i = start; i < start + length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
     const slot = (hash ^ (hash >>> 15)) & (NameTable.#slots - 1);
     const known = this.#names[slot];
-    if (known !== undefined && isName(known, bytes, start, length)) return known;
+    if (known !== undefined && matchesBytes(known, bytes, start, length)) return known;
     const name = String.fromCharCode(...bytes.subarray(start, start + length));
     if (!NODE_NAME.test(name)) return undefined;
     this.#names[slot] = name;
@@ -218,7 +218,7 @@ class NameTable {
   }
 }
 
-function isName(name: string, bytes: Uint8Array, start: number, length: number): boolean {
+function matchesBytes(name: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (name.length !== length) return false;
   for (let i = 0; i < length; i++) if (name.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
@@ -239,9 +239,9 @@ export function beginMessage(kind: number, bytesMax: number): void {
 }
 
 /** All messages are read with this reader, one at a time. */
-const messageReader = new ByteReader(new Uint8Array(0), 0, messageError);
+const messageReader = new ByteReader(new Uint8Array(0), 0, createMessageError);
 
-export function readerOf(bytes: Uint8Array): ByteReader {
+export function resetMessageReader(bytes: Uint8Array): ByteReader {
   messageReader.bytes = bytes;
   messageReader.at = 0;
   return messageReader;
@@ -288,7 +288,7 @@ export function readList(reader: ByteReader): Uint8Array[] {
 }
 
 /** Returns an upper bound for the encoded size of a list's items. */
-export function listBytesMax(list: readonly Uint8Array[]): number {
+export function computeListBytesMax(list: readonly Uint8Array[]): number {
   let total = 0;
   for (let i = 0; i < list.length; i++) total += 8 + list[i]!.length;
   return total;
@@ -366,7 +366,7 @@ export function readUtf8(reader: ByteReader): string {
 }
 
 /** Returns an upper bound for an encoded text. */
-export function textBytesMax(text: string | undefined): number {
+export function computeTextBytesMax(text: string | undefined): number {
   return text === undefined ? 0 : 8 + 3 * text.length;
 }
 
@@ -419,6 +419,6 @@ export function getUint32(bytes: Uint8Array, at: number): number {
  * Returns the key as a string with one character per byte, for use as a Map key: a Map compares
  * arrays by identity.
  */
-export function keyText(key: Uint8Array): string {
+export function toMapKey(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }

@@ -1,14 +1,15 @@
 // Encodes and decodes the messages between a client and its coordinator, field by field as in
 // message.ts.
 
-import type { TryOrder } from "../consensus/request.ts";
+import type { RetryInfo } from "../consensus/request.ts";
 import { CLUSTER_ERROR_CODES } from "../errors.ts";
 import { type Consistency, LEVELS } from "../replication/consistency.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 import {
   type ByteReader,
   beginMessage,
-  listBytesMax,
+  computeListBytesMax,
+  computeTextBytesMax,
   NO_DCS,
   NODE_BYTES_MAX,
   readBytes,
@@ -19,7 +20,6 @@ import {
   readNames,
   readOptional,
   readUtf8,
-  textBytesMax,
   withDc,
   writeBytes,
   writeFlag,
@@ -47,14 +47,14 @@ import {
 
 export function writeGet(message: GetMessage): void {
   beginMessage(message.kind, message.key.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeConsistency(message.consistency);
   writeMode(message.mode);
 }
 
 export function readGet(reader: ByteReader): GetMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const key = readBytes(reader);
   const consistency = readConsistency(reader);
   const mode = readMode(reader);
@@ -64,18 +64,18 @@ export function readGet(reader: ByteReader): GetMessage {
 export function writePut(message: PutMessage): void {
   const { kind, key, value, context } = message;
   beginMessage(kind, key.length + (value?.length ?? 0) + (context?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(value);
   writeOptional(context);
   writeId(message.id);
-  writeOrder(message);
+  writeAttemptOrder(message);
   writeConsistency(message.consistency);
   writeFlag(message.wantsValues);
 }
 
 export function readPut(reader: ByteReader): PutMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const key = readBytes(reader);
   const value = readOptional(reader);
   const context = readOptional(reader);
@@ -104,16 +104,16 @@ export function readPut(reader: ByteReader): PutMessage {
 export function writeCompareAndSet(message: CompareAndSetMessage): void {
   const { kind, key, expected, value } = message;
   beginMessage(kind, key.length + (expected?.length ?? 0) + (value?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(expected);
   writeOptional(value);
   writeId(message.id);
-  writeOrder(message);
+  writeAttemptOrder(message);
 }
 
 export function readCompareAndSet(reader: ByteReader): CompareAndSetMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const kind = Kind.compareAndSet;
   const key = readBytes(reader);
   const expected = readOptional(reader);
@@ -121,20 +121,20 @@ export function readCompareAndSet(reader: ByteReader): CompareAndSetMessage {
   const id = readId(reader);
   const openFrom = readOpenFrom(reader, id);
   const aloneMs = reader.number();
-  const asked = { kind, attempt, epoch, keyspace, timeoutMs };
-  return { ...asked, key, expected, value, id, openFrom, aloneMs };
+  const header = { kind, attempt, epoch, keyspace, timeoutMs };
+  return { ...header, key, expected, value, id, openFrom, aloneMs };
 }
 
 export function writeGetMany(message: GetManyMessage): void {
-  beginMessage(message.kind, listBytesMax(message.keys));
-  writeAsked(message);
+  beginMessage(message.kind, computeListBytesMax(message.keys));
+  writeHeader(message);
   writeList(message.keys);
   writeConsistency(message.consistency);
   writeMode(message.mode);
 }
 
 export function readGetMany(reader: ByteReader): GetManyMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const keys = readList(reader);
   const consistency = readConsistency(reader);
   const mode = readMode(reader);
@@ -143,7 +143,7 @@ export function readGetMany(reader: ByteReader): GetManyMessage {
 
 export function writeScan(message: ScanMessage): void {
   beginMessage(message.kind, message.from.length + (message.to?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.from);
   writeOptional(message.to);
   writer.number(message.limit);
@@ -151,7 +151,7 @@ export function writeScan(message: ScanMessage): void {
 }
 
 export function readScan(reader: ByteReader): ScanMessage {
-  const { attempt, epoch, keyspace, timeoutMs } = readAsked(reader);
+  const { attempt, epoch, keyspace, timeoutMs } = readHeader(reader);
   const kind = Kind.scan;
   const from = readBytes(reader);
   const to = readOptional(reader);
@@ -161,23 +161,23 @@ export function readScan(reader: ByteReader): ScanMessage {
   return { kind, attempt, epoch, keyspace, timeoutMs, from, to, limit, consistency };
 }
 
-type Asked = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;
+type RequestHeader = Pick<ClientMessage, "attempt" | "epoch" | "keyspace" | "timeoutMs">;
 
 /** The timeout is rounded up to the next millisecond. */
-function writeAsked(asked: Asked): void {
-  writer.number(asked.attempt);
-  writer.number(asked.epoch);
-  writer.node(asked.keyspace);
-  writer.number(Math.ceil(asked.timeoutMs));
+function writeHeader(header: RequestHeader): void {
+  writer.number(header.attempt);
+  writer.number(header.epoch);
+  writer.node(header.keyspace);
+  writer.number(Math.ceil(header.timeoutMs));
 }
 
 function readOpenFrom(reader: ByteReader, { number }: RequestId): number {
-  const before = reader.number();
-  if (before > number) reader.fail("a write whose oldest open request number is negative");
-  return number - before;
+  const distance = reader.number();
+  if (distance > number) reader.fail("a write whose oldest open request number is negative");
+  return number - distance;
 }
 
-function readAsked(reader: ByteReader): Asked {
+function readHeader(reader: ByteReader): RequestHeader {
   const attempt = reader.number();
   const epoch = reader.number();
   const keyspace = reader.node();
@@ -185,10 +185,14 @@ function readAsked(reader: ByteReader): Asked {
 }
 
 /**
- * Writes the fields that order the attempts of a write (`TryOrder`). `aloneMs`, the time without a
+ * Writes the fields that order the attempts of a write (`RetryInfo`). `aloneMs`, the time without a
  * competing attempt, is rounded down so that it is not overestimated.
  */
-function writeOrder({ id, openFrom, aloneMs }: TryOrder & { readonly id: RequestId }): void {
+function writeAttemptOrder({
+  id,
+  openFrom,
+  aloneMs,
+}: RetryInfo & { readonly id: RequestId }): void {
   writer.number(id.number - openFrom);
   writer.number(Math.floor(aloneMs));
 }
@@ -201,17 +205,19 @@ function writeConsistency({ level, count, primaries }: Consistency): void {
 }
 
 /** Common values are preallocated, so that decoding a request allocates no object for them. */
-const NOTHING_ASKED: Consistency = {};
-const plainLevels = LEVELS.map((level): Consistency => ({ level }));
-const plainCounts = Array.from({ length: 32 }, (_, count): Consistency => ({ count }));
+const DEFAULT_CONSISTENCY: Consistency = {};
+const levelOnlyValues = LEVELS.map((level): Consistency => ({ level }));
+const countOnlyValues = Array.from({ length: 32 }, (_, count): Consistency => ({ count }));
 
 function readConsistency(reader: ByteReader): Consistency {
   const level = reader.number();
   const count = reader.number();
   const primaries = reader.number();
   if (level > LEVELS.length) reader.fail(`unknown consistency level ${level}`);
-  if (primaries === 0 && count === 0) return level === 0 ? NOTHING_ASKED : plainLevels[level - 1]!;
-  if (primaries === 0 && level === 0 && count <= plainCounts.length) return plainCounts[count - 1]!;
+  if (primaries === 0 && count === 0)
+    return level === 0 ? DEFAULT_CONSISTENCY : levelOnlyValues[level - 1]!;
+  if (primaries === 0 && level === 0 && count <= countOnlyValues.length)
+    return countOnlyValues[count - 1]!;
   return {
     ...(level === 0 ? {} : { level: LEVELS[level - 1]! }),
     ...(count === 0 ? {} : { count: count - 1 }),
@@ -247,7 +253,10 @@ const ENTRY_NUMBERS_BYTES_MAX = 40;
 
 export function writeAnswer(message: AnswerMessage): void {
   const { values, context } = message;
-  beginMessage(message.kind, headBytesMax(message) + listBytesMax(values) + (context?.length ?? 0));
+  beginMessage(
+    message.kind,
+    computeHeaderBytesMax(message) + computeListBytesMax(values) + (context?.length ?? 0),
+  );
   writer.number(message.attempt);
   writeError(message.error);
   writeAnsweredBy(message.answeredBy);
@@ -268,8 +277,8 @@ export function readAnswer(reader: ByteReader): AnswerMessage {
 
 export function writeManyAnswer(message: ManyAnswerMessage): void {
   const { entries, next } = message;
-  let bytesMax = headBytesMax(message) + (next?.length ?? 0);
-  for (let i = 0; i < entries.length; i++) bytesMax += entryBytesMax(entries[i]!);
+  let bytesMax = computeHeaderBytesMax(message) + (next?.length ?? 0);
+  for (let i = 0; i < entries.length; i++) bytesMax += computeEntryBytesMax(entries[i]!);
   beginMessage(message.kind, bytesMax);
   writer.number(message.attempt);
   writeError(message.error);
@@ -290,12 +299,12 @@ export function readManyAnswer(reader: ByteReader): ManyAnswerMessage {
   return { kind: Kind.manyAnswer, attempt, error, answeredBy, entries, next };
 }
 
-type Head = Pick<AnswerMessage, "error" | "answeredBy">;
+type ResponseHeader = Pick<AnswerMessage, "error" | "answeredBy">;
 
-function headBytesMax({ error, answeredBy }: Head): number {
+function computeHeaderBytesMax({ error, answeredBy }: ResponseHeader): number {
   const { primaries, fallbacks, dcs } = answeredBy;
   const names = primaries.length + fallbacks.length + dcs.length;
-  return textBytesMax(error?.text) + names * (NODE_BYTES_MAX + 1);
+  return computeTextBytesMax(error?.text) + names * (NODE_BYTES_MAX + 1);
 }
 
 function writeError(error: AnswerMessage["error"]): void {
@@ -332,16 +341,16 @@ function readAnsweredBy(reader: ByteReader): AnsweredBy {
 function readDcs(reader: ByteReader): readonly string[] {
   let dcs = NO_DCS;
   for (let left = readCount(reader); left > 0; left--) {
-    const more = withDc(dcs, reader.node());
-    if (more === dcs) reader.fail("a duplicate data centre");
-    dcs = more;
+    const extended = withDc(dcs, reader.node());
+    if (extended === dcs) reader.fail("a duplicate data centre");
+    dcs = extended;
   }
   return dcs;
 }
 
-function entryBytesMax({ key, values, context, error }: ManyEntry): number {
-  const runs = key.length + listBytesMax(values) + (context?.length ?? 0);
-  return ENTRY_NUMBERS_BYTES_MAX + runs + textBytesMax(error?.text);
+function computeEntryBytesMax({ key, values, context, error }: ManyEntry): number {
+  const payloadBytes = key.length + computeListBytesMax(values) + (context?.length ?? 0);
+  return ENTRY_NUMBERS_BYTES_MAX + payloadBytes + computeTextBytesMax(error?.text);
 }
 
 function writeEntry({ key, values, context, error }: ManyEntry): void {

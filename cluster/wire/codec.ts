@@ -23,7 +23,7 @@
 // Downsides: lengths precede their data, so space for a message is reserved at an upper bound of
 // its size; and a field cannot be added to a kind without defining a new kind.
 
-import { type ByteReader, readerOf, writer } from "./bytes.ts";
+import { type ByteReader, resetMessageReader, writer } from "./bytes.ts";
 import {
   readAnswer,
   readCompareAndSet,
@@ -127,7 +127,7 @@ export function encodeMessage(message: Message): Uint8Array {
  * @throws ClusterError CLUSTER_MESSAGE for any input that `encodeMessage` cannot have produced
  */
 export function decodeMessage(bytes: Uint8Array): Message {
-  const reader = readerOf(bytes);
+  const reader = resetMessageReader(bytes);
   const message = read(reader);
   if (reader.at !== bytes.length) reader.fail("unexpected trailing data");
   return message;

@@ -7,7 +7,7 @@
 //     hello: [1, { node: nodeName, port: integer }],
 //     bye: [2, { node: nodeName }],
 //   });
-//   type Greeting = ValueOf<typeof greeting>;
+//   type Greeting = FieldValue<typeof greeting>;
 //   // { kind: "hello", node: string, port: number } | { kind: "bye", node: string }
 //
 //   const bytes = encodeAs(greeting, { kind: "hello", node: "n1", port: 300 });
@@ -24,9 +24,9 @@
 //
 // Downside: a kind that is in use cannot get another field, since old nodes would refuse it.
 
-import { messageError } from "../errors.ts";
+import { createMessageError } from "../errors.ts";
 import type { NodeId } from "../runtime.ts";
-import { ByteReader, ByteWriter, type ErrorMaker, NODE_BYTES_MAX } from "./bytes.ts";
+import { ByteReader, ByteWriter, type DecodeErrorFactory, NODE_BYTES_MAX } from "./bytes.ts";
 
 export interface Field<Value> {
   /** Appends the value. The fields in this file reserve the buffer space that they need. */
@@ -39,20 +39,22 @@ export interface Field<Value> {
 }
 
 /** The type of a field's value. */
-export type ValueOf<Of> = Of extends Field<infer Value> ? Value : never;
+export type FieldValue<Schema> = Schema extends Field<infer Value> ? Value : never;
 
 interface Fields {
   readonly [name: string]: Field<unknown>;
 }
-type RecordOf<Of extends Fields> = { readonly [Name in keyof Of]: ValueOf<Of[Name]> };
+type RecordValue<Schema extends Fields> = {
+  readonly [Name in keyof Schema]: FieldValue<Schema[Name]>;
+};
 
 /** Maps the name of each kind to its number, which is its first byte, and its fields. */
 interface Kinds {
   readonly [kind: string]: readonly [number, Fields];
 }
-type OneOf<Of extends Kinds> = {
-  [Kind in keyof Of]: { readonly kind: Kind } & RecordOf<Of[Kind][1]>;
-}[keyof Of];
+type UnionValue<Schema extends Kinds> = {
+  [Kind in keyof Schema]: { readonly kind: Kind } & RecordValue<Schema[Kind][1]>;
+}[keyof Schema];
 
 /** The maximum size of an encoded number. */
 const NUMBER_BYTES_MAX = 8;
@@ -68,7 +70,7 @@ export function encodeAs<Value>(
 ): Uint8Array {
   messageWriter.begin(0);
   field.write(messageWriter, value);
-  for (const run of tail) writeRun(messageWriter, run);
+  for (const chunk of tail) writeRawBytes(messageWriter, chunk);
   return messageWriter.take();
 }
 
@@ -79,7 +81,7 @@ export function encodeAs<Value>(
 export function decodeAs<Value>(
   field: Field<Value>,
   bytes: Uint8Array,
-  error: ErrorMaker = messageError,
+  error: DecodeErrorFactory = createMessageError,
 ): Value {
   const reader = new ByteReader(bytes, 0, error);
   const value = field.read(reader);
@@ -95,12 +97,12 @@ export function reserve(writer: ByteWriter, bytes: number): void {
   writer.copy(written, 0, written.length);
 }
 
-function writeRun(writer: ByteWriter, run: Uint8Array): void {
-  reserve(writer, run.length);
-  writer.copy(run, 0, run.length);
+function writeRawBytes(writer: ByteWriter, chunk: Uint8Array): void {
+  reserve(writer, chunk.length);
+  writer.copy(chunk, 0, chunk.length);
 }
 
-function readRun(reader: ByteReader, length: number): Uint8Array {
+function readRawBytes(reader: ByteReader, length: number): Uint8Array {
   const start = reader.skip(length);
   return reader.bytes.subarray(start, start + length);
 }
@@ -136,20 +138,20 @@ export const nodeName: Field<NodeId> = {
 export const bytes: Field<Uint8Array> = {
   write(writer, value) {
     integer.write(writer, value.length);
-    writeRun(writer, value);
+    writeRawBytes(writer, value);
   },
-  read: (reader) => readRun(reader, reader.number()),
+  read: (reader) => readRawBytes(reader, reader.number()),
 };
 
 /** An optional byte string, prefixed by its length plus one, or by 0 if it is absent. */
 export const optionalBytes: Field<Uint8Array | undefined> = {
   write(writer, value) {
     integer.write(writer, value === undefined ? 0 : value.length + 1);
-    if (value !== undefined) writeRun(writer, value);
+    if (value !== undefined) writeRawBytes(writer, value);
   },
   read(reader) {
     const length = reader.number();
-    return length === 0 ? undefined : readRun(reader, length - 1);
+    return length === 0 ? undefined : readRawBytes(reader, length - 1);
   },
 };
 
@@ -160,9 +162,9 @@ const textDecoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 export const utf8: Field<string> = {
   write: (writer, value) => bytes.write(writer, textEncoder.encode(value)),
   read(reader) {
-    const run = bytes.read(reader);
+    const chunk = bytes.read(reader);
     try {
-      return textDecoder.decode(run);
+      return textDecoder.decode(chunk);
     } catch {
       return reader.fail("text that is not valid UTF-8");
     }
@@ -170,17 +172,17 @@ export const utf8: Field<string> = {
 };
 
 /**
- * An enumeration: each name is encoded as its number. `otherwise` is the error text for an unknown
+ * An enumeration: each name is encoded as its number. `errorText` is the error text for an unknown
  * number.
  */
 export function oneOfNames<Name extends string>(
   numbers: Readonly<Record<Name, number>>,
-  otherwise: string,
+  errorText: string,
 ): Field<Name> {
   const names = new Map(Object.entries<number>(numbers).map(([name, value]) => [value, name]));
   return {
     write: (writer, value) => integer.write(writer, numbers[value]),
-    read: (reader) => (names.get(reader.number()) ?? reader.fail(otherwise)) as Name,
+    read: (reader) => (names.get(reader.number()) ?? reader.fail(errorText)) as Name,
   };
 }
 
@@ -205,28 +207,28 @@ export function list<Item>(
   };
 }
 
-/** Accepts only values that satisfy `valid`. `otherwise` is the error text for any other value. */
+/** Accepts only values that satisfy `valid`. `errorText` is the error text for any other value. */
 export function checked<Value>(
   field: Field<Value>,
   valid: (value: Value) => boolean,
-  otherwise: string,
+  errorText: string,
 ): Field<Value> {
   return {
     write: (writer, value) => field.write(writer, value),
     read(reader) {
       const value = field.read(reader);
-      if (!valid(value)) reader.fail(otherwise);
+      if (!valid(value)) reader.fail(errorText);
       return value;
     },
   };
 }
 
 /** Several fields in sequence. */
-export function record<const Of extends Fields>(fields: Of): Field<RecordOf<Of>> {
+export function record<const Schema extends Fields>(fields: Schema): Field<RecordValue<Schema>> {
   const entries = Object.entries(fields);
   return {
     write: (writer, value) => writeFields(writer, entries, value),
-    read: (reader) => readFields(reader, entries, {}) as RecordOf<Of>,
+    read: (reader) => readFields(reader, entries, {}) as RecordValue<Schema>,
   };
 }
 
@@ -234,27 +236,30 @@ export function record<const Of extends Fields>(fields: Of): Field<RecordOf<Of>>
  * A tagged union: the number of a kind, then its fields. `what` names the union in errors, such as
  * "a greeting".
  */
-export function oneOfKinds<const Of extends Kinds>(what: string, kinds: Of): Field<OneOf<Of>> {
-  const table = Object.entries(kinds).map(([kind, [first, fields]]) => {
-    return { kind, first, entries: Object.entries(fields) };
+export function oneOfKinds<const Schema extends Kinds>(
+  what: string,
+  kinds: Schema,
+): Field<UnionValue<Schema>> {
+  const table = Object.entries(kinds).map(([kind, [tag, fields]]) => {
+    return { kind, tag, entries: Object.entries(fields) };
   });
-  const byKind = new Map(table.map((it) => [it.kind as keyof Of, it]));
-  const byFirst = new Map(table.map((it) => [it.first, it]));
+  const byKind = new Map(table.map((variant) => [variant.kind as keyof Schema, variant]));
+  const byTag = new Map(table.map((variant) => [variant.tag, variant]));
   return {
     write(writer, value) {
-      const { first, entries } = byKind.get(value.kind)!;
-      integer.write(writer, first);
+      const { tag, entries } = byKind.get(value.kind)!;
+      integer.write(writer, tag);
       writeFields(writer, entries, value);
     },
     read(reader) {
       const start = reader.at;
-      const first = reader.number();
-      const known = byFirst.get(first);
+      const tag = reader.number();
+      const known = byTag.get(tag);
       if (known === undefined) {
         reader.at = start;
-        return reader.fail(`${what} of unknown kind ${first}`);
+        return reader.fail(`${what} of unknown kind ${tag}`);
       }
-      return readFields(reader, known.entries, { kind: known.kind }) as OneOf<Of>;
+      return readFields(reader, known.entries, { kind: known.kind }) as UnionValue<Schema>;
     },
   };
 }

@@ -3,7 +3,7 @@
 // A message arrives intact or not at all; it may arrive twice, late, or never (runtime.ts). So
 // every handler is idempotent, and every wait for a message has a deadline.
 
-import type { TryOrder } from "../consensus/request.ts";
+import type { RetryInfo } from "../consensus/request.ts";
 import type { ClusterErrorCode, WriteFate } from "../errors.ts";
 import type { Consistency } from "../replication/consistency.ts";
 import type { NodeId } from "../runtime.ts";
@@ -49,7 +49,7 @@ export interface ReadMode {
 }
 
 /** The fields of every client request. */
-interface Asked {
+interface ClientRequestHeader {
   /** The client's id for this attempt; the response echoes it. */
   readonly attempt: number;
   /** The epoch of the client's copy of the ring; 0 if it has none. */
@@ -59,14 +59,14 @@ interface Asked {
   readonly timeoutMs: number;
 }
 
-export interface GetMessage extends Asked {
+export interface GetMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.get;
   readonly key: Uint8Array;
   readonly consistency: Consistency;
   readonly mode: ReadMode;
 }
 
-export interface PutMessage extends Asked, TryOrder {
+export interface PutMessage extends ClientRequestHeader, RetryInfo {
   readonly kind: typeof Kind.put;
   readonly key: Uint8Array;
   /** Undefined for a delete. */
@@ -83,7 +83,7 @@ export interface PutMessage extends Asked, TryOrder {
 }
 
 /** Valid only in a linearizable keyspace. */
-export interface CompareAndSetMessage extends Asked, TryOrder {
+export interface CompareAndSetMessage extends ClientRequestHeader, RetryInfo {
   readonly kind: typeof Kind.compareAndSet;
   readonly key: Uint8Array;
   /** Undefined when no value is expected. */
@@ -93,14 +93,14 @@ export interface CompareAndSetMessage extends Asked, TryOrder {
   readonly id: RequestId;
 }
 
-export interface GetManyMessage extends Asked {
+export interface GetManyMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.getMany;
   readonly keys: readonly Uint8Array[];
   readonly consistency: Consistency;
   readonly mode: ReadMode;
 }
 
-export interface ScanMessage extends Asked {
+export interface ScanMessage extends ClientRequestHeader {
   readonly kind: typeof Kind.scan;
   /** Inclusive; empty for the first key. */
   readonly from: Uint8Array;
@@ -154,7 +154,7 @@ export interface ManyAnswerMessage {
 }
 
 /** The fields of every request from one node to another. */
-interface ReplicaAsked {
+interface ReplicaRequestHeader {
   /**
    * The request number, which the sender chooses and the response echoes; 0 if no response is
    * needed.
@@ -164,7 +164,7 @@ interface ReplicaAsked {
   readonly keyspace: string;
 }
 
-export interface ReadMessage extends ReplicaAsked {
+export interface ReadMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.read;
   readonly key: Uint8Array;
   readonly isDigest: boolean;
@@ -203,7 +203,7 @@ export interface ReadAnswerMessage {
 }
 
 /** Requests that a replica coordinate a write: number it as an event of its own, and store it. */
-export interface CoordinateMessage extends ReplicaAsked {
+export interface CoordinateMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.coordinate;
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
@@ -222,7 +222,7 @@ export interface CoordinateAnswerMessage {
 }
 
 /** Requests that a replica merge versions. */
-export interface MergeMessage extends ReplicaAsked {
+export interface MergeMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.merge;
   readonly key: Uint8Array;
   readonly versions: Uint8Array;
@@ -236,7 +236,7 @@ export interface MergeAnswerMessage {
 }
 
 /** Requests a node's keys in these vnodes, in order, with their versions. */
-export interface ScanPartMessage extends ReplicaAsked {
+export interface ScanPartMessage extends ReplicaRequestHeader {
   readonly kind: typeof Kind.scanPart;
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
@@ -281,7 +281,7 @@ export type PayloadKind = (typeof Kind)[
 export type ClientAnswer = AnswerMessage | ManyAnswerMessage;
 
 /** The recipient of a response: a client's name on the network, or a callback in this process. */
-export type Asker = NodeId | ((answer: ClientAnswer) => void);
+export type Requester = NodeId | ((answer: ClientAnswer) => void);
 
 export type ClientMessage =
   | GetMessage

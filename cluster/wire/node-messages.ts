@@ -3,7 +3,7 @@
 import {
   type ByteReader,
   beginMessage,
-  listBytesMax,
+  computeListBytesMax,
   readBytes,
   readCount,
   readFlag,
@@ -38,14 +38,14 @@ const STATUS_MAX = Math.max(...Object.values(Status));
 
 export function writeRead(message: ReadMessage): void {
   beginMessage(message.kind, message.key.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeFlag(message.isDigest);
   writeFlag(message.isDurable);
 }
 
 export function readRead(reader: ByteReader): ReadMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const isDigest = readFlag(reader);
   const isDurable = readFlag(reader);
@@ -79,7 +79,7 @@ export function readReadAnswer(reader: ByteReader): ReadAnswerMessage {
 export function writeCoordinate(message: CoordinateMessage): void {
   const { kind, key, value, context } = message;
   beginMessage(kind, key.length + (value?.length ?? 0) + (context?.length ?? 0));
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(key);
   writeOptional(value);
   writeOptional(context);
@@ -88,7 +88,7 @@ export function writeCoordinate(message: CoordinateMessage): void {
 }
 
 export function readCoordinate(reader: ByteReader): CoordinateMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const value = readOptional(reader);
   const context = readOptional(reader);
@@ -115,14 +115,14 @@ export function readCoordinateAnswer(reader: ByteReader): CoordinateAnswerMessag
 
 export function writeMerge(message: MergeMessage): void {
   beginMessage(message.kind, message.key.length + message.versions.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(message.key);
   writeBytes(message.versions);
   writeName(message.standsInFor);
 }
 
 export function readMerge(reader: ByteReader): MergeMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const key = readBytes(reader);
   const versions = readBytes(reader);
   return {
@@ -150,7 +150,7 @@ export function readMergeAnswer(reader: ByteReader): MergeAnswerMessage {
 export function writeScanPart(message: ScanPartMessage): void {
   const { kind, from, to, vnodes } = message;
   beginMessage(kind, from.length + (to?.length ?? 0) + 8 * vnodes.length);
-  writeAsked(message);
+  writeHeader(message);
   writeBytes(from);
   writeOptional(to);
   writer.number(message.limit);
@@ -159,7 +159,7 @@ export function writeScanPart(message: ScanPartMessage): void {
 }
 
 export function readScanPart(reader: ByteReader): ScanPartMessage {
-  const { number, epoch, keyspace } = readAsked(reader);
+  const { number, epoch, keyspace } = readHeader(reader);
   const from = readBytes(reader);
   const to = readOptional(reader);
   const limit = reader.number();
@@ -171,7 +171,10 @@ export function readScanPart(reader: ByteReader): ScanPartMessage {
 }
 
 export function writeScanPartAnswer(message: ScanPartAnswerMessage): void {
-  beginMessage(message.kind, listBytesMax(message.keys) + listBytesMax(message.versions));
+  beginMessage(
+    message.kind,
+    computeListBytesMax(message.keys) + computeListBytesMax(message.versions),
+  );
   writer.number(message.number);
   writer.number(message.status);
   writeList(message.keys);
@@ -203,15 +206,15 @@ export function readPayload(kind: PayloadKind, reader: ByteReader): PayloadMessa
   return { kind, keyspace, payload: readBytes(reader) };
 }
 
-type Asked = Pick<ReadMessage, "number" | "epoch" | "keyspace">;
+type RequestHeader = Pick<ReadMessage, "number" | "epoch" | "keyspace">;
 
-function writeAsked(asked: Asked): void {
-  writer.number(asked.number);
-  writer.number(asked.epoch);
-  writer.node(asked.keyspace);
+function writeHeader(header: RequestHeader): void {
+  writer.number(header.number);
+  writer.number(header.epoch);
+  writer.node(header.keyspace);
 }
 
-function readAsked(reader: ByteReader): Asked {
+function readHeader(reader: ByteReader): RequestHeader {
   const number = reader.number();
   const epoch = reader.number();
   return { number, epoch, keyspace: reader.node() };

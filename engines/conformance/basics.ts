@@ -1,9 +1,9 @@
 // Conformance cases for single keys, present and absent, and for the ownership of buffers. The
 // rules that cases cite (R1, R2, ...) are defined at the top of engines/engine.ts.
 
-import { awkwardKeys, bytesOf, encodeText, pattern } from "./bytes.ts";
+import { encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
-import { expect, expectBytes, sameBytes, show } from "./expect.ts";
+import { expect, expectBytes, formatBytesPreview, sameBytes } from "./expect.ts";
 
 export const basicsCases: readonly ConformanceCase[] = [
   {
@@ -36,20 +36,20 @@ export const basicsCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       let engine = await context.open(dir);
       const key = encodeText("empty");
-      await engine.put(key, bytesOf());
-      expectBytes(await engine.get(key), bytesOf(), "get");
+      await engine.put(key, makeBytes());
+      expectBytes(await engine.get(key), makeBytes(), "get");
       const [many] = await engine.getMany([key]);
-      expectBytes(many, bytesOf(), "getMany");
+      expectBytes(many, makeBytes(), "getMany");
       await engine.put(encodeText("full"), encodeText("x"));
-      await engine.put(encodeText("full"), bytesOf());
+      await engine.put(encodeText("full"), makeBytes());
       expectBytes(
         await engine.get(encodeText("full")),
-        bytesOf(),
+        makeBytes(),
         "get after overwriting with an empty value",
       );
       await engine.close();
       engine = await context.open(dir);
-      expectBytes(await engine.get(key), bytesOf(), "get after reopening");
+      expectBytes(await engine.get(key), makeBytes(), "get after reopening");
     },
   },
   {
@@ -59,15 +59,15 @@ export const basicsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
-      expectBytes(await engine.get(bytesOf()), undefined, "get before put");
-      await engine.put(bytesOf(), encodeText("nothing"));
-      expectBytes(await engine.get(bytesOf()), encodeText("nothing"), "get");
-      expectBytes(await engine.get(bytesOf(0)), undefined, "get of the key 0x00");
+      expectBytes(await engine.get(makeBytes()), undefined, "get before put");
+      await engine.put(makeBytes(), encodeText("nothing"));
+      expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get");
+      expectBytes(await engine.get(makeBytes(0)), undefined, "get of the key 0x00");
       await engine.close();
       engine = await context.open(dir);
-      expectBytes(await engine.get(bytesOf()), encodeText("nothing"), "get after reopening");
-      await engine.delete(bytesOf());
-      expectBytes(await engine.get(bytesOf()), undefined, "get after delete");
+      expectBytes(await engine.get(makeBytes()), encodeText("nothing"), "get after reopening");
+      await engine.delete(makeBytes());
+      expectBytes(await engine.get(makeBytes()), undefined, "get after delete");
     },
   },
   {
@@ -76,15 +76,23 @@ export const basicsCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     async run(context) {
       const engine = await context.open();
-      const keys = awkwardKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
-      for (const [i, key] of keys.entries()) await engine.put(key, pattern(i, 10 + i));
+      const keys = listEdgeCaseKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
+      for (const [i, key] of keys.entries()) await engine.put(key, makePattern(i, 10 + i));
       for (const [i, key] of keys.entries()) {
-        expectBytes(await engine.get(key), pattern(i, 10 + i), `get ${show(key)}`);
+        expectBytes(
+          await engine.get(key),
+          makePattern(i, 10 + i),
+          `get ${formatBytesPreview(key)}`,
+        );
       }
       for (const key of keys.filter((_, i) => i % 2 === 0)) await engine.delete(key);
       for (const [i, key] of keys.entries()) {
-        const expected = i % 2 === 0 ? undefined : pattern(i, 10 + i);
-        expectBytes(await engine.get(key), expected, `get ${show(key)} after deletes`);
+        const expected = i % 2 === 0 ? undefined : makePattern(i, 10 + i);
+        expectBytes(
+          await engine.get(key),
+          expected,
+          `get ${formatBytesPreview(key)} after deletes`,
+        );
       }
     },
   },
@@ -94,15 +102,15 @@ export const basicsCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     async run(context) {
       const engine = await context.open();
-      for (let i = 0; i < 10; i++) await engine.put(encodeText(`k${i}`), pattern(i, 5));
-      const asked = [3, 11, 0, 3, 12, 9];
-      const found = await engine.getMany(asked.map((i) => encodeText(`k${i}`)));
+      for (let i = 0; i < 10; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 5));
+      const keyNumbers = [3, 11, 0, 3, 12, 9];
+      const found = await engine.getMany(keyNumbers.map((i) => encodeText(`k${i}`)));
       expect(
-        found.length === asked.length,
+        found.length === keyNumbers.length,
         () => `getMany of 6 keys returned ${found.length} values`,
       );
-      for (const [at, i] of asked.entries()) {
-        expectBytes(found[at], i < 10 ? pattern(i, 5) : undefined, `getMany, position ${at}`);
+      for (const [at, i] of keyNumbers.entries()) {
+        expectBytes(found[at], i < 10 ? makePattern(i, 5) : undefined, `getMany, position ${at}`);
       }
       expect((await engine.getMany([])).length === 0, () => "getMany of no keys returned values");
     },
@@ -114,19 +122,19 @@ export const basicsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       const key = encodeText("contended");
-      const done: unknown[] = [];
+      const writes: unknown[] = [];
       for (let i = 0; i < 50; i++) {
-        done.push(i % 7 === 3 ? engine.delete(key) : engine.put(key, pattern(i, 20)));
-        done.push(engine.put(encodeText(`own ${i}`), pattern(i, 3)));
+        writes.push(i % 7 === 3 ? engine.delete(key) : engine.put(key, makePattern(i, 20)));
+        writes.push(engine.put(encodeText(`own ${i}`), makePattern(i, 3)));
       }
-      await Promise.all(done);
-      expectBytes(await engine.get(key), pattern(49, 20), "get after 50 concurrent writes");
+      await Promise.all(writes);
+      expectBytes(await engine.get(key), makePattern(49, 20), "get after 50 concurrent writes");
       await Promise.all([engine.put(key, encodeText("x")), engine.delete(key)]);
       expectBytes(await engine.get(key), undefined, "get after a concurrent put and delete");
       for (let i = 0; i < 50; i++) {
         expectBytes(
           await engine.get(encodeText(`own ${i}`)),
-          pattern(i, 3),
+          makePattern(i, 3),
           `uncontended key ${i}`,
         );
       }
@@ -139,16 +147,16 @@ export const basicsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       const key = encodeText("key");
-      const done: unknown[] = [];
+      const writes: unknown[] = [];
       for (let i = 0; i < 20; i++) {
         const isDelete = i % 7 === 3;
-        done.push(isDelete ? engine.delete(key) : engine.put(key, pattern(i, 20)));
+        writes.push(isDelete ? engine.delete(key) : engine.put(key, makePattern(i, 20)));
         if (engine.showsWrites !== true) continue;
-        const expected = isDelete ? undefined : pattern(i, 20);
+        const expected = isDelete ? undefined : makePattern(i, 20);
         expectBytes(await engine.get(key), expected, `get right after write ${i}`);
       }
-      await Promise.all(done);
-      expectBytes(await engine.get(key), pattern(19, 20), "get after 20 writes");
+      await Promise.all(writes);
+      expectBytes(await engine.get(key), makePattern(19, 20), "get after 20 writes");
     },
   },
   {
@@ -160,17 +168,17 @@ export const basicsCases: readonly ConformanceCase[] = [
       const length = 200;
       const key = new Uint8Array(8);
       const value = new Uint8Array(length);
-      const done: unknown[] = [];
+      const writes: unknown[] = [];
       for (let i = 0; i < 40; i++) {
         key.fill(i);
-        value.set(pattern(i, length));
-        done.push(engine.put(key, value));
+        value.set(makePattern(i, length));
+        writes.push(engine.put(key, value));
       }
       key.fill(0xee);
       value.fill(0xee);
-      await Promise.all(done);
+      await Promise.all(writes);
       for (let i = 0; i < 40; i++) {
-        const expected = pattern(i, length);
+        const expected = makePattern(i, length);
         expectBytes(await engine.get(new Uint8Array(8).fill(i)), expected, `put ${i}`);
       }
       key.fill(7);
@@ -180,7 +188,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       expectBytes(await engine.get(new Uint8Array(8).fill(7)), undefined, "the deleted key");
       expectBytes(
         await engine.get(new Uint8Array(8).fill(9)),
-        pattern(9, length),
+        makePattern(9, length),
         "the key that was not deleted",
       );
       key.fill(11);
@@ -189,12 +197,12 @@ export const basicsCases: readonly ConformanceCase[] = [
       key.fill(12);
       expectBytes(
         await reading,
-        pattern(11, length),
+        makePattern(11, length),
         "get, after the caller reused the key buffer",
       );
       expectBytes(
         (await readingMany)[0],
-        pattern(11, length),
+        makePattern(11, length),
         "getMany, after the caller reused the key buffer",
       );
     },
@@ -205,7 +213,7 @@ export const basicsCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     async run(context) {
       const engine = await context.open();
-      const backing = pattern(5, 4096);
+      const backing = makePattern(5, 4096);
       const key = backing.subarray(100, 116);
       const value = backing.subarray(1000, 1700);
       const buffer = Buffer.from("a Node buffer from the pool");
@@ -223,24 +231,24 @@ export const basicsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       for (const length of [1, 100, 5000, 70_000]) {
         const key = encodeText(`mine ${length}`);
-        const expected = pattern(length, length);
+        const expected = makePattern(length, length);
         await engine.put(key, expected);
         const first = await engine.get(key);
         expectBytes(first, expected, "get");
         for (let i = 0; i < 30; i++) {
-          await engine.put(encodeText(`other ${i}`), pattern(i + 100, length));
+          await engine.put(encodeText(`other ${i}`), makePattern(i + 100, length));
           await engine.get(encodeText(`other ${i}`));
         }
-        await engine.put(key, pattern(length + 1, length));
+        await engine.put(key, makePattern(length + 1, length));
         expectBytes(first, expected, "the value after later reads and writes");
         for (let round = 0; round < 2; round++) {
-          const mine = await engine.get(key);
+          const returned = await engine.get(key);
           expect(
-            sameBytes(mine, pattern(length + 1, length)),
+            sameBytes(returned, makePattern(length + 1, length)),
             () => "get returned a buffer that the caller had modified after an earlier get",
           );
           first!.fill(0xee);
-          mine!.fill(0xee);
+          returned!.fill(0xee);
         }
       }
     },
@@ -251,18 +259,18 @@ export const basicsCases: readonly ConformanceCase[] = [
     needs: ["persistent"],
     async run(context) {
       const engine = await context.open();
-      for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), pattern(i, 50));
+      for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 50));
       const reads = [];
       const writes: unknown[] = [];
       for (let i = 0; i < 100; i++) {
         reads.push(engine.get(encodeText(`k${i}`)));
-        writes.push(engine.put(encodeText(`n${i}`), pattern(i, 60)));
+        writes.push(engine.put(encodeText(`n${i}`), makePattern(i, 60)));
       }
       const values = await Promise.all(reads);
       await Promise.all(writes);
-      for (const [i, value] of values.entries()) expectBytes(value, pattern(i, 50), `k${i}`);
+      for (const [i, value] of values.entries()) expectBytes(value, makePattern(i, 50), `k${i}`);
       for (let i = 0; i < 100; i++) {
-        expectBytes(await engine.get(encodeText(`n${i}`)), pattern(i, 60), `n${i}`);
+        expectBytes(await engine.get(encodeText(`n${i}`)), makePattern(i, 60), `n${i}`);
       }
     },
   },

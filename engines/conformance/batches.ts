@@ -2,7 +2,7 @@
 // cases cite (R1, R2, ...) are defined at the top of engines/engine.ts.
 
 import { WriteBatch } from "../batch.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import { type ConformanceCase, expectState } from "./case.ts";
 import { expectBytes, expectCode } from "./expect.ts";
 import { Model } from "./model.ts";
@@ -17,14 +17,14 @@ export const batchesCases: readonly ConformanceCase[] = [
       let engine = await context.open(dir);
       const model = new Model();
       for (let i = 0; i < 10; i++) {
-        await engine.put(encodeText(`k${i}`), pattern(i, 20));
-        model.put(encodeText(`k${i}`), pattern(i, 20));
+        await engine.put(encodeText(`k${i}`), makePattern(i, 20));
+        model.put(encodeText(`k${i}`), makePattern(i, 20));
       }
       const batch = new WriteBatch();
       for (let i = 0; i < 10; i += 2) {
-        batch.delete(encodeText(`k${i}`)).put(encodeText(`n${i}`), pattern(i, 2000));
+        batch.delete(encodeText(`k${i}`)).put(encodeText(`n${i}`), makePattern(i, 2000));
         model.delete(encodeText(`k${i}`));
-        model.put(encodeText(`n${i}`), pattern(i, 2000));
+        model.put(encodeText(`n${i}`), makePattern(i, 2000));
       }
       await engine.batch(batch);
       await expectState(engine, model, "after the batch");
@@ -89,19 +89,19 @@ export const batchesCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       const model = new Model();
       const batch = new WriteBatch();
-      const done: unknown[] = [];
+      const writes: unknown[] = [];
       for (let round = 0; round < 20; round++) {
         batch.clear();
         for (let i = 0; i < 10; i++) {
-          const value = pattern(round * 10 + i, 100);
+          const value = makePattern(round * 10 + i, 100);
           batch.put(encodeText(`r${round} ${i}`), value);
           model.put(encodeText(`r${round} ${i}`), value);
         }
-        done.push(engine.batch(batch));
+        writes.push(engine.batch(batch));
       }
       batch.clear();
       batch.put(encodeText("never sent"), encodeText("x"));
-      await Promise.all(done);
+      await Promise.all(writes);
       await expectState(engine, model, "after 20 batches that reused one WriteBatch");
     },
   },
@@ -136,8 +136,8 @@ export const batchesCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 20_000; i++) {
         const key = encodeText(`key ${String(i).padStart(8, "0")}`);
-        batch.put(key, pattern(i, 200));
-        model.put(key, pattern(i, 200));
+        batch.put(key, makePattern(i, 200));
+        model.put(key, makePattern(i, 200));
       }
       await engine.batch(batch);
       await expectState(engine, model, "after the batch");
@@ -158,7 +158,7 @@ export const batchesCases: readonly ConformanceCase[] = [
       const batch = new WriteBatch()
         .put(encodeText("before"), encodeText("x"))
         .delete(encodeText("k"))
-        .put(pattern(1, context.supports.maxKeyBytes + 1), encodeText("x"))
+        .put(makePattern(1, context.supports.maxKeyBytes + 1), encodeText("x"))
         .put(encodeText("after"), encodeText("x"));
       await expectCode("ENGINE_LIMIT", () => engine.batch(batch), "batch");
       expectBytes(

@@ -6,12 +6,12 @@ export function encodeText(value: string): Uint8Array {
   return ENCODER.encode(value);
 }
 
-export function bytesOf(...values: number[]): Uint8Array {
+export function makeBytes(...values: number[]): Uint8Array {
   return Uint8Array.from(values);
 }
 
 /** Returns `length` pseudo-random bytes that are determined by `seed`. */
-export function pattern(seed: number, length: number): Uint8Array {
+export function makePattern(seed: number, length: number): Uint8Array {
   const out = new Uint8Array(length);
   let state = (seed * 2_654_435_761 + 1) >>> 0;
   for (let i = 0; i < length; i++) {
@@ -26,13 +26,13 @@ export function pattern(seed: number, length: number): Uint8Array {
  * prefixes of each other, bytes on both sides of the sign bit, and pairs that become equal when
  * decoded as UTF-8.
  */
-export function awkwardKeys(minBytes: number, maxBytes: number): Uint8Array[] {
+export function listEdgeCaseKeys(minBytes: number, maxBytes: number): Uint8Array[] {
   const keys = [
-    bytesOf(),
-    bytesOf(0),
-    bytesOf(0, 0),
-    bytesOf(0, 0xff),
-    bytesOf(1),
+    makeBytes(),
+    makeBytes(0),
+    makeBytes(0, 0),
+    makeBytes(0, 0xff),
+    makeBytes(1),
     encodeText("a"),
     encodeText("a\0"),
     encodeText("a\0\0"),
@@ -41,18 +41,18 @@ export function awkwardKeys(minBytes: number, maxBytes: number): Uint8Array[] {
     encodeText("abc"),
     encodeText("abcd"),
     encodeText("b"),
-    bytesOf(0x7f),
-    bytesOf(0x80),
-    bytesOf(0x81),
-    bytesOf(0xc0),
-    bytesOf(0xc1),
-    bytesOf(0xef, 0xbf, 0xbd),
-    bytesOf(0xfe),
-    bytesOf(0xfe, 0xff),
-    bytesOf(0xff),
-    bytesOf(0xff, 0),
-    bytesOf(0xff, 0xff),
-    bytesOf(0xff, 0xff, 0xff),
+    makeBytes(0x7f),
+    makeBytes(0x80),
+    makeBytes(0x81),
+    makeBytes(0xc0),
+    makeBytes(0xc1),
+    makeBytes(0xef, 0xbf, 0xbd),
+    makeBytes(0xfe),
+    makeBytes(0xfe, 0xff),
+    makeBytes(0xff),
+    makeBytes(0xff, 0),
+    makeBytes(0xff, 0xff),
+    makeBytes(0xff, 0xff, 0xff),
     new Uint8Array(300).fill(0xff),
   ];
   return keys

@@ -15,85 +15,85 @@
 
 import { flushCompileCache } from "node:module";
 import { createInterface } from "node:readline";
-import { errorPosition } from "../error-position.ts";
+import { findErrorPosition } from "../error-position.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import type { ConformanceOptions } from "./case.ts";
-import { describeError, engineErrorCode } from "./expect.ts";
+import { describeError, getEngineErrorCode } from "./expect.ts";
 import type { CasesTask } from "./process.ts";
-import { type ListedCase, loadSubject, type Subject, type SubjectFacts } from "./subject.ts";
+import { type ListedCase, loadSubject, type Subject, type SubjectInfo } from "./subject.ts";
 import type { Outcome } from "./suite.ts";
 
 export type ServerLine =
   | {
       readonly kind: "loaded";
-      readonly facts: SubjectFacts;
+      readonly facts: SubjectInfo;
       readonly cases: readonly ListedCase[];
     }
-  | ({ readonly kind: "unusable"; readonly code: string | undefined } & Complaint)
+  | ({ readonly kind: "unusable"; readonly code: string | undefined } & ErrorReport)
   | { readonly kind: "finished" }
   | { readonly kind: "result"; readonly outcome: Outcome }
-  | ({ readonly kind: "crashed" } & Complaint);
+  | ({ readonly kind: "crashed" } & ErrorReport);
 
-interface Complaint {
+interface ErrorReport {
   readonly message: string;
   /** `file:line:column` of the error, if Node reports it. */
   readonly position: string | undefined;
 }
 
-type Speak = (line: string) => void;
+type LineSender = (line: string) => void;
 
 export async function serveCases(
   task: CasesTask,
-  say: Speak,
-  questions: NodeJS.ReadableStream,
+  sendLine: LineSender,
+  requests: NodeJS.ReadableStream,
 ): Promise<void> {
-  const tell = (line: ServerLine): void => say(JSON.stringify(line));
-  const crash = (what: string) => (error: unknown) => {
-    const message = `${what}: ${describeError(error)}`;
-    tell({ kind: "crashed", message, position: errorPosition(error) });
+  const send = (line: ServerLine): void => sendLine(JSON.stringify(line));
+  const createCrashHandler = (label: string) => (error: unknown) => {
+    const message = `${label}: ${describeError(error)}`;
+    send({ kind: "crashed", message, position: findErrorPosition(error) });
     process.exit(1);
   };
-  process.on("unhandledRejection", crash("unhandled rejection"));
-  process.on("uncaughtException", crash("uncaught exception"));
+  process.on("unhandledRejection", createCrashHandler("unhandled rejection"));
+  process.on("uncaughtException", createCrashHandler("uncaught exception"));
   const options: ConformanceOptions = {
     fileSystem: nodeFileSystem,
     tempDir: task.tempDir,
     seed: task.seed,
     specifier: task.specifier,
   };
-  const subject = await usableSubject(task, options, tell);
+  const subject = await tryLoadSubject(task, options, send);
   if (subject === undefined) process.exit(1);
   flushCompileCache(); // The process will be killed, so flush now.
   let outcome: Outcome | undefined;
-  for await (const line of createInterface({ input: questions })) {
+  for await (const line of createInterface({ input: requests })) {
     if (outcome !== undefined) {
-      tell({ kind: "result", outcome });
+      send({ kind: "result", outcome });
       outcome = undefined;
       continue;
     }
     outcome = await subject.run(line);
-    tell({ kind: "finished" });
+    send({ kind: "finished" });
   }
   process.exit(0);
 }
 
-async function usableSubject(
+async function tryLoadSubject(
   task: CasesTask,
   options: ConformanceOptions,
-  tell: (line: ServerLine) => void,
+  send: (line: ServerLine) => void,
 ): Promise<Subject | undefined> {
   try {
     const subject = await loadSubject(task.specifier, options);
-    tell({ kind: "loaded", facts: subject.facts, cases: subject.cases });
+    send({ kind: "loaded", facts: subject.info, cases: subject.cases });
     return subject;
   } catch (error) {
-    const position = errorPosition(error instanceof Error ? error.cause : undefined);
-    const message = describeMessage(error);
-    tell({ kind: "unusable", code: engineErrorCode(error), message, position });
+    const position = findErrorPosition(error instanceof Error ? error.cause : undefined);
+    const message = getErrorMessage(error);
+    send({ kind: "unusable", code: getEngineErrorCode(error), message, position });
     return undefined;
   }
 }
 
-function describeMessage(error: unknown): string {
+function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -16,7 +16,7 @@ import { completeOptions } from "../options.ts";
 import type { FileSystem } from "../storage/filesystem.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { CaseRandom } from "./bytes.ts";
-import { expect, sameBytes, show } from "./expect.ts";
+import { expect, formatBytesPreview, sameBytes } from "./expect.ts";
 import type { Model, ModelRecord } from "./model.ts";
 
 // The rules of the engine contract, as named in reports. The numbered rules are defined at the top
@@ -63,7 +63,7 @@ export const RULES = {
 export type Rule = keyof typeof RULES;
 
 /** A capability in the manifest, or something that the caller of the suite must provide. */
-type Need =
+type CaseRequirement =
   | "scan"
   | "snapshot"
   | "scanIsolation"
@@ -83,16 +83,18 @@ export interface ConformanceCase {
   readonly name: string;
   /** The rule of the contract that a failure violates. */
   readonly rule: Rule;
-  readonly needs: readonly Need[];
+  readonly needs: readonly CaseRequirement[];
   /** The durability level that the case requires. */
   readonly durability?: Durability;
-  /** Throws if the engine does not conform, or CannotTell if conformance cannot be observed. */
+  /**
+   * Throws if the engine does not conform, or InconclusiveError if conformance cannot be observed.
+   */
   run(context: CaseContext): Promise<void>;
 }
 
 const LONGEST_KEY_BYTES = 65_535;
 
-const CLAIMS: ReadonlySet<Need> = new Set([
+const MANIFEST_CAPABILITIES: ReadonlySet<CaseRequirement> = new Set([
   "scan",
   "snapshot",
   "scanIsolation",
@@ -108,14 +110,14 @@ const CLAIMS: ReadonlySet<Need> = new Set([
  * Returns the capabilities that the case tests, as named in the manifest: "scanIsolation",
  * "durability sync". Empty for requirements that apply to all engines.
  */
-export function claimsOf({ needs, durability }: ConformanceCase): string[] {
-  const claims: string[] = needs.filter((need) => CLAIMS.has(need));
-  if (durability !== undefined) claims.push(`durability ${durability}`);
-  return claims;
+export function listTestedCapabilities({ needs, durability }: ConformanceCase): string[] {
+  const capabilities: string[] = needs.filter((need) => MANIFEST_CAPABILITIES.has(need));
+  if (durability !== undefined) capabilities.push(`durability ${durability}`);
+  return capabilities;
 }
 
 /** Returns why the case does not apply to the engine, or undefined if it does apply. */
-export function inapplicable(
+export function findSkipReason(
   { needs, durability }: ConformanceCase,
   supports: Capabilities,
   options: ConformanceOptions,
@@ -171,7 +173,7 @@ export class CaseContext {
   readonly #name: string;
   readonly #opened: Engine[] = [];
   readonly #cleanups: (() => void)[] = [];
-  #dirs = 0;
+  #dirCount = 0;
 
   constructor(module: EngineModule, options: ConformanceOptions, caseName: string) {
     this.module = module;
@@ -197,7 +199,7 @@ export class CaseContext {
 
   /** Returns the path of a folder that does not exist yet. */
   newDir(): string {
-    return path.join(this.options.tempDir, this.#name, `d${this.#dirs++}`);
+    return path.join(this.options.tempDir, this.#name, `d${this.#dirCount++}`);
   }
 
   engineOptions(dir: string, overrides: OpenOverrides = {}): EngineOptions {
@@ -245,7 +247,10 @@ export function copyRecord(chunk: ScanChunk, i: number): ModelRecord {
 }
 
 /** Returns all records of a scan, copied from its chunks. */
-export async function collect(engine: Engine, options: ScanOptions = {}): Promise<ModelRecord[]> {
+export async function collectRecords(
+  engine: Engine,
+  options: ScanOptions = {},
+): Promise<ModelRecord[]> {
   const cursor = engine.scan(options);
   const records: ModelRecord[] = [];
   try {
@@ -269,7 +274,7 @@ export async function collect(engine: Engine, options: ScanOptions = {}): Promis
 export function expectRecords(
   actual: readonly ModelRecord[],
   expected: readonly ModelRecord[],
-  what: () => string,
+  label: () => string,
   keysOnly = false,
 ): void {
   const common = Math.min(actual.length, expected.length);
@@ -278,19 +283,21 @@ export function expectRecords(
     const wanted = expected[i]!;
     expect(
       sameBytes(got.key, wanted.key),
-      () => `${what()}: record ${i}: expected key ${show(wanted.key)}, got ${show(got.key)}`,
+      () =>
+        `${label()}: record ${i}: expected key ${formatBytesPreview(wanted.key)}, got ` +
+        `${formatBytesPreview(got.key)}`,
     );
     const value = keysOnly ? new Uint8Array(0) : wanted.value;
     expect(
       sameBytes(got.value, value),
       () =>
-        `${what()}: record ${i}, key ${show(wanted.key)}: expected value ${show(value)}, ` +
-        `got ${show(got.value)}`,
+        `${label()}: record ${i}, key ${formatBytesPreview(wanted.key)}: expected value ` +
+        `${formatBytesPreview(value)}, got ${formatBytesPreview(got.value)}`,
     );
   }
   expect(
     actual.length === expected.length,
-    () => `${what()}: expected ${expected.length} records, got ${actual.length}`,
+    () => `${label()}: expected ${expected.length} records, got ${actual.length}`,
   );
 }
 
@@ -298,17 +305,19 @@ export function expectRecords(
  * Compares the results of `get`, and of `scan` if supported, with the model. The scan cases test
  * the order of a scan; this function does not.
  */
-export async function expectState(engine: Engine, model: Model, what: string): Promise<void> {
+export async function expectState(engine: Engine, model: Model, label: string): Promise<void> {
   for (const { key, value } of model.records) {
     const got = await engine.get(key);
     expect(
       sameBytes(got, value),
-      () => `${what}: get ${show(key)}: expected ${show(value)}, got ${show(got)}`,
+      () =>
+        `${label}: get ${formatBytesPreview(key)}: expected ${formatBytesPreview(value)}, ` +
+        `got ${formatBytesPreview(got)}`,
     );
   }
   if (engine.supports.scan) {
-    const found = await collect(engine);
+    const found = await collectRecords(engine);
     found.sort((a, b) => Buffer.compare(a.key, b.key));
-    expectRecords(found, model.records, () => `${what}: full scan`);
+    expectRecords(found, model.records, () => `${label}: full scan`);
   }
 }

@@ -9,10 +9,10 @@ import type { Engine } from "../engine.ts";
 import { completeOptions } from "../options.ts";
 import { loadEngine } from "../registry.ts";
 import { applyToEngine } from "./crash-plan.ts";
-import { describeError, engineErrorCode } from "./expect.ts";
-import { answerToOwnName } from "./own-name.ts";
+import { describeError, getEngineErrorCode } from "./expect.ts";
+import { sendLineToParent } from "./parent-pipe.ts";
 import type { ChildTask, EngineTask } from "./process.ts";
-import { say } from "./say.ts";
+import { registerSelfImports } from "./self-imports.ts";
 
 /**
  * A safety limit in case the parent has exited. It is high enough that a running parent always
@@ -26,11 +26,11 @@ async function write(engine: Engine, first: number, clients: number): Promise<vo
   const client = async (): Promise<void> => {
     while (next < first + OPERATIONS_MAX) {
       const n = next++;
-      const waiting = applyToEngine(engine, n);
-      if (waiting !== undefined) await waiting;
-      say(String(n));
+      const pending = applyToEngine(engine, n);
+      if (pending !== undefined) await pending;
+      sendLineToParent(String(n));
       // Lets clients alternate even if the engine is synchronous.
-      if (waiting === undefined) await undefined;
+      if (pending === undefined) await undefined;
     }
   };
   await Promise.all(Array.from({ length: clients }, client));
@@ -43,21 +43,21 @@ async function holdOrWrite(task: EngineTask): Promise<void> {
   try {
     engine = await module.open(completeOptions(task.options));
   } catch (error) {
-    say(engineErrorCode(error) ?? describeError(error).replaceAll("\n", "; "));
+    sendLineToParent(getEngineErrorCode(error) ?? describeError(error).replaceAll("\n", "; "));
     return;
   }
-  say("open");
+  sendLineToParent("open");
   if (task.task === "write") await write(engine, task.first, task.clients);
   // Keeps the engine open and locked until the process is killed or the parent exits.
   process.stdin.on("end", () => void engine.close().finally(() => process.exit(0))).resume();
 }
 
-answerToOwnName();
+registerSelfImports();
 const task = JSON.parse(process.argv[2]!) as ChildTask;
 if (task.task === "cases") {
   // Loaded on demand, since many children are started, and most do not run cases.
   const { serveCases } = await import("./case-server.ts");
-  await serveCases(task, say, process.stdin);
+  await serveCases(task, sendLineToParent, process.stdin);
 } else {
   await holdOrWrite(task);
 }

@@ -8,27 +8,27 @@
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type CaseContext, collect, expectState, type OpenOverrides } from "./case.ts";
-import { expect, sameBytes, show } from "./expect.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type CaseContext, collectRecords, expectState, type OpenOverrides } from "./case.ts";
+import { expect, formatBytesPreview, sameBytes } from "./expect.ts";
 import { Model } from "./model.ts";
 
-const OWN_PREFIX = "op ";
+const MARKER_PREFIX = "op ";
 /** The maximum number of operations that a writer may be ahead of the last acknowledgement. */
-const AHEAD_MAX = 20_000;
+const UNACKNOWLEDGED_MAX = 20_000;
 
-function ownKey(n: number): Uint8Array {
-  return encodeText(`${OWN_PREFIX}${String(n).padStart(9, "0")}`);
+function makeMarkerKey(n: number): Uint8Array {
+  return encodeText(`${MARKER_PREFIX}${String(n).padStart(9, "0")}`);
 }
 
 /** Returns the number of the operation that puts this marker key; -1 for other keys. */
-function operationOf(key: Uint8Array): number {
+function parseOperationNumber(key: Uint8Array): number {
   const name = new TextDecoder().decode(key);
-  return name.startsWith(OWN_PREFIX) ? Number(name.slice(OWN_PREFIX.length)) : -1;
+  return name.startsWith(MARKER_PREFIX) ? Number(name.slice(MARKER_PREFIX.length)) : -1;
 }
 
-function ownValue(n: number): Uint8Array {
-  return pattern(n, n % 97 === 50 ? 20_000 : (n * 37) % 300);
+function makeMarkerValue(n: number): Uint8Array {
+  return makePattern(n, n % 97 === 50 ? 20_000 : (n * 37) % 300);
 }
 
 function isBatch(n: number): boolean {
@@ -37,46 +37,48 @@ function isBatch(n: number): boolean {
 
 /** Starts operation n. Its keys and values are freshly allocated on each call. */
 export function applyToEngine(engine: Engine, n: number): MaybePromise<void> {
-  if (!isBatch(n) || !engine.supports.atomicBatch) return engine.put(ownKey(n), ownValue(n));
+  if (!isBatch(n) || !engine.supports.atomicBatch)
+    return engine.put(makeMarkerKey(n), makeMarkerValue(n));
   return engine.batch(
     new WriteBatch()
       .put(encodeText("head"), encodeText(String(n)))
-      .put(encodeText(`slot ${n % 13}`), pattern(n, 40))
-      .delete(ownKey(n - 2))
-      .put(ownKey(n), ownValue(n)),
+      .put(encodeText(`slot ${n % 13}`), makePattern(n, 40))
+      .delete(makeMarkerKey(n - 2))
+      .put(makeMarkerKey(n), makeMarkerValue(n)),
   );
 }
 
 /** Returns the state after operations 0 to `last`, inclusive; empty for -1. */
-function stateAfter(last: number, atomicBatch: boolean): Model {
+function computeStateAfter(last: number, atomicBatch: boolean): Model {
   const records = new Map<string, { key: Uint8Array; value: Uint8Array }>();
   const put = (key: Uint8Array, value: Uint8Array) => {
     records.set(new TextDecoder().decode(key), { key, value });
   };
   for (let n = 0; n <= last; n++) {
-    put(ownKey(n), ownValue(n));
+    put(makeMarkerKey(n), makeMarkerValue(n));
     if (!isBatch(n) || !atomicBatch) continue;
     put(encodeText("head"), encodeText(String(n)));
-    put(encodeText(`slot ${n % 13}`), pattern(n, 40));
-    records.delete(new TextDecoder().decode(ownKey(n - 2)));
+    put(encodeText(`slot ${n % 13}`), makePattern(n, 40));
+    records.delete(new TextDecoder().decode(makeMarkerKey(n - 2)));
   }
   const names = [...records.keys()].sort();
   return new Model(names.map((name) => records.get(name)!));
 }
 
 /** Returns the largest operation, up to `last`, whose marker key `get` finds. */
-async function lastByProbing(engine: Engine, last: number): Promise<number> {
+async function probeLastOperation(engine: Engine, last: number): Promise<number> {
   for (let n = last; n >= 0; n--) {
-    if ((await engine.get(ownKey(n))) !== undefined) return n;
+    if ((await engine.get(makeMarkerKey(n))) !== undefined) return n;
   }
   return -1;
 }
 
-async function lastOperation(engine: Engine, acknowledged: number): Promise<number> {
-  if (!engine.supports.scan) return await lastByProbing(engine, acknowledged + AHEAD_MAX);
+async function findLastOperation(engine: Engine, acknowledged: number): Promise<number> {
+  if (!engine.supports.scan)
+    return await probeLastOperation(engine, acknowledged + UNACKNOWLEDGED_MAX);
   let last = -1;
-  for (const { key } of await collect(engine, { keysOnly: true })) {
-    last = Math.max(last, operationOf(key));
+  for (const { key } of await collectRecords(engine, { keysOnly: true })) {
+    last = Math.max(last, parseOperationNumber(key));
   }
   return last;
 }
@@ -92,26 +94,28 @@ async function expectAcknowledged(
   at: string,
 ): Promise<void> {
   const { atomicBatch } = engine.supports;
-  const promised = stateAfter(acknowledged, atomicBatch);
+  const guaranteed = computeStateAfter(acknowledged, atomicBatch);
   const allowed = new Set<string>();
-  const nameOf = (key: Uint8Array, value: Uint8Array | undefined) => `${show(key)} ${show(value)}`;
+  const formatRecord = (key: Uint8Array, value: Uint8Array | undefined) =>
+    `${formatBytesPreview(key)} ${formatBytesPreview(value)}`;
   // Look two operations past `last`: a batch deletes the marker of the operation two before it.
   for (let n = acknowledged + 1; n <= last + 2 && atomicBatch; n++) {
     if (!isBatch(n)) continue;
-    allowed.add(nameOf(encodeText("head"), encodeText(String(n))));
-    allowed.add(nameOf(encodeText(`slot ${n % 13}`), pattern(n, 40)));
-    allowed.add(nameOf(ownKey(n - 2), undefined));
+    allowed.add(formatRecord(encodeText("head"), encodeText(String(n))));
+    allowed.add(formatRecord(encodeText(`slot ${n % 13}`), makePattern(n, 40)));
+    allowed.add(formatRecord(makeMarkerKey(n - 2), undefined));
   }
-  for (const { key, value } of promised.records) {
+  for (const { key, value } of guaranteed.records) {
     const got = await engine.get(key);
     expect(
-      sameBytes(got, value) || allowed.has(nameOf(key, got)),
+      sameBytes(got, value) || allowed.has(formatRecord(key, got)),
       () =>
-        `${at}: operation ${acknowledged} was acknowledged, but key ${show(key)} is ${show(got)}`,
+        `${at}: operation ${acknowledged} was acknowledged, but key ` +
+        `${formatBytesPreview(key)} is ${formatBytesPreview(got)}`,
     );
   }
   for (let n = 4; n <= acknowledged && atomicBatch; n += 5) {
-    const found = await engine.get(ownKey(n - 2));
+    const found = await engine.get(makeMarkerKey(n - 2));
     expect(
       found === undefined,
       () => `${at}: the key of operation ${n - 2} reappeared, although operation ${n} deleted it`,
@@ -120,13 +124,13 @@ async function expectAcknowledged(
 }
 
 /** Describes a crashed store: which operations must have survived, and how to reopen it. */
-export interface Survivors {
+export interface CrashedStore {
   readonly dir: string;
   readonly overrides: OpenOverrides;
   /** The largest acknowledged operation, or -1. */
   readonly acknowledged: number;
   /** Whether the durability level guarantees nothing, so that any prefix is valid. */
-  readonly promisesNothing: boolean;
+  readonly mayLoseAcknowledged: boolean;
   /** The round and what happened in it, as a prefix for failure messages. */
   readonly at: string;
   /** Whether any subset of unacknowledged operations may have survived, not only a prefix. */
@@ -137,22 +141,22 @@ export interface Survivors {
  * Opens the folder twice, and each time expects a prefix of the operations that includes all
  * acknowledged ones. Returns the last operation of the prefix, or -1.
  */
-export async function expectPrefix(context: CaseContext, survivors: Survivors): Promise<number> {
-  const { dir, overrides, acknowledged, at } = survivors;
+export async function expectPrefix(context: CaseContext, crashed: CrashedStore): Promise<number> {
+  const { dir, overrides, acknowledged, at } = crashed;
   let engine = await context.open(dir, overrides);
-  const last = await lastOperation(engine, acknowledged);
-  if (survivors.mayHaveHoles === true) {
+  const last = await findLastOperation(engine, acknowledged);
+  if (crashed.mayHaveHoles === true) {
     await expectAcknowledged(engine, acknowledged, Math.max(last, acknowledged), at);
     await engine.close();
     return last;
   }
   expect(
-    survivors.promisesNothing || last >= acknowledged,
+    crashed.mayLoseAcknowledged || last >= acknowledged,
     () =>
       `${at}: operation ${acknowledged} was acknowledged, but the ` +
       `last recovered operation is ${last}`,
   );
-  const state = stateAfter(last, context.supports.atomicBatch);
+  const state = computeStateAfter(last, context.supports.atomicBatch);
   await expectState(
     engine,
     state,

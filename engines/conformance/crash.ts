@@ -48,14 +48,14 @@ async function killAndReopen(
       dir,
       overrides: { durability, writeGrouping },
       acknowledged,
-      promisesNothing: durability === "memory",
+      mayLoseAcknowledged: durability === "memory",
       at: `seed ${context.seed}, round ${round}, killed after operation ${acknowledged}`,
     });
     first = last + 1;
   }
 }
 
-function crashCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
+function createCrashCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
   const clients =
     writeGrouping === "one" ? "one client" : `${CLIENTS} clients with writes grouped per tick`;
   return {
@@ -70,6 +70,6 @@ function crashCase(durability: Durability, writeGrouping: "one" | "tick"): Confo
 }
 
 export const crashCases: readonly ConformanceCase[] = DURABILITIES.flatMap((durability) => [
-  crashCase(durability, "one"),
-  crashCase(durability, "tick"),
+  createCrashCase(durability, "one"),
+  createCrashCase(durability, "tick"),
 ]);

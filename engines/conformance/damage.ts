@@ -8,46 +8,61 @@
 
 import path from "node:path";
 import type { Engine, MaybePromise } from "../engine.ts";
-import { dataFiles, putFile } from "../storage/file-tree.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type CaseContext, type ConformanceCase, collect } from "./case.ts";
-import { describeError, engineErrorCode, expect, sameBytes, show } from "./expect.ts";
+import { listDataFiles, putFile } from "../storage/file-tree.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type CaseContext, type ConformanceCase, collectRecords } from "./case.ts";
+import {
+  describeError,
+  expect,
+  formatBytesPreview,
+  getEngineErrorCode,
+  sameBytes,
+} from "./expect.ts";
 import { Model } from "./model.ts";
 
 const RECORDS = 80;
-const FLIPS_A_FILE = 8;
-const DAMAGES_A_LOG = 32;
-const ZEROS = 64;
+const FLIPS_PER_FILE = 8;
+const CORRUPTIONS_PER_LOG = 32;
+const ZEROED_BYTES = 64;
 
 /** Expects that a damaged store returns no wrong data; errors are allowed. */
-async function expectNoLie(engine: Engine, model: Model, at: string): Promise<void> {
+async function expectNoWrongData(engine: Engine, model: Model, at: string): Promise<void> {
   /** Returns undefined if the engine reports the corruption with an error. */
-  const answer = async <T>(what: string, ask: () => MaybePromise<T>): Promise<T | undefined> => {
+  const tryRead = async <T>(label: string, read: () => MaybePromise<T>): Promise<T | undefined> => {
     try {
-      return await ask();
+      return await read();
     } catch (error) {
-      expectTyped(error, `${at}: ${what}`);
+      expectEngineError(error, `${at}: ${label}`);
       return undefined;
     }
   };
   for (const { key, value } of model.records) {
-    const got = await answer(`get ${show(key)}`, () => engine.get(key));
+    const got = await tryRead(`get ${formatBytesPreview(key)}`, () => engine.get(key));
     expect(
       got === undefined || sameBytes(got, value),
-      () => `${at}: get ${show(key)}: expected ${show(value)} or an error, got ${show(got)}`,
+      () =>
+        `${at}: get ${formatBytesPreview(key)}: expected ${formatBytesPreview(value)} or an ` +
+        `error, got ${formatBytesPreview(got)}`,
     );
   }
   if (!engine.supports.scan) return;
-  for (const { key, value } of (await answer("scan", () => collect(engine))) ?? []) {
+  for (const { key, value } of (await tryRead("scan", () => collectRecords(engine))) ?? []) {
     expect(
       sameBytes(model.get(key), value),
-      () => `${at}: scan: record ${show(key)}, ${show(value)} was never put`,
+      () =>
+        `${at}: scan: record ${formatBytesPreview(key)}, ` +
+        `${formatBytesPreview(value)} was never put`,
     );
   }
   // Some engines store keys separately from values.
-  const keysOnly = await answer("keys-only scan", () => collect(engine, { keysOnly: true }));
+  const keysOnly = await tryRead("keys-only scan", () =>
+    collectRecords(engine, { keysOnly: true }),
+  );
   for (const { key } of keysOnly ?? []) {
-    expect(model.get(key) !== undefined, () => `${at}: scan: key ${show(key)} was never put`);
+    expect(
+      model.get(key) !== undefined,
+      () => `${at}: scan: key ${formatBytesPreview(key)} was never put`,
+    );
   }
 }
 
@@ -62,7 +77,7 @@ async function expectNoHole(engine: Engine, model: Model, at: string): Promise<v
     try {
       got = await engine.get(key);
     } catch (error) {
-      expectTyped(error, `${at}: get ${show(key)}`);
+      expectEngineError(error, `${at}: get ${formatBytesPreview(key)}`);
       continue;
     }
     if (got === undefined) absent ??= key;
@@ -70,8 +85,8 @@ async function expectNoHole(engine: Engine, model: Model, at: string): Promise<v
     expect(
       got === undefined || hole === undefined,
       () =>
-        `${at}: key ${show(hole)} is missing without an error, but the later key ` +
-        `${show(key)} is present`,
+        `${at}: key ${formatBytesPreview(hole)} is missing without an error, but the later key ` +
+        `${formatBytesPreview(key)} is present`,
     );
   }
 }
@@ -80,40 +95,40 @@ async function expectNoHole(engine: Engine, model: Model, at: string): Promise<v
  * Opens a corrupted store and checks it. The engine may detect the corruption when opening, reading
  * or closing, but must then throw an EngineError.
  */
-async function judgeDamaged(
+async function checkDamagedStore(
   context: CaseContext,
   dir: string,
   model: Model,
   at: string,
-  judge: typeof expectNoLie,
+  check: typeof expectNoWrongData,
 ): Promise<void> {
   let engine: Engine;
   try {
     engine = await context.module.open(context.engineOptions(dir));
   } catch (error) {
-    expectTyped(error, `${at}: open`);
+    expectEngineError(error, `${at}: open`);
     return;
   }
   try {
-    await judge(engine, model, at);
+    await check(engine, model, at);
   } finally {
     try {
       await engine.close();
     } catch (error) {
-      expectTyped(error, `${at}: close`);
+      expectEngineError(error, `${at}: close`);
     }
   }
 }
 
-function expectTyped(error: unknown, what: string): void {
-  expect(engineErrorCode(error) !== undefined, () => `${what}: ${describeError(error)}`);
+function expectEngineError(error: unknown, label: string): void {
+  expect(getEngineErrorCode(error) !== undefined, () => `${label}: ${describeError(error)}`);
 }
 
 type Files = ReadonlyMap<string, Uint8Array>;
 
 /** Returns the contents of the store's files, keyed by their path relative to `dir`. */
 function readFiles({ fileSystem }: CaseContext, dir: string): Files {
-  const files = dataFiles(fileSystem, dir);
+  const files = listDataFiles(fileSystem, dir);
   return new Map(
     files.map((file) => [path.relative(dir, file), Uint8Array.from(fileSystem.readFileSync(file))]),
   );
@@ -126,7 +141,7 @@ async function openDamaged(
   model: Model,
   name: string,
   damage: { readonly what: string; change(bytes: Uint8Array): void },
-  judge = expectNoLie,
+  check = expectNoWrongData,
 ): Promise<void> {
   const dir = context.newDir();
   for (const [file, content] of files) {
@@ -134,10 +149,16 @@ async function openDamaged(
     if (file === name) damage.change(bytes);
     putFile(context.fileSystem, path.join(dir, file), bytes);
   }
-  await judgeDamaged(context, dir, model, `seed ${context.seed}, ${name}, ${damage.what}`, judge);
+  await checkDamagedStore(
+    context,
+    dir,
+    model,
+    `seed ${context.seed}, ${name}, ${damage.what}`,
+    check,
+  );
 }
 
-function flippedBit(context: CaseContext, sizeBytes: number) {
+function createBitFlip(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   const bit = context.random.below(8);
   return {
@@ -153,24 +174,24 @@ async function flipBits(context: CaseContext): Promise<void> {
   const engine = await context.open(dir);
   const model = new Model();
   for (let i = 0; i < RECORDS; i++) {
-    await engine.put(encodeText(`key ${i}`), pattern(i, i % 10 === 0 ? 3000 : 90));
-    model.put(encodeText(`key ${i}`), pattern(i, i % 10 === 0 ? 3000 : 90));
+    await engine.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
+    model.put(encodeText(`key ${i}`), makePattern(i, i % 10 === 0 ? 3000 : 90));
   }
   await engine.close();
   const files = readFiles(context, dir);
   for (const [name, { length }] of files) {
-    for (let flip = 0; flip < FLIPS_A_FILE && length > 0; flip++) {
-      await openDamaged(context, files, model, name, flippedBit(context, length));
+    for (let flip = 0; flip < FLIPS_PER_FILE && length > 0; flip++) {
+      await openDamaged(context, files, model, name, createBitFlip(context, length));
     }
   }
 }
 
 /** Zeroes a few consecutive bytes, like a sector that never reached the disk. */
-function zeros(context: CaseContext, sizeBytes: number) {
+function createZeroedRange(context: CaseContext, sizeBytes: number) {
   const offset = context.random.below(sizeBytes);
   return {
-    what: `${ZEROS} bytes zeroed at offset ${offset}`,
-    change: (bytes: Uint8Array): void => void bytes.fill(0, offset, offset + ZEROS),
+    what: `${ZEROED_BYTES} bytes zeroed at offset ${offset}`,
+    change: (bytes: Uint8Array): void => void bytes.fill(0, offset, offset + ZEROED_BYTES),
   };
 }
 
@@ -189,8 +210,8 @@ async function damageLog(context: CaseContext): Promise<void> {
   for (let i = 0; i < RECORDS; i++) {
     if (i === RECORDS - 1) before = readFiles(context, dir);
     const key = encodeText(`k${String(i).padStart(3, "0")}`.padEnd(keyBytes, "abcdefgh"));
-    await engine.put(key, pattern(i, 20));
-    model.put(key, pattern(i, 20));
+    await engine.put(key, makePattern(i, 20));
+    model.put(key, makePattern(i, 20));
   }
   const killed = readFiles(context, dir);
   await engine.close();
@@ -198,11 +219,12 @@ async function damageLog(context: CaseContext): Promise<void> {
     if (sameBytes(before.get(name), bytes)) continue;
     // Skip the zeroed space that may be preallocated after the records.
     const sizeBytes = 1 + bytes.findLastIndex((byte) => byte !== 0);
-    for (let i = 0; i < DAMAGES_A_LOG && sizeBytes > 0; i++) {
-      const damage = i % 4 === 3 ? zeros(context, sizeBytes) : flippedBit(context, sizeBytes);
-      await openDamaged(context, killed, model, name, damage, async (...asked) => {
-        await expectNoLie(...asked);
-        await expectNoHole(...asked);
+    for (let i = 0; i < CORRUPTIONS_PER_LOG && sizeBytes > 0; i++) {
+      const damage =
+        i % 4 === 3 ? createZeroedRange(context, sizeBytes) : createBitFlip(context, sizeBytes);
+      await openDamaged(context, killed, model, name, damage, async (...args) => {
+        await expectNoWrongData(...args);
+        await expectNoHole(...args);
       });
     }
   }

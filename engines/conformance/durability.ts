@@ -3,32 +3,32 @@
 // interrupted at each of its writes.
 //
 // An engine that does not use `options.fileSystem` cannot be tested in this way; the cases then
-// throw CannotTell.
+// throw InconclusiveError.
 
 import path from "node:path";
 import { WriteBatch } from "../batch.ts";
 import type { Durability, Engine } from "../engine.ts";
-import { dataFiles, putFile } from "../storage/file-tree.ts";
+import { listDataFiles, putFile } from "../storage/file-tree.ts";
 import type { File, FileSystem, FolderLock, OpenMode } from "../storage/filesystem.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import { type CaseContext, type ConformanceCase, expectState } from "./case.ts";
 import { applyToEngine, expectPrefix } from "./crash-plan.ts";
-import { CannotTell, expect, expectBytes } from "./expect.ts";
+import { expect, expectBytes, InconclusiveError } from "./expect.ts";
 import { Model } from "./model.ts";
 
 const ROUNDS = 3;
 const CLIENTS = 8;
 const FLUSHED_WRITES = 200;
 /** The number of writes issued in one tick, each of which must get its own sync at level `sync`. */
-const TURN_WRITES = 8;
+const WRITES_PER_TICK = 8;
 /** More file operations than any engine needs for the batch. */
 const BATCH_OPERATIONS_MAX = 64;
 
-function judgeable(disk: CrashDisk, dir: string): void {
-  const unseen = disk.unseenFile(dir);
-  if (unseen === undefined) return;
-  throw new CannotTell(
-    `inconclusive: the engine writes ${unseen.slice(dir.length + 1)} without using ` +
+function requireSimulatedDisk(disk: CrashDisk, dir: string): void {
+  const untracked = disk.findUntrackedFile(dir);
+  if (untracked === undefined) return;
+  throw new InconclusiveError(
+    `inconclusive: the engine writes ${untracked.slice(dir.length + 1)} without using ` +
       "options.fileSystem",
   );
 }
@@ -61,16 +61,16 @@ async function losePower(
     const enough = 20 + context.random.below(150);
     const clients = writeGrouping === "one" ? 1 : CLIENTS;
     const acknowledged = await writeUntil(engine, clients, enough);
-    const left = context.newDir();
-    disk.copySurvivors(dir, left);
+    const survivorsDir = context.newDir();
+    disk.copySurvivors(dir, survivorsDir);
     const lost = disk.describeUnsynced(dir);
-    judgeable(disk, dir);
+    requireSimulatedDisk(disk, dir);
     await engine.close();
     await expectPrefix(context, {
-      dir: left,
+      dir: survivorsDir,
       overrides: { durability, writeGrouping },
       acknowledged,
-      promisesNothing: false,
+      mayLoseAcknowledged: false,
       at:
         `seed ${context.seed}, round ${round}, power lost after operation ${acknowledged}` +
         (lost === "" ? "" : ` (${lost})`),
@@ -78,7 +78,10 @@ async function losePower(
   }
 }
 
-function powerCase(durability: Durability, writeGrouping: "one" | "tick"): ConformanceCase {
+function createPowerLossCase(
+  durability: Durability,
+  writeGrouping: "one" | "tick",
+): ConformanceCase {
   const clients =
     writeGrouping === "one" ? "one client" : `${CLIENTS} clients with writes grouped per tick`;
   return {
@@ -102,45 +105,46 @@ async function losePowerAfterFlush(context: CaseContext): Promise<void> {
   for (let n = 0; n < FLUSHED_WRITES; n++) await applyToEngine(engine, n);
   await engine.flush();
   for (let n = 0; n < FLUSHED_WRITES; n++) await applyToEngine(engine, FLUSHED_WRITES + n);
-  const left = context.newDir();
-  disk.copySurvivors(dir, left);
-  judgeable(disk, dir);
+  const survivorsDir = context.newDir();
+  disk.copySurvivors(dir, survivorsDir);
+  requireSimulatedDisk(disk, dir);
   await engine.close();
   await expectPrefix(context, {
-    dir: left,
+    dir: survivorsDir,
     overrides: { durability: "os" },
     acknowledged: FLUSHED_WRITES - 1,
-    promisesNothing: false,
+    mayLoseAcknowledged: false,
     mayHaveHoles: true,
     at: `power lost after ${FLUSHED_WRITES} writes, a flush, and ${FLUSHED_WRITES} more`,
   });
 }
 
-async function syncsOfOneTurn(context: CaseContext): Promise<void> {
+async function expectSyncPerWrite(context: CaseContext): Promise<void> {
   const dir = context.newDir();
   const disk = new CrashDisk(context.fileSystem);
   const engine = await context.open(dir, { durability: "sync", fileSystem: disk });
   await engine.put(encodeText("first"), encodeText("v"));
-  judgeable(disk, dir);
+  requireSimulatedDisk(disk, dir);
   const before = disk.syncs;
-  const done = [];
-  for (let i = 0; i < TURN_WRITES; i++) done.push(engine.put(encodeText(`k${i}`), pattern(i, 50)));
-  await Promise.all(done);
+  const writes = [];
+  for (let i = 0; i < WRITES_PER_TICK; i++)
+    writes.push(engine.put(encodeText(`k${i}`), makePattern(i, 50)));
+  await Promise.all(writes);
   const syncs = disk.syncs - before;
   expect(
-    syncs >= TURN_WRITES,
-    () => `${TURN_WRITES} writes issued in one tick at level sync caused only ${syncs} syncs`,
+    syncs >= WRITES_PER_TICK,
+    () => `${WRITES_PER_TICK} writes issued in one tick at level sync caused only ${syncs} syncs`,
   );
 }
 
-function cutBatch(model: Model): WriteBatch {
+function buildTestBatch(model: Model): WriteBatch {
   const batch = new WriteBatch();
   for (let i = 0; i < 6; i++) {
     if (i % 3 === 1) {
       batch.delete(encodeText(`k${i}`));
       model.delete(encodeText(`k${i}`));
     } else {
-      const value = pattern(100 + i, i === 3 ? 9000 : 60);
+      const value = makePattern(100 + i, i === 3 ? 9000 : 60);
       batch.put(encodeText(`k${i}`), value);
       model.put(encodeText(`k${i}`), value);
     }
@@ -159,46 +163,50 @@ async function dieInBatch(
 ): Promise<boolean> {
   const dir = context.newDir();
   const disk = new CrashDisk(context.fileSystem);
-  context.onFinish(() => disk.bury());
+  context.onFinish(() => disk.kill());
   const engine = await context.module.open(context.engineOptions(dir, { fileSystem: disk }));
   const before = new Model();
   for (let i = 0; i < 5; i++) {
-    await engine.put(encodeText(`k${i}`), pattern(i, 40));
-    before.put(encodeText(`k${i}`), pattern(i, 40));
+    await engine.put(encodeText(`k${i}`), makePattern(i, 40));
+    before.put(encodeText(`k${i}`), makePattern(i, 40));
   }
-  judgeable(disk, dir);
+  requireSimulatedDisk(disk, dir);
   const after = before.copy();
   disk.dieAt(disk.operations + operation, partial);
   let acknowledged = true;
   try {
-    await engine.batch(cutBatch(after));
+    await engine.batch(buildTestBatch(after));
   } catch {
     acknowledged = false;
   }
   const reached = disk.isDead;
-  disk.bury();
+  disk.kill();
   try {
     await engine.close();
   } catch {
     // The simulated process is dead, so its errors are not observable.
   }
-  const again = await context.open(dir);
+  const reopened = await context.open(dir);
   const at = `killed at file operation ${operation}, with ${partial * 100}% of it done`;
   // One key of the batch shows which of the two states to expect.
-  const applied = acknowledged || (await again.get(encodeText("k1"))) === undefined;
-  await expectExactly(again, applied ? after : before, `${at}: the batch was only partly applied`);
+  const applied = acknowledged || (await reopened.get(encodeText("k1"))) === undefined;
+  await expectExactly(
+    reopened,
+    applied ? after : before,
+    `${at}: the batch was only partly applied`,
+  );
   return reached;
 }
 
-async function expectExactly(engine: Engine, model: Model, what: string): Promise<void> {
+async function expectExactly(engine: Engine, model: Model, label: string): Promise<void> {
   for (let i = 0; i < 6; i++) {
     const key = encodeText(`k${i}`);
-    expectBytes(await engine.get(key), model.get(key), `${what}: get k${i}`);
+    expectBytes(await engine.get(key), model.get(key), `${label}: get k${i}`);
   }
-  await expectState(engine, model, what);
+  await expectState(engine, model, label);
 }
 
-async function cutAtEveryWrite(context: CaseContext): Promise<void> {
+async function interruptAtEveryWrite(context: CaseContext): Promise<void> {
   for (const partial of [0, 0.5]) {
     for (let operation = 1; operation <= BATCH_OPERATIONS_MAX; operation++) {
       if (!(await dieInBatch(context, operation, partial))) break;
@@ -213,7 +221,7 @@ export const durabilityCases: readonly ConformanceCase[] = [
     name: "power: a batch interrupted at any of its writes is applied entirely or not at all",
     rule: "batch",
     needs: ["persistent", "atomicBatch"],
-    run: cutAtEveryWrite,
+    run: interruptAtEveryWrite,
   },
   {
     name: "power: a power loss at level os keeps all flushed writes, despite later unflushed ones",
@@ -222,13 +230,16 @@ export const durabilityCases: readonly ConformanceCase[] = [
     durability: "os",
     run: losePowerAfterFlush,
   },
-  ...LEVELS.flatMap((level) => [powerCase(level, "one"), powerCase(level, "tick")]),
+  ...LEVELS.flatMap((level) => [
+    createPowerLossCase(level, "one"),
+    createPowerLossCase(level, "tick"),
+  ]),
   {
     name: "power: at level sync, each write gets its own fdatasync",
     rule: "R6",
     needs: ["persistent"],
     durability: "sync",
-    run: syncsOfOneTurn,
+    run: expectSyncPerWrite,
   },
 ];
 
@@ -283,15 +294,15 @@ class CrashDisk implements FileSystem {
   }
 
   /** Kills the simulated process: closes its files and releases its locks, as the kernel does. */
-  bury(): void {
+  kill(): void {
     this.isDead = true;
     for (const file of this.#files) file.closeSync();
     for (const lock of this.#locks) lock.release();
   }
 
   /** Returns a file under `dir` that was not written through this file system, if there is one. */
-  unseenFile(dir: string): string | undefined {
-    return dataFiles(this.#base, dir).find((file) => !this.#live.has(file));
+  findUntrackedFile(dir: string): string | undefined {
+    return listDataFiles(this.#base, dir).find((file) => !this.#live.has(file));
   }
 
   /** Copies the files of `from` that survive a power loss to the new folder `to`. */
@@ -310,30 +321,30 @@ class CrashDisk implements FileSystem {
     const losses: string[] = [];
     for (const [name, inode] of this.#live) {
       if (path.relative(dir, name).startsWith("..")) continue;
-      const short = path.relative(dir, name);
-      if (inode.pending.length > 0) losses.push(`${short} was written but not synced`);
+      const relativeName = path.relative(dir, name);
+      if (inode.pending.length > 0) losses.push(`${relativeName} was written but not synced`);
       else if (this.#durable.get(name) !== inode) {
-        losses.push(`${short} is in a folder that was not synced (syncDirSync)`);
+        losses.push(`${relativeName} is in a folder that was not synced (syncDirSync)`);
       }
     }
     return losses.join("; ");
   }
 
   openSync(filePath: string, mode: OpenMode): File {
-    if (mode === "read") return this.#keep(this.#base.openSync(filePath, mode));
+    if (mode === "read") return this.#registerFile(this.#base.openSync(filePath, mode));
     const existed = this.#base.existsSync(filePath);
-    if (!existed) this.#step();
-    const file = this.#keep(this.#base.openSync(filePath, mode));
+    if (!existed) this.#countMutation();
+    const file = this.#registerFile(this.#base.openSync(filePath, mode));
     let inode = this.#live.get(filePath);
     if (inode === undefined || !existed) {
       inode = { synced: existed ? this.#base.readFileSync(filePath) : NO_BYTES, pending: [] };
     }
     this.#live.set(filePath, inode);
-    return this.#tracked(file, inode);
+    return this.#trackChanges(file, inode);
   }
 
   renameSync(from: string, to: string): void {
-    this.#step();
+    this.#countMutation();
     this.#base.renameSync(from, to);
     const inode = this.#live.get(from);
     this.#live.delete(from);
@@ -342,13 +353,13 @@ class CrashDisk implements FileSystem {
   }
 
   removeSync(filePath: string): void {
-    this.#step();
+    this.#countMutation();
     this.#base.removeSync(filePath);
     this.#live.delete(filePath);
   }
 
   syncDirSync(dir: string): void {
-    this.#step();
+    this.#countMutation();
     this.#base.syncDirSync(dir);
     const isHere = (name: string) => path.dirname(name) === path.normalize(dir);
     for (const name of this.#durable.keys()) if (isHere(name)) this.#durable.delete(name);
@@ -377,7 +388,7 @@ class CrashDisk implements FileSystem {
     this.#base.makeDirSync(dir);
   }
 
-  #tracked(file: File, inode: Inode): File {
+  #trackChanges(file: File, inode: Inode): File {
     return {
       path: file.path,
       readSync: (...range) => file.readSync(...range),
@@ -392,32 +403,32 @@ class CrashDisk implements FileSystem {
           const bytes = Uint8Array.from(buffer.subarray(offset, offset + count));
           inode.pending.push({ kind: "write", bytes, at: position });
         };
-        this.#step(() => write(Math.floor(length * this.#partial)));
+        this.#countMutation(() => write(Math.floor(length * this.#partial)));
         write(length);
       },
       truncateSync: (sizeBytes) => {
-        this.#step();
+        this.#countMutation();
         file.truncateSync(sizeBytes);
         inode.pending.push({ kind: "truncate", sizeBytes });
       },
       syncSync: () => {
-        this.#step();
+        this.#countMutation();
         file.syncSync();
-        this.#settle(inode, inode.pending.length);
+        this.#markDurable(inode, inode.pending.length);
       },
       sync: async () => {
-        this.#step();
+        this.#countMutation();
         const covered = [...inode.pending];
         await file.sync();
         // A concurrent sync may already have covered some of these changes.
         const isCovered = new Set(covered);
-        this.#settle(inode, inode.pending.filter((change) => isCovered.has(change)).length);
+        this.#markDurable(inode, inode.pending.filter((change) => isCovered.has(change)).length);
       },
     };
   }
 
   /** Marks the first `count` pending changes of the file as durable (I1). */
-  #settle(inode: Inode, count: number): void {
+  #markDurable(inode: Inode, count: number): void {
     this.syncs++;
     for (const change of inode.pending.splice(0, count)) {
       const end = change.kind === "write" ? change.at + change.bytes.length : change.sizeBytes;
@@ -433,14 +444,14 @@ class CrashDisk implements FileSystem {
    * Counts a mutating operation, and throws if the process is dead. `before` runs first if the
    * process dies at this operation.
    */
-  #step(before: () => void = () => {}): void {
+  #countMutation(before: () => void = () => {}): void {
     if (!this.isDead && ++this.operations < this.#diesAt) return;
     if (!this.isDead) before();
     this.isDead = true;
     throw Object.assign(new Error("EIO: the simulated process was killed"), { code: "EIO" });
   }
 
-  #keep(file: File): File {
+  #registerFile(file: File): File {
     this.#files.push(file);
     return file;
   }

@@ -3,14 +3,14 @@
 
 import { WriteBatch } from "../batch.ts";
 import { type Capabilities, DURABILITIES, type Engine } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
 import { expect, expectBytes, expectCode } from "./expect.ts";
 
 type Call = readonly [name: string, call: () => unknown];
 
-function everyCall(engine: Engine, supports: Capabilities, dir: string): Call[] {
-  const key = pattern(1, Math.max(1, supports.minKeyBytes));
+function listAllCalls(engine: Engine, supports: Capabilities, dir: string): Call[] {
+  const key = makePattern(1, Math.max(1, supports.minKeyBytes));
   const calls: Call[] = [
     ["get", () => engine.get(key)],
     ["put", () => engine.put(key, encodeText("v"))],
@@ -40,11 +40,11 @@ export const errorsCases: readonly ConformanceCase[] = [
         () => `engine.name is ${engine.name}, which differs from module.name`,
       );
       for (const name of Object.keys(module.supports) as (keyof Capabilities)[]) {
-        const promised = String(module.supports[name]);
-        const given = String(engine.supports[name]);
+        const declared = String(module.supports[name]);
+        const actual = String(engine.supports[name]);
         expect(
-          promised === given,
-          () => `supports.${name} is ${promised} in the module, but ${given} in the opened engine`,
+          declared === actual,
+          () => `supports.${name} is ${declared} in the module, but ${actual} in the opened engine`,
         );
       }
       expect(module.description.length > 0, () => "module.description is empty");
@@ -61,7 +61,7 @@ export const errorsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       await engine.put(encodeText("k"), encodeText("v"));
       await engine.close();
-      for (const [name, call] of everyCall(engine, context.supports, context.newDir())) {
+      for (const [name, call] of listAllCalls(engine, context.supports, context.newDir())) {
         await expectCode("ENGINE_CLOSED", call as () => undefined, `${name} after close`);
       }
     },
@@ -73,7 +73,7 @@ export const errorsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       const engine = await context.open(dir);
-      for (let i = 0; i < 5000; i++) await engine.put(encodeText(`k${i}`), pattern(i, 100));
+      for (let i = 0; i < 5000; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 100));
       const cursor = engine.scan();
       await cursor.next();
       const snapshot = context.supports.snapshot ? engine.snapshot() : undefined;
@@ -81,8 +81,8 @@ export const errorsCases: readonly ConformanceCase[] = [
       await expectCode("ENGINE_CLOSED", () => cursor.next(), "cursor.next() after close");
       await cursor.close();
       snapshot?.close();
-      const again = await context.open(dir);
-      expectBytes(await again.get(encodeText("k7")), pattern(7, 100), "get after reopening");
+      const reopened = await context.open(dir);
+      expectBytes(await reopened.get(encodeText("k7")), makePattern(7, 100), "get after reopening");
     },
   },
   {

@@ -16,7 +16,7 @@ export class ConformanceFailure extends Error {
  * The case is inconclusive, because this engine's behaviour cannot be observed from outside. The
  * message gives the reason.
  */
-export class CannotTell extends Error {
+export class InconclusiveError extends Error {
   constructor(message: string) {
     super(message);
     this.name = "InconclusiveError";
@@ -27,7 +27,7 @@ export class CannotTell extends Error {
  * The code of an EngineError; undefined for anything else. It checks the name, not the class, since
  * a user's engine may use another copy of this package.
  */
-export function engineErrorCode(error: unknown): string | undefined {
+export function getEngineErrorCode(error: unknown): string | undefined {
   if (!(error instanceof Error) || error.name !== "EngineError") return undefined;
   const { code } = error as { readonly code?: unknown };
   return typeof code === "string" ? code : undefined;
@@ -42,11 +42,11 @@ export function expect(condition: boolean, message: () => string): asserts condi
 export function expectBytes(
   actual: Uint8Array | undefined,
   expected: Uint8Array | undefined,
-  what: string,
+  label: string,
 ): void {
   expect(
     sameBytes(actual, expected),
-    () => `${what}: expected ${show(expected)}, got ${show(actual)}`,
+    () => `${label}: expected ${formatBytesPreview(expected)}, got ${formatBytesPreview(actual)}`,
   );
 }
 
@@ -54,7 +54,7 @@ export function expectBytes(
 export async function expectCode(
   code: EngineErrorCode,
   call: () => MaybePromise<unknown>,
-  what: string,
+  label: string,
 ): Promise<EngineError> {
   let error: unknown;
   try {
@@ -62,10 +62,10 @@ export async function expectCode(
   } catch (caught) {
     error = caught;
   }
-  expect(error !== undefined, () => `${what}: expected ${code}, but nothing was thrown`);
+  expect(error !== undefined, () => `${label}: expected ${code}, but nothing was thrown`);
   expect(
-    engineErrorCode(error) === code,
-    () => `${what}: expected ${code}, got ${describeError(error)}`,
+    getEngineErrorCode(error) === code,
+    () => `${label}: expected ${code}, got ${describeError(error)}`,
   );
   return error as EngineError;
 }
@@ -73,7 +73,7 @@ export async function expectCode(
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof ConformanceFailure) return error.message;
-  return `${engineErrorCode(error) ?? error.name}: ${error.message}`;
+  return `${getEngineErrorCode(error) ?? error.name}: ${error.message}`;
 }
 
 export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
@@ -82,7 +82,7 @@ export function sameBytes(a: Uint8Array | undefined, b: Uint8Array | undefined):
 }
 
 /** Formats the length and the first 24 bytes, in hexadecimal. */
-export function show(bytes: Uint8Array | undefined): string {
+export function formatBytesPreview(bytes: Uint8Array | undefined): string {
   if (bytes === undefined) return "absent";
   let text = "";
   for (let i = 0; i < Math.min(bytes.length, 24); i++)

@@ -3,22 +3,22 @@
 // data. So the gaps have many lengths, and scans begin and end inside each gap, in both directions.
 
 import type { Engine, ScanOptions, Snapshot } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
 import { Model } from "./model.ts";
 import { compareScan } from "./scans.ts";
 
 /** The lengths of the gaps, in consecutive deleted keys. The store begins and ends with a gap. */
-const GAPS = [50, 1, 2, 10, 100, 1000, 300];
+const GAP_LENGTHS = [50, 1, 2, 10, 100, 1000, 300];
 /**
  * The number of live keys between two gaps: one put once, one overwritten many times, and one
  * deleted and put again.
  */
-const LIVE = 3;
+const LIVE_KEYS = 3;
 const REWRITES = 60;
-const LIMITS = [undefined, 1, LIVE + 1] as const;
+const LIMITS = [undefined, 1, LIVE_KEYS + 1] as const;
 
-const keyAt = (i: number): Uint8Array => encodeText(`gap ${String(i).padStart(5, "0")}`);
+const makeKey = (i: number): Uint8Array => encodeText(`gap ${String(i).padStart(5, "0")}`);
 
 interface Gap {
   readonly first: number;
@@ -26,35 +26,35 @@ interface Gap {
 }
 
 /** Returns the gaps, each as the numbers of its first and last keys. */
-function gaps(): readonly Gap[] {
+function listGaps(): readonly Gap[] {
   let next = 0;
-  return GAPS.map((length) => {
+  return GAP_LENGTHS.map((length) => {
     const first = next;
-    next += length + LIVE;
+    next += length + LIVE_KEYS;
     return { first, last: first + length - 1 };
   });
 }
 
 /** Puts all keys, including those of the gaps. */
 async function fill(engine: Engine, model: Model): Promise<void> {
-  for (let i = 0; i <= gaps().at(-1)!.last; i++) {
-    await engine.put(keyAt(i), pattern(i, 20));
-    model.put(keyAt(i), pattern(i, 20));
+  for (let i = 0; i <= listGaps().at(-1)!.last; i++) {
+    await engine.put(makeKey(i), makePattern(i, 20));
+    model.put(makeKey(i), makePattern(i, 20));
   }
 }
 
 async function makeGaps(engine: Engine, model: Model): Promise<void> {
   const remove = async (i: number): Promise<void> => {
-    await engine.delete(keyAt(i));
-    model.delete(keyAt(i));
+    await engine.delete(makeKey(i));
+    model.delete(makeKey(i));
   };
   const put = async (i: number, version: number): Promise<void> => {
-    await engine.put(keyAt(i), pattern(version, 30));
-    model.put(keyAt(i), pattern(version, 30));
+    await engine.put(makeKey(i), makePattern(version, 30));
+    model.put(makeKey(i), makePattern(version, 30));
   };
-  for (const { first, last } of gaps()) {
+  for (const { first, last } of listGaps()) {
     for (let i = first; i <= last; i++) await remove(i);
-    if (last === gaps().at(-1)!.last) return;
+    if (last === listGaps().at(-1)!.last) return;
     for (let version = 1; version <= REWRITES; version++) await put(last + 2, version);
     await remove(last + 3);
     await put(last + 3, last);
@@ -63,20 +63,24 @@ async function makeGaps(engine: Engine, model: Model): Promise<void> {
 
 /** Compares every kind of scan that has a bound at the first, middle or last key of a gap. */
 async function compareScans(engine: Engine, model: Model, snapshot?: Snapshot): Promise<void> {
-  const asOf = snapshot === undefined ? {} : { snapshot };
-  for (const { first, last } of gaps()) {
+  const snapshotOption = snapshot === undefined ? {} : { snapshot };
+  for (const { first, last } of listGaps()) {
     for (const at of new Set([first, (first + last) >> 1, last])) {
       for (const side of ["gte", "gt", "lte", "lt"] as const) {
         for (const reverse of [false, true]) {
           for (const limit of LIMITS) {
-            const options: ScanOptions = { [side]: keyAt(at), reverse, ...asOf };
+            const options: ScanOptions = { [side]: makeKey(at), reverse, ...snapshotOption };
             await compareScan(engine, model, limit === undefined ? options : { ...options, limit });
           }
         }
       }
     }
     // A scan of exactly the gap must be empty.
-    await compareScan(engine, model, { gte: keyAt(first), lte: keyAt(last), ...asOf });
+    await compareScan(engine, model, {
+      gte: makeKey(first),
+      lte: makeKey(last),
+      ...snapshotOption,
+    });
   }
 }
 

@@ -3,9 +3,9 @@
 
 import { WriteBatch } from "../batch.ts";
 import type { Engine } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type ConformanceCase, collect, expectState } from "./case.ts";
-import { describeError, engineErrorCode, expect, expectBytes, expectCode } from "./expect.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type ConformanceCase, collectRecords, expectState } from "./case.ts";
+import { describeError, expect, expectBytes, expectCode, getEngineErrorCode } from "./expect.ts";
 import { Model } from "./model.ts";
 
 /** Limits at or above this size are not tested, because that would need too much memory. */
@@ -16,8 +16,8 @@ const LARGE_VALUE_BYTES = 16 * 1024 * 1024;
 async function seedState(engine: Engine): Promise<Model> {
   const model = new Model();
   for (let i = 0; i < 5; i++) {
-    await engine.put(encodeText(`k${i}`), pattern(i, 30));
-    model.put(encodeText(`k${i}`), pattern(i, 30));
+    await engine.put(encodeText(`k${i}`), makePattern(i, 30));
+    model.put(encodeText(`k${i}`), makePattern(i, 30));
   }
   return model;
 }
@@ -39,7 +39,7 @@ async function expectNeverFound(engine: Engine, key: Uint8Array): Promise<void> 
   try {
     expectBytes(await engine.get(key), undefined, `get of a key of ${key.length} bytes`);
   } catch (error) {
-    const refused = engineErrorCode(error) === "ENGINE_LIMIT";
+    const refused = getEngineErrorCode(error) === "ENGINE_LIMIT";
     expect(refused, () => `get of a key of ${key.length} bytes: ${describeError(error)}`);
   }
 }
@@ -52,7 +52,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
-      const key = pattern(1, 65_535);
+      const key = makePattern(1, 65_535);
       const neighbour = key.slice();
       neighbour[65_534]! ^= 1;
       await engine.put(key, encodeText("longest"));
@@ -68,7 +68,7 @@ export const limitsCases: readonly ConformanceCase[] = [
         "get of the neighbouring key after reopening",
       );
       if (!context.supports.scan) return;
-      const found = await collect(engine, { gte: key, lte: key });
+      const found = await collectRecords(engine, { gte: key, lte: key });
       expect(
         found.length === 1,
         () => `a scan of exactly that key returned ${found.length} records`,
@@ -82,19 +82,23 @@ export const limitsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       const { minKeyBytes, maxKeyBytes } = context.supports;
-      const longest = pattern(2, maxKeyBytes);
-      const shortest = pattern(3, minKeyBytes);
+      const longest = makePattern(2, maxKeyBytes);
+      const shortest = makePattern(3, minKeyBytes);
       await engine.put(longest, encodeText("long"));
       await engine.put(shortest, encodeText("short"));
       expectBytes(await engine.get(longest), encodeText("long"), "the longest key");
       expectBytes(await engine.get(shortest), encodeText("short"), "the shortest key");
       await engine.delete(longest);
       await engine.delete(shortest);
-      await expectRefused(engine, pattern(2, maxKeyBytes + 1), encodeText("too long"));
-      await expectCode("ENGINE_LIMIT", () => engine.delete(pattern(2, maxKeyBytes + 1)), "delete");
-      await expectNeverFound(engine, pattern(2, maxKeyBytes + 1));
+      await expectRefused(engine, makePattern(2, maxKeyBytes + 1), encodeText("too long"));
+      await expectCode(
+        "ENGINE_LIMIT",
+        () => engine.delete(makePattern(2, maxKeyBytes + 1)),
+        "delete",
+      );
+      await expectNeverFound(engine, makePattern(2, maxKeyBytes + 1));
       if (minKeyBytes > 0)
-        await expectRefused(engine, pattern(2, minKeyBytes - 1), encodeText("short"));
+        await expectRefused(engine, makePattern(2, minKeyBytes - 1), encodeText("short"));
     },
   },
   {
@@ -102,7 +106,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     rule: "R1",
     needs: ["persistent"],
     async run(context) {
-      await expectRefused(await context.open(), pattern(4, 65_536), encodeText("v"));
+      await expectRefused(await context.open(), makePattern(4, 65_536), encodeText("v"));
     },
   },
   {
@@ -112,7 +116,7 @@ export const limitsCases: readonly ConformanceCase[] = [
     async run(context) {
       const dir = context.newDir();
       let engine = await context.open(dir);
-      const value = pattern(9, LARGE_VALUE_BYTES);
+      const value = makePattern(9, LARGE_VALUE_BYTES);
       await engine.put(encodeText("large"), value);
       await engine.put(encodeText("small"), encodeText("s"));
       expectBytes(await engine.get(encodeText("large")), value, "get");
@@ -125,7 +129,7 @@ export const limitsCases: readonly ConformanceCase[] = [
         "get of the small value after reopening",
       );
       if (context.supports.scan) {
-        const records = await collect(engine);
+        const records = await collectRecords(engine);
         expect(records.length === 2, () => `a scan returned ${records.length} records, expected 2`);
         expectBytes(records[0]!.value, value, "the value in a scan");
       }

@@ -3,13 +3,13 @@
 
 import path from "node:path";
 import { claimFolder } from "../storage/folder.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
 import { expect, expectBytes, expectCode, sameBytes } from "./expect.ts";
 import { startChild } from "./process.ts";
 
 /** Returns the names and contents of the files directly in the folder. */
-function listing(context: CaseContext, dir: string): Map<string, Uint8Array> {
+function readFolder(context: CaseContext, dir: string): Map<string, Uint8Array> {
   const { fileSystem } = context;
   const files = new Map<string, Uint8Array>();
   for (const name of fileSystem.listSync(dir)) {
@@ -19,9 +19,9 @@ function listing(context: CaseContext, dir: string): Map<string, Uint8Array> {
 }
 
 async function expectRefusedUntouched(context: CaseContext, dir: string): Promise<void> {
-  const before = listing(context, dir);
+  const before = readFolder(context, dir);
   await expectCode("ENGINE_WRONG_FOLDER", () => context.open(dir), `open of ${dir}`);
-  const after = listing(context, dir);
+  const after = readFolder(context, dir);
   expect(
     [...after.keys()].join() === [...before.keys()].join(),
     () => `the rejected open changed the folder: ${[...after.keys()].join(", ")}`,
@@ -52,8 +52,12 @@ export const lockingCases: readonly ConformanceCase[] = [
         "get from the engine that holds the lock",
       );
       await engine.close();
-      const again = await context.open(dir);
-      expectBytes(await again.get(encodeText("k2")), encodeText("v2"), "get after close and open");
+      const reopened = await context.open(dir);
+      expectBytes(
+        await reopened.get(encodeText("k2")),
+        encodeText("v2"),
+        "get after close and open",
+      );
     },
   },
   {
@@ -61,18 +65,26 @@ export const lockingCases: readonly ConformanceCase[] = [
     rule: "open",
     needs: ["persistent"],
     async run(context) {
-      const one = await context.open();
-      const two = await context.open();
+      const firstStore = await context.open();
+      const secondStore = await context.open();
       for (let i = 0; i < 50; i++) {
-        await one.put(encodeText(`k${i}`), pattern(i, 20));
-        await two.put(encodeText(`k${i}`), pattern(i + 1, 20));
+        await firstStore.put(encodeText(`k${i}`), makePattern(i, 20));
+        await secondStore.put(encodeText(`k${i}`), makePattern(i + 1, 20));
       }
-      expectBytes(await one.get(encodeText("k7")), pattern(7, 20), "get from the first store");
-      expectBytes(await two.get(encodeText("k7")), pattern(8, 20), "get from the second store");
-      await one.close();
       expectBytes(
-        await two.get(encodeText("k8")),
-        pattern(9, 20),
+        await firstStore.get(encodeText("k7")),
+        makePattern(7, 20),
+        "get from the first store",
+      );
+      expectBytes(
+        await secondStore.get(encodeText("k7")),
+        makePattern(8, 20),
+        "get from the second store",
+      );
+      await firstStore.close();
+      expectBytes(
+        await secondStore.get(encodeText("k8")),
+        makePattern(9, 20),
         "get from the second store after the first was closed",
       );
     },
@@ -100,7 +112,7 @@ export const lockingCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       context.fileSystem.makeDirSync(dir);
       const file = context.fileSystem.openSync(path.join(dir, "holiday-photo.jpg"), "create");
-      const content = pattern(1, 1000);
+      const content = makePattern(1, 1000);
       file.writeSync(content, 0, content.length, 0);
       file.closeSync();
       await expectRefusedUntouched(context, dir);

@@ -1,7 +1,7 @@
 // Conformance cases for verify, compact, checkpoint and flush.
 
 import type { Engine } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import { type ConformanceCase, expectState } from "./case.ts";
 import { expect, expectBytes } from "./expect.ts";
 import { Model } from "./model.ts";
@@ -16,8 +16,8 @@ async function churn(engine: Engine, keys = 300): Promise<Model> {
         await engine.delete(key);
         model.delete(key);
       } else {
-        await engine.put(key, pattern(i + round, 300));
-        model.put(key, pattern(i + round, 300));
+        await engine.put(key, makePattern(i + round, 300));
+        model.put(key, makePattern(i + round, 300));
       }
     }
   }
@@ -86,8 +86,8 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       const model = await churn(engine);
       const compacting = engine.compact();
       for (let i = 0; i < 200; i++) {
-        await engine.put(encodeText(`during ${i}`), pattern(i, 100));
-        model.put(encodeText(`during ${i}`), pattern(i, 100));
+        await engine.put(encodeText(`during ${i}`), makePattern(i, 100));
+        model.put(encodeText(`during ${i}`), makePattern(i, 100));
         await engine.delete(encodeText(`k${i}`));
         model.delete(encodeText(`k${i}`));
       }
@@ -105,7 +105,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       const copyDir = context.newDir();
       const engine = await context.open(dir);
       const model = await churn(engine);
-      const asOfCall = model.copy();
+      const modelAtCall = model.copy();
       const copying = engine.checkpoint(copyDir);
       for (let i = 0; i < 50; i++) {
         await engine.put(encodeText(`later ${i}`), encodeText("x"));
@@ -113,7 +113,7 @@ export const maintenanceCases: readonly ConformanceCase[] = [
       }
       await copying;
       const copy = await context.open(copyDir, { errorIfMissing: true });
-      await expectState(copy, asOfCall, "the checkpoint");
+      await expectState(copy, modelAtCall, "the checkpoint");
       expectBytes(
         await copy.get(encodeText("later 0")),
         undefined,

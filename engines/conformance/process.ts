@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import type { EngineOptions } from "../engine.ts";
 import type { CaseContext, OpenOverrides } from "./case.ts";
 import { ConformanceFailure } from "./expect.ts";
-import { LINES_FD } from "./say.ts";
+import { LINES_FD } from "./parent-pipe.ts";
 
 /** The options sent to the child, which has its own file system, clock and listener. */
 type SentOptions = Omit<EngineOptions, "fileSystem" | "clock" | "onEvent">;
@@ -48,11 +48,11 @@ export interface ChildRequest {
 export interface Child {
   /**
    * Returns the child's next line. Throws ConformanceFailure if the child has exited, or sends
-   * nothing for `silenceMsMax`, by default 60 s.
+   * nothing for `timeoutMs`, by default 60 s.
    */
-  nextLine(silenceMsMax?: number): Promise<string>;
+  nextLine(timeoutMs?: number): Promise<string>;
   /** Sends a line to the child. */
-  tell(line: string): void;
+  send(line: string): void;
   /** Sends SIGKILL, and resolves once the process has ended. Its `lines` remain readable. */
   kill(): Promise<void>;
   /** All lines received so far. */
@@ -73,20 +73,20 @@ export class EndFailure extends ConformanceFailure {
    * Whether the process was stopped from outside, as when Ctrl-C signals all processes of a
    * terminal.
    */
-  readonly isAsked: boolean;
+  readonly isInterrupted: boolean;
 
   /** @param how "exit code N", or the name of the signal */
-  constructor(how: string, complaints: string) {
-    super(`the process ended (${how})${complaints === "" ? "" : `: ${complaints}`}`);
+  constructor(how: string, stderr: string) {
+    super(`the process ended (${how})${stderr === "" ? "" : `: ${stderr}`}`);
     this.name = "EndFailure";
-    this.isAsked = ["SIGINT", "SIGTERM", "SIGHUP"].includes(how);
+    this.isInterrupted = ["SIGINT", "SIGTERM", "SIGHUP"].includes(how);
   }
 }
 
 /** A child that sends nothing for this long is considered hung. */
-const SILENCE_MS_MAX = 60_000;
+const DEFAULT_TIMEOUT_MS = 60_000;
 /** The number of characters of standard error kept for messages. */
-const COMPLAINTS_CHARACTERS = 8192;
+const STDERR_CHARACTERS_MAX = 8192;
 
 // The child runs from the sources or from the build, like this file.
 const CHILD_PATH = fileURLToPath(
@@ -99,7 +99,7 @@ export function startChild(context: CaseContext, request: ChildRequest): Child {
   const { fileSystem: _, clock: __, onEvent: ___, ...options } = all;
   const { specifier, tempDir } = context.options;
   const { task, first = 0, clients = 1 } = request;
-  const child = launch({ task, specifier: specifier!, options, first, clients }, tempDir);
+  const child = launchChild({ task, specifier: specifier!, options, first, clients }, tempDir);
   context.onFinish(() => void child.kill());
   return child;
 }
@@ -111,91 +111,91 @@ export function startChild(context: CaseContext, request: ChildRequest): Child {
  *
  * @param wrapper the args of a command that runs the child, and that ends it on SIGTERM
  */
-export function launch(task: ChildTask, tempDir: string): Child;
-export function launch(
+export function launchChild(task: ChildTask, tempDir: string): Child;
+export function launchChild(
   task: object,
   tempDir: string,
   program: string,
-  through?: readonly string[],
+  wrapper?: readonly string[],
 ): Child;
-export function launch(
+export function launchChild(
   task: object,
   tempDir: string,
   program = CHILD_PATH,
-  through: readonly string[] = [],
+  wrapper: readonly string[] = [],
 ): Child {
-  const words = [...through, process.execPath, program, JSON.stringify(task)];
-  const child = spawn(words[0]!, words.slice(1), {
+  const args = [...wrapper, process.execPath, program, JSON.stringify(task)];
+  const child = spawn(args[0]!, args.slice(1), {
     stdio: ["pipe", "ignore", "pipe", "pipe"],
     env: { NODE_COMPILE_CACHE: path.join(tempDir, "compile-cache"), ...process.env },
   });
   const lines: string[] = [];
-  let taken = 0;
-  let rest = "";
-  let complaints = "";
-  let ended: string | undefined;
+  let linesRead = 0;
+  let partialLine = "";
+  let stderr = "";
+  let exitReason: string | undefined;
   let wake: () => void = () => {};
   const pipe = child.stdio[LINES_FD] as NodeJS.ReadableStream;
   pipe.setEncoding("utf8").on("data", (data: string) => {
-    const parts = (rest + data).split("\n");
-    rest = parts.pop()!;
+    const parts = (partialLine + data).split("\n");
+    partialLine = parts.pop()!;
     for (const line of parts) lines.push(line);
     wake();
   });
   child.stderr!.setEncoding("utf8").on("data", (data: string) => {
-    complaints = (complaints + data).slice(-COMPLAINTS_CHARACTERS);
+    stderr = (stderr + data).slice(-STDERR_CHARACTERS_MAX);
   });
   // If the child has exited, `nextLine` reports that.
   child.stdin!.on("error", () => {});
-  const gone = new Promise<void>((resolve) => {
+  const exited = new Promise<void>((resolve) => {
     child.on("close", (code, signal) => {
-      ended ??= signal === null ? `exit code ${code}` : signal;
+      exitReason ??= signal === null ? `exit code ${code}` : signal;
       wake();
       resolve();
     });
     child.on("error", (error) => {
-      complaints += error.message;
+      stderr += error.message;
     });
   });
   return {
     lines,
     kill() {
-      child.kill(through.length === 0 ? "SIGKILL" : "SIGTERM");
-      return gone;
+      child.kill(wrapper.length === 0 ? "SIGKILL" : "SIGTERM");
+      return exited;
     },
-    tell(line) {
+    send(line) {
       child.stdin!.write(`${line}\n`);
     },
-    async nextLine(silenceMsMax = SILENCE_MS_MAX) {
-      while (taken === lines.length) {
-        if (ended !== undefined) throw new EndFailure(ended, lastWords(complaints));
-        await silenceOrWake(silenceMsMax, (resolve) => {
+    async nextLine(timeoutMs = DEFAULT_TIMEOUT_MS) {
+      while (linesRead === lines.length) {
+        if (exitReason !== undefined) throw new EndFailure(exitReason, findErrorLine(stderr));
+        await waitWithTimeout(timeoutMs, (resolve) => {
           wake = resolve;
         });
       }
-      return lines[taken++]!;
+      return lines[linesRead++]!;
     },
   };
 }
 
 /** Returns the line of standard error that names the error, or else the last line. */
-function lastWords(complaints: string): string {
-  const all = complaints
+function findErrorLine(stderr: string): string {
+  const all = stderr
     .split("\n")
     .map((line) => line.trim())
     .filter((line) => line !== "" && !/^Node\.js v/.test(line));
   return (all.find((line) => /^\w*(?:Error|Exception)\b/.test(line)) ?? all.at(-1) ?? "").trim();
 }
 
-/** Waits until the registered function is called; throws after `silenceMsMax`. */
-async function silenceOrWake(
-  silenceMsMax: number,
+/** Waits until the registered function is called; throws after `timeoutMs`. */
+async function waitWithTimeout(
+  timeoutMs: number,
   register: (resolve: () => void) => void,
 ): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
   try {
     await new Promise<void>((resolve, reject) => {
-      timer = setTimeout(() => reject(new HangFailure(silenceMsMax)), silenceMsMax);
+      timer = setTimeout(() => reject(new HangFailure(timeoutMs)), timeoutMs);
       register(resolve);
     });
   } finally {

@@ -1,6 +1,10 @@
 // The conformance case for the settings profiles that an engine module declares.
 
-import { declaredProfiles, declaredSettings, malformedDeclaration } from "../declarations.ts";
+import {
+  findMalformedDeclaration,
+  getDeclaredProfiles,
+  getDeclaredSettings,
+} from "../declarations.ts";
 import type { EngineProfile, SettingSpecs } from "../engine.ts";
 import { readSettings } from "../options.ts";
 import { encodeText } from "./bytes.ts";
@@ -32,9 +36,9 @@ async function expectRecordKept(context: CaseContext, { settings }: EngineProfil
   if (!context.supports.persistent) return engine.close();
   expectBytes(await engine.get(key), value, "get after put");
   await engine.close();
-  const again = await context.open(dir, { settings });
-  expectBytes(await again.get(key), value, "get after close and open");
-  await again.close();
+  const reopened = await context.open(dir, { settings });
+  expectBytes(await reopened.get(key), value, "get after close and open");
+  await reopened.close();
 }
 
 export const profilesCases: readonly ConformanceCase[] = [
@@ -45,18 +49,18 @@ export const profilesCases: readonly ConformanceCase[] = [
     async run(context) {
       const { module } = context;
       const { cacheBytes } = context.engineOptions(context.newDir());
-      const wrong = malformedDeclaration(module, cacheBytes);
-      expect(wrong === undefined, () => `with a cache of ${cacheBytes} bytes, ${wrong}`);
-      const specs = declaredSettings(module, cacheBytes);
-      const profiles = declaredProfiles(module, cacheBytes);
+      const problem = findMalformedDeclaration(module, cacheBytes);
+      expect(problem === undefined, () => `with a cache of ${cacheBytes} bytes, ${problem}`);
+      const specs = getDeclaredSettings(module, cacheBytes);
+      const profiles = getDeclaredProfiles(module, cacheBytes);
       const names = profiles.map(({ name }) => name);
       expect(
         names.length <= PROFILES_MAX,
         () =>
           `the module declares ${names.length} profiles; keep the ${PROFILES_MAX} most useful ones`,
       );
-      const twice = names.find((name, i) => names.indexOf(name) < i);
-      expect(twice === undefined, () => `two profiles are named ${twice}`);
+      const duplicate = names.find((name, i) => names.indexOf(name) < i);
+      expect(duplicate === undefined, () => `two profiles are named ${duplicate}`);
       for (const profile of profiles) {
         try {
           expectDeclared(profile, specs);

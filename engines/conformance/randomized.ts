@@ -7,11 +7,11 @@ import type { CaseRandom } from "./bytes.ts";
 import {
   type CaseContext,
   type ConformanceCase,
-  collect,
+  collectRecords,
   expectRecords,
   expectState,
 } from "./case.ts";
-import { expectBytes, show } from "./expect.ts";
+import { expectBytes, formatBytesPreview } from "./expect.ts";
 import { Model } from "./model.ts";
 
 const STEPS = 10_000;
@@ -22,7 +22,7 @@ const REOPEN_EVERY = 500;
  * Returns a short key from a small alphabet, so that deletes and overwrites often hit existing
  * keys.
  */
-function randomKey(context: CaseContext): Uint8Array {
+function makeRandomKey(context: CaseContext): Uint8Array {
   const { random, supports } = context;
   const longest = random.below(20) === 0 ? 60 : 3;
   const length = Math.max(supports.minKeyBytes, random.below(longest + 1));
@@ -31,28 +31,28 @@ function randomKey(context: CaseContext): Uint8Array {
   return key;
 }
 
-function randomValue(random: CaseRandom): Uint8Array {
+function makeRandomValue(random: CaseRandom): Uint8Array {
   return random.bytes(random.below(50) === 0 ? random.below(20_000) : random.below(80));
 }
 
-async function step(context: CaseContext, engine: Engine, model: Model): Promise<void> {
+async function applyRandomWrite(context: CaseContext, engine: Engine, model: Model): Promise<void> {
   const { random } = context;
-  const dice = random.below(100);
-  if (dice < 45) {
-    const key = randomKey(context);
-    const value = randomValue(random);
+  const roll = random.below(100);
+  if (roll < 45) {
+    const key = makeRandomKey(context);
+    const value = makeRandomValue(random);
     await engine.put(key, value);
     model.put(key, value);
-  } else if (dice < 90) {
-    const key = randomKey(context);
+  } else if (roll < 90) {
+    const key = makeRandomKey(context);
     await engine.delete(key);
     model.delete(key);
   } else {
     const batch = new WriteBatch();
     for (let i = random.below(8); i > 0; i--) {
-      const key = random.below(4) === 0 ? new Uint8Array([0x61]) : randomKey(context);
+      const key = random.below(4) === 0 ? new Uint8Array([0x61]) : makeRandomKey(context);
       if (random.below(2) === 0) {
-        const value = randomValue(random);
+        const value = makeRandomValue(random);
         batch.put(key, value);
         model.put(key, value);
       } else {
@@ -72,27 +72,39 @@ async function compare(
   snapshot?: Snapshot,
 ): Promise<void> {
   for (let i = 0; i < 20; i++) {
-    const key = randomKey(context);
-    expectBytes(await engine.get(key, snapshot), model.get(key), `${at}: get ${show(key)}`);
+    const key = makeRandomKey(context);
+    expectBytes(
+      await engine.get(key, snapshot),
+      model.get(key),
+      `${at}: get ${formatBytesPreview(key)}`,
+    );
   }
   if (!context.supports.scan) return;
-  const asOf = snapshot === undefined ? {} : { snapshot };
+  const snapshotOption = snapshot === undefined ? {} : { snapshot };
   for (const reverse of [false, true]) {
-    const whole = { reverse, ...asOf };
-    expectRecords(await collect(engine, whole), model.scan(whole), () => `${at}: full scan`);
-    const part = { reverse, gte: randomKey(context), limit: 10, ...asOf };
-    expectRecords(await collect(engine, part), model.scan(part), () => `${at}: partial scan`);
+    const fullScan = { reverse, ...snapshotOption };
+    expectRecords(
+      await collectRecords(engine, fullScan),
+      model.scan(fullScan),
+      () => `${at}: full scan`,
+    );
+    const partialScan = { reverse, gte: makeRandomKey(context), limit: 10, ...snapshotOption };
+    expectRecords(
+      await collectRecords(engine, partialScan),
+      model.scan(partialScan),
+      () => `${at}: partial scan`,
+    );
   }
 }
 
-async function randomizedRun(context: CaseContext, writeGrouping: "one" | "tick"): Promise<void> {
+async function runRandomized(context: CaseContext, writeGrouping: "one" | "tick"): Promise<void> {
   const dir = context.newDir();
   let engine = await context.open(dir, { writeGrouping });
   const model = new Model();
   let snapshot: Snapshot | undefined;
   let snapshotModel = model.copy();
   for (let i = 1; i <= STEPS; i++) {
-    await step(context, engine, model);
+    await applyRandomWrite(context, engine, model);
     if (i % COMPARE_EVERY !== 0) continue;
     const at = `seed ${context.seed}, step ${i}`;
     await compare(context, engine, model, at);
@@ -119,7 +131,7 @@ export const randomizedCases: readonly ConformanceCase[] = [
     name: "randomized: 10,000 seeded steps match the model, reopened every 500, writes not grouped",
     rule: "model",
     needs: ["persistent"],
-    run: (context) => randomizedRun(context, "one"),
+    run: (context) => runRandomized(context, "one"),
   },
   {
     name:
@@ -127,6 +139,6 @@ export const randomizedCases: readonly ConformanceCase[] = [
       "every 500, writes grouped per tick",
     rule: "model",
     needs: ["persistent"],
-    run: (context) => randomizedRun(context, "tick"),
+    run: (context) => runRandomized(context, "tick"),
   },
 ];

@@ -1,7 +1,7 @@
 // Conformance cases for reopening: all data is still present after a clean close (rule R6 in
 // engines/engine.ts).
 
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import { type ConformanceCase, expectState } from "./case.ts";
 import { expect, expectBytes, expectCode } from "./expect.ts";
 import { Model } from "./model.ts";
@@ -22,20 +22,20 @@ export const reopenCases: readonly ConformanceCase[] = [
             engine.durability === durability,
             () => `opened at ${durability}, but engine.durability is ${engine.durability}`,
           );
-          const done: unknown[] = [];
+          const writes: unknown[] = [];
           for (let i = 0; i < 60; i++) {
-            done.push(engine.put(encodeText(`k${i}`), pattern(i, i * 20)));
-            model.put(encodeText(`k${i}`), pattern(i, i * 20));
+            writes.push(engine.put(encodeText(`k${i}`), makePattern(i, i * 20)));
+            model.put(encodeText(`k${i}`), makePattern(i, i * 20));
           }
-          await Promise.all(done);
+          await Promise.all(writes);
           await engine.close();
-          const again = await context.open(dir, overrides);
+          const reopened = await context.open(dir, overrides);
           await expectState(
-            again,
+            reopened,
             model,
             `reopened at ${durability}, with writeGrouping ${writeGrouping}`,
           );
-          await again.close();
+          await reopened.close();
         }
       }
     },
@@ -50,8 +50,8 @@ export const reopenCases: readonly ConformanceCase[] = [
       for (const [i, durability] of context.supports.durability.entries()) {
         const engine = await context.open(dir, { durability });
         await expectState(engine, model, `opened at ${durability}`);
-        await engine.put(encodeText(`k${i}`), pattern(i, 300));
-        model.put(encodeText(`k${i}`), pattern(i, 300));
+        await engine.put(encodeText(`k${i}`), makePattern(i, 300));
+        model.put(encodeText(`k${i}`), makePattern(i, 300));
         await engine.close();
       }
       await expectState(await context.open(dir), model, "at the end");
@@ -65,13 +65,13 @@ export const reopenCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       const model = new Model();
       const engine = await context.open(dir, { writeGrouping: "tick" });
-      const done: unknown[] = [];
+      const writes: unknown[] = [];
       for (let i = 0; i < 100; i++) {
-        done.push(engine.put(encodeText(`k${i}`), pattern(i, 50)));
-        model.put(encodeText(`k${i}`), pattern(i, 50));
+        writes.push(engine.put(encodeText(`k${i}`), makePattern(i, 50)));
+        model.put(encodeText(`k${i}`), makePattern(i, 50));
       }
       await engine.close();
-      await Promise.all(done);
+      await Promise.all(writes);
       await expectState(await context.open(dir), model, "after reopening");
     },
   },
@@ -83,12 +83,12 @@ export const reopenCases: readonly ConformanceCase[] = [
       const dir = context.newDir();
       const model = new Model();
       let engine = await context.open(dir);
-      for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), pattern(i, 100));
+      for (let i = 0; i < 100; i++) await engine.put(encodeText(`k${i}`), makePattern(i, 100));
       await engine.close();
       engine = await context.open(dir);
       for (let i = 0; i < 100; i++) {
         if (i % 2 === 0) await engine.delete(encodeText(`k${i}`));
-        else model.put(encodeText(`k${i}`), pattern(i, 100));
+        else model.put(encodeText(`k${i}`), makePattern(i, 100));
       }
       await engine.close();
       for (let round = 0; round < 3; round++) {
@@ -116,8 +116,8 @@ export const reopenCases: readonly ConformanceCase[] = [
         const engine = await context.open(dir);
         const keys = [`k${round % 7}`, `r${round}`, "always"];
         for (const key of keys) {
-          await engine.put(encodeText(key), pattern(round, 64));
-          model.put(encodeText(key), pattern(round, 64));
+          await engine.put(encodeText(key), makePattern(round, 64));
+          model.put(encodeText(key), makePattern(round, 64));
         }
         await engine.delete(encodeText(`r${round - 5}`));
         model.delete(encodeText(`r${round - 5}`));
@@ -152,8 +152,8 @@ export const reopenCases: readonly ConformanceCase[] = [
       const engine = await context.open(dir);
       await engine.put(encodeText("k"), encodeText("v"));
       await engine.close();
-      const again = await context.open(dir, { errorIfMissing: true });
-      expectBytes(await again.get(encodeText("k")), encodeText("v"), "get");
+      const reopened = await context.open(dir, { errorIfMissing: true });
+      expectBytes(await reopened.get(encodeText("k")), encodeText("v"), "get");
     },
   },
 ];

@@ -3,21 +3,21 @@
 // cursors, and closing a cursor at any time. The rules (R1, R2) are defined in engines/engine.ts.
 
 import type { Cursor, Engine, ScanOptions } from "../engine.ts";
-import { awkwardKeys, bytesOf, type CaseRandom, encodeText, pattern } from "./bytes.ts";
+import { type CaseRandom, encodeText, listEdgeCaseKeys, makeBytes, makePattern } from "./bytes.ts";
 import {
   type CaseContext,
   type ConformanceCase,
-  collect,
+  collectRecords,
   copyRecord,
   expectRecords,
 } from "./case.ts";
-import { expect, show } from "./expect.ts";
+import { expect, formatBytesPreview } from "./expect.ts";
 import { Model, type ModelRecord } from "./model.ts";
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-type Side = "none" | "exclusive" | "inclusive" | "both";
-const SIDES: readonly Side[] = ["none", "exclusive", "inclusive", "both"];
+type BoundKind = "none" | "exclusive" | "inclusive" | "both";
+const BOUND_KINDS: readonly BoundKind[] = ["none", "exclusive", "inclusive", "both"];
 const LIMITS: readonly (number | undefined)[] = [undefined, -1, 0, 1, 2, 7, 1000];
 const ROUNDS = 3;
 
@@ -27,20 +27,20 @@ const ROUNDS = 3;
  */
 function pickBound(random: CaseRandom, model: Model): Uint8Array {
   const kind = random.below(8);
-  if (kind === 0) return bytesOf();
+  if (kind === 0) return makeBytes();
   if (kind === 1) return new Uint8Array(400).fill(0xff);
   if (kind === 2) return random.bytes(1 + random.below(4));
   const key = random.pick(model.records).key;
-  if (kind === 3) return bytesOf(...key, 0);
+  if (kind === 3) return makeBytes(...key, 0);
   if (kind === 4) return key.slice(0, Math.max(0, key.length - 1));
   return key.slice();
 }
 
-function scanOptions(
+function pickScanOptions(
   random: CaseRandom,
   model: Model,
-  lower: Side,
-  upper: Side,
+  lower: BoundKind,
+  upper: BoundKind,
   reverse: boolean,
   limit: number | undefined,
   keysOnly: boolean,
@@ -54,11 +54,11 @@ function scanOptions(
   return options;
 }
 
-async function everyCombination(context: CaseContext): Promise<void> {
+async function checkEveryCombination(context: CaseContext): Promise<void> {
   const engine = await context.open();
   const model = await fill(context, engine);
-  for (const lower of SIDES) {
-    for (const upper of SIDES) {
+  for (const lower of BOUND_KINDS) {
+    for (const upper of BOUND_KINDS) {
       for (const reverse of [false, true]) {
         for (const limit of LIMITS) {
           for (const keysOnly of [false, true]) {
@@ -67,7 +67,7 @@ async function everyCombination(context: CaseContext): Promise<void> {
               await compareScan(
                 engine,
                 model,
-                scanOptions(random, model, lower, upper, reverse, limit, keysOnly),
+                pickScanOptions(random, model, lower, upper, reverse, limit, keysOnly),
               );
             }
           }
@@ -117,7 +117,7 @@ export const scansCases: readonly ConformanceCase[] = [
     name: "scans: bounds, reverse, limit and keysOnly in every combination",
     rule: "scan",
     needs: ["persistent", "scan"],
-    run: everyCombination,
+    run: checkEveryCombination,
   },
   {
     name: "scans: ranges that are empty, inverted or beyond all keys",
@@ -128,23 +128,23 @@ export const scansCases: readonly ConformanceCase[] = [
       const model = await fill(context, engine);
       const a = encodeText("user00100");
       const b = encodeText("user00500");
-      const far = new Uint8Array(500).fill(0xff);
+      const beyondAllKeys = new Uint8Array(500).fill(0xff);
       for (const reverse of [false, true]) {
         await compareScan(engine, model, { gt: a, lt: a, reverse });
         await compareScan(engine, model, { gte: a, lt: a, reverse });
         await compareScan(engine, model, { gt: a, lte: a, reverse });
         await compareScan(engine, model, { gte: b, lte: a, reverse });
         await compareScan(engine, model, { gt: b, lt: a, reverse });
-        await compareScan(engine, model, { gte: far, reverse });
-        await compareScan(engine, model, { gt: far, reverse });
-        await compareScan(engine, model, { lt: far, reverse });
-        await compareScan(engine, model, { lt: bytesOf(), reverse });
-        await compareScan(engine, model, { lte: bytesOf(), reverse });
-        await compareScan(engine, model, { gt: bytesOf(), reverse });
-        await compareScan(engine, model, { gte: bytesOf(), reverse });
-        await compareScan(engine, model, { lt: bytesOf(0), reverse });
-        await compareScan(engine, model, { gte: pattern(1, 70_000), reverse });
-        await compareScan(engine, model, { lte: pattern(2, 70_000), reverse });
+        await compareScan(engine, model, { gte: beyondAllKeys, reverse });
+        await compareScan(engine, model, { gt: beyondAllKeys, reverse });
+        await compareScan(engine, model, { lt: beyondAllKeys, reverse });
+        await compareScan(engine, model, { lt: makeBytes(), reverse });
+        await compareScan(engine, model, { lte: makeBytes(), reverse });
+        await compareScan(engine, model, { gt: makeBytes(), reverse });
+        await compareScan(engine, model, { gte: makeBytes(), reverse });
+        await compareScan(engine, model, { lt: makeBytes(0), reverse });
+        await compareScan(engine, model, { gte: makePattern(1, 70_000), reverse });
+        await compareScan(engine, model, { lte: makePattern(2, 70_000), reverse });
       }
     },
   },
@@ -162,9 +162,9 @@ export const scansCases: readonly ConformanceCase[] = [
       gte.fill(0xff);
       lt.fill(0);
       const actual = [];
-      for (let more = await nextRecords(cursor); more.length > 0; ) {
+      for (let more = await readNextRecords(cursor); more.length > 0; ) {
         actual.push(...more);
-        more = await nextRecords(cursor);
+        more = await readNextRecords(cursor);
       }
       await cursor.close();
       expectRecords(actual, expected, () => "scan with bounds that were overwritten");
@@ -180,7 +180,7 @@ export const scansCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 4000; i++) {
         const key = encodeText(`key ${String((i * 2_654_435_761) % 100_000).padStart(6, "0")}`);
-        const value = pattern(i, i % 500 === 0 ? 100_000 : i % 150);
+        const value = makePattern(i, i % 500 === 0 ? 100_000 : i % 150);
         await engine.put(key, value);
         model.put(key, value);
       }
@@ -206,8 +206,8 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const model = new Model();
       for (let i = 0; i < 3000; i++) {
         const key = encodeText(`k${String(i).padStart(5, "0")}`);
-        await engine.put(key, pattern(i, 40));
-        model.put(key, pattern(i, 40));
+        await engine.put(key, makePattern(i, 40));
+        model.put(key, makePattern(i, 40));
       }
       for (const reverse of [false, true]) {
         const expected = model.scan({ reverse });
@@ -221,18 +221,18 @@ export const cursorsCases: readonly ConformanceCase[] = [
             await engine.delete(key);
             model.delete(key);
           } else if (i % 3 === 1) {
-            await engine.put(key, pattern(i + 7, 41));
-            model.put(key, pattern(i + 7, 41));
+            await engine.put(key, makePattern(i + 7, 41));
+            model.put(key, makePattern(i + 7, 41));
           } else {
-            await engine.put(bytesOf(...key, 1), encodeText("new"));
-            model.put(bytesOf(...key, 1), encodeText("new"));
+            await engine.put(makeBytes(...key, 1), encodeText("new"));
+            model.put(makeBytes(...key, 1), encodeText("new"));
           }
           if (i % 100 !== 50) continue;
-          actual.push(...(await nextRecords(cursor)));
+          actual.push(...(await readNextRecords(cursor)));
         }
-        for (let more = await nextRecords(cursor); more.length > 0; ) {
+        for (let more = await readNextRecords(cursor); more.length > 0; ) {
           actual.push(...more);
-          more = await nextRecords(cursor);
+          more = await readNextRecords(cursor);
         }
         await cursor.close();
         expectRecords(actual, expected, () => `scan across writes, reverse ${reverse}`);
@@ -247,7 +247,7 @@ export const cursorsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       for (let i = 0; i < 2000; i++) {
-        await engine.put(encodeText(`k${String(i).padStart(5, "0")}`), pattern(i, 30));
+        await engine.put(encodeText(`k${String(i).padStart(5, "0")}`), makePattern(i, 30));
       }
       const cursor = engine.scan();
       const seen: Uint8Array[] = [];
@@ -285,21 +285,26 @@ export const cursorsCases: readonly ConformanceCase[] = [
         { lt: encodeText("user"), keysOnly: true },
         { limit: 5 },
       ];
-      const cursors = options.map((one) => engine.scan(one));
+      const cursors = options.map((scanOptions) => engine.scan(scanOptions));
       const results: ModelRecord[][] = options.map(() => []);
       let open = cursors.length;
       while (open > 0) {
         open = 0;
         for (const [i, cursor] of cursors.entries()) {
-          const more = await nextRecords(cursor);
+          const more = await readNextRecords(cursor);
           if (more.length > 0) open++;
           results[i]!.push(...more);
         }
       }
       for (const [i, cursor] of cursors.entries()) {
         await cursor.close();
-        const one = options[i]!;
-        expectRecords(results[i]!, model.scan(one), () => describeScan(one), one.keysOnly === true);
+        const scanOptions = options[i]!;
+        expectRecords(
+          results[i]!,
+          model.scan(scanOptions),
+          () => describeScan(scanOptions),
+          scanOptions.keysOnly === true,
+        );
       }
     },
   },
@@ -313,10 +318,10 @@ export const cursorsCases: readonly ConformanceCase[] = [
       const untouched = engine.scan();
       await untouched.close();
       await untouched.close();
-      const begun = engine.scan({ reverse: true });
-      await begun.next();
-      await begun.close();
-      await begun.close();
+      const partlyRead = engine.scan({ reverse: true });
+      await partlyRead.next();
+      await partlyRead.close();
+      await partlyRead.close();
       const ended = engine.scan({ limit: 1 });
       while ((await ended.next()) !== undefined);
       expect(
@@ -340,10 +345,10 @@ export const cursorsCases: readonly ConformanceCase[] = [
 /** Writes edge-case keys and 120 ordinary keys to both the engine and a new model. */
 async function fill(context: CaseContext, engine: Engine): Promise<Model> {
   const model = new Model();
-  const keys = awkwardKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
+  const keys = listEdgeCaseKeys(context.supports.minKeyBytes, context.supports.maxKeyBytes);
   for (let i = 0; i < 120; i++) keys.push(encodeText(`user${String(i * 7).padStart(5, "0")}`));
   for (const [i, key] of keys.entries()) {
-    const value = pattern(i, i % 11 === 0 ? 0 : (i * 37) % 400);
+    const value = makePattern(i, i % 11 === 0 ? 0 : (i * 37) % 400);
     await engine.put(key, value);
     model.put(key, value);
   }
@@ -354,7 +359,7 @@ function describeScan(options: ScanOptions): string {
   const parts: string[] = [];
   for (const side of ["gt", "gte", "lt", "lte"] as const) {
     const bound = options[side];
-    if (bound !== undefined) parts.push(`${side} ${show(bound)}`);
+    if (bound !== undefined) parts.push(`${side} ${formatBytesPreview(bound)}`);
   }
   if (options.reverse === true) parts.push("reverse");
   if (options.limit !== undefined) parts.push(`limit ${options.limit}`);
@@ -368,7 +373,7 @@ export async function compareScan(
   model: Model,
   options: ScanOptions,
 ): Promise<void> {
-  const actual = await collect(engine, options);
+  const actual = await collectRecords(engine, options);
   expectRecords(
     actual,
     model.scan(options),
@@ -378,7 +383,7 @@ export async function compareScan(
 }
 
 /** Returns copies of the records in the next chunk, or an empty array at the end of the scan. */
-async function nextRecords(cursor: Cursor): Promise<ModelRecord[]> {
+async function readNextRecords(cursor: Cursor): Promise<ModelRecord[]> {
   const chunk = await cursor.next();
   const records: ModelRecord[] = [];
   for (let i = 0; chunk !== undefined && i < chunk.count; i++) {

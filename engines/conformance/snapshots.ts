@@ -1,8 +1,8 @@
 // Conformance cases for snapshots: later writes must not change what a snapshot reads.
 
 import { WriteBatch } from "../batch.ts";
-import { encodeText, pattern } from "./bytes.ts";
-import { type ConformanceCase, collect, expectRecords, expectState } from "./case.ts";
+import { encodeText, makePattern } from "./bytes.ts";
+import { type ConformanceCase, collectRecords, expectRecords, expectState } from "./case.ts";
 import { expectBytes } from "./expect.ts";
 import { Model } from "./model.ts";
 
@@ -15,8 +15,8 @@ export const snapshotsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       const model = new Model();
       for (let i = 0; i < 300; i++) {
-        await engine.put(encodeText(`k${i}`), pattern(i, 30));
-        model.put(encodeText(`k${i}`), pattern(i, 30));
+        await engine.put(encodeText(`k${i}`), makePattern(i, 30));
+        model.put(encodeText(`k${i}`), makePattern(i, 30));
       }
       const before = model.copy();
       const snapshot = engine.snapshot();
@@ -32,7 +32,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
       for (const i of [0, 1, 150, 299]) {
         expectBytes(
           await engine.get(encodeText(`k${i}`), snapshot),
-          pattern(i, 30),
+          makePattern(i, 30),
           `snapshot k${i}`,
         );
       }
@@ -46,13 +46,17 @@ export const snapshotsCases: readonly ConformanceCase[] = [
         snapshot,
       );
       expectBytes(many[0], undefined, "getMany of a key inserted after the snapshot");
-      expectBytes(many[1], pattern(1, 30), "getMany of a key deleted after the snapshot");
-      expectBytes(many[2], pattern(0, 30), "getMany of a key overwritten after the snapshot");
+      expectBytes(many[1], makePattern(1, 30), "getMany of a key deleted after the snapshot");
+      expectBytes(many[2], makePattern(0, 30), "getMany of a key overwritten after the snapshot");
       if (context.supports.scan) {
         for (const reverse of [false, true]) {
           const options = { reverse, gte: encodeText("k1"), lt: encodeText("o"), snapshot };
           const expected = before.scan(options);
-          expectRecords(await collect(engine, options), expected, () => "scan of the snapshot");
+          expectRecords(
+            await collectRecords(engine, options),
+            expected,
+            () => "scan of the snapshot",
+          );
         }
       }
       await expectState(engine, model, "current state while the snapshot is open");
@@ -70,18 +74,22 @@ export const snapshotsCases: readonly ConformanceCase[] = [
       const snapshots = [];
       for (let i = 0; i < 8; i++) {
         snapshots.push(engine.snapshot());
-        await engine.put(key, pattern(i, 25));
+        await engine.put(key, makePattern(i, 25));
       }
       for (const at of [3, 0, 7, 5, 1]) {
-        const expected = at === 0 ? undefined : pattern(at - 1, 25);
+        const expected = at === 0 ? undefined : makePattern(at - 1, 25);
         expectBytes(await engine.get(key, snapshots[at]), expected, `snapshot ${at}`);
         snapshots[at]!.close();
       }
       for (const at of [2, 4, 6]) {
-        expectBytes(await engine.get(key, snapshots[at]), pattern(at - 1, 25), `snapshot ${at}`);
+        expectBytes(
+          await engine.get(key, snapshots[at]),
+          makePattern(at - 1, 25),
+          `snapshot ${at}`,
+        );
         snapshots[at]!.close();
       }
-      expectBytes(await engine.get(key), pattern(7, 25), "current value");
+      expectBytes(await engine.get(key), makePattern(7, 25), "current value");
     },
   },
   {
@@ -92,13 +100,13 @@ export const snapshotsCases: readonly ConformanceCase[] = [
       const engine = await context.open();
       const model = new Model();
       for (let i = 0; i < 200; i++) {
-        await engine.put(encodeText(`k${i}`), pattern(i, 500));
-        model.put(encodeText(`k${i}`), pattern(i, 500));
+        await engine.put(encodeText(`k${i}`), makePattern(i, 500));
+        model.put(encodeText(`k${i}`), makePattern(i, 500));
       }
       const snapshot = engine.snapshot();
       for (let round = 1; round <= 20; round++) {
         for (let i = 0; i < 200; i++)
-          await engine.put(encodeText(`k${i}`), pattern(i + round, 500));
+          await engine.put(encodeText(`k${i}`), makePattern(i + round, 500));
       }
       await engine.flush();
       if (context.supports.compact) await engine.compact();
@@ -106,7 +114,7 @@ export const snapshotsCases: readonly ConformanceCase[] = [
         expectBytes(await engine.get(key, snapshot), value, "get as of the snapshot");
       }
       if (context.supports.scan) {
-        const actual = await collect(engine, { snapshot });
+        const actual = await collectRecords(engine, { snapshot });
         expectRecords(actual, model.records, () => "scan of the snapshot");
       }
       snapshot.close();

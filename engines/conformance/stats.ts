@@ -7,7 +7,7 @@ import {
   type EngineStats,
   STATS_COUNTERS,
 } from "../engine.ts";
-import { encodeText, pattern } from "./bytes.ts";
+import { encodeText, makePattern } from "./bytes.ts";
 import type { ConformanceCase } from "./case.ts";
 import { expect } from "./expect.ts";
 
@@ -15,7 +15,7 @@ import { expect } from "./expect.ts";
  * The expected type of each field of EngineStats. `breakdown` is an object of numbers by name,
  * `info` a free-form object, `levels` an array of LSM levels, and `durability` a durability level.
  */
-const WORDS: Readonly<
+const FIELD_TYPES: Readonly<
   Record<keyof EngineStats, "number" | "breakdown" | "info" | "levels" | "durability">
 > = {
   keys: "number",
@@ -59,9 +59,11 @@ function expectNumber(name: string, value: unknown): void {
 }
 
 /** Checks that `stats` has only the fields of EngineStats, with values of the right type. */
-function expectWords(stats: EngineStats): void {
+function expectValidStats(stats: EngineStats): void {
   for (const [name, value] of Object.entries(stats)) {
-    const kind = Object.hasOwn(WORDS, name) ? WORDS[name as keyof EngineStats] : undefined;
+    const kind = Object.hasOwn(FIELD_TYPES, name)
+      ? FIELD_TYPES[name as keyof EngineStats]
+      : undefined;
     expect(
       kind !== undefined,
       () =>
@@ -102,33 +104,33 @@ async function putAll(engine: Engine): Promise<number> {
   let bytes = 0;
   for (let i = 0; i < RECORDS; i++) {
     const key = encodeText(`key ${i}`);
-    await engine.put(key, pattern(i, VALUE_BYTES));
+    await engine.put(key, makePattern(i, VALUE_BYTES));
     bytes += key.length + VALUE_BYTES;
   }
   return bytes;
 }
 
 /** Checks that a counter is either absent or at least `minimum`. */
-function expectAtLeast(stats: EngineStats, name: keyof EngineStats, least: number): void {
+function expectAtLeast(stats: EngineStats, name: keyof EngineStats, minimum: number): void {
   const value = stats[name] as number | undefined;
   expect(
-    value === undefined || value >= least,
-    () => `stats().${name} must be at least ${least} at this point or be omitted, got ${value}`,
+    value === undefined || value >= minimum,
+    () => `stats().${name} must be at least ${minimum} at this point or be omitted, got ${value}`,
   );
 }
 
-function expectNoneFell(before: EngineStats, after: EngineStats): void {
+function expectNoCounterDecreased(before: EngineStats, after: EngineStats): void {
   for (const name of STATS_COUNTERS) {
     if (before[name] !== undefined) expectAtLeast(after, name, before[name]);
   }
 }
 
-async function countersGrow(engine: Engine): Promise<void> {
+async function checkCountersGrow(engine: Engine): Promise<void> {
   const empty = engine.stats();
   const bytes = await putAll(engine);
   await engine.flush();
   const written = engine.stats();
-  expectNoneFell(empty, written);
+  expectNoCounterDecreased(empty, written);
   expect(
     written.userBytesWritten === undefined || written.userBytesWritten === bytes,
     () => `stats().userBytesWritten is ${written.userBytesWritten} after puts of ${bytes} bytes`,
@@ -143,19 +145,25 @@ async function countersGrow(engine: Engine): Promise<void> {
   expectAtLeast(written, "syncs", 1);
   for (let i = 0; i < RECORDS; i++) await engine.get(encodeText(`key ${i}`));
   const read = engine.stats();
-  expectNoneFell(written, read);
+  expectNoCounterDecreased(written, read);
   expectAtLeast(read, "userBytesRead", RECORDS * VALUE_BYTES);
   for (let i = 0; i < RECORDS; i += 2) await engine.delete(encodeText(`key ${i}`));
   await engine.flush();
   const deleted = engine.stats();
-  expectNoneFell(read, deleted);
+  expectNoCounterDecreased(read, deleted);
   expect(
     deleted.keys === undefined || deleted.keys === RECORDS / 2,
     () => `stats().keys is ${deleted.keys} after half of ${RECORDS} keys were deleted`,
   );
 }
 
-const KINDS: ReadonlySet<string> = new Set(["flush", "compaction", "merge", "snapshot", "stall"]);
+const EVENT_KINDS: ReadonlySet<string> = new Set([
+  "flush",
+  "compaction",
+  "merge",
+  "snapshot",
+  "stall",
+]);
 
 /** Checks that each event has a unique id, and exactly one begin and one end. */
 function expectPaired(events: readonly EngineEvent[]): void {
@@ -164,7 +172,7 @@ function expectPaired(events: readonly EngineEvent[]): void {
   for (const event of events) {
     const { id, kind, phase } = event;
     expect(
-      KINDS.has(kind),
+      EVENT_KINDS.has(kind),
       () => `unknown event kind "${kind}"; see EngineEvent for the valid kinds`,
     );
     if (event.bytes !== undefined) expectNumber(`event ${id}, bytes`, event.bytes);
@@ -182,10 +190,12 @@ function expectPaired(events: readonly EngineEvent[]): void {
     expect(begun.kind === kind, () => `event ${id} began as ${begun.kind} and ended as ${kind}`);
     open.delete(id);
   }
-  const [left] = open.values();
+  const [unfinished] = open.values();
   expect(
-    left === undefined,
-    () => `${left?.kind} event ${left?.id} began, but had not ended when the engine was closed`,
+    unfinished === undefined,
+    () =>
+      `${unfinished?.kind} event ${unfinished?.id} began, but had ` +
+      "not ended when the engine was closed",
   );
 }
 
@@ -198,14 +208,14 @@ export const statsCases: readonly ConformanceCase[] = [
       for (const durability of context.supports.durability) {
         const dir = context.newDir();
         const engine = await context.open(dir, { durability });
-        expectWords(engine.stats());
+        expectValidStats(engine.stats());
         await putAll(engine);
         await engine.flush();
         await engine.get(encodeText("key 7"));
         if (context.supports.compact) await engine.compact();
-        expectWords(engine.stats());
+        expectValidStats(engine.stats());
         await engine.close();
-        expectWords((await context.open(dir, { durability })).stats());
+        expectValidStats((await context.open(dir, { durability })).stats());
       }
     },
   },
@@ -214,7 +224,7 @@ export const statsCases: readonly ConformanceCase[] = [
     rule: "stats",
     needs: ["persistent"],
     async run(context) {
-      await countersGrow(await context.open());
+      await checkCountersGrow(await context.open());
     },
   },
   {
@@ -227,7 +237,7 @@ export const statsCases: readonly ConformanceCase[] = [
       const engine = await context.open(context.newDir(), { onEvent });
       for (let round = 0; round < 8; round++) {
         for (let i = 0; i < 400; i++)
-          await engine.put(encodeText(`k${i}`), pattern(i + round, 500));
+          await engine.put(encodeText(`k${i}`), makePattern(i + round, 500));
       }
       await engine.flush();
       if (context.supports.compact) await engine.compact();

@@ -5,17 +5,17 @@
 import type { EngineModule } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { lsmModule } from "../lsm/lsm.ts";
-import { knownPolicy, loadPolicy } from "../lsm/policies/load.ts";
+import { findLoadedPolicy, loadPolicy } from "../lsm/policies/load.ts";
 import { POLICY_RULES } from "../lsm/policy-conformance/rules.ts";
-import { POLICY_CASES, PolicyTrial } from "../lsm/policy-conformance/suite.ts";
+import { POLICY_CASES, PolicyCaseRunner } from "../lsm/policy-conformance/suite.ts";
 import { engineNames, loadEngine } from "../registry.ts";
 import { importUserModule } from "../user-module.ts";
 import { CaseContext, type ConformanceOptions, RULES } from "./case.ts";
-import { engineErrorCode } from "./expect.ts";
+import { getEngineErrorCode } from "./expect.ts";
 import { conformanceCases, judgedCase, type Outcome, runConformanceCase } from "./suite.ts";
 
 /** The metadata of the subject that a report shows. */
-export interface SubjectFacts {
+export interface SubjectInfo {
   /** The name of the engine; `lsm` for a policy. */
   readonly name: string;
   readonly version: string;
@@ -36,7 +36,7 @@ export interface ListedCase {
 }
 
 export interface Subject {
-  readonly facts: SubjectFacts;
+  readonly info: SubjectInfo;
   /** The cases, in the order in which they run. */
   readonly cases: readonly ListedCase[];
   /** Runs the case with this name. Never throws. */
@@ -51,39 +51,41 @@ export async function loadSubject(
   specifier: string,
   options: ConformanceOptions,
 ): Promise<Subject> {
-  const isOne = !engineNames().includes(specifier) && (await isPolicy(specifier));
-  return isOne ? loadPolicySubject(specifier, options) : loadEngineSubject(specifier, options);
+  const isCompactionPolicy = !engineNames().includes(specifier) && (await isPolicy(specifier));
+  return isCompactionPolicy
+    ? loadPolicySubject(specifier, options)
+    : loadEngineSubject(specifier, options);
 }
 
 async function isPolicy(specifier: string): Promise<boolean> {
-  if (knownPolicy(specifier) !== undefined) return true;
+  if (findLoadedPolicy(specifier) !== undefined) return true;
   const exports = await importUserModule(specifier, (cause, message) => {
-    const what = `cannot load ${specifier}: ${message}`;
-    return new EngineError("ENGINE_UNAVAILABLE", what, { cause });
+    const description = `cannot load ${specifier}: ${message}`;
+    return new EngineError("ENGINE_UNAVAILABLE", description, { cause });
   });
   if (exports === undefined || exports.engine !== undefined) return false;
-  const whole = exports.default as { readonly plan?: unknown } | undefined;
-  if (exports.policy === undefined && whole === undefined) {
+  const defaultExport = exports.default as { readonly plan?: unknown } | undefined;
+  if (exports.policy === undefined && defaultExport === undefined) {
     throw new EngineError(
       "ENGINE_UNKNOWN",
       `${specifier} exports neither an EngineModule as \`engine\` ` +
         "nor a CompactionPolicy as `policy`",
     );
   }
-  return exports.policy !== undefined || typeof whole?.plan === "function";
+  return exports.policy !== undefined || typeof defaultExport?.plan === "function";
 }
 
 async function loadPolicySubject(specifier: string, { seed = 1 }: ConformanceOptions) {
-  const policy = knownPolicy(specifier) ?? (await loadPolicy(specifier))!;
-  const trial = new PolicyTrial(policy, specifier, seed);
+  const policy = findLoadedPolicy(specifier) ?? (await loadPolicy(specifier))!;
+  const trial = new PolicyCaseRunner(policy, specifier, seed);
   const { name, description, supports } = lsmModule;
-  const byName = new Map(POLICY_CASES.map((one) => [one.name, one]));
+  const byName = new Map(POLICY_CASES.map((testCase) => [testCase.name, testCase]));
   return {
-    facts: { name, description, supports, version: lsmModule.version(), policy: policy.name },
+    info: { name, description, supports, version: lsmModule.version(), policy: policy.name },
     cases: POLICY_CASES.map(({ name, rule }) => {
       return { name, rule, ruleText: POLICY_RULES[rule], claims: [] };
     }),
-    run: (asked: string) => trial.run(byName.get(asked)!),
+    run: (caseName: string) => trial.run(byName.get(caseName)!),
   };
 }
 
@@ -92,11 +94,14 @@ async function loadEngineSubject(specifier: string, options: ConformanceOptions)
   const module = await loadEngine(specifier);
   await probe(module, options);
   const { name, description, supports } = module;
-  const byName = new Map(conformanceCases().map((one) => [one.name, one]));
+  const byName = new Map(conformanceCases().map((testCase) => [testCase.name, testCase]));
   return {
-    facts: { name, description, supports, version: module.version() },
-    cases: conformanceCases().map((one) => ({ ...judgedCase(one), ruleText: RULES[one.rule] })),
-    run: (asked) => runConformanceCase(byName.get(asked)!, module, options),
+    info: { name, description, supports, version: module.version() },
+    cases: conformanceCases().map((testCase) => ({
+      ...judgedCase(testCase),
+      ruleText: RULES[testCase.rule],
+    })),
+    run: (caseName) => runConformanceCase(byName.get(caseName)!, module, options),
   };
 }
 
@@ -106,6 +111,6 @@ async function probe(module: EngineModule, options: ConformanceOptions): Promise
     await (await module.open(context.engineOptions(context.newDir()))).close();
   } catch (error) {
     // The cases will report any other error.
-    if (engineErrorCode(error) === "ENGINE_UNAVAILABLE") throw error;
+    if (getEngineErrorCode(error) === "ENGINE_UNAVAILABLE") throw error;
   }
 }

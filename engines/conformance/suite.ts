@@ -11,15 +11,15 @@ import {
   CaseContext,
   type ConformanceCase,
   type ConformanceOptions,
-  claimsOf,
-  inapplicable,
+  findSkipReason,
+  listTestedCapabilities,
   type Rule,
 } from "./case.ts";
 import { crashCases } from "./crash.ts";
 import { damageCases } from "./damage.ts";
 import { durabilityCases } from "./durability.ts";
 import { errorsCases } from "./errors.ts";
-import { CannotTell, describeError } from "./expect.ts";
+import { describeError, InconclusiveError } from "./expect.ts";
 import { gapsCases } from "./gaps.ts";
 import { limitsCases } from "./limits.ts";
 import { lockingCases } from "./locking.ts";
@@ -36,7 +36,7 @@ export type { ConformanceCase, ConformanceOptions } from "./case.ts";
 export { RULES, type Rule } from "./case.ts";
 
 /** The part of a result that describes the case. */
-interface JudgedCase {
+interface ConformanceCaseInfo {
   readonly name: string;
   /** The rule of the contract that the case tests, as a key of `RULES`. */
   readonly rule: Rule;
@@ -55,7 +55,7 @@ export type Outcome =
   | { readonly outcome: "failed"; readonly message: string }
   | { readonly outcome: "not-applicable"; readonly reason: string };
 
-export type ConformanceResult = JudgedCase & Outcome;
+export type ConformanceResult = ConformanceCaseInfo & Outcome;
 
 export interface ConformanceReport {
   readonly engine: string;
@@ -96,23 +96,23 @@ export function conformanceCases(): readonly ConformanceCase[] {
  * Returns the description of a case as it appears in its result: name, rule and tested
  * capabilities. The name of this function is part of the public API.
  */
-export function judgedCase(one: ConformanceCase): JudgedCase {
-  return { name: one.name, rule: one.rule, claims: claimsOf(one) };
+export function judgedCase(testCase: ConformanceCase): ConformanceCaseInfo {
+  return { name: testCase.name, rule: testCase.rule, claims: listTestedCapabilities(testCase) };
 }
 
 /** Runs one case. Never throws: failures are in the result. */
 export async function runConformanceCase(
-  one: ConformanceCase,
+  testCase: ConformanceCase,
   module: EngineModule,
   options: ConformanceOptions,
 ): Promise<ConformanceResult> {
-  const judged = judgedCase(one);
-  const reason = inapplicable(one, module.supports, options);
-  if (reason !== undefined) return { ...judged, outcome: "not-applicable", reason };
-  const context = new CaseContext(module, options, one.name);
+  const caseInfo = judgedCase(testCase);
+  const reason = findSkipReason(testCase, module.supports, options);
+  if (reason !== undefined) return { ...caseInfo, outcome: "not-applicable", reason };
+  const context = new CaseContext(module, options, testCase.name);
   let failure: unknown;
   try {
-    await one.run(context);
+    await testCase.run(context);
   } catch (error) {
     failure = error;
   }
@@ -121,11 +121,11 @@ export async function runConformanceCase(
   } catch (error) {
     failure ??= error;
   }
-  if (failure === undefined) return { ...judged, outcome: "passed" };
-  if (failure instanceof CannotTell) {
-    return { ...judged, outcome: "not-applicable", reason: failure.message };
+  if (failure === undefined) return { ...caseInfo, outcome: "passed" };
+  if (failure instanceof InconclusiveError) {
+    return { ...caseInfo, outcome: "not-applicable", reason: failure.message };
   }
-  return { ...judged, outcome: "failed", message: describeError(failure) };
+  return { ...caseInfo, outcome: "failed", message: describeError(failure) };
 }
 
 /**
@@ -138,8 +138,8 @@ export async function runConformance(
   onResult: (result: ConformanceResult) => void = () => {},
 ): Promise<ConformanceReport> {
   const results: ConformanceResult[] = [];
-  for (const one of conformanceCases()) {
-    const result = await runConformanceCase(one, module, options);
+  for (const testCase of conformanceCases()) {
+    const result = await runConformanceCase(testCase, module, options);
     results.push(result);
     onResult(result);
   }

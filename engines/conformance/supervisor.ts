@@ -5,8 +5,8 @@
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import type { ServerLine } from "./case-server.ts";
 import { ConformanceFailure } from "./expect.ts";
-import { type Child, HangFailure, launch } from "./process.ts";
-import type { ListedCase, SubjectFacts } from "./subject.ts";
+import { type Child, HangFailure, launchChild } from "./process.ts";
+import type { ListedCase, SubjectInfo } from "./subject.ts";
 import type { Outcome } from "./suite.ts";
 
 /**
@@ -27,7 +27,7 @@ export interface SuperviseOptions {
   /** Aborts the running case; the report is then partial. */
   readonly signal: AbortSignal;
   /** Called once the module is loaded. Returns the subset of `cases` to run. */
-  onLoaded(facts: SubjectFacts, cases: readonly ListedCase[]): readonly ListedCase[];
+  onLoaded(info: SubjectInfo, cases: readonly ListedCase[]): readonly ListedCase[];
   onBegin(name: string): void;
   onResult(result: SupervisedResult): void;
 }
@@ -35,7 +35,7 @@ export interface SuperviseOptions {
 export type SupervisedResult = ListedCase & Outcome;
 
 export interface SupervisedReport {
-  readonly facts: SubjectFacts;
+  readonly info: SubjectInfo;
   readonly results: readonly SupervisedResult[];
   /** Whether the run was interrupted, so that cases are missing. */
   readonly partial: boolean;
@@ -50,18 +50,18 @@ export async function superviseConformance(options: SuperviseOptions): Promise<S
   options.signal.addEventListener("abort", stop);
   try {
     const first = await startServer(options);
-    const { facts } = first;
+    const { info } = first;
     server = first.child;
-    const hangsMax = facts.policy === undefined ? HANGS_MAX.engine : HANGS_MAX.policy;
-    const cases = options.onLoaded(facts, first.cases);
-    for (const one of cases) {
+    const hangsMax = info.policy === undefined ? HANGS_MAX.engine : HANGS_MAX.policy;
+    const cases = options.onLoaded(info, first.cases);
+    for (const listedCase of cases) {
       if (options.signal.aborted) break;
-      options.onBegin(one.name);
+      options.onBegin(listedCase.name);
       let outcome: Outcome;
       try {
         if (hangs < hangsMax) {
           server ??= (await startServer(options)).child;
-          outcome = await ask(server, one.name, options.deadlineMs);
+          outcome = await runCaseInChild(server, listedCase.name, options.deadlineMs);
         } else
           outcome = {
             outcome: "not-applicable",
@@ -75,11 +75,11 @@ export async function superviseConformance(options: SuperviseOptions): Promise<S
         if (error instanceof HangFailure) hangs++;
         outcome = { outcome: "failed", message: error.message };
       }
-      const result = { ...one, ...outcome };
+      const result = { ...listedCase, ...outcome };
       results.push(result);
       options.onResult(result);
     }
-    return { facts, results, partial: results.length < cases.length };
+    return { info, results, partial: results.length < cases.length };
   } finally {
     options.signal.removeEventListener("abort", stop);
     await server?.kill();
@@ -88,30 +88,36 @@ export async function superviseConformance(options: SuperviseOptions): Promise<S
 
 async function startServer(
   options: SuperviseOptions,
-): Promise<{ child: Child; facts: SubjectFacts; cases: readonly ListedCase[] }> {
+): Promise<{ child: Child; info: SubjectInfo; cases: readonly ListedCase[] }> {
   const { specifier, tempDir, seed, deadlineMs } = options;
-  const child = launch({ task: "cases", specifier, tempDir, seed }, tempDir);
+  const child = launchChild({ task: "cases", specifier, tempDir, seed }, tempDir);
   let line: ServerLine;
   try {
-    line = parse(await child.nextLine(deadlineMs));
+    line = parseServerLine(await child.nextLine(deadlineMs));
   } catch (cause) {
     await child.kill();
     if (!(cause instanceof ConformanceFailure)) throw cause;
-    throw unavailable(specifier, cause.message);
+    throw createUnavailableError(specifier, cause.message);
   }
-  if (line.kind === "loaded") return { child, facts: line.facts, cases: line.cases };
+  if (line.kind === "loaded") return { child, info: line.facts, cases: line.cases };
   await child.kill();
-  if (!("message" in line)) throw unavailable(specifier, line.kind);
+  if (!("message" in line)) throw createUnavailableError(specifier, line.kind);
   const details =
-    line.position === undefined ? {} : { cause: errorAt(line.position, line.message) };
+    line.position === undefined
+      ? {}
+      : { cause: createErrorAtPosition(line.position, line.message) };
   if (line.kind === "unusable" && line.code !== undefined) {
     throw new EngineError(line.code as EngineErrorCode, line.message, details);
   }
-  throw unavailable(specifier, line.message, details);
+  throw createUnavailableError(specifier, line.message, details);
 }
 
-function unavailable(specifier: string, why: string, details: { cause?: Error } = {}): EngineError {
-  const message = `cannot load engine ${specifier}: ${why}`;
+function createUnavailableError(
+  specifier: string,
+  reason: string,
+  details: { cause?: Error } = {},
+): EngineError {
+  const message = `cannot load engine ${specifier}: ${reason}`;
   return new EngineError("ENGINE_UNAVAILABLE", message, details);
 }
 
@@ -119,7 +125,7 @@ function unavailable(specifier: string, why: string, details: { cause?: Error } 
  * Recreates an error from the child process. Its source position precedes the message in `stack`,
  * as Node prints it.
  */
-function errorAt(position: string, message: string): Error {
+function createErrorAtPosition(position: string, message: string): Error {
   return Object.assign(new Error(message), { stack: `${position}\n${message}` });
 }
 
@@ -127,12 +133,12 @@ function errorAt(position: string, message: string): Error {
  * Runs one case in the child process. Throws ConformanceFailure if the process does not return an
  * outcome.
  */
-async function ask(server: Child, name: string, deadlineMs: number): Promise<Outcome> {
-  server.tell(name);
-  let line = parse(await server.nextLine(deadlineMs));
+async function runCaseInChild(server: Child, name: string, deadlineMs: number): Promise<Outcome> {
+  server.send(name);
+  let line = parseServerLine(await server.nextLine(deadlineMs));
   if (line.kind === "finished") {
-    server.tell("go on"); // The child waits for this before it sends the result.
-    line = parse(await server.nextLine(deadlineMs));
+    server.send("go on"); // The child waits for this before it sends the result.
+    line = parseServerLine(await server.nextLine(deadlineMs));
   }
   if (line.kind === "result") return line.outcome;
   throw new ConformanceFailure(
@@ -142,6 +148,6 @@ async function ask(server: Child, name: string, deadlineMs: number): Promise<Out
   );
 }
 
-function parse(line: string): ServerLine {
+function parseServerLine(line: string): ServerLine {
   return JSON.parse(line) as ServerLine;
 }

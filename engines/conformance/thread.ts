@@ -6,10 +6,10 @@ import { parentPort, workerData } from "node:worker_threads";
 import { WriteBatch } from "../batch.ts";
 import type { Engine, EngineHandle, Snapshot } from "../engine.ts";
 import { loadEngine } from "../registry.ts";
-import { turn } from "../storage/machine.ts";
+import { yieldToEventLoop } from "../storage/machine.ts";
 import { encodeText } from "./bytes.ts";
-import { describeError, engineErrorCode } from "./expect.ts";
-import { answerToOwnName } from "./own-name.ts";
+import { describeError, getEngineErrorCode } from "./expect.ts";
+import { registerSelfImports } from "./self-imports.ts";
 
 export interface ThreadData {
   readonly specifier: string;
@@ -18,7 +18,7 @@ export interface ThreadData {
   readonly stop: Int32Array<SharedArrayBuffer>;
 }
 
-export type ThreadOrder =
+export type EngineThreadRequest =
   | { readonly kind: "get"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
   | { readonly kind: "batch"; readonly keys: readonly string[]; readonly value: string }
@@ -29,70 +29,75 @@ export type ThreadOrder =
   | { readonly kind: "watch"; readonly keys: readonly [string, string] }
   /** Writes increasing numbers to the key until stopped. */
   | { readonly kind: "write"; readonly key: string }
-  /** `snapshot` opens a snapshot, and `past` reads a key from that snapshot. */
+  /** `snapshot` opens a snapshot, and `openSnapshot` reads a key from that snapshot. */
   | { readonly kind: "snapshot" }
   | { readonly kind: "past"; readonly key: string }
   | { readonly kind: "close" };
 
 /** The result of a request as a string, or the code of its error. */
-export type ThreadAnswer = { readonly text: string | undefined } | { readonly code: string };
+export type EngineThreadResponse =
+  | { readonly text: string | undefined }
+  | { readonly code: string };
 
 const port = parentPort;
 assert(port !== null, "this file must run as a worker thread");
 const { specifier, handle, stop } = workerData as ThreadData;
 
-answerToOwnName();
+registerSelfImports();
 const engine = await (await loadEngine(specifier)).attach!(handle);
-port.on("message", async (order: ThreadOrder) => {
-  let answer: ThreadAnswer;
+port.on("message", async (request: EngineThreadRequest) => {
+  let response: EngineThreadResponse;
   try {
-    answer = { text: await follow(engine, order) };
+    response = { text: await execute(engine, request) };
   } catch (error) {
-    answer = { code: engineErrorCode(error) ?? describeError(error) };
+    response = { code: getEngineErrorCode(error) ?? describeError(error) };
   }
-  port.postMessage(answer);
-  if (order.kind === "close") port.close();
+  port.postMessage(response);
+  if (request.kind === "close") port.close();
 });
-port.postMessage({ text: "open" } satisfies ThreadAnswer);
+port.postMessage({ text: "open" } satisfies EngineThreadResponse);
 
-async function follow(attached: Engine, order: ThreadOrder): Promise<string | undefined> {
-  switch (order.kind) {
+async function execute(
+  attached: Engine,
+  request: EngineThreadRequest,
+): Promise<string | undefined> {
+  switch (request.kind) {
     case "get":
-      return read(attached, order.key);
+      return read(attached, request.key);
     case "put":
-      await attached.put(encodeText(order.key), encodeText(order.value));
+      await attached.put(encodeText(request.key), encodeText(request.value));
       return undefined;
     case "batch": {
       const batch = new WriteBatch();
-      for (const key of order.keys) batch.put(encodeText(key), encodeText(order.value));
+      for (const key of request.keys) batch.put(encodeText(key), encodeText(request.value));
       await attached.batch(batch);
       return undefined;
     }
     case "watch":
-      return watch(attached, order.keys);
+      return watch(attached, request.keys);
     case "write": {
       let written = 0;
       while (Atomics.load(stop, 0) === 0) {
-        await attached.put(encodeText(order.key), encodeText(String(++written)));
-        if (written === 1) port!.postMessage({ text: "writing" } satisfies ThreadAnswer);
+        await attached.put(encodeText(request.key), encodeText(String(++written)));
+        if (written === 1) port!.postMessage({ text: "writing" } satisfies EngineThreadResponse);
         // Yield regularly: closing the engine in the main thread waits for the current event-loop
         // tick of this thread to end.
-        if (written % 16 === 0) await turn();
+        if (written % 16 === 0) await yieldToEventLoop();
       }
       return String(written);
     }
     case "snapshot":
-      past = attached.snapshot();
-      return read(attached, "key", past);
+      openSnapshot = attached.snapshot();
+      return read(attached, "key", openSnapshot);
     case "past":
-      return read(attached, order.key, past);
+      return read(attached, request.key, openSnapshot);
     case "close":
       await attached.close();
       return undefined;
   }
 }
 
-let past: Snapshot | undefined;
+let openSnapshot: Snapshot | undefined;
 
 async function read(
   attached: Engine,
@@ -118,19 +123,19 @@ async function watch(
     const b = Number(await read(attached, second));
     if (b < a) return `read ${first} = ${a}, and then the older value ${second} = ${b}`;
     const both = await attached.getMany([encodeText(first), encodeText(second)]);
-    const [one, other] = both.map((value) => Buffer.from(value!).toString());
-    if (one !== other)
+    const [firstValue, secondValue] = both.map((value) => Buffer.from(value!).toString());
+    if (firstValue !== secondValue)
       return (
-        `getMany returned different values, ${one} and ${other}, ` +
+        `getMany returned different values, ${firstValue} and ${secondValue}, ` +
         "for two keys written in one batch"
       );
     if (a < last) return `${first} went backwards from ${last} to ${a}`;
     if (a > last) changes++;
     last = a;
-    if (reads === 0) port!.postMessage({ text: "watching" } satisfies ThreadAnswer);
+    if (reads === 0) port!.postMessage({ text: "watching" } satisfies EngineThreadResponse);
     // A read is only guaranteed to see writes acknowledged before the current event-loop tick (rule
     // R9 in engines/engine.ts), so yield regularly.
-    if (reads % 16 === 0) await turn();
+    if (reads % 16 === 0) await yieldToEventLoop();
   }
   return `ok ${changes}, then ${await read(attached, second)}`;
 }

@@ -4,24 +4,24 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { WriteBatch } from "../batch.ts";
 import type { Engine } from "../engine.ts";
-import { turn } from "../storage/machine.ts";
-import { workerEntry } from "../threads/worker-entry.ts";
+import { yieldToEventLoop } from "../storage/machine.ts";
+import { createWorkerEntry } from "../threads/worker-entry.ts";
 import { encodeText } from "./bytes.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";
 import { expect, expectBytes, expectCode } from "./expect.ts";
-import type { ThreadAnswer, ThreadData, ThreadOrder } from "./thread.ts";
+import type { EngineThreadRequest, EngineThreadResponse, ThreadData } from "./thread.ts";
 
-const THREAD = workerEntry(
+const WORKER_ENTRY = createWorkerEntry(
   new URL(import.meta.url.endsWith(".ts") ? "./thread.ts" : "./thread.js", import.meta.url),
 );
 
 /** The number of batches that are written while another thread reads. */
 const BATCHES = 2000;
 
-class OtherThread {
+class AttachedThread {
   readonly #worker: Worker;
   readonly #stop = new Int32Array(new SharedArrayBuffer(4));
-  readonly #answers: ThreadAnswer[] = [];
+  readonly #responses: EngineThreadResponse[] = [];
   #wake = () => {};
 
   private constructor(context: CaseContext, engine: Engine) {
@@ -30,43 +30,43 @@ class OtherThread {
     const workerData: ThreadData = { specifier: specifier!, handle, stop: this.#stop };
     // Without `trackUnmanagedFds: false`, Node would close the worker's files when it exits,
     // although other threads still read them.
-    this.#worker = new Worker(THREAD, { workerData, trackUnmanagedFds: false });
-    const hear = (answer: ThreadAnswer) => {
-      this.#answers.push(answer);
+    this.#worker = new Worker(WORKER_ENTRY, { workerData, trackUnmanagedFds: false });
+    const onResponse = (response: EngineThreadResponse) => {
+      this.#responses.push(response);
       this.#wake();
     };
-    this.#worker.on("message", hear);
-    this.#worker.on("error", (error: Error) => hear({ code: error.message }));
+    this.#worker.on("message", onResponse);
+    this.#worker.on("error", (error: Error) => onResponse({ code: error.message }));
     context.onFinish(() => void this.#worker.terminate());
   }
 
-  static async on(context: CaseContext, engine: Engine): Promise<OtherThread> {
-    const thread = new OtherThread(context, engine);
+  static async attach(context: CaseContext, engine: Engine): Promise<AttachedThread> {
+    const thread = new AttachedThread(context, engine);
     expect(
-      (await thread.answer()) === "open",
+      (await thread.receive()) === "open",
       () => "the worker thread could not attach to the engine",
     );
     return thread;
   }
 
-  tell(order: ThreadOrder): void {
-    this.#worker.postMessage(order);
+  send(request: EngineThreadRequest): void {
+    this.#worker.postMessage(request);
   }
 
   /** Waits for the next response, and returns its text or its error code. */
-  async answer(): Promise<string | undefined> {
-    while (this.#answers.length === 0) {
+  async receive(): Promise<string | undefined> {
+    while (this.#responses.length === 0) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    const answer = this.#answers.shift()!;
-    return "code" in answer ? answer.code : answer.text;
+    const response = this.#responses.shift()!;
+    return "code" in response ? response.code : response.text;
   }
 
-  ask(order: ThreadOrder): Promise<string | undefined> {
-    this.tell(order);
-    return this.answer();
+  request(request: EngineThreadRequest): Promise<string | undefined> {
+    this.send(request);
+    return this.receive();
   }
 
   stop(): void {
@@ -74,14 +74,14 @@ class OtherThread {
   }
 
   /** Terminates the thread immediately, even in the middle of an operation. */
-  async end(): Promise<void> {
+  async terminate(): Promise<void> {
     await this.#worker.terminate();
   }
 
   async close(): Promise<void> {
-    const gone = once(this.#worker, "exit");
-    await this.ask({ kind: "close" });
-    await gone;
+    const exited = once(this.#worker, "exit");
+    await this.request({ kind: "close" });
+    await exited;
   }
 }
 
@@ -104,23 +104,26 @@ export const threadsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       await putText(engine, "before", "1");
-      const thread = await OtherThread.on(context, engine);
+      const thread = await AttachedThread.attach(context, engine);
       expect(
-        (await thread.ask({ kind: "get", key: "before" })) === "1",
+        (await thread.request({ kind: "get", key: "before" })) === "1",
         () => "the worker thread does not see a write made before it attached",
       );
       for (let i = 0; i < 100; i++) {
         await putText(engine, "here", `${i}`);
-        const there = await thread.ask({ kind: "get", key: "here" });
-        expect(there === `${i}`, () => `the worker thread read ${there} after ${i} was written`);
-        await thread.ask({ kind: "put", key: "there", value: `${i}` });
+        const workerValue = await thread.request({ kind: "get", key: "here" });
+        expect(
+          workerValue === `${i}`,
+          () => `the worker thread read ${workerValue} after ${i} was written`,
+        );
+        await thread.request({ kind: "put", key: "there", value: `${i}` });
         expectBytes(
           await engine.get(encodeText("there")),
           encodeText(`${i}`),
           "a put by the worker thread",
         );
       }
-      await thread.ask({ kind: "batch", keys: ["x", "y"], value: "both" });
+      await thread.request({ kind: "batch", keys: ["x", "y"], value: "both" });
       expectBytes(
         await engine.get(encodeText("y")),
         encodeText("both"),
@@ -142,16 +145,16 @@ export const threadsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       await putBoth(engine, 0);
-      const thread = await OtherThread.on(context, engine);
-      await thread.ask({ kind: "watch", keys: ["a", "b"] });
+      const thread = await AttachedThread.attach(context, engine);
+      await thread.request({ kind: "watch", keys: ["a", "b"] });
       for (let n = 1; n <= BATCHES; n++) {
         await putBoth(engine, n);
-        if (n % 10 === 0) await turn();
+        if (n % 10 === 0) await yieldToEventLoop();
       }
       thread.stop();
-      const seen = await thread.answer();
-      const isFine = /^ok \d+, then (\d+)$/.exec(seen ?? "")?.[1] === String(BATCHES);
-      expect(isFine, () => `reading concurrently with ${BATCHES} batches: ${seen}`);
+      const seen = await thread.receive();
+      const isConsistent = /^ok \d+, then (\d+)$/.exec(seen ?? "")?.[1] === String(BATCHES);
+      expect(isConsistent, () => `reading concurrently with ${BATCHES} batches: ${seen}`);
       await thread.close();
     },
   },
@@ -162,14 +165,14 @@ export const threadsCases: readonly ConformanceCase[] = [
     async run(context) {
       const engine = await context.open();
       await putText(engine, "key", "old");
-      const thread = await OtherThread.on(context, engine);
-      await thread.ask({ kind: "snapshot" });
+      const thread = await AttachedThread.attach(context, engine);
+      await thread.request({ kind: "snapshot" });
       await putText(engine, "key", "new");
-      await thread.ask({ kind: "put", key: "key", value: "newer" });
-      const past = await thread.ask({ kind: "past", key: "key" });
+      await thread.request({ kind: "put", key: "key", value: "newer" });
+      const snapshotValue = await thread.request({ kind: "past", key: "key" });
       expect(
-        past === "old",
-        () => `the snapshot returned ${past} instead of "old" after later writes`,
+        snapshotValue === "old",
+        () => `the snapshot returned ${snapshotValue} instead of "old" after later writes`,
       );
       await thread.close();
     },
@@ -183,17 +186,17 @@ export const threadsCases: readonly ConformanceCase[] = [
       const engine = await context.open(dir);
       await putBoth(engine, 0);
       for (let round = 0; round < 4; round++) {
-        const reader = await OtherThread.on(context, engine);
-        const writer = await OtherThread.on(context, engine);
-        await reader.ask({ kind: "watch", keys: ["a", "b"] });
-        await writer.ask({ kind: "write", key: "c" });
-        await Promise.all([reader.end(), writer.end()]);
+        const reader = await AttachedThread.attach(context, engine);
+        const writer = await AttachedThread.attach(context, engine);
+        await reader.request({ kind: "watch", keys: ["a", "b"] });
+        await writer.request({ kind: "write", key: "c" });
+        await Promise.all([reader.terminate(), writer.terminate()]);
         await putBoth(engine, round);
         expectBytes(await engine.get(encodeText("a")), encodeText(`${round}`), `round ${round}`);
       }
       await engine.close();
-      const again = await context.open(dir);
-      expectBytes(await again.get(encodeText("a")), encodeText("3"), "after reopening");
+      const reopened = await context.open(dir);
+      expectBytes(await reopened.get(encodeText("a")), encodeText("3"), "after reopening");
     },
   },
   {
@@ -202,25 +205,25 @@ export const threadsCases: readonly ConformanceCase[] = [
     needs: ["threads"],
     async run(context) {
       const engine = await context.open();
-      const thread = await OtherThread.on(context, engine);
-      await thread.ask({ kind: "put", key: "a", value: "1" });
-      const writer = await OtherThread.on(context, engine);
-      await writer.ask({ kind: "write", key: "b" });
+      const thread = await AttachedThread.attach(context, engine);
+      await thread.request({ kind: "put", key: "a", value: "1" });
+      const writer = await AttachedThread.attach(context, engine);
+      await writer.request({ kind: "write", key: "b" });
       const handle = engine.share!();
       await engine.close();
-      const written = await writer.answer();
+      const written = await writer.receive();
       expect(
         written === "ENGINE_CLOSED",
         () => `expected ENGINE_CLOSED for a thread that was writing during close, got ${written}`,
       );
-      for (const order of [
+      for (const request of [
         { kind: "get", key: "a" },
         { kind: "put", key: "a", value: "2" },
       ] as const) {
-        const answer = await thread.ask(order);
+        const response = await thread.request(request);
         expect(
-          answer === "ENGINE_CLOSED",
-          () => `expected ENGINE_CLOSED for ${order.kind} after close, got ${answer}`,
+          response === "ENGINE_CLOSED",
+          () => `expected ENGINE_CLOSED for ${request.kind} after close, got ${response}`,
         );
       }
       await expectCode(

@@ -19,7 +19,7 @@ import assert from "node:assert";
 import { EngineError, ioError } from "../errors.ts";
 import type { OrderedIndex } from "../storage/ordered-index.ts";
 import { recordBytes } from "../storage/record.ts";
-import { type MergedStore, MergeOutput, MergeSync } from "./merge-output.ts";
+import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
 import type { RunReader } from "./record-reader.ts";
 import type { Segment } from "./segments.ts";
 
@@ -29,13 +29,13 @@ const STEP_MOVES = 4096;
 /** A selected record takes four 32-bit words: key id, segment slot, offset and value length. */
 const PICK_WORDS = 4;
 
-export interface CompactionParts {
-  readonly store: MergedStore;
+export interface HashLogCompactionDeps {
+  readonly store: MergeContext;
   readonly order: OrderedIndex;
   readonly reader: RunReader;
   readonly segmentSizeBytes: number;
   /** The id of the EngineEvent that reports this compaction. */
-  readonly event: number;
+  readonly eventId: number;
   /** Throws when the engine is closed. */
   readonly assertOpen: () => void;
 }
@@ -45,51 +45,51 @@ export interface CompactionParts {
  * EngineError, no record is lost, and the records that were already moved stay at their new
  * location.
  */
-export async function compactInOrder(parts: CompactionParts): Promise<void> {
-  const { store, order, reader, event } = parts;
+export async function compactInOrder(deps: HashLogCompactionDeps): Promise<void> {
+  const { store, order, reader, eventId } = deps;
   if (isInOrder(store, order)) return;
   const { onEvent } = store.options;
-  onEvent({ kind: "merge", phase: "begin", id: event, detail: "all segments, in key order" });
+  onEvent({ kind: "merge", phase: "begin", id: eventId, detail: "all segments, in key order" });
   let bytes = 0;
   try {
-    bytes = await rewrite(parts);
+    bytes = await rewrite(deps);
   } finally {
     store.count(reader.bytesRead, 0);
-    onEvent({ kind: "merge", phase: "end", id: event, bytes: bytes + reader.bytesRead });
+    onEvent({ kind: "merge", phase: "end", id: eventId, bytes: bytes + reader.bytesRead });
   }
 }
 
 /** Returns the number of bytes written. */
-async function rewrite(parts: CompactionParts): Promise<number> {
-  const { store } = parts;
+async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
+  const { store } = deps;
   const { table, active } = store;
   const victims = table.listed.filter((segment) => segment !== active());
-  const walk = new Walk(parts, victims);
+  const copier = new KeyOrderCopier(deps, victims);
   let output: MergeOutput | undefined;
   let bytes = 0;
-  const pause = pauser(store);
+  const yieldToEventLoop = createYielder(store);
   try {
-    while (walk.pick()) {
-      output = walk.copy(output);
-      if (output !== undefined && output.endOffset >= parts.segmentSizeBytes) {
-        await finishOutput(parts, output, victims);
+    while (copier.pick()) {
+      output = copier.copy(output);
+      if (output !== undefined && output.endOffset >= deps.segmentSizeBytes) {
+        await finishOutput(deps, output, victims);
         bytes += output.bytesWritten;
         output = undefined;
       }
-      await pause();
-      parts.assertOpen();
+      await yieldToEventLoop();
+      deps.assertOpen();
     }
     if (output !== undefined) {
-      await finishOutput(parts, output, victims);
+      await finishOutput(deps, output, victims);
       bytes += output.bytesWritten;
     }
     output = undefined;
-    settle(store);
+    resolvePendingWrites(store);
     dropVictims(store, victims);
   } catch (error) {
     const failure = ioError(error, "cannot compact");
-    const isUnknown = failure instanceof EngineError && failure.code === "ENGINE_READ_ONLY";
-    if (output !== undefined && !output.isListed && !isUnknown) output.discard();
+    const isManifestUnknown = failure instanceof EngineError && failure.code === "ENGINE_READ_ONLY";
+    if (output !== undefined && !output.isListed && !isManifestUnknown) output.discard();
     throw failure;
   }
   for (const { file } of victims) await store.writer.forget(file);
@@ -99,17 +99,17 @@ async function rewrite(parts: CompactionParts): Promise<number> {
 }
 
 /** Whether there are no dead bytes, and records are in key order. */
-function isInOrder(store: MergedStore, order: OrderedIndex): boolean {
+function isInOrder(store: MergeContext, order: OrderedIndex): boolean {
   const { table, versions } = store;
   const { entries } = versions.index;
   for (const segment of table.listed) {
     if (segment.deadPutBytes > 0 || segment.tombstoneBytes > 0) return false;
   }
-  const place = order.first();
+  const position = order.first();
   const seen = new Set<number>();
   let slot = 0;
   let offset = 0;
-  for (let id = order.forward(place); id !== 0; id = order.forward(place)) {
+  for (let id = order.forward(position); id !== 0; id = order.forward(position)) {
     const next = entries.a(id);
     if (next === 0) continue;
     if (next !== slot) {
@@ -123,39 +123,39 @@ function isInOrder(store: MergedStore, order: OrderedIndex): boolean {
 }
 
 /** Implements step 2: visits the keys in order, even if other keys are inserted meanwhile. */
-class Walk {
-  readonly #parts: CompactionParts;
-  readonly #isVictim = new Set<number>();
+class KeyOrderCopier {
+  readonly #deps: HashLogCompactionDeps;
+  readonly #victimSlots = new Set<number>();
   readonly #picks = new Uint32Array(STEP_KEYS * PICK_WORDS);
   #count = 0;
-  #place;
+  #position;
   #changesSeen: number;
   #lastId = 0;
 
-  constructor(parts: CompactionParts, victims: readonly Segment[]) {
-    this.#parts = parts;
-    for (const { slot } of victims) this.#isVictim.add(slot);
-    this.#place = parts.order.first();
-    this.#changesSeen = parts.order.changes;
+  constructor(deps: HashLogCompactionDeps, victims: readonly Segment[]) {
+    this.#deps = deps;
+    for (const { slot } of victims) this.#victimSlots.add(slot);
+    this.#position = deps.order.first();
+    this.#changesSeen = deps.order.changes;
   }
 
   /** Selects the next records that are stored in victims. Returns false after the last key. */
   pick(): boolean {
-    const { store, order } = this.#parts;
-    settle(store);
+    const { store, order } = this.#deps;
+    resolvePendingWrites(store);
     const { entries } = store.versions.index;
     if (order.changes !== this.#changesSeen) {
       this.#changesSeen = order.changes;
-      this.#place = order.first();
-      if (this.#lastId !== 0) this.#place = order.seek(entries.keyView(this.#lastId), true);
+      this.#position = order.first();
+      if (this.#lastId !== 0) this.#position = order.seek(entries.keyView(this.#lastId), true);
     }
     this.#count = 0;
     let bytes = 0;
     for (let seen = 0; seen < STEP_KEYS && bytes < STEP_BYTES; seen++) {
-      const id = order.forward(this.#place);
+      const id = order.forward(this.#position);
       if (id === 0) return this.#count > 0;
       this.#lastId = id;
-      if (!this.#isVictim.has(entries.a(id))) continue;
+      if (!this.#victimSlots.has(entries.a(id))) continue;
       const at = this.#count++ * PICK_WORDS;
       this.#picks[at] = id;
       this.#picks[at + 1] = entries.a(id);
@@ -168,7 +168,7 @@ class Walk {
 
   /** Copies the selected records, if any, to the given output or to a new one. */
   copy(given: MergeOutput | undefined): MergeOutput | undefined {
-    const { store, reader } = this.#parts;
+    const { store, reader } = this.#deps;
     if (this.#count === 0) return given;
     const output = given ?? new MergeOutput(store);
     try {
@@ -177,8 +177,8 @@ class Walk {
       for (let i = 0; i < this.#count; i++) {
         const id = this.#picks[i * 4]!;
         const length = recordBytes(entries.keyLength(id), this.#picks[i * 4 + 3]!);
-        const to = output.append(reader.buffer, reader.ats[i]!, length);
-        output.noteMove(id, this.#picks[i * 4 + 1]!, this.#picks[i * 4 + 2]!, to);
+        const to = output.append(reader.buffer, reader.recordOffsets[i]!, length);
+        output.recordMove(id, this.#picks[i * 4 + 1]!, this.#picks[i * 4 + 2]!, to);
       }
     } catch (error) {
       if (given === undefined) output.discard();
@@ -189,14 +189,14 @@ class Walk {
 }
 
 /** Completes pending writes, or rolls them back, before a step (I1). */
-function settle({ versions, writer }: MergedStore): void {
+function resolvePendingWrites({ versions, writer }: MergeContext): void {
   if (versions.hasUndo) writer.writeAll();
   assert(!versions.hasUndo, "I1: a write can still be rolled back");
 }
 
 /** Step 3: syncs one output, adds it to the manifest, and updates the index. */
 async function finishOutput(
-  { store, assertOpen }: CompactionParts,
+  { store, assertOpen }: HashLogCompactionDeps,
   output: MergeOutput,
   victims: readonly Segment[],
 ): Promise<void> {
@@ -210,28 +210,28 @@ async function finishOutput(
   if (sync.failure !== undefined) throw sync.failure;
   assertOpen();
   store.changeManifest(() => store.table.replace([], [output.segment]));
-  output.listed();
+  output.markListed();
   store.count(0, output.bytesWritten);
-  const pause = pauser(store);
+  const yieldToEventLoop = createYielder(store);
   while (output.movesLeft > 0) {
-    settle(store);
-    output.move(store.versions, STEP_MOVES);
-    await pause();
+    resolvePendingWrites(store);
+    output.applyMoves(store.versions, STEP_MOVES);
+    await yieldToEventLoop();
   }
 }
 
 /** Step 4: removes all victims from the manifest. */
-function dropVictims(store: MergedStore, victims: readonly Segment[]): void {
+function dropVictims(store: MergeContext, victims: readonly Segment[]): void {
   for (const victim of victims) {
     assert(victim.liveBytes === 0, "a compacted segment still has live records");
   }
   if (victims.length === 0) return;
   store.changeManifest(() => store.table.replace(victims, []));
-  store.dropped(victims);
+  store.onDropped(victims);
 }
 
 /** Returns a function that yields to the event loop, by means of an asynchronous one-byte read. */
-function pauser(store: MergedStore): () => Promise<unknown> {
+function createYielder(store: MergeContext): () => Promise<unknown> {
   const byte = new Uint8Array(1);
   return () => store.active().file.read(byte, 0, 1, 0);
 }

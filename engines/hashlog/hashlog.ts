@@ -29,7 +29,7 @@ import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log-file.ts";
-import { attachToLog, type FileNews } from "../storage/log-reader.ts";
+import { attachToLog, type FileSlotUpdate } from "../storage/log-reader.ts";
 import { LoggedEngine } from "../storage/logged-engine.ts";
 import {
   LOGGED_CAPABILITIES,
@@ -37,18 +37,18 @@ import {
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
-import type { TailNews } from "../storage/tail-parts.ts";
+import type { TailUpdate } from "../storage/tail-parts.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { compactInOrder } from "./compaction.ts";
-import { HintKeeper } from "./hint-keeper.ts";
-import { HotTail, hotTailOptions } from "./hot-tail.ts";
+import { HintFileManager } from "./hint-file-manager.ts";
+import { createHotTailOptions, HotTail } from "./hot-tail.ts";
 import { writeLiveFile } from "./live-file.ts";
-import type { MergedStore } from "./merge-output.ts";
-import { segmentLimitBytes } from "./merge-policy.ts";
-import { type HashLogSettings, Merger, PAYMENT_BYTES } from "./merger.ts";
+import type { MergeContext } from "./merge-output.ts";
+import { computeSegmentLimitBytes } from "./merge-policy.ts";
+import { type HashLogSettings, MERGE_INTERVAL_BYTES, Merger } from "./merger.ts";
 import { RecordReader } from "./record-reader.ts";
 import { recoverSegments } from "./recovery.ts";
-import { HASHLOG_IDENTITY, type Segment, SegmentTable, segmentName } from "./segments.ts";
+import { formatSegmentName, HASHLOG_IDENTITY, type Segment, SegmentTable } from "./segments.ts";
 import { HASHLOG_PROFILES, HASHLOG_SETTINGS } from "./settings.ts";
 
 const CAPABILITIES: Capabilities = { ...LOGGED_CAPABILITIES, compactsOnWrites: true };
@@ -93,9 +93,9 @@ class HashLog extends LoggedEngine {
   override readonly supports = CAPABILITIES;
   readonly #settings: HashLogSettings;
   readonly #segments: SegmentTable;
-  readonly #hints: HintKeeper;
+  readonly #hints: HintFileManager;
   readonly #merger: Merger;
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #tail: HotTail;
   readonly #reader: RecordReader;
   readonly #recovery: Record<string, number | string | boolean>;
@@ -103,25 +103,25 @@ class HashLog extends LoggedEngine {
   /** The size at which a new active segment is started. */
   #limitBytes: number;
   /** Bytes written since the last merge step. */
-  #unpaidBytes = 0;
+  #bytesSinceMergeStep = 0;
   #compacting: Promise<void> | undefined;
   readonly #merged = { bytesRead: 0, bytesWritten: 0 };
 
   constructor(options: EngineOptions, settings: HashLogSettings, lock: FolderLock) {
-    const tailOptions = hotTailOptions(options, () => this.#tail);
+    const tailOptions = createHotTailOptions(options, () => this.#tail);
     super(options, lock, tailOptions);
     this.#settings = settings;
-    const found = recoverSegments(options, this.versions.index);
-    const table = new SegmentTable(options, found.segments);
+    const recovered = recoverSegments(options, this.versions.index);
+    const table = new SegmentTable(options, recovered.segments);
     this.#segments = table;
     this.versions.onNoSnapshots = () => table.dropRetired();
     table.onRemoved = (id) => this.#tail.cache.drop(id);
     table.onSlot = (slot, id) => {
-      this.tellFile(slot, id === undefined ? undefined : { id, name: segmentName(id) });
+      this.publishFile(slot, id === undefined ? undefined : { id, name: formatSegmentName(id) });
     };
     this.#tail = new HotTail(options, this.writer, this.versions);
     this.#reader = new RecordReader(table, this.writer, this.versions, this.#tail.cache);
-    this.#hints = new HintKeeper(options, (error) => this.writer.stop(error));
+    this.#hints = new HintFileManager(options, (error) => this.writer.stop(error));
     this.#store = {
       options,
       versions: this.versions,
@@ -134,16 +134,16 @@ class HashLog extends LoggedEngine {
         this.#merged.bytesRead += read;
         this.#merged.bytesWritten += written;
       },
-      written: (id, start, used, buffer) => {
+      onWritten: (id, start, used, buffer) => {
         this.#tail.cache.keepMerged(id, start, used, buffer);
       },
-      dropped: (victims) => this.#hints.drop(victims),
+      onDropped: (victims) => this.#hints.drop(victims),
     };
-    this.#merger = new Merger(this.#store, settings, () => this.#storeBytes());
-    ({ sequence: this.sequence, keys: this.keyCount, facts: this.#recovery } = found);
-    this.#limitBytes = segmentLimitBytes(table.liveBytes, settings.segmentSizeBytes);
+    this.#merger = new Merger(this.#store, settings, () => this.#computeStoreBytes());
+    ({ sequence: this.sequence, keys: this.keyCount, info: this.#recovery } = recovered);
+    this.#limitBytes = computeSegmentLimitBytes(table.liveBytes, settings.segmentSizeBytes);
     try {
-      this.#active = this.#openActive(found.lastDurability);
+      this.#active = this.#openActive(recovered.lastDurability);
     } catch (error) {
       table.closeFiles();
       throw error;
@@ -157,8 +157,8 @@ class HashLog extends LoggedEngine {
    */
   #openActive(lastDurability: Durability | undefined): Segment {
     const last = this.#segments.listed.at(-1);
-    const isRoomy = last !== undefined && last.sizeBytes * 2 < this.#limitBytes;
-    if (last === undefined || !isRoomy || lastDurability !== this.durability) {
+    const hasSpace = last !== undefined && last.sizeBytes * 2 < this.#limitBytes;
+    if (last === undefined || !hasSpace || lastDurability !== this.durability) {
       const next = this.#segments.append(this.sequence + 1);
       this.#hints.begin(next);
       return next;
@@ -170,20 +170,20 @@ class HashLog extends LoggedEngine {
     return last;
   }
 
-  protected describeFiles(tell: (news: FileNews | TailNews) => void): void {
+  protected publishFiles(notify: (update: FileSlotUpdate | TailUpdate) => void): void {
     for (const { slot, id } of this.#segments.all) {
-      tell({ kind: "file", slot, file: { id, name: segmentName(id) } });
+      notify({ kind: "file", slot, file: { id, name: formatSegmentName(id) } });
     }
-    this.#tail.cache.describe(tell);
+    this.#tail.cache.describe(notify);
   }
 
-  protected override shareTail(tell: (news: TailNews) => void): void {
-    this.#tail.cache.share(tell);
+  protected override shareTail(notify: (update: TailUpdate) => void): void {
+    this.#tail.cache.share(notify);
   }
 
   protected roll(length: number): void {
-    this.#unpaidBytes += length;
-    if (this.#unpaidBytes >= PAYMENT_BYTES) this.#pay();
+    this.#bytesSinceMergeStep += length;
+    if (this.#bytesSinceMergeStep >= MERGE_INTERVAL_BYTES) this.#runMergeSteps();
     const end = this.writer.endOffset;
     if (end + length + RECORD_HEADER_BYTES <= this.#limitBytes || end === LOG_HEADER_BYTES) return;
     this.#startSegment();
@@ -213,20 +213,20 @@ class HashLog extends LoggedEngine {
     return this.#tail.replace(id, value, this.sequence + 1, this.#active.slot);
   }
 
-  protected forget(id: number, a: number, b: number, c: number): void {
+  protected releaseValue(id: number, a: number, b: number, c: number): void {
     const segment = this.#segments.at(a);
     const length = recordBytes(this.versions.index.entries.keyLength(id), c);
-    const isThere = segment !== this.#active || b < this.writer.endOffset;
-    this.#segments.addDead(segment, length, isThere);
+    const isInFile = segment !== this.#active || b < this.writer.endOffset;
+    this.#segments.addDead(segment, length, isInFile);
   }
 
-  protected remember(id: number, a: number, _b: number, c: number): void {
+  protected restoreValue(id: number, a: number, _b: number, c: number): void {
     const length = recordBytes(this.versions.index.entries.keyLength(id), c);
     this.#segments.addRevived(this.#segments.at(a), length);
   }
 
   protected readValue(id: number, a: number, b: number, c: number): Uint8Array {
-    return this.#reader.value(id, a, b, c);
+    return this.#reader.readValue(id, a, b, c);
   }
 
   /** Used only for keys-only scans; scans with values use a batch reader. */
@@ -238,7 +238,7 @@ class HashLog extends LoggedEngine {
     this.userBytesRead += keyLength;
   };
 
-  protected override newBatchReader(): BatchReader {
+  protected override createBatchReader(): BatchReader {
     return this.#reader.newBatchReader((bytes) => {
       this.userBytesRead += bytes;
     });
@@ -260,10 +260,10 @@ class HashLog extends LoggedEngine {
     if (this.writer.endOffset > LOG_HEADER_BYTES) this.#startSegment();
     await compactInOrder({
       store: this.#store,
-      order: this.ordered(),
+      order: this.getOrderedIndex(),
       reader: this.#reader.newRunReader(),
       segmentSizeBytes: this.#limitBytes,
-      event: this.#merger.nextEvent(),
+      eventId: this.#merger.nextEventId(),
       assertOpen: () => this.assertOpen(),
     });
     this.maybeRebuildIndex();
@@ -281,7 +281,7 @@ class HashLog extends LoggedEngine {
     const pin = this.versions.snapshot();
     try {
       return await verifyLogFiles(
-        this.#segments.asOf(this.writer.endOffset),
+        this.#segments.copyListed(this.writer.endOffset),
         this.options.durability,
       );
     } finally {
@@ -294,9 +294,9 @@ class HashLog extends LoggedEngine {
     const pin = this.versions.snapshot();
     try {
       this.writer.writeAll();
-      const segments = this.#segments.asOf(this.writer.endOffset);
+      const segments = this.#segments.copyListed(this.writer.endOffset);
       const sources = segments.map(({ id, sizeBytes, file }) => ({
-        name: segmentName(id),
+        name: formatSegmentName(id),
         sizeBytes,
         file,
       }));
@@ -316,10 +316,10 @@ class HashLog extends LoggedEngine {
     const hints = this.#hints;
     const { liveBytes, retired, listed } = this.#segments;
     const retiredBytes = retired.reduce((sum, segment) => sum + segment.sizeBytes, 0);
-    const diskBytes = this.#storeBytes() + merger.extraBytes + retiredBytes;
+    const diskBytes = this.#computeStoreBytes() + merger.extraBytes + retiredBytes;
     const bytesWritten = {
       log: writer.bytesWritten,
-      hint: hints.bytesWritten + hints.unnamedBytes,
+      hint: hints.bytesWritten + hints.unpublishedBytes,
       merge: this.#merged.bytesWritten,
     };
     const writtenSum = bytesWritten.log + bytesWritten.hint + bytesWritten.merge;
@@ -370,7 +370,7 @@ class HashLog extends LoggedEngine {
     await this.#finishMerge();
     await this.#hints.syncing;
     try {
-      if (this.writer.failure === undefined) this.#nameHints();
+      if (this.writer.failure === undefined) this.#writeHintsOnClose();
     } finally {
       this.#hints.close();
       this.#segments.closeFiles();
@@ -381,31 +381,38 @@ class HashLog extends LoggedEngine {
    * On a clean close, publishes all hint files, and writes live.hint and a manifest with the final
    * file sizes.
    */
-  #nameHints(): void {
+  #writeHintsOnClose(): void {
     const { fileSystem, dir } = this.options;
     this.#active.sizeBytes = this.writer.endOffset;
     const { listed } = this.#segments;
     this.#hints.complete(listed, this.#active, this.sequence);
-    const facts = { sequence: this.sequence, keys: this.keyCount };
-    ignoreIoErrors(() => writeLiveFile(fileSystem, dir, this.versions.index, listed, facts));
+    const totals = { sequence: this.sequence, keys: this.keyCount };
+    ignoreIoErrors(() => writeLiveFile(fileSystem, dir, this.versions.index, listed, totals));
     ignoreIoErrors(() => this.#segments.writeManifest(true));
   }
 
   /** Runs the merge steps that are due for the bytes written since the last call. */
-  #pay(): void {
+  #runMergeSteps(): void {
     this.#hints.publish();
-    this.#limitBytes = segmentLimitBytes(this.#segments.liveBytes, this.#settings.segmentSizeBytes);
+    this.#limitBytes = computeSegmentLimitBytes(
+      this.#segments.liveBytes,
+      this.#settings.segmentSizeBytes,
+    );
     const mayMerge = this.#compacting === undefined;
-    for (; this.#unpaidBytes >= PAYMENT_BYTES; this.#unpaidBytes -= PAYMENT_BYTES) {
-      if (mayMerge) this.#merger.pay();
+    for (
+      ;
+      this.#bytesSinceMergeStep >= MERGE_INTERVAL_BYTES;
+      this.#bytesSinceMergeStep -= MERGE_INTERVAL_BYTES
+    ) {
+      if (mayMerge) this.#merger.runStep();
     }
     // The index may be renumbered here, as no merge holds ids.
     if (mayMerge && !this.#merger.isBusy) ignoreIoErrors(() => this.maybeRebuildIndex());
   }
 
   /** The size of the store on disk: segments and their hints. */
-  #storeBytes(): number {
-    let bytes = this.writer.endOffset + this.#hints.unnamedBytes;
+  #computeStoreBytes(): number {
+    let bytes = this.writer.endOffset + this.#hints.unpublishedBytes;
     for (const segment of this.#segments.listed) {
       bytes += segment.hintBytes;
       if (segment !== this.#active) bytes += segment.sizeBytes;

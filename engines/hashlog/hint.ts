@@ -14,8 +14,8 @@
 // is the XXH32 of its payload, and the foot's checksum covers its preceding fields. Both are
 // seeded like those of records, with the file id and the offset in the hint.
 //
-// The fingerprint is that of the segment's last bytes (`fingerprintOf`). The sequence numbers of
-// all records are between minSequence and maxSequence.
+// The fingerprint is that of the segment's last bytes (`computeSegmentFingerprint`). The sequence
+// numbers of all records are between minSequence and maxSequence.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -24,14 +24,14 @@ import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import {
   checksumBytes,
   checksumWords,
-  newRecordBuffer,
-  placeSeed,
+  computeLocationSeed,
+  createRecordBuffer,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
 } from "../storage/record.ts";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/varint.ts";
-import { hintName } from "./segments.ts";
+import { formatHintName } from "./segments.ts";
 
 export const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian
 
@@ -60,7 +60,9 @@ interface Hint {
   readonly minSequence: number;
   /** The highest sequence number in use when the hint was written. */
   readonly maxSequence: number;
-  /** Fingerprint of the segment's last bytes before `coveredBytes` (`fingerprintOf`). */
+  /**
+   * Fingerprint of the segment's last bytes before `coveredBytes` (`computeSegmentFingerprint`).
+   */
   readonly fingerprint: number;
   /** The size of the hint file. */
   readonly sizeBytes: number;
@@ -69,7 +71,7 @@ interface Hint {
 
 /** Reads the hint of a segment. Returns undefined if it is missing or damaged. */
 export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint | undefined {
-  const file = path.join(dir, hintName(id));
+  const file = path.join(dir, formatHintName(id));
   if (!fileSystem.existsSync(file)) return undefined;
   const bytes = fileSystem.readFileSync(file);
   const footAt = bytes.length - HINT_FOOT_BYTES;
@@ -78,10 +80,10 @@ export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint 
   if (view.getUint32(0, true) !== HINT_MAGIC || view.getUint32(4, true) !== HINT_FORMAT) {
     return undefined;
   }
-  if (view.getUint32(8, true) !== id || !blocksVerify(bytes, view, footAt, id)) return undefined;
-  const { words, bytes: foot } = newRecordBuffer(HINT_FOOT_BYTES);
+  if (view.getUint32(8, true) !== id || !areBlocksValid(bytes, view, footAt, id)) return undefined;
+  const { words, bytes: foot } = createRecordBuffer(HINT_FOOT_BYTES);
   foot.set(bytes.subarray(footAt));
-  const checksum = checksumWords(words, 0, HINT_FOOT_WORDS, placeSeed(id, footAt));
+  const checksum = checksumWords(words, 0, HINT_FOOT_WORDS, computeLocationSeed(id, footAt));
   if (words[0] !== 0 || words[HINT_FOOT_WORDS] !== checksum) return undefined;
   return {
     coveredBytes: words[1]!,
@@ -93,14 +95,14 @@ export function readHint(fileSystem: FileSystem, dir: string, id: number): Hint 
   };
 }
 
-function blocksVerify(bytes: Uint8Array, view: DataView, footAt: number, id: number): boolean {
+function areBlocksValid(bytes: Uint8Array, view: DataView, footAt: number, id: number): boolean {
   let at = HINT_HEAD_BYTES;
   while (at < footAt) {
     const payloadBytes = view.getUint32(at, true);
     const end = at + HINT_BLOCK_HEAD_BYTES + payloadBytes;
     if (payloadBytes === 0 || end > footAt) return false;
     const payload = bytes.subarray(at + HINT_BLOCK_HEAD_BYTES, end);
-    const checksum = checksumBytes(payload, placeSeed(id, at));
+    const checksum = checksumBytes(payload, computeLocationSeed(id, at));
     if (view.getUint32(at + 4, true) !== checksum) return false;
     at = end;
   }
@@ -211,16 +213,16 @@ export class HintWriter {
   finish(segment: File, sizeBytes: number, maxSequence: number): boolean {
     if (!this.#broken && sizeBytes !== this.#end) this.#skipTo(sizeBytes);
     this.#writeBlock();
-    const { words, bytes } = newRecordBuffer(HINT_FOOT_BYTES);
+    const { words, bytes } = createRecordBuffer(HINT_FOOT_BYTES);
     const min = Math.min(this.#minSequence, maxSequence);
     words[1] = sizeBytes;
     words[2] = this.#count;
-    words[3] = fingerprintOf(segment, sizeBytes);
+    words[3] = computeSegmentFingerprint(segment, sizeBytes);
     words[4] = min % 0x1_0000_0000;
     words[5] = min / 0x1_0000_0000;
     words[6] = maxSequence % 0x1_0000_0000;
     words[7] = maxSequence / 0x1_0000_0000;
-    const seed = placeSeed(this.#id, Math.max(this.bytesWritten, HINT_HEAD_BYTES));
+    const seed = computeLocationSeed(this.#id, Math.max(this.bytesWritten, HINT_HEAD_BYTES));
     words[HINT_FOOT_WORDS] = checksumWords(words, 0, HINT_FOOT_WORDS, seed);
     this.#write(bytes, HINT_FOOT_BYTES);
     this.#file?.closeSync();
@@ -232,7 +234,7 @@ export class HintWriter {
   /** Gives the finished file its final name; the segment must be synced. */
   publish(): void {
     assert(!this.#broken, "I1: cannot publish an abandoned hint");
-    this.#fileSystem.renameSync(this.#path, path.join(this.#dir, hintName(this.#id)));
+    this.#fileSystem.renameSync(this.#path, path.join(this.#dir, formatHintName(this.#id)));
   }
 
   /** Abandons the hint, and removes its file now or at the next open. */
@@ -250,7 +252,7 @@ export class HintWriter {
   }
 
   get #path(): string {
-    return path.join(this.#dir, `${hintName(this.#id)}.tmp`);
+    return path.join(this.#dir, `${formatHintName(this.#id)}.tmp`);
   }
 
   /** Adds the sync marks that the log wrote between two records. */
@@ -282,7 +284,7 @@ export class HintWriter {
     const payload = this.#buffer.subarray(HINT_BLOCK_HEAD_BYTES, this.#used);
     const head = new DataView(this.#buffer.buffer);
     head.setUint32(0, payloadBytes, true);
-    head.setUint32(4, checksumBytes(payload, placeSeed(this.#id, offset)), true);
+    head.setUint32(4, checksumBytes(payload, computeLocationSeed(this.#id, offset)), true);
     this.#write(this.#buffer, this.#used);
     this.#used = HINT_BLOCK_HEAD_BYTES;
   }
@@ -303,7 +305,7 @@ export class HintWriter {
     this.#fileSystem.removeSync(this.#path);
     const file = this.#fileSystem.openSync(this.#path, "create");
     this.bytesWritten = HINT_HEAD_BYTES;
-    const { words, bytes } = newRecordBuffer(HINT_HEAD_BYTES);
+    const { words, bytes } = createRecordBuffer(HINT_HEAD_BYTES);
     words.set([HINT_MAGIC, HINT_FORMAT, this.#id]);
     try {
       file.writeSync(bytes, 0, HINT_HEAD_BYTES, 0);
@@ -322,7 +324,7 @@ const TAIL_BYTES = 64;
  * `sizeBytes`, or of the entire file if it is shorter. A file with the same name in another store,
  * or in an older copy of this store, ends with different bytes.
  */
-export function fingerprintOf(file: File, sizeBytes: number): number {
+export function computeSegmentFingerprint(file: File, sizeBytes: number): number {
   const start = Math.max(0, sizeBytes - TAIL_BYTES);
   const bytes = new Uint8Array(sizeBytes - start);
   const length = file.readSync(bytes, 0, bytes.length, start);

@@ -10,19 +10,19 @@ import type { EngineOptions } from "../engine.ts";
 import type { LogTailOptions } from "../storage/log-options.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
-  newRecordBuffer,
-  newSharedRecordBuffer,
+  createRecordBuffer,
+  createSharedRecordBuffer,
   type RecordBuffer,
   toSharedBuffer,
 } from "../storage/record.ts";
-import { type TailNews, type TailPart, TailParts } from "../storage/tail-parts.ts";
+import { type TailPart, TailParts, type TailUpdate } from "../storage/tail-parts.ts";
 import type { VersionedIndex } from "../storage/versioned-index.ts";
 
 /**
  * Returns the log options for the tail. Records are updated in place only if writes are buffered:
  * at `memory`, or when they are committed in groups.
  */
-export function hotTailOptions(
+export function createHotTailOptions(
   { durability, writeGrouping }: EngineOptions,
   tail: () => HotTail,
 ): LogTailOptions {
@@ -73,7 +73,7 @@ export class TailCache extends TailParts {
   /** Free buffers of the standard log buffer size, for reuse. */
   readonly #free: RecordBuffer[] = [];
   #usedBytes = 0;
-  #tell: ((news: TailNews) => void) | undefined;
+  #notify: ((update: TailUpdate) => void) | undefined;
 
   /** Only buffers of `bufferBytes`, the log's usual size, are reused. */
   constructor(budgetBytes: number, bufferBytes: number) {
@@ -90,15 +90,15 @@ export class TailCache extends TailParts {
    * Moves all cached buffers to shared memory. From then on, `notify` reports each added or evicted
    * buffer to other threads.
    */
-  share(tell: (news: TailNews) => void): void {
+  share(notify: (update: TailUpdate) => void): void {
     this.#free.length = 0;
     for (const part of this.#all) part.buffer = toSharedBuffer(part.buffer);
-    this.#tell = tell;
+    this.#notify = notify;
   }
 
   /** Reports all cached buffers, for a thread that has just attached. */
-  describe(tell: (news: TailNews) => void): void {
-    for (const part of this.#all) tell({ kind: "tail", part });
+  describe(notify: (update: TailUpdate) => void): void {
+    for (const part of this.#all) notify({ kind: "tail", part });
   }
 
   get #all(): readonly TailPart[] {
@@ -111,8 +111,8 @@ export class TailCache extends TailParts {
     if (sizeBytes > this.#budgetBytes) return buffer;
     while (this.#usedBytes + sizeBytes > this.#budgetBytes) this.#dropOldest();
     this.#add(this.#parts, { fileId, start, end: start + used, buffer });
-    if (this.#tell !== undefined) return newSharedRecordBuffer(this.#bufferBytes);
-    return this.#free.pop() ?? newRecordBuffer(this.#bufferBytes);
+    if (this.#notify !== undefined) return createSharedRecordBuffer(this.#bufferBytes);
+    return this.#free.pop() ?? createRecordBuffer(this.#bufferBytes);
   }
 
   /**
@@ -120,18 +120,19 @@ export class TailCache extends TailParts {
    */
   keepMerged(fileId: number, start: number, used: number, from: RecordBuffer): void {
     if (this.#usedBytes + used > this.#budgetBytes) return;
-    const buffer = this.#tell === undefined ? newRecordBuffer(used) : newSharedRecordBuffer(used);
+    const buffer =
+      this.#notify === undefined ? createRecordBuffer(used) : createSharedRecordBuffer(used);
     buffer.bytes.set(from.bytes.subarray(0, used));
     this.#add(this.#merged, { fileId, start, end: start + used, buffer });
   }
 
   #add(parts: TailPart[], part: TailPart): void {
-    if (this.#tell !== undefined) part.buffer = toSharedBuffer(part.buffer);
+    if (this.#notify !== undefined) part.buffer = toSharedBuffer(part.buffer);
     this.add(part);
     parts.push(part);
     this.#usedBytes += part.buffer.bytes.length;
     assert(this.#usedBytes <= this.#budgetBytes, "I1: the tail cache exceeds its budget");
-    this.#tell?.({ kind: "tail", part });
+    this.#notify?.({ kind: "tail", part });
   }
 
   /** Drops the parts of a removed file. */
@@ -153,7 +154,7 @@ export class TailCache extends TailParts {
   #release({ fileId, buffer }: TailPart): void {
     this.#usedBytes -= buffer.bytes.length;
     // Another thread may still be reading a shared buffer, so it is not reused.
-    if (this.#tell !== undefined) this.#tell({ kind: "tailEnd", fileId });
+    if (this.#notify !== undefined) this.#notify({ kind: "tailEnd", fileId });
     else if (buffer.bytes.length === this.#bufferBytes && this.#free.length === 0) {
       this.#free.push(buffer);
     }

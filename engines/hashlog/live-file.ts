@@ -18,9 +18,9 @@ import type { FileSystem } from "../storage/filesystem.ts";
 import { replaceFile } from "../storage/folder.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
-import { checksumWords, newRecordBuffer } from "../storage/record.ts";
-import { fingerprintOf } from "./hint.ts";
-import { type Segment, segmentName } from "./segments.ts";
+import { checksumWords, createRecordBuffer } from "../storage/record.ts";
+import { computeSegmentFingerprint } from "./hint.ts";
+import { formatSegmentName, type Segment } from "./segments.ts";
 
 /**
  * The file has the suffix of hint files because it is optional too: without it, opening is only
@@ -37,8 +37,8 @@ const WORD_SPAN_BYTES = 512;
 export interface LiveRecords {
   readonly sequence: number;
   readonly keys: number;
-  /** The fingerprint of the segment's last bytes (`fingerprintOf`). */
-  fingerprint(fileId: number): number;
+  /** The fingerprint of the segment's last bytes (`computeSegmentFingerprint`). */
+  getFingerprint(fileId: number): number;
   /** Whether the record at `offset` of the segment is the newest of its key. */
   isLive(fileId: number, offset: number): boolean;
 }
@@ -52,34 +52,34 @@ export function writeLiveFile(
   dir: string,
   index: KeyIndex,
   segments: readonly Segment[],
-  facts: { readonly sequence: number; readonly keys: number },
+  totals: { readonly sequence: number; readonly keys: number },
 ): number {
   let wordCount = LIVE_HEAD_WORDS + 1;
-  const starts: number[] = [];
+  const bitmapOffsets: number[] = [];
   for (const { slot, sizeBytes } of segments) {
-    starts[slot] = wordCount - 1 + LIVE_SEGMENT_HEAD_WORDS;
-    wordCount += LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes);
+    bitmapOffsets[slot] = wordCount - 1 + LIVE_SEGMENT_HEAD_WORDS;
+    wordCount += LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes);
   }
-  const { words, bytes } = newRecordBuffer(wordCount * 4);
+  const { words, bytes } = createRecordBuffer(wordCount * 4);
   words[0] = LIVE_MAGIC;
   words[1] = LIVE_FORMAT;
-  words[2] = facts.sequence % 0x1_0000_0000;
-  words[3] = facts.sequence / 0x1_0000_0000;
-  words[4] = facts.keys % 0x1_0000_0000;
-  words[5] = facts.keys / 0x1_0000_0000;
+  words[2] = totals.sequence % 0x1_0000_0000;
+  words[3] = totals.sequence / 0x1_0000_0000;
+  words[4] = totals.keys % 0x1_0000_0000;
+  words[5] = totals.keys / 0x1_0000_0000;
   words[6] = segments.length;
   for (const { id, slot, file, sizeBytes } of segments) {
-    const at = starts[slot]! - LIVE_SEGMENT_HEAD_WORDS;
+    const at = bitmapOffsets[slot]! - LIVE_SEGMENT_HEAD_WORDS;
     words[at] = id;
     words[at + 1] = sizeBytes;
-    words[at + 2] = fingerprintOf(file, sizeBytes);
+    words[at + 2] = computeSegmentFingerprint(file, sizeBytes);
   }
   const { entries } = index;
   for (const id of entries.ids()) {
     const slot = entries.a(id);
     if (slot === 0) continue;
     const offset = entries.b(id);
-    const word = starts[slot]! + Math.floor(offset / WORD_SPAN_BYTES);
+    const word = bitmapOffsets[slot]! + Math.floor(offset / WORD_SPAN_BYTES);
     words[word] = words[word]! | (1 << ((offset >>> 4) & 31));
   }
   words[wordCount - 1] = checksumWords(words, 0, wordCount - 1, LIVE_MAGIC);
@@ -101,18 +101,18 @@ export function readLiveFile(
   if (!isClosed || !fileSystem.existsSync(file)) return undefined;
   const content = fileSystem.readFileSync(file);
   if (content.length < (LIVE_HEAD_WORDS + 1) * 4 || content.length % 4 !== 0) return undefined;
-  const { words, bytes } = newRecordBuffer(content.length);
+  const { words, bytes } = createRecordBuffer(content.length);
   bytes.set(content);
   const last = words.length - 1;
   if (words[0] !== LIVE_MAGIC || words[1] !== LIVE_FORMAT) return undefined;
   if (words[last] !== checksumWords(words, 0, last, LIVE_MAGIC)) return undefined;
-  const starts = new Map<number, number>();
+  const bitmapOffsets = new Map<number, number>();
   const names = new Set<string>();
   let at = LIVE_HEAD_WORDS;
   for (let i = 0; i < words[6]!; i++) {
     const id = words[at]!;
     const sizeBytes = words[at + 1]!;
-    const name = segmentName(id);
+    const name = formatSegmentName(id);
     names.add(name);
     if (!listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes)) {
       throw corruption(
@@ -121,8 +121,8 @@ export function readLiveFile(
         `the file was written for a different version of ${name}; remove it`,
       );
     }
-    starts.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
-    at += LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes);
+    bitmapOffsets.set(id, at + LIVE_SEGMENT_HEAD_WORDS);
+    at += LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes);
   }
   if (at !== last || names.size !== listed.length) {
     throw corruption(file, 24, "the file does not match the segments in the manifest; remove it");
@@ -130,15 +130,15 @@ export function readLiveFile(
   return {
     sequence: words[2]! + words[3]! * 0x1_0000_0000,
     keys: words[4]! + words[5]! * 0x1_0000_0000,
-    fingerprint: (fileId) => words[starts.get(fileId)! - 1]!,
+    getFingerprint: (fileId) => words[bitmapOffsets.get(fileId)! - 1]!,
     isLive(fileId, offset) {
-      const word = starts.get(fileId)! + Math.floor(offset / WORD_SPAN_BYTES);
+      const word = bitmapOffsets.get(fileId)! + Math.floor(offset / WORD_SPAN_BYTES);
       return ((words[word]! >>> ((offset >>> 4) & 31)) & 1) === 1;
     },
   };
 }
 
 /** Returns the number of 32-bit words in the bitmap for a segment of this length. */
-export function liveBitWords(sizeBytes: number): number {
+export function countLiveBitmapWords(sizeBytes: number): number {
   return Math.ceil(sizeBytes / WORD_SPAN_BYTES);
 }

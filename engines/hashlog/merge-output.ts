@@ -12,9 +12,9 @@ import type { EngineOptions } from "../engine.ts";
 import { type EngineError, ioError } from "../errors.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
+  createRecordBuffer,
   keyLengthAt,
   kindAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   type RecordBuffer,
   RecordKind,
@@ -28,7 +28,7 @@ import { HintWriter } from "./hint.ts";
 import type { Segment, SegmentTable } from "./segments.ts";
 
 /** The parts of the store that merges use. */
-export interface MergedStore {
+export interface MergeContext {
   readonly options: EngineOptions;
   readonly versions: VersionedIndex;
   readonly writer: LogWriter;
@@ -40,9 +40,9 @@ export interface MergedStore {
   /** Runs a change of the manifest. If its outcome is unknown, the store accepts no more writes. */
   readonly changeManifest: (change: () => void) => void;
   /** Called with the first `used` bytes of a buffer that was written at `start` of a file. */
-  readonly written: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
+  readonly onWritten: (fileId: number, start: number, used: number, buffer: RecordBuffer) => void;
   /** Called when the manifest no longer lists these segments. */
-  readonly dropped: (victims: readonly Segment[]) => void;
+  readonly onDropped: (victims: readonly Segment[]) => void;
   /** Adds to the merge I/O counters that `stats` reports. */
   readonly count: (bytesRead: number, bytesWritten: number) => void;
 }
@@ -58,9 +58,9 @@ const CHUNK_MOVES = 8192;
 
 export class MergeOutput {
   readonly segment: Segment;
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #hint: HintWriter;
-  #buffer = newRecordBuffer(BUFFER_BYTES);
+  #buffer = createRecordBuffer(BUFFER_BYTES);
   #used = 0;
   readonly #moves: Uint32Array[] = [];
   #moveCount = 0;
@@ -69,7 +69,7 @@ export class MergeOutput {
   isListed = false;
 
   /** Creates the file. Throws EngineError. */
-  constructor(store: MergedStore) {
+  constructor(store: MergeContext) {
     const { fileSystem, dir } = store.options;
     this.#store = store;
     this.segment = store.table.createFile(Number.POSITIVE_INFINITY);
@@ -98,7 +98,7 @@ export class MergeOutput {
   append(from: RecordBuffer, at: number, length: number): number {
     if (this.#used + length > this.#buffer.bytes.length) {
       this.#flush();
-      if (length > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(length);
+      if (length > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(length);
     }
     const { segment } = this;
     const offset = segment.sizeBytes + this.#used;
@@ -118,7 +118,7 @@ export class MergeOutput {
   }
 
   /** Records the move of `id` from `offset` of the segment in `slot` to `to`. */
-  noteMove(id: number, slot: number, offset: number, to: number): void {
+  recordMove(id: number, slot: number, offset: number, to: number): void {
     const chunk = Math.floor(this.#moveCount / CHUNK_MOVES);
     if (chunk === this.#moves.length) this.#moves.push(new Uint32Array(CHUNK_MOVES * MOVE_WORDS));
     const words = this.#moves[chunk]!;
@@ -134,11 +134,11 @@ export class MergeOutput {
   finish(maxSequence: number): void {
     this.#flush();
     this.#hint.finish(this.segment.file, this.segment.sizeBytes, maxSequence);
-    this.#buffer = newRecordBuffer(0);
+    this.#buffer = createRecordBuffer(0);
   }
 
   /** Called when the file is synced and in the manifest; publishes its hint. */
-  listed(): void {
+  markListed(): void {
     this.isListed = true;
     this.segment.synced = true;
     if (this.#hint.isBroken) return;
@@ -154,7 +154,7 @@ export class MergeOutput {
    * Applies up to `count` moves to the index. No write may be pending, because its undo record
    * holds the old index entry.
    */
-  move(versions: VersionedIndex, count: number): void {
+  applyMoves(versions: VersionedIndex, count: number): void {
     assert(
       this.isListed && !versions.hasUndo,
       "I2: the output must be in the manifest, with no write pending, before the index is updated",
@@ -195,7 +195,7 @@ export class MergeOutput {
     } catch (cause) {
       throw ioError(cause, `cannot write ${file.path}`, file.path);
     }
-    this.#store.written(id, sizeBytes, this.#used, this.#buffer);
+    this.#store.onWritten(id, sizeBytes, this.#used, this.#buffer);
     this.segment.sizeBytes += this.#used;
     this.#used = 0;
   }
@@ -206,9 +206,9 @@ export class MergeOutput {
 // background, or synchronously when there is no time to wait.
 
 export class MergeSync {
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #outputs: readonly MergeOutput[];
-  readonly #log: readonly Segment[];
+  readonly #unsyncedSegments: readonly Segment[];
   readonly #active: Segment;
   /** Resolves when no background sync is running; undefined when none was started. */
   running: Promise<void> | undefined;
@@ -216,19 +216,19 @@ export class MergeSync {
   failure: EngineError | undefined;
 
   /** Writes the buffered part of the log. Throws EngineError if that fails. */
-  constructor(store: MergedStore, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
+  constructor(store: MergeContext, outputs: readonly MergeOutput[], victims: readonly Segment[]) {
     store.writer.writeAll();
     this.#store = store;
     this.#outputs = outputs;
     this.#active = store.active();
-    this.#log = store.table.listed.filter(
+    this.#unsyncedSegments = store.table.listed.filter(
       (segment) => !segment.synced && !victims.includes(segment),
     );
   }
 
   /** Starts the syncs in the background. */
   start(): void {
-    const files = [...this.#outputs.map((output) => output.segment), ...this.#log];
+    const files = [...this.#outputs.map((output) => output.segment), ...this.#unsyncedSegments];
     this.running = Promise.allSettled(files.map(({ file }) => file.sync())).then((results) => {
       for (const [i, result] of results.entries()) {
         if (result.status === "rejected") this.#fail(result.reason, files[i]!);
@@ -239,7 +239,10 @@ export class MergeSync {
 
   /** Syncs all files now and blocks until done, even if background syncs are running. */
   runNow(): void {
-    for (const segment of [...this.#outputs.map((output) => output.segment), ...this.#log]) {
+    for (const segment of [
+      ...this.#outputs.map((output) => output.segment),
+      ...this.#unsyncedSegments,
+    ]) {
       try {
         segment.file.syncSync();
       } catch (cause) {
@@ -252,7 +255,8 @@ export class MergeSync {
   #end(): void {
     this.isDone = true;
     if (this.failure !== undefined) return;
-    for (const segment of this.#log) if (segment !== this.#active) segment.synced = true;
+    for (const segment of this.#unsyncedSegments)
+      if (segment !== this.#active) segment.synced = true;
   }
 
   /**
@@ -265,6 +269,6 @@ export class MergeSync {
     if (this.isDone && (cause as { code?: unknown }).code === "EBADF") return;
     const error = ioError(cause, `cannot sync ${segment.file.path}`, segment.file.path);
     this.failure ??= error;
-    if (this.isDone || this.#log.includes(segment)) this.#store.writer.stop(error);
+    if (this.isDone || this.#unsyncedSegments.includes(segment)) this.#store.writer.stop(error);
   }
 }

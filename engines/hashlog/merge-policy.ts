@@ -1,11 +1,11 @@
 // Decides when to merge which segments, and how fast, from the statistics of the segments.
 //
 // Dead bytes are everything on disk except the newest record of each key: superseded records,
-// tombstones, headers, hints, and unfinished outputs of merges. Their limit is `allowedDeadBytes`.
-// A merge begins at a fraction of this limit, early enough to finish before the limit is reached.
-// Writers do the work of the merge: for each byte written, they merge the remaining work divided by
-// the bytes that may still be written. So the work depends only on the amount of writes, not on
-// their speed.
+// tombstones, headers, hints, and unfinished outputs of merges. Their limit is
+// `computeAllowedDeadBytes`. A merge begins at a fraction of this limit, early enough to finish
+// before the limit is reached. Writers do the work of the merge: for each byte written, they merge
+// the remaining work divided by the bytes that may still be written. So the work depends only on
+// the amount of writes, not on their speed.
 
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import type { Segment } from "./segments.ts";
@@ -13,7 +13,7 @@ import type { Segment } from "./segments.ts";
 /**
  * A segment is at most this fraction of the live bytes, so that a merge needs little extra space.
  */
-const SEGMENT_SHARE = 1 / 16;
+const SEGMENT_FRACTION = 1 / 16;
 /**
  * The minimum size of a segment, unless the setting is lower. Each new segment costs a few syncs.
  */
@@ -21,32 +21,36 @@ const SEGMENT_BYTES_MIN = 1024 * 1024;
 /** The limit of dead bytes is at least this many segments, which matters for small stores. */
 const ALLOWED_SEGMENTS_MIN = 6;
 /** A merge begins at this fraction of the limit of dead bytes. */
-const START_SHARE = 0.65;
+const START_FRACTION = 0.65;
 /** A segment is worth merging if at least this fraction of it can be reclaimed. */
-const GAIN_SHARE_MIN = 1 / 16;
+const GAIN_FRACTION_MIN = 1 / 16;
 /** The minimum and maximum number of merged bytes per written byte. */
 const RATE_MIN = 1.5;
 const RATE_MAX = 16;
 
-export function segmentLimitBytes(liveBytes: number, settingBytes: number): number {
+export function computeSegmentLimitBytes(liveBytes: number, settingBytes: number): number {
   const smallest = Math.min(SEGMENT_BYTES_MIN, settingBytes);
-  return Math.min(settingBytes, Math.max(smallest, Math.floor(liveBytes * SEGMENT_SHARE)));
+  return Math.min(settingBytes, Math.max(smallest, Math.floor(liveBytes * SEGMENT_FRACTION)));
 }
 
 /** `percent` is the maximum space amplification, such as 150 for 1.5. */
-export function allowedDeadBytes(liveBytes: number, limitBytes: number, percent: number): number {
+export function computeAllowedDeadBytes(
+  liveBytes: number,
+  limitBytes: number,
+  percent: number,
+): number {
   return Math.max((liveBytes * (percent - 100)) / 100, ALLOWED_SEGMENTS_MIN * limitBytes);
 }
 
 export function isMergeDue(deadBytes: number, allowedBytes: number): boolean {
-  return deadBytes >= allowedBytes * START_SHARE;
+  return deadBytes >= allowedBytes * START_FRACTION;
 }
 
 /**
  * Returns the number of bytes to merge for each byte written. The merge ends when half of the slack
  * is used; the other half is reserved for the duration of syncs.
  */
-export function mergeRate(workBytes: number, slackBytes: number): number {
+export function computeMergeRate(workBytes: number, slackBytes: number): number {
   if (slackBytes <= 0) return RATE_MAX;
   return Math.min(RATE_MAX, Math.max(RATE_MIN, (2 * workBytes) / slackBytes));
 }
@@ -56,7 +60,7 @@ export function mergeRate(workBytes: number, slackBytes: number): number {
  * Infinity if there are none. A tombstone with a higher sequence number must be kept, or the key
  * would reappear (bitcask issue 82).
  */
-export function oldestDeadSequence(segments: readonly Segment[]): number {
+export function findOldestDeadSequence(segments: readonly Segment[]): number {
   let oldest = Number.POSITIVE_INFINITY;
   for (const { deadPutBytes, minSequence } of segments) {
     if (deadPutBytes > 0 && minSequence < oldest) oldest = minSequence;
@@ -80,19 +84,30 @@ export function chooseVictims(
   const usable = sealed.filter((segment) => !segment.damaged);
   const tombstoneBytes = usable.reduce((sum, segment) => sum + segment.tombstoneBytes, 0);
   if (tombstoneBytes > tombstoneBytesMax) {
-    return usable.filter(({ deadPutBytes, tombstoneBytes: own }) => deadPutBytes + own > 0);
+    return usable.filter(
+      ({ deadPutBytes, tombstoneBytes: segmentTombstoneBytes }) =>
+        deadPutBytes + segmentTombstoneBytes > 0,
+    );
   }
-  const oldest = oldestDeadSequence([active, ...usable]);
-  const owners = usable.filter((each) => each.deadPutBytes > 0 && each.minSequence === oldest);
-  const second = oldestDeadSequence([active, ...usable.filter((each) => !owners.includes(each))]);
+  const oldest = findOldestDeadSequence([active, ...usable]);
+  const segmentsWithOldest = usable.filter(
+    (segment) => segment.deadPutBytes > 0 && segment.minSequence === oldest,
+  );
+  const secondOldest = findOldestDeadSequence([
+    active,
+    ...usable.filter((segment) => !segmentsWithOldest.includes(segment)),
+  ]);
   const candidates = usable
     .map((segment) => {
-      const isOwner = owners.length === 1 && owners[0] === segment;
-      return { segment, costBytes: costBytes(segment, isOwner ? second : oldest) };
+      const isOnlyWithOldest = segmentsWithOldest.length === 1 && segmentsWithOldest[0] === segment;
+      return {
+        segment,
+        costBytes: estimateCopyBytes(segment, isOnlyWithOldest ? secondOldest : oldest),
+      };
     })
     .filter(({ segment, costBytes: cost }) => {
       const gainBytes = segment.sizeBytes - LOG_HEADER_BYTES - cost;
-      return gainBytes >= segment.sizeBytes * GAIN_SHARE_MIN;
+      return gainBytes >= segment.sizeBytes * GAIN_FRACTION_MIN;
     })
     .sort(
       (left, right) =>
@@ -109,7 +124,7 @@ export function chooseVictims(
 }
 
 /** Estimates the number of bytes that a merge of the segment would copy. */
-function costBytes(segment: Segment, oldestDeadElsewhere: number): number {
+function estimateCopyBytes(segment: Segment, oldestDeadElsewhere: number): number {
   const { liveBytes, tombstoneBytes, minSequence } = segment;
   return oldestDeadElsewhere < minSequence ? liveBytes + tombstoneBytes : liveBytes;
 }

@@ -25,7 +25,7 @@
 import assert from "node:assert";
 import type { EngineEvent } from "../engine.ts";
 import { corruption, EngineError, ioError } from "../errors.ts";
-import { LOG_HEADER_BYTES, LogWindow, recordLength } from "../storage/log-file.ts";
+import { LOG_HEADER_BYTES, LogWindow, readRecordLength } from "../storage/log-file.ts";
 import {
   keyLengthAt,
   kindAt,
@@ -33,28 +33,28 @@ import {
   RecordKind,
   sequenceAt,
 } from "../storage/record.ts";
-import { type MergedStore, MergeOutput, MergeSync } from "./merge-output.ts";
+import { type MergeContext, MergeOutput, MergeSync } from "./merge-output.ts";
 import {
-  allowedDeadBytes,
   chooseVictims,
+  computeAllowedDeadBytes,
+  computeMergeRate,
+  computeSegmentLimitBytes,
+  findOldestDeadSequence,
   isMergeDue,
-  mergeRate,
-  oldestDeadSequence,
-  segmentLimitBytes,
 } from "./merge-policy.ts";
 import type { Segment } from "./segments.ts";
 
 /** A merge step runs each time this many bytes have been written. */
-export const PAYMENT_BYTES = 16 * 1024;
+export const MERGE_INTERVAL_BYTES = 16 * 1024;
 /** The maximum work of one step: about half a millisecond of copying. */
 const STEP_BYTES_MAX = 256 * 1024;
 /** These bytes, plus a quarter of a segment, are held in reserve below the limit of dead bytes. */
-const RESERVE_BYTES = 2 * PAYMENT_BYTES;
+const RESERVE_BYTES = 2 * MERGE_INTERVAL_BYTES;
 /**
  * A merge that reclaimed less than this fraction of the bytes read was not worthwhile, and delays
  * the next merge.
  */
-const GAIN_SHARE_MIN = 1 / 10;
+const GAIN_FRACTION_MIN = 1 / 10;
 
 export interface HashLogSettings {
   /** A new segment is started before one exceeds this size. */
@@ -66,31 +66,31 @@ export interface HashLogSettings {
 }
 
 export class Merger {
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #settings: HashLogSettings;
   /** Returns the current size of the store on disk. */
   readonly #storeBytes: () => number;
   #job: MergeJob | undefined;
-  #jobEvent = 0;
-  #stallEvent = 0;
-  #lastEvent = 0;
+  #jobEventId = 0;
+  #stallEventId = 0;
+  #lastEventId = 0;
   /** The number of bytes to be written before the next merge may begin. */
-  #restBytes = 0;
+  #cooldownBytes = 0;
   /** The last failure, for `stats`. */
   failure: EngineError | undefined;
   merges = 0;
   stalls = 0;
   stallNs = 0;
 
-  constructor(store: MergedStore, settings: HashLogSettings, storeBytes: () => number) {
+  constructor(store: MergeContext, settings: HashLogSettings, storeBytes: () => number) {
     this.#store = store;
     this.#settings = settings;
     this.#storeBytes = storeBytes;
   }
 
   /** Returns the id for the next event. */
-  nextEvent(): number {
-    return ++this.#lastEvent;
+  nextEventId(): number {
+    return ++this.#lastEventId;
   }
 
   /** The size on disk of merge outputs and victims that are not part of the store. */
@@ -111,18 +111,18 @@ export class Merger {
     return this.#job?.running;
   }
 
-  /** Does the merge work that is due for PAYMENT_BYTES of writes. */
-  pay(): void {
+  /** Does the merge work that is due for MERGE_INTERVAL_BYTES of writes. */
+  runStep(): void {
     const { table, writer, options } = this.#store;
     if (writer.failure !== undefined || !this.#settings.autoMerge) return;
     const liveBytes = table.liveBytes;
     const { segmentSizeBytes, spacePercentMax } = this.#settings;
-    const limitBytes = segmentLimitBytes(liveBytes, segmentSizeBytes);
-    const allowedBytes = allowedDeadBytes(liveBytes, limitBytes, spacePercentMax);
+    const limitBytes = computeSegmentLimitBytes(liveBytes, segmentSizeBytes);
+    const allowedBytes = computeAllowedDeadBytes(liveBytes, limitBytes, spacePercentMax);
     const deadBytes = this.#storeBytes() + this.extraBytes - liveBytes;
-    this.#restBytes = Math.max(0, this.#restBytes - PAYMENT_BYTES);
+    this.#cooldownBytes = Math.max(0, this.#cooldownBytes - MERGE_INTERVAL_BYTES);
     if (this.#job === undefined) {
-      if (this.#restBytes > 0 || !isMergeDue(deadBytes, allowedBytes)) return;
+      if (this.#cooldownBytes > 0 || !isMergeDue(deadBytes, allowedBytes)) return;
       this.#begin(limitBytes, allowedBytes);
       if (this.#job === undefined) return;
     }
@@ -130,8 +130,8 @@ export class Merger {
     const slackBytes = allowedBytes - deadBytes - growthBytes - limitBytes / 4 - RESERVE_BYTES;
     const isStalled = slackBytes <= 0;
     const startNs = isStalled ? options.clock.now() : 0;
-    this.#noteStall(isStalled);
-    const budgetBytes = mergeRate(workBytes, slackBytes) * PAYMENT_BYTES;
+    this.#updateStall(isStalled);
+    const budgetBytes = computeMergeRate(workBytes, slackBytes) * MERGE_INTERVAL_BYTES;
     this.#step(Math.min(STEP_BYTES_MAX, budgetBytes), !isStalled);
     if (isStalled) this.stallNs += options.clock.now() - startNs;
   }
@@ -162,14 +162,14 @@ export class Merger {
     const sealed = table.listed.filter((segment) => segment !== active());
     const victims = chooseVictims(sealed, active(), limitBytes, allowedBytes / 2);
     if (victims.length === 0) {
-      this.#restBytes = limitBytes / 4;
+      this.#cooldownBytes = limitBytes / 4;
       return;
     }
     this.#job = new MergeJob(this.#store, victims, limitBytes);
-    this.#jobEvent = this.nextEvent();
+    this.#jobEventId = this.nextEventId();
     const bytes = victims.reduce((sum, victim) => sum + victim.sizeBytes, 0);
     const detail = `${victims.length} of ${table.listed.length} segments, ${bytes} bytes`;
-    this.#tell({ kind: "merge", phase: "begin", id: this.#jobEvent, detail });
+    this.#emit({ kind: "merge", phase: "begin", id: this.#jobEventId, detail });
   }
 
   #step(budgetBytes: number, mayWait: boolean): void {
@@ -178,7 +178,7 @@ export class Merger {
       job.step(budgetBytes, mayWait && this.#store.options.background === "worker");
     } catch (error) {
       this.failure = ioError(error, "cannot merge segments");
-      this.#restBytes = this.#settings.segmentSizeBytes;
+      this.#cooldownBytes = this.#settings.segmentSizeBytes;
       // Index entries that were not moved yet still point to intact files, so the next step can
       // resume the merge.
       if (job.isListed) return;
@@ -189,7 +189,7 @@ export class Merger {
     if (job.isDone) {
       this.merges++;
       const gainBytes = job.bytesRead - job.bytesWritten;
-      if (gainBytes < job.bytesRead * GAIN_SHARE_MIN) this.#restBytes = job.bytesRead / 2;
+      if (gainBytes < job.bytesRead * GAIN_FRACTION_MIN) this.#cooldownBytes = job.bytesRead / 2;
       this.#end();
     }
   }
@@ -197,23 +197,23 @@ export class Merger {
   #end(): void {
     const bytes = this.#job!.bytesRead + this.#job!.bytesWritten;
     this.#job = undefined;
-    this.#noteStall(false);
-    this.#tell({ kind: "merge", phase: "end", id: this.#jobEvent, bytes });
+    this.#updateStall(false);
+    this.#emit({ kind: "merge", phase: "end", id: this.#jobEventId, bytes });
   }
 
-  #noteStall(isStalled: boolean): void {
-    if (isStalled === this.#stallEvent > 0) return;
+  #updateStall(isStalled: boolean): void {
+    if (isStalled === this.#stallEventId > 0) return;
     if (isStalled) {
       this.stalls++;
-      this.#stallEvent = this.nextEvent();
-      this.#tell({ kind: "stall", phase: "begin", id: this.#stallEvent });
+      this.#stallEventId = this.nextEventId();
+      this.#emit({ kind: "stall", phase: "begin", id: this.#stallEventId });
     } else {
-      this.#tell({ kind: "stall", phase: "end", id: this.#stallEvent });
-      this.#stallEvent = 0;
+      this.#emit({ kind: "stall", phase: "end", id: this.#stallEventId });
+      this.#stallEventId = 0;
     }
   }
 
-  #tell(event: EngineEvent): void {
+  #emit(event: EngineEvent): void {
     this.#store.options.onEvent(event);
   }
 }
@@ -229,7 +229,7 @@ type Phase = "copy" | "sync" | "list" | "move" | "drop" | "done";
 
 export class MergeJob {
   readonly victims: readonly Segment[];
-  readonly #store: MergedStore;
+  readonly #store: MergeContext;
   readonly #outputLimitBytes: number;
   readonly #outputs: MergeOutput[] = [];
   readonly #inputBytes: number;
@@ -238,16 +238,16 @@ export class MergeJob {
    * The position of the copy phase: the current victim and the offset in it. Tombstones with a
    * higher sequence number than `#oldestDead` are kept.
    */
-  #victimAt = 0;
+  #victimIndex = 0;
   #offset = LOG_HEADER_BYTES;
   #window: LogWindow | undefined;
   #oldestDead = 0;
   #bytesRead = 0;
   #sync: MergeSync | undefined;
-  #moving = 0;
-  #forgetting: Promise<void> | undefined;
+  #movingOutputIndex = 0;
+  #pendingRelease: Promise<void> | undefined;
 
-  constructor(store: MergedStore, victims: readonly Segment[], outputLimitBytes: number) {
+  constructor(store: MergeContext, victims: readonly Segment[], outputLimitBytes: number) {
     this.#store = store;
     this.victims = victims;
     this.#outputLimitBytes = outputLimitBytes;
@@ -286,8 +286,9 @@ export class MergeJob {
   get growthBytes(): number {
     if (this.#phase !== "copy") return 0;
     let bytes = 0;
-    for (let i = this.#victimAt; i < this.victims.length; i++) bytes += this.victims[i]!.liveBytes;
-    const current = this.victims[this.#victimAt];
+    for (let i = this.#victimIndex; i < this.victims.length; i++)
+      bytes += this.victims[i]!.liveBytes;
+    const current = this.victims[this.#victimIndex];
     if (current !== undefined) bytes -= (current.liveBytes * this.#offset) / current.sizeBytes;
     return bytes;
   }
@@ -302,7 +303,7 @@ export class MergeJob {
 
   /** Background work of this job; never rejects. */
   get running(): Promise<void> | undefined {
-    return this.#phase === "sync" ? this.#sync?.running : this.#forgetting;
+    return this.#phase === "sync" ? this.#sync?.running : this.#pendingRelease;
   }
 
   /**
@@ -343,15 +344,15 @@ export class MergeJob {
   abandon(error: unknown): void {
     this.#phase = "done";
     // If the content of the manifest is unknown, files that it may list are kept.
-    const isUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
-    if (!isUnknown) for (const output of this.#outputs) output.discard();
+    const isManifestUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
+    if (!isManifestUnknown) for (const output of this.#outputs) output.discard();
   }
 
   #copy(budgetBytes: number): number {
     const from = this.#bytesRead;
     const until = from + budgetBytes;
     while (this.#bytesRead < until) {
-      const victim = this.victims[this.#victimAt];
+      const victim = this.victims[this.#victimIndex];
       if (victim === undefined) {
         for (const output of this.#outputs) output.finish(this.#store.sequence());
         this.#sync = new MergeSync(this.#store, this.#outputs, this.victims);
@@ -367,7 +368,7 @@ export class MergeJob {
       }
       if (this.#offset < victim.sizeBytes) break;
       this.#store.count(victim.sizeBytes, 0);
-      this.#victimAt++;
+      this.#victimIndex++;
       this.#offset = LOG_HEADER_BYTES;
       this.#window = undefined;
     }
@@ -378,7 +379,7 @@ export class MergeJob {
     const { versions, table } = this.#store;
     if (this.#window === undefined) {
       this.#window = new LogWindow(victim.file, WINDOW_BYTES);
-      this.#oldestDead = oldestDeadSequence(
+      this.#oldestDead = findOldestDeadSequence(
         table.listed.filter((segment) => !this.victims.includes(segment)),
       );
     }
@@ -387,7 +388,7 @@ export class MergeJob {
     const { entries } = index;
     while (this.#offset < victim.sizeBytes && this.#bytesRead < until) {
       const offset = this.#offset;
-      const length = recordLength(window, victim.id, offset);
+      const length = readRecordLength(window, victim.id, offset);
       if (length === 0) {
         victim.damaged = true;
         throw corruption(victim.file.path, offset, "a record failed verification");
@@ -399,20 +400,20 @@ export class MergeJob {
       if (kind === RecordKind.put) {
         const id = index.findRange(buffer.bytes, at + RECORD_HEADER_BYTES, keyLength);
         if (id !== 0 && entries.a(id) === victim.slot && entries.b(id) === offset) {
-          const output = this.#output();
-          output.noteMove(id, victim.slot, offset, output.append(buffer, at, length));
+          const output = this.#getOrCreateOutput();
+          output.recordMove(id, victim.slot, offset, output.append(buffer, at, length));
         }
       } else if (kind === RecordKind.delete && this.#oldestDead < sequenceAt(buffer, at)) {
         const id = index.findRange(buffer.bytes, at + RECORD_HEADER_BYTES, keyLength);
         const isSuperseded = id !== 0 && entries.a(id) !== 0;
-        if (!isSuperseded) this.#output().append(buffer, at, length);
+        if (!isSuperseded) this.#getOrCreateOutput().append(buffer, at, length);
       }
       this.#offset += length;
       this.#bytesRead += length;
     }
   }
 
-  #output(): MergeOutput {
+  #getOrCreateOutput(): MergeOutput {
     const last = this.#outputs.at(-1);
     if (last !== undefined && last.endOffset < this.#outputLimitBytes) return last;
     last?.finish(this.#store.sequence());
@@ -433,34 +434,34 @@ export class MergeJob {
   }
 
   #list(): number {
-    const { changeManifest, dropped, table } = this.#store;
+    const { changeManifest, onDropped, table } = this.#store;
     const outputs = this.#outputs.map((output) => output.segment);
     changeManifest(() => table.replace(this.victims, outputs));
-    dropped(this.victims);
-    for (const output of this.#outputs) output.listed();
+    onDropped(this.victims);
+    for (const output of this.#outputs) output.markListed();
     this.#store.count(0, this.bytesWritten);
     this.#phase = "move";
     return SYNC_COST_BYTES;
   }
 
   #move(count: number): number {
-    const output = this.#outputs[this.#moving];
+    const output = this.#outputs[this.#movingOutputIndex];
     if (output === undefined) {
       this.#phase = "drop";
       return 0;
     }
     const before = output.movesLeft;
-    output.move(this.#store.versions, count);
-    if (output.movesLeft === 0) this.#moving++;
+    output.applyMoves(this.#store.versions, count);
+    if (output.movesLeft === 0) this.#movingOutputIndex++;
     return (before - output.movesLeft) * MOVE_COST_BYTES;
   }
 
   #drop(): number {
-    if (this.#forgetting !== undefined) return 0;
+    if (this.#pendingRelease !== undefined) return 0;
     const { writer } = this.#store;
     const waits = this.victims.map(({ file }) => writer.forget(file));
     if (waits.every((wait) => wait === undefined)) this.#retire();
-    else this.#forgetting = Promise.all(waits).then(() => this.#retire());
+    else this.#pendingRelease = Promise.all(waits).then(() => this.#retire());
     return 0;
   }
 

@@ -9,8 +9,8 @@ import type { EntryArena } from "../storage/entry-arena.ts";
 import type { BatchReader } from "../storage/index-cursor.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
 import {
+  createRecordBuffer,
   keyLengthAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   ReadPool,
   type RecordBuffer,
@@ -44,7 +44,7 @@ export class RecordReader {
    * Reads the value of key `id` from the record at `offset` in the slot's segment. The caller owns
    * the result.
    */
-  value(id: number, slot: number, offset: number, valueLength: number): Uint8Array {
+  readValue(id: number, slot: number, offset: number, valueLength: number): Uint8Array {
     const keyLength = this.#versions.index.entries.keyLength(id);
     const { tailStart, tail, fileId } = this.#writer;
     const segment = this.#table.at(slot);
@@ -125,9 +125,9 @@ export class RunReader {
   readonly #tails: TailCache;
   readonly #entries: () => EntryArena;
   /** The read buffer. It starts small, since a seek reads only one record. */
-  buffer = newRecordBuffer(512);
+  buffer = createRecordBuffer(512);
   /** The offsets in `buffer` of the records of the last `read`. */
-  ats = new Uint32Array(8);
+  recordOffsets = new Uint32Array(8);
   #used = 0;
   bytesRead = 0;
 
@@ -143,7 +143,7 @@ export class RunReader {
    * and value length. Throws ENGINE_CORRUPTION for a damaged record.
    */
   read(picks: Uint32Array, count: number): void {
-    if (this.ats.length < count) this.ats = new Uint32Array(count);
+    if (this.recordOffsets.length < count) this.recordOffsets = new Uint32Array(count);
     this.#used = 0;
     const entries = this.#entries();
     for (let i = 0; i < count; ) {
@@ -179,23 +179,23 @@ export class RunReader {
     const { buffer } = this;
     const writer = this.#writer;
     // Cached bytes need no verification. A run may begin before the log's current write buffer.
-    const isOpen = segment.id === writer.fileId;
-    let tailStart = isOpen ? Math.max(start, Math.min(end, writer.tailStart)) : end;
+    const isActive = segment.id === writer.fileId;
+    let tailStart = isActive ? Math.max(start, Math.min(end, writer.tailStart)) : end;
     if (tailStart > start && this.#tails.find(segment.id, start, tailStart)) {
       const { at, buffer: tail } = this.#tails;
       buffer.bytes.set(tail.bytes.subarray(at, at + tailStart - start), base);
       const written = tailStart;
       tailStart = start;
-      this.#copyOpen(base + written - start, written, end);
+      this.#copyFromWriteBuffer(base + written - start, written, end);
     } else {
       if (tailStart > start) this.#readFile(segment, base, start, tailStart);
-      this.#copyOpen(base + tailStart - start, tailStart, end);
+      this.#copyFromWriteBuffer(base + tailStart - start, tailStart, end);
     }
     for (let i = from; i < to; i++) {
       const id = picks[i * 4]!;
       const offset = picks[i * 4 + 2]!;
       const at = base + offset - start;
-      this.ats[i] = at;
+      this.recordOffsets[i] = at;
       if (offset >= tailStart) continue;
       const length = recordBytes(entries.keyLength(id), picks[i * 4 + 3]!);
       if (!verifyRecord(buffer, at, length, segment.id, offset)) {
@@ -209,7 +209,7 @@ export class RunReader {
   }
 
   /** Copies the range from the log's current write buffer, unless the range is empty. */
-  #copyOpen(to: number, start: number, end: number): void {
+  #copyFromWriteBuffer(to: number, start: number, end: number): void {
     if (start >= end) return;
     const { tail, tailStart } = this.#writer;
     this.buffer.bytes.set(tail.bytes.subarray(start - tailStart, end - tailStart), to);
@@ -233,7 +233,7 @@ export class RunReader {
   #reserve(length: number): number {
     const at = this.#used;
     if (at + length > this.buffer.bytes.length) {
-      const larger = newRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
+      const larger = createRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
       larger.bytes.set(this.buffer.bytes.subarray(0, at));
       this.buffer = larger;
     }
@@ -263,7 +263,7 @@ class RunChunk implements ScanChunk, BatchReader {
     this.count = count;
     let bytes = 0;
     for (let i = 0; i < count; i++) {
-      const at = reader.ats[i]!;
+      const at = reader.recordOffsets[i]!;
       bytes += keyLengthAt(reader.buffer, at) + valueLengthAt(reader.buffer, at);
     }
     this.#onRead(bytes, reader.bytesRead - before);
@@ -272,15 +272,15 @@ class RunChunk implements ScanChunk, BatchReader {
 
   key(i: number): Uint8Array {
     assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
-    const { buffer, ats } = this.#reader;
-    const start = ats[i]! + RECORD_HEADER_BYTES;
-    return new Uint8Array(buffer.memory, start, keyLengthAt(buffer, ats[i]!));
+    const { buffer, recordOffsets } = this.#reader;
+    const start = recordOffsets[i]! + RECORD_HEADER_BYTES;
+    return new Uint8Array(buffer.memory, start, keyLengthAt(buffer, recordOffsets[i]!));
   }
 
   value(i: number): Uint8Array {
     assert(i >= 0 && i < this.count, "record index is out of range for the chunk");
-    const { buffer, ats } = this.#reader;
-    const start = ats[i]! + RECORD_HEADER_BYTES + keyLengthAt(buffer, ats[i]!);
-    return new Uint8Array(buffer.memory, start, valueLengthAt(buffer, ats[i]!));
+    const { buffer, recordOffsets } = this.#reader;
+    const start = recordOffsets[i]! + RECORD_HEADER_BYTES + keyLengthAt(buffer, recordOffsets[i]!);
+    return new Uint8Array(buffer.memory, start, valueLengthAt(buffer, recordOffsets[i]!));
   }
 }

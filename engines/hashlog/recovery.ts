@@ -15,12 +15,18 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import { SequenceTable } from "../storage/id-table.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import {
@@ -32,9 +38,9 @@ import {
   sequenceAt,
   valueLengthAt,
 } from "../storage/record.ts";
-import { fingerprintOf, readHint } from "./hint.ts";
+import { computeSegmentFingerprint, readHint } from "./hint.ts";
 import { LIVE_NAME, type LiveRecords, readLiveFile } from "./live-file.ts";
-import { emptySegment, type Segment, segmentId } from "./segments.ts";
+import { createEmptySegment, parseSegmentId, type Segment } from "./segments.ts";
 
 export interface RecoveredSegments {
   /** Segments in the order of the manifest; the last one is active. */
@@ -44,7 +50,7 @@ export interface RecoveredSegments {
   /** The number of live keys. */
   readonly keys: number;
   /** Reported as `stats().recovery`. */
-  readonly facts: Record<string, number | string | boolean>;
+  readonly info: Record<string, number | string | boolean>;
 }
 
 /** The state shared by the steps. */
@@ -63,7 +69,7 @@ class Recovery {
     this.index = index;
     this.live = live;
     this.sequence = live?.sequence ?? 0;
-    if (live !== undefined) index.reserve(live.keys);
+    if (live !== undefined) index.startLoad(live.keys);
   }
 
   /** Step 3 for one record, whose key is `bytes[start..start + keyLength)`. */
@@ -93,7 +99,7 @@ class Recovery {
       return;
     }
     const id = index.insertRange(bytes, start, keyLength);
-    if (!this.sequences.isNewest(id, sequence)) {
+    if (!this.sequences.recordIfNewest(id, sequence)) {
       if (kind === RecordKind.put) segment.deadPutBytes += length;
       return;
     }
@@ -118,7 +124,7 @@ class Recovery {
 
 export function recoverSegments(options: EngineOptions, index: KeyIndex): RecoveredSegments {
   const { fileSystem, dir } = options;
-  const listed = listedFiles(options, (name) => segmentId(name) !== undefined);
+  const listed = readListedFiles(options, (name) => parseSegmentId(name) !== undefined);
   const live = readLiveFile(fileSystem, dir, listed);
   const recovery = new Recovery(index, live);
   try {
@@ -126,20 +132,21 @@ export function recoverSegments(options: EngineOptions, index: KeyIndex): Recove
     for (const [i, entry] of listed.entries()) {
       last = recoverSegment(options, recovery, entry, i + 1, i === listed.length - 1);
     }
-    if (live !== undefined) index.settle();
+    if (live !== undefined) index.finishLoad();
     if (live !== undefined && recovery.keys !== live.keys) {
-      const what = `the file records ${live.keys} keys, but ${recovery.keys} were found; remove it`;
-      throw corruption(path.join(dir, LIVE_NAME), 16, what);
+      const problem =
+        `the file records ${live.keys} keys, but ` + `${recovery.keys} were found; remove it`;
+      throw corruption(path.join(dir, LIVE_NAME), 16, problem);
     }
     const segments = recovery.segments.slice(1);
     const tornBytes = last?.tornBytes ?? 0;
-    tidyUp(options, listed, segments);
+    finishRecovery(options, listed, segments);
     return {
       segments,
       lastDurability: last?.durability,
       sequence: recovery.sequence,
       keys: recovery.keys,
-      facts: {
+      info: {
         segments: segments.length,
         clean: live !== undefined,
         recordsFromHints: recovery.hintedRecords,
@@ -158,13 +165,13 @@ export function recoverSegments(options: EngineOptions, index: KeyIndex): Recove
  * They are synced here, because the manifest will list them, and a flush will report them as
  * durable.
  */
-function tidyUp(
+function finishRecovery(
   options: EngineOptions,
   listed: readonly ManifestEntry[],
   segments: readonly Segment[],
 ): void {
   const last = segments.at(-1);
-  if (last !== undefined) cutLog(last.file, last.sizeBytes);
+  if (last !== undefined) truncateLog(last.file, last.sizeBytes);
   for (const segment of segments) {
     if (segment.synced) continue;
     segment.file.syncSync();
@@ -174,7 +181,7 @@ function tidyUp(
   removeOrphans(options, (name) => {
     if (name === LIVE_NAME) return true;
     const log = name.replace(/\.hint$/, ".log");
-    return segmentId(log) !== undefined && !names.has(log);
+    return parseSegmentId(log) !== undefined && !names.has(log);
   });
 }
 
@@ -192,7 +199,7 @@ function recoverSegment(
 ): RecoveredSegment {
   const { fileSystem, dir } = options;
   const filePath = path.join(dir, entry.name);
-  const id = segmentId(entry.name);
+  const id = parseSegmentId(entry.name);
   if (id === undefined)
     throw corruption(
       path.join(dir, MANIFEST_NAME),
@@ -201,14 +208,15 @@ function recoverSegment(
     );
   checkListed(fileSystem, dir, entry);
   const file = openCached(fileSystem, filePath, "write");
-  const segment = emptySegment(id, slot, file);
+  const segment = createEmptySegment(id, slot, file);
   recovery.segments[slot] = segment;
   const durability = readLogHeader(file, id);
   const found = readHint(fileSystem, dir, id);
   // If the fingerprint does not match, the hint only proves that the segment once had this many
   // intact bytes.
-  const isOurs = found?.fingerprint === fingerprintOf(file, found?.coveredBytes ?? 0);
-  const hint = isOurs ? found : undefined;
+  const isMatching =
+    found?.fingerprint === computeSegmentFingerprint(file, found?.coveredBytes ?? 0);
+  const hint = isMatching ? found : undefined;
   hint?.forEach((kind, bytes, start, keyLength, valueLength, offset, sequence) => {
     recovery.hintedRecords++;
     recovery.apply(segment, kind, bytes, start, keyLength, valueLength, offset, sequence);
@@ -223,7 +231,7 @@ function recoverSegment(
     durability,
     isLast,
     provenBytes,
-    bootId: bootOf(fileSystem),
+    bootId: getBootId(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) => {
     const kind = kindAt(buffer, at);
@@ -237,9 +245,9 @@ function recoverSegment(
   });
   segment.sizeBytes = end;
   const { live } = recovery;
-  if (live !== undefined && live.fingerprint(id) !== fingerprintOf(file, end)) {
-    const what = `the file was written for a different version of ${entry.name}; remove it`;
-    throw corruption(path.join(dir, LIVE_NAME), 0, what);
+  if (live !== undefined && live.getFingerprint(id) !== computeSegmentFingerprint(file, end)) {
+    const problem = `the file was written for a different version of ${entry.name}; remove it`;
+    throw corruption(path.join(dir, LIVE_NAME), 0, problem);
   }
   if (hint !== undefined && hint.coveredBytes === end) {
     segment.hintBytes = hint.sizeBytes;

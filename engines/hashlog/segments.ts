@@ -48,7 +48,7 @@ export interface Segment {
 }
 
 /** Creates a Segment for a file without records. */
-export function emptySegment(id: number, slot: number, file: File): Segment {
+export function createEmptySegment(id: number, slot: number, file: File): Segment {
   return {
     id,
     slot,
@@ -64,22 +64,22 @@ export function emptySegment(id: number, slot: number, file: File): Segment {
   };
 }
 
-export function segmentName(id: number): string {
+export function formatSegmentName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
-export function hintName(id: number): string {
+export function formatHintName(id: number): string {
   return `${String(id).padStart(6, "0")}.hint`;
 }
 
 /** Returns the id in a segment's file name, or undefined for other names. */
-export function segmentId(name: string): number | undefined {
+export function parseSegmentId(name: string): number | undefined {
   const match = /^(\d{6,9})\.log$/.exec(name);
   return match === null ? undefined : Number(match[1]);
 }
 
-export function segmentPath(dir: string, id: number): string {
-  return path.join(dir, segmentName(id));
+export function getSegmentPath(dir: string, id: number): string {
+  return path.join(dir, formatSegmentName(id));
 }
 
 export class SegmentTable {
@@ -122,7 +122,7 @@ export class SegmentTable {
    * Returns copies of the listed segments, with `activeBytes` as the size of the active segment, so
    * that they can be read while writes continue.
    */
-  asOf(activeBytes: number): Segment[] {
+  copyListed(activeBytes: number): Segment[] {
     const last = this.#listed.length - 1;
     return this.#listed.map((segment, i) =>
       i < last ? { ...segment } : { ...segment, sizeBytes: activeBytes },
@@ -155,11 +155,11 @@ export class SegmentTable {
    * Counts a record as no longer live. If `isInFile` is false, the write was undone and its record
    * removed from the file, so it does not count as dead either.
    */
-  addDead(segment: Segment, length: number, isThere: boolean): void {
+  addDead(segment: Segment, length: number, isInFile: boolean): void {
     segment.liveBytes -= length;
     this.liveBytes -= length;
     assert(segment.liveBytes >= 0, "I4: the live bytes of a segment became negative");
-    if (isThere) segment.deadPutBytes += length;
+    if (isInFile) segment.deadPutBytes += length;
   }
 
   /** Counts a dead record as live again, after the write that superseded it was undone. */
@@ -189,10 +189,10 @@ export class SegmentTable {
   createFile(minSequence: number): Segment {
     const { fileSystem, dir, durability } = this.#options;
     const id = ++this.#lastId;
-    const created = createLogFile(fileSystem, segmentPath(dir, id), id, durability);
+    const created = createLogFile(fileSystem, getSegmentPath(dir, id), id, durability);
     const file = addToCache(fileSystem, created);
     const slot = this.#freeSlots.pop() ?? this.#bySlot.length;
-    const segment = emptySegment(id, slot, file);
+    const segment = createEmptySegment(id, slot, file);
     segment.minSequence = minSequence;
     this.#bySlot[slot] = segment;
     this.onSlot(slot, id);
@@ -224,7 +224,7 @@ export class SegmentTable {
   /** Writes the manifest, and only then changes the table. */
   #list(segments: readonly Segment[], closed = false): void {
     const entries = segments.map(({ id, sizeBytes }, i) => ({
-      name: segmentName(id),
+      name: formatSegmentName(id),
       sizeBytes: i < segments.length - 1 || closed ? sizeBytes : undefined,
     }));
     writeManifest(this.#options.fileSystem, this.#options.dir, entries);
@@ -251,7 +251,7 @@ export class SegmentTable {
   #removeFiles({ id, file }: Segment): void {
     const { fileSystem, dir } = this.#options;
     fileSystem.removeSync(file.path);
-    fileSystem.removeSync(path.join(dir, hintName(id)));
+    fileSystem.removeSync(path.join(dir, formatHintName(id)));
   }
 
   #release({ slot, liveBytes }: Segment): void {

@@ -11,9 +11,9 @@ import {
   type Stored,
   ValueIteratorBase,
 } from "./abstract.ts";
-import { abortError, levelError, openingError } from "./level-error.ts";
+import { createLevelAbortError, toLevelError, toLevelOpenError } from "./level-error.ts";
 import { RangeReader, type ReadRange } from "./range-reader.ts";
-import { BorrowedBytes, copyBytes, type Format } from "./text.ts";
+import { ChunkBytesCopier, copyBytes, type Format } from "./text.ts";
 
 /** Encoded bounds from abstract-level; here `gte` and `lte` take precedence over `gt` and `lt`. */
 export interface RangeOptions {
@@ -38,13 +38,17 @@ export interface IteratorOptions extends RangeOptions {
 
 const HIGH_WATER_MARK_BYTES = 16 * 1024;
 
-export const EntryIterator = iteratorOver(
+export const EntryIterator = defineIteratorClass(
   EntryIteratorBase,
-  takeEntry,
+  createEntryConverter,
   ({ values }) => values === false,
 );
-export const KeyIterator = iteratorOver(KeyIteratorBase, takeKey, () => true);
-export const ValueIterator = iteratorOver(ValueIteratorBase, takeValue, () => false);
+export const KeyIterator = defineIteratorClass(KeyIteratorBase, createKeyConverter, () => true);
+export const ValueIterator = defineIteratorClass(
+  ValueIteratorBase,
+  createValueConverter,
+  () => false,
+);
 
 type ItemIterator<TBase> = new (
   db: Owner,
@@ -54,14 +58,14 @@ type ItemIterator<TBase> = new (
 ) => TBase;
 
 /** Converts records to items that own their memory. */
-interface Take<T> {
-  readonly item: (record: RangeReader) => T;
+interface ItemConverter<T> {
+  readonly convert: (record: RangeReader) => T;
   /** Returns the size of all keys and values converted so far. */
   readonly countBytes: () => number;
 }
 
 /** Copies the range, including its bounds. */
-export function readRange(options: RangeOptions, keysOnly: boolean): ReadRange {
+export function copyReadRange(options: RangeOptions, keysOnly: boolean): ReadRange {
   const { gt, gte, lt, lte, reverse } = options;
   return {
     gt: gt === undefined ? undefined : copyBytes(gt),
@@ -73,13 +77,13 @@ export function readRange(options: RangeOptions, keysOnly: boolean): ReadRange {
   };
 }
 
-function iteratorOver<TBase, T>(
+function defineIteratorClass<TBase, T>(
   Base: IteratorConstructor<TBase>,
-  takeWith: (options: IteratorOptions) => Take<T>,
+  createConverter: (options: IteratorOptions) => ItemConverter<T>,
   keysOnly: (options: IteratorOptions) => boolean,
 ): ItemIterator<TBase> {
-  const Reading = Base as IteratorConstructor<object>;
-  class ItemIteratorOverReader extends Reading {
+  const UntypedBase = Base as IteratorConstructor<object>;
+  class RangeIterator extends UntypedBase {
     readonly #items: ItemReader<T>;
     readonly #bytesMax: number;
 
@@ -91,9 +95,9 @@ function iteratorOver<TBase, T>(
     ) {
       // The reader is opened first, because the base constructor registers the iterator with the
       // database, which may then close it even if construction fails.
-      const reader = openReader(engine, readRange(options, keysOnly(options)), snapshot);
+      const reader = openReader(engine, copyReadRange(options, keysOnly(options)), snapshot);
       super(db, options);
-      this.#items = new ItemReader(reader, takeWith(options), options.signal);
+      this.#items = new ItemReader(reader, createConverter(options), options.signal);
       this.#bytesMax = options.highWaterMarkBytes ?? HIGH_WATER_MARK_BYTES;
     }
 
@@ -106,8 +110,8 @@ function iteratorOver<TBase, T>(
     }
 
     _all(): Promise<T[]> {
-      const most = this.limit - this.count;
-      return this.#items.nextv(most, most);
+      const remaining = this.limit - this.count;
+      return this.#items.nextv(remaining, remaining);
     }
 
     _seek(target: Stored): void {
@@ -118,7 +122,7 @@ function iteratorOver<TBase, T>(
       return this.#items.close();
     }
   }
-  return ItemIteratorOverReader as unknown as ItemIterator<TBase>;
+  return RangeIterator as unknown as ItemIterator<TBase>;
 }
 
 /** Opens a reader immediately, so that it does not see later writes. */
@@ -126,36 +130,36 @@ function openReader(engine: Engine, range: ReadRange, snapshot: Snapshot | undef
   try {
     return new RangeReader(engine, range, snapshot);
   } catch (error) {
-    throw openingError(error);
+    throw toLevelOpenError(error);
   }
 }
 
-function takeEntry(options: IteratorOptions): Take<LevelEntry> {
+function createEntryConverter(options: IteratorOptions): ItemConverter<LevelEntry> {
   const { keys = true, values = true, keyEncoding, valueEncoding } = options;
-  const keyBytes = new BorrowedBytes();
-  const valueBytes = new BorrowedBytes();
+  const keyBytes = new ChunkBytesCopier();
+  const valueBytes = new ChunkBytesCopier();
   return {
-    item: (record) => [
-      keys ? keyBytes.take(record.key(), keyEncoding) : undefined,
-      values ? valueBytes.take(record.value(), valueEncoding) : undefined,
+    convert: (record) => [
+      keys ? keyBytes.copy(record.key(), keyEncoding) : undefined,
+      values ? valueBytes.copy(record.value(), valueEncoding) : undefined,
     ],
-    countBytes: () => keyBytes.takenBytes + valueBytes.takenBytes,
+    countBytes: () => keyBytes.copiedBytes + valueBytes.copiedBytes,
   };
 }
 
-function takeKey({ keyEncoding }: IteratorOptions): Take<Stored> {
-  const bytes = new BorrowedBytes();
+function createKeyConverter({ keyEncoding }: IteratorOptions): ItemConverter<Stored> {
+  const bytes = new ChunkBytesCopier();
   return {
-    item: (record) => bytes.take(record.key(), keyEncoding),
-    countBytes: () => bytes.takenBytes,
+    convert: (record) => bytes.copy(record.key(), keyEncoding),
+    countBytes: () => bytes.copiedBytes,
   };
 }
 
-function takeValue({ valueEncoding }: IteratorOptions): Take<Stored> {
-  const bytes = new BorrowedBytes();
+function createValueConverter({ valueEncoding }: IteratorOptions): ItemConverter<Stored> {
+  const bytes = new ChunkBytesCopier();
   return {
-    item: (record) => bytes.take(record.value(), valueEncoding),
-    countBytes: () => bytes.takenBytes,
+    convert: (record) => bytes.copy(record.value(), valueEncoding),
+    countBytes: () => bytes.copiedBytes,
   };
 }
 
@@ -165,13 +169,13 @@ function takeValue({ valueEncoding }: IteratorOptions): Take<Stored> {
 
 class ItemReader<T> {
   readonly #reader: RangeReader;
-  readonly #take: Take<T>;
+  readonly #converter: ItemConverter<T>;
   readonly #signal: AbortSignal | undefined;
 
   /** `converter` turns the next record into an item, and must copy any bytes that it keeps. */
-  constructor(reader: RangeReader, take: Take<T>, signal: AbortSignal | undefined) {
+  constructor(reader: RangeReader, converter: ItemConverter<T>, signal: AbortSignal | undefined) {
     this.#reader = reader;
-    this.#take = take;
+    this.#converter = converter;
     this.#signal = signal;
   }
 
@@ -179,18 +183,18 @@ class ItemReader<T> {
    * Returns the next item, or undefined at the end. `remaining`, at least 1, is the number of items
    * that the iterator's limit still allows.
    */
-  next(most: number): MaybePromise<T | undefined> {
-    if (this.#signal !== undefined) return this.#nextUnlessAborted(most);
+  next(remaining: number): MaybePromise<T | undefined> {
+    if (this.#signal !== undefined) return this.#nextUnlessAborted(remaining);
     const reader = this.#reader;
     try {
       if (!reader.ready) {
-        const waiting = reader.advance(1, most);
+        const waiting = reader.advance(1, remaining);
         if (waiting !== undefined) return this.#nextAfter(waiting);
         if (!reader.ready) return undefined;
       }
-      return this.#takeOne();
+      return this.#readOne();
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -198,23 +202,23 @@ class ItemReader<T> {
    * Reads up to `size` items, where `size` is from 1 to `remaining`. Returns an empty array at the
    * end. Stops after the item that brings their total size above `bytesMax`.
    */
-  async nextv(size: number, most: number, bytesMax = Number.POSITIVE_INFINITY): Promise<T[]> {
-    const endBytes = this.#take.countBytes() + bytesMax;
+  async nextv(size: number, remaining: number, bytesMax = Number.POSITIVE_INFINITY): Promise<T[]> {
+    const endBytes = this.#converter.countBytes() + bytesMax;
     const reader = this.#reader;
     const items: T[] = [];
     try {
       while (items.length < size) {
-        await reader.advance(size - items.length, most - items.length);
-        if (this.#signal?.aborted) throw abortError();
+        await reader.advance(size - items.length, remaining - items.length);
+        if (this.#signal?.aborted) throw createLevelAbortError();
         if (!reader.ready) break;
         const count = Math.min(reader.readyCount, size - items.length);
         for (let i = 0; i < count; i++) {
-          items.push(this.#takeOne());
-          if (this.#take.countBytes() > endBytes) return items;
+          items.push(this.#readOne());
+          if (this.#converter.countBytes() > endBytes) return items;
         }
       }
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
     return items;
   }
@@ -227,12 +231,12 @@ class ItemReader<T> {
     try {
       await this.#reader.close();
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
-  #takeOne(): T {
-    const item = this.#take.item(this.#reader);
+  #readOne(): T {
+    const item = this.#converter.convert(this.#reader);
     this.#reader.step();
     return item;
   }
@@ -240,14 +244,14 @@ class ItemReader<T> {
   async #nextAfter(waiting: Promise<void>): Promise<T | undefined> {
     try {
       await waiting;
-      return this.#reader.ready ? this.#takeOne() : undefined;
+      return this.#reader.ready ? this.#readOne() : undefined;
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
-  async #nextUnlessAborted(most: number): Promise<T | undefined> {
-    const [item] = await this.nextv(1, most);
+  async #nextUnlessAborted(remaining: number): Promise<T | undefined> {
+    const [item] = await this.nextv(1, remaining);
     return item;
   }
 }

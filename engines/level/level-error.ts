@@ -39,32 +39,34 @@ export class LevelError extends Error {
  * Converts an EngineError to a LevelError with the original as cause. Other errors, such as failed
  * assertions, are returned unchanged.
  */
-export function levelError(error: unknown): unknown {
+export function toLevelError(error: unknown): unknown {
   if (!(error instanceof EngineError)) return error;
   return new LevelError(CODES[error.code], error.message, error);
 }
 
-/** Like `levelError`, but for a write, where ENGINE_LIMIT may refer to the key or to the value. */
-export function writeError(error: unknown, keyIsTooLong: boolean): unknown {
+/**
+ * Like `toLevelError`, but for a write, where ENGINE_LIMIT may refer to the key or to the value.
+ */
+export function toLevelWriteError(error: unknown, keyIsTooLong: boolean): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT" && !keyIsTooLong) {
     return new LevelError("LEVEL_INVALID_VALUE", error.message, error);
   }
-  return levelError(error);
+  return toLevelError(error);
 }
 
 /**
- * Like `levelError`, but for opening an iterator or a snapshot, where ENGINE_LIMIT means that too
+ * Like `toLevelError`, but for opening an iterator or a snapshot, where ENGINE_LIMIT means that too
  * many are open.
  */
-export function openingError(error: unknown): unknown {
+export function toLevelOpenError(error: unknown): unknown {
   if (error instanceof EngineError && error.code === "ENGINE_LIMIT") {
     return new LevelError("LEVEL_TOO_MANY_OPEN", error.message, error);
   }
-  return levelError(error);
+  return toLevelError(error);
 }
 
 /** Creates the error for a read that was aborted by its signal. */
-export function abortError(): LevelError {
+export function createLevelAbortError(): LevelError {
   const error = new LevelError("LEVEL_ABORTED", "the operation was aborted");
   error.name = "AbortError";
   return error;

@@ -32,7 +32,7 @@ export interface OpenOptions extends EngineChoices {
   readonly errorIfExists: boolean;
 }
 
-const ENGINE_CHOICES: readonly (keyof EngineChoices)[] = [
+const ENGINE_OPTION_NAMES: readonly (keyof EngineChoices)[] = [
   "durability",
   "fileSystem",
   "cacheBytes",
@@ -45,29 +45,29 @@ const ENGINE_CHOICES: readonly (keyof EngineChoices)[] = [
 ];
 
 /** Selects the engine's options. */
-export function engineChoices(options: EngineChoices): EngineChoices {
-  const given = ENGINE_CHOICES.filter((key) => options[key] !== undefined);
+export function pickEngineOptions(options: EngineChoices): EngineChoices {
+  const given = ENGINE_OPTION_NAMES.filter((key) => options[key] !== undefined);
   return Object.fromEntries(given.map((key) => [key, options[key]]));
 }
 
 /** Selects the options that abstract-level accepts, passes to `_open`, and shows to hooks. */
-export function levelOptions<K, V>(
+export function pickLevelOptions<K, V>(
   options: RingbenchLevelOptions<K, V>,
 ): AbstractDatabaseOptions<K, V> {
-  const ours = new Set<string>(["engine", ...ENGINE_CHOICES]);
-  return Object.fromEntries(Object.entries(options).filter(([key]) => !ours.has(key)));
+  const engineKeys = new Set<string>(["engine", ...ENGINE_OPTION_NAMES]);
+  return Object.fromEntries(Object.entries(options).filter(([key]) => !engineKeys.has(key)));
 }
 
 /**
  * Matches directory entries that do not count as data: lock files, lost+found and temporary files.
  */
-const NO_DATA = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
+const NON_DATA_FILE = /^(?:LOCK|LOCK-journal|lost\+found|.*\.tmp)$/;
 
 /**
  * The capabilities that an engine given by name must have, because the manifest is created before
  * the engine is loaded.
  */
-const EXPECTED = [
+const ASSUMED_CAPABILITIES = [
   "scan",
   "snapshot",
   "synchronous",
@@ -80,7 +80,7 @@ const EXPECTED = [
  * Creates the manifest of a database. An engine given by name is assumed to have the capabilities
  * of the built-in engines; `openByName` checks this.
  */
-export function manifestOf(supports: Capabilities | undefined): LevelManifest {
+export function createLevelManifest(supports: Capabilities | undefined): LevelManifest {
   const snapshots = supports?.snapshot ?? true;
   // abstract-level reads `getSync` without declaring it.
   const manifest: LevelManifest & { readonly getSync: boolean } = {
@@ -107,27 +107,27 @@ export async function openLevelEngine(
   checkOptions({ ...options, dir: location });
   const { createIfMissing, errorIfExists } = options;
   const name = typeof engine === "string" ? engine : engine.name;
-  if (errorIfExists && holdsData(location, options)) {
+  if (errorIfExists && hasData(location, options)) {
     throw new LevelError(
       "LEVEL_DATABASE_EXISTS",
       `${location} exists and is not empty, and errorIfExists is true`,
     );
   }
-  const given = { ...engineChoices(options), dir: location, errorIfMissing: !createIfMissing };
+  const given = { ...pickEngineOptions(options), dir: location, errorIfMissing: !createIfMissing };
   try {
     if (typeof engine === "string") return await openByName(engine, given);
     return await engine.open(completeOptions(given));
   } catch (error) {
     if (!(error instanceof EngineError) || error.code !== "ENGINE_NOT_FOUND") throw error;
-    const what = `no ${name} database exists at ${location}`;
-    const why = `${what}, and createIfMissing is false`;
-    throw new LevelError("LEVEL_DATABASE_NOT_FOUND", why, error);
+    const problem = `no ${name} database exists at ${location}`;
+    const message = `${problem}, and createIfMissing is false`;
+    throw new LevelError("LEVEL_DATABASE_NOT_FOUND", message, error);
   }
 }
 
 async function openByName(name: string, given: Parameters<typeof openEngine>[1]): Promise<Engine> {
   const engine = await openEngine(name, given);
-  const missing = EXPECTED.filter((capability) => !engine.supports[capability]);
+  const missing = ASSUMED_CAPABILITIES.filter((capability) => !engine.supports[capability]);
   if (missing.length === 0) return engine;
   await engine.close();
   throw new LevelError(
@@ -138,7 +138,7 @@ async function openByName(name: string, given: Parameters<typeof openEngine>[1])
   );
 }
 
-function holdsData(location: string, options: OpenOptions): boolean {
+function hasData(location: string, options: OpenOptions): boolean {
   const { fileSystem = nodeFileSystem } = options;
-  return fileSystem.listSync(location).some((name) => !NO_DATA.test(name));
+  return fileSystem.listSync(location).some((name) => !NON_DATA_FILE.test(name));
 }

@@ -5,7 +5,7 @@
 //   1. encode     keys and values into reused buffers
 //   2. engine     put, delete or batch, acknowledged at the engine's durability
 //   3. sync       a flush, if requested and the durability is below `group`
-// Read path (`get`, `getNow`, `getMany`): encode the key, call the engine, and return its result
+// Read path (`get`, `getSync`, `getMany`): encode the key, call the engine, and return its result
 // without copying it, as the caller already owns it.
 //
 // Invariants:
@@ -16,15 +16,15 @@ import { AbstractChainedBatch } from "abstract-level";
 import { WriteBatch } from "../batch.ts";
 import type { Engine, MaybePromise, Snapshot } from "../engine.ts";
 import { type Owner, SnapshotBase, type Stored, type SyncOption } from "./abstract.ts";
-import { type RangeOptions, readRange } from "./iterators.ts";
-import { LevelError, levelError, writeError } from "./level-error.ts";
+import { copyReadRange, type RangeOptions } from "./iterators.ts";
+import { LevelError, toLevelError, toLevelWriteError } from "./level-error.ts";
 import { RangeReader } from "./range-reader.ts";
-import { type Format, present, TextEncoding } from "./text.ts";
+import { type Format, TextEncoding, toLevelFormat } from "./text.ts";
 
 /** The number of keys that `clear` deletes per batch. */
 const CLEAR_KEYS = 1000;
 /** A batch larger than this is not reused, so that its memory is freed. */
-const KEPT_BATCH_BYTES_MAX = 1024 * 1024;
+const REUSED_BATCH_BYTES_MAX = 1024 * 1024;
 
 /** An operation of `batch` from abstract-level; deletions have no value. */
 export interface LevelOperation {
@@ -43,11 +43,11 @@ export class LevelStore {
   readonly engine: Engine;
   readonly keys = new TextEncoding();
   readonly values = new TextEncoding();
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
   /** Whether the engine acknowledges writes before they are durable. */
   readonly #syncNeedsFlush: boolean;
   #batch = new WriteBatch();
-  #hasLetGo = false;
+  #isEngineClosed = false;
 
   constructor(engine: Engine) {
     this.engine = engine;
@@ -61,16 +61,18 @@ export class LevelStore {
   get(key: Stored, format: Format, snapshot: unknown): MaybePromise<Stored | undefined> {
     const value = this.#read(key, snapshot);
     if (value instanceof Promise) {
-      return value.then((late) => (late === undefined ? undefined : present(late, format)));
+      return value.then((resolved) =>
+        resolved === undefined ? undefined : toLevelFormat(resolved, format),
+      );
     }
-    return value === undefined ? undefined : present(value, format);
+    return value === undefined ? undefined : toLevelFormat(value, format);
   }
 
   /** Like `get`, but synchronous. Throws LEVEL_NOT_SUPPORTED when the engine returns a promise. */
-  getNow(key: Stored, format: Format, snapshot: unknown): Stored | undefined {
+  getSync(key: Stored, format: Format, snapshot: unknown): Stored | undefined {
     const value = this.#read(key, snapshot);
     if (value === undefined) return undefined;
-    if (!(value instanceof Promise)) return present(value, format);
+    if (!(value instanceof Promise)) return toLevelFormat(value, format);
     value.catch(() => {});
     throw new LevelError(
       "LEVEL_NOT_SUPPORTED",
@@ -87,7 +89,7 @@ export class LevelStore {
     for (let i = 0; i < keys.length; i++) {
       let value = this.#read(keys[i]!, snapshot);
       if (value instanceof Promise) value = await value;
-      values[i] = value === undefined ? undefined : present(value, format);
+      values[i] = value === undefined ? undefined : toLevelFormat(value, format);
     }
     return values;
   }
@@ -108,7 +110,7 @@ export class LevelStore {
     try {
       done = this.engine.put(keyBytes, this.values.encode(value));
     } catch (error) {
-      throw writeError(error, this.#isKeyOverLimit(keyBytes));
+      throw toLevelWriteError(error, this.#isKeyOverLimit(keyBytes));
     }
     return this.#finish(done, sync);
   }
@@ -118,7 +120,7 @@ export class LevelStore {
     try {
       done = this.engine.delete(this.keys.encode(key));
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
     return this.#finish(done, sync);
   }
@@ -131,7 +133,7 @@ export class LevelStore {
       if (type === "put") batch.put(this.keys.encode(key), this.values.encode(value));
       else batch.delete(this.keys.encode(key));
     }
-    if (batch.byteLength > KEPT_BATCH_BYTES_MAX) this.#batch = new WriteBatch();
+    if (batch.byteLength > REUSED_BATCH_BYTES_MAX) this.#batch = new WriteBatch();
     return this.commit(batch, sync);
   }
 
@@ -144,7 +146,7 @@ export class LevelStore {
       batch.forEach((key) => {
         overLimit ||= this.#isKeyOverLimit(key);
       });
-      throw writeError(error, overLimit);
+      throw toLevelWriteError(error, overLimit);
     }
     return this.#finish(done, sync);
   }
@@ -158,7 +160,7 @@ export class LevelStore {
     try {
       await this.#track(this.engine.compact());
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -167,14 +169,14 @@ export class LevelStore {
    * fails; so after an error the next close succeeds, and the database can be opened again.
    */
   async close(): Promise<void> {
-    while (this.#underWay.size > 0) await Promise.allSettled(this.#underWay);
-    assert(this.#underWay.size === 0, "I1: cannot close the engine while calls are in flight");
-    if (this.#hasLetGo) return;
-    this.#hasLetGo = true;
+    while (this.#inFlight.size > 0) await Promise.allSettled(this.#inFlight);
+    assert(this.#inFlight.size === 0, "I1: cannot close the engine while calls are in flight");
+    if (this.#isEngineClosed) return;
+    this.#isEngineClosed = true;
     try {
       await this.engine.close();
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -185,7 +187,7 @@ export class LevelStore {
       const value = engine.get(this.keys.encode(key), from);
       return value instanceof Promise ? this.#track(value) : value;
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
@@ -201,20 +203,20 @@ export class LevelStore {
 
   /** Keeps the engine open until the promise settles, and converts its error to a LevelError. */
   async #track<T>(promise: Promise<T>): Promise<T> {
-    this.#underWay.add(promise);
+    this.#inFlight.add(promise);
     try {
       return await promise;
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     } finally {
-      this.#underWay.delete(promise);
+      this.#inFlight.delete(promise);
     }
   }
 
   async #deleteRange(range: ClearRange, sync: boolean): Promise<void> {
     const { engine } = this;
     const snapshot = LevelSnapshot.engineSnapshot(range.snapshot, engine);
-    const reader = new RangeReader(engine, readRange(range, true), snapshot);
+    const reader = new RangeReader(engine, copyReadRange(range, true), snapshot);
     const batch = new WriteBatch();
     let left = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
     try {

@@ -13,14 +13,14 @@ import type { WriteBatch } from "../batch.ts";
 import type { Engine, EngineModule, MaybePromise } from "../engine.ts";
 import { LevelBase, type Owner, type Stored, type SyncOption } from "./abstract.ts";
 import { EntryIterator, type IteratorOptions, KeyIterator, ValueIterator } from "./iterators.ts";
-import { LevelError, levelError, openingError } from "./level-error.ts";
+import { LevelError, toLevelError, toLevelOpenError } from "./level-error.ts";
 import {
+  createLevelManifest,
   type EngineChoices,
-  engineChoices,
-  levelOptions,
-  manifestOf,
   type OpenOptions,
   openLevelEngine,
+  pickEngineOptions,
+  pickLevelOptions,
   type RingbenchLevelOptions,
 } from "./level-options.ts";
 import {
@@ -51,7 +51,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
   readonly #location: string;
   readonly #dir: string;
   readonly #module: string | EngineModule;
-  readonly #choices: EngineChoices;
+  readonly #engineOptions: EngineChoices;
   #store: LevelStore | undefined;
 
   /** Throws TypeError when the location is not a path, or no engine is given. */
@@ -63,13 +63,13 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
     if (typeof engine !== "string" && typeof engine?.open !== "function") {
       throw new TypeError("The option 'engine' must be the name of an engine or its module");
     }
-    const manifest = manifestOf(typeof engine === "string" ? undefined : engine.supports);
-    super(manifest, levelOptions(options));
+    const manifest = createLevelManifest(typeof engine === "string" ? undefined : engine.supports);
+    super(manifest, pickLevelOptions(options));
     this.#location = location;
     // Resolved now, as the working directory may change before the database is opened again.
     this.#dir = path.resolve(location);
     this.#module = engine;
-    this.#choices = engineChoices(options);
+    this.#engineOptions = pickEngineOptions(options);
   }
 
   /** The location as given. */
@@ -79,7 +79,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
 
   /** The underlying engine. Throws LEVEL_DATABASE_NOT_OPEN when the database is not open. */
   get engine(): Engine {
-    return this.#opened().engine;
+    return this.#requireStore().engine;
   }
 
   /**
@@ -91,64 +91,64 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
       throw new TypeError("The arguments 'start' and 'end' are required");
     }
     if (this.status === "opening") return this.deferAsync(() => this.compactRange(start, end));
-    return this.#opened().compact();
+    return this.#requireStore().compact();
   }
 
   async _open(options: OpenOptions): Promise<void> {
     try {
-      const chosen = { ...this.#choices, ...options };
-      this.#store = new LevelStore(await openLevelEngine(this.#dir, this.#module, chosen));
+      const merged = { ...this.#engineOptions, ...options };
+      this.#store = new LevelStore(await openLevelEngine(this.#dir, this.#module, merged));
     } catch (error) {
-      throw levelError(error);
+      throw toLevelError(error);
     }
   }
 
   async _close(): Promise<void> {
-    await this.#opened().close();
+    await this.#requireStore().close();
     this.#store = undefined;
   }
 
   _get(key: Stored, options: GetOptions): MaybePromise<Stored | undefined> {
-    return this.#opened().get(key, options.valueEncoding, options.snapshot);
+    return this.#requireStore().get(key, options.valueEncoding, options.snapshot);
   }
 
   _getSync(key: Stored, options: GetOptions): Stored | undefined {
-    return this.#opened().getNow(key, options.valueEncoding, options.snapshot);
+    return this.#requireStore().getSync(key, options.valueEncoding, options.snapshot);
   }
 
   _getMany(keys: readonly Stored[], options: GetOptions): Promise<(Stored | undefined)[]> {
-    return this.#opened().getMany(keys, options.valueEncoding, options.snapshot);
+    return this.#requireStore().getMany(keys, options.valueEncoding, options.snapshot);
   }
 
   async _has(key: Stored, options: SnapshotOption): Promise<boolean> {
-    return (await this.#opened().has([key], options.snapshot))[0]!;
+    return (await this.#requireStore().has([key], options.snapshot))[0]!;
   }
 
   _hasMany(keys: readonly Stored[], options: SnapshotOption): Promise<boolean[]> {
-    return this.#opened().has(keys, options.snapshot);
+    return this.#requireStore().has(keys, options.snapshot);
   }
 
   _put(key: Stored, value: Stored, options: SyncOption): MaybePromise<void> {
-    return this.#opened().put(key, value, options.sync === true);
+    return this.#requireStore().put(key, value, options.sync === true);
   }
 
   _del(key: Stored, options: SyncOption): MaybePromise<void> {
-    return this.#opened().delete(key, options.sync === true);
+    return this.#requireStore().delete(key, options.sync === true);
   }
 
   _batch(operations: readonly LevelOperation[], options: SyncOption): MaybePromise<void> {
-    return this.#opened().batch(operations, options.sync === true);
+    return this.#requireStore().batch(operations, options.sync === true);
   }
 
   _chainedBatch(): AbstractChainedBatch<this, K, V> {
-    const store = this.#opened();
+    const store = this.#requireStore();
     const commit = (batch: WriteBatch, sync: boolean) => store.commit(batch, sync);
     const batch: unknown = new ChainedBatch(this.#owner, commit, store.keys, store.values);
     return batch as AbstractChainedBatch<this, K, V>;
   }
 
   _clear(options: ClearRange & SyncOption): Promise<void> {
-    return this.#opened().clear(options, options.sync === true);
+    return this.#requireStore().clear(options, options.sync === true);
   }
 
   _iterator(options: IteratorOptions & SnapshotOption): object {
@@ -173,7 +173,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
     try {
       return new LevelSnapshot(options, this.engine);
     } catch (error) {
-      throw openingError(error);
+      throw toLevelOpenError(error);
     }
   }
 
@@ -182,7 +182,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
     return this as unknown as Owner;
   }
 
-  #opened(): LevelStore {
+  #requireStore(): LevelStore {
     if (this.#store !== undefined) return this.#store;
     throw new LevelError("LEVEL_DATABASE_NOT_OPEN", "Database is not open");
   }

@@ -15,10 +15,10 @@
 
 import assert from "node:assert";
 import type { Cursor, Engine, MaybePromise, ScanChunk, Snapshot } from "../engine.ts";
-import { turn } from "../storage/machine.ts";
+import { yieldToEventLoop } from "../storage/machine.ts";
 
 /** The reader yields to the event loop after this many records. */
-const RECORDS_PER_TURN = 1000;
+const RECORDS_PER_YIELD = 1000;
 
 export interface ReadRange {
   /** The exclusive lower bound. The inclusive `gte` takes precedence, unlike in ScanOptions. */
@@ -53,7 +53,7 @@ export class RangeReader {
   #position = 0;
   #count = 0;
   #atEnd = false;
-  #recordsSinceTurn = 0;
+  #recordsSinceYield = 0;
   #closing: Promise<unknown> | undefined;
 
   /**
@@ -104,14 +104,14 @@ export class RangeReader {
    * needed. Both are at least 1, and `remaining` may be Infinity. Returns undefined if it completed
    * synchronously.
    */
-  advance(wanted: number, most: number): Promise<void> | undefined {
+  advance(wanted: number, remaining: number): Promise<void> | undefined {
     if (this.ready || this.#atEnd) return undefined;
-    if (this.#recordsSinceTurn >= RECORDS_PER_TURN || this.#closing !== undefined) {
-      return this.#advanceLater(wanted, most);
+    if (this.#recordsSinceYield >= RECORDS_PER_YIELD || this.#closing !== undefined) {
+      return this.#advanceLater(wanted, remaining);
     }
-    const chunk = this.#nextChunk(wanted, most);
-    if (chunk instanceof Promise) return chunk.then((late) => this.#take(late));
-    this.#take(chunk);
+    const chunk = this.#nextChunk(wanted, remaining);
+    if (chunk instanceof Promise) return chunk.then((resolved) => this.#setChunk(resolved));
+    this.#setChunk(chunk);
     return undefined;
   }
 
@@ -131,24 +131,24 @@ export class RangeReader {
     this.#dropSnapshot();
   }
 
-  async #advanceLater(wanted: number, most: number): Promise<void> {
+  async #advanceLater(wanted: number, remaining: number): Promise<void> {
     await this.#closing;
     this.#closing = undefined;
-    if (this.#recordsSinceTurn >= RECORDS_PER_TURN) {
-      this.#recordsSinceTurn = 0;
-      await turn();
+    if (this.#recordsSinceYield >= RECORDS_PER_YIELD) {
+      this.#recordsSinceYield = 0;
+      await yieldToEventLoop();
     }
-    this.#take(await this.#nextChunk(wanted, most));
+    this.#setChunk(await this.#nextChunk(wanted, remaining));
   }
 
-  #nextChunk(wanted: number, most: number): MaybePromise<ScanChunk | undefined> {
-    if (this.#cursor !== undefined && this.#cursorLeft === 0) this.#leaveCursor();
-    this.#cursor ??= this.#openCursor(this.#isFirstCursor ? wanted : most);
+  #nextChunk(wanted: number, remaining: number): MaybePromise<ScanChunk | undefined> {
+    if (this.#cursor !== undefined && this.#cursorLeft === 0) this.#closeExhaustedCursor();
+    this.#cursor ??= this.#openCursor(this.#isFirstCursor ? wanted : remaining);
     return this.#cursor.next();
   }
 
   /** Closes an exhausted cursor; the next one continues after its last record. */
-  #leaveCursor(): void {
+  #closeExhaustedCursor(): void {
     this.#from = Buffer.from(this.#chunk!.key(this.#count - 1));
     this.#fromInclusive = false;
     this.#dropCursor();
@@ -175,25 +175,25 @@ export class RangeReader {
     });
   }
 
-  #take(chunk: ScanChunk | undefined): void {
+  #setChunk(chunk: ScanChunk | undefined): void {
     assert(!this.ready, "I2: the previous chunk has unread records");
     this.#chunk = chunk;
     this.#position = 0;
     this.#count = chunk?.count ?? 0;
     this.#cursorLeft -= this.#count;
-    this.#recordsSinceTurn += this.#count;
+    this.#recordsSinceYield += this.#count;
     if (chunk === undefined) this.#atEnd = true;
   }
 
   /** Whether the key is in the range. */
   #contains(key: Uint8Array): boolean {
     if (this.#lower !== undefined) {
-      const side = Buffer.compare(key, this.#lower);
-      if (side < 0 || (side === 0 && !this.#lowerInclusive)) return false;
+      const comparison = Buffer.compare(key, this.#lower);
+      if (comparison < 0 || (comparison === 0 && !this.#lowerInclusive)) return false;
     }
     if (this.#upper === undefined) return true;
-    const side = Buffer.compare(key, this.#upper);
-    return side < 0 || (side === 0 && this.#upperInclusive);
+    const comparison = Buffer.compare(key, this.#upper);
+    return comparison < 0 || (comparison === 0 && this.#upperInclusive);
   }
 
   #dropCursor(): void {

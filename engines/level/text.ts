@@ -11,16 +11,16 @@
 import assert from "node:assert";
 
 const SHARED_BYTES = 16 * 1024;
-const KEPT_VIEWS = 256;
+const CACHED_VIEWS = 256;
 /** The maximum number of UTF-8 bytes per UTF-16 code unit. */
 const BYTES_PER_UNIT_MAX = 3;
-const NO_BUFFER = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
 export type Format = "utf8" | "buffer" | "view";
 
 export class TextEncoding {
   readonly #shared = Buffer.from(new ArrayBuffer(SHARED_BYTES));
-  readonly #views: (Uint8Array | undefined)[] = new Array(KEPT_VIEWS).fill(undefined);
+  readonly #views: (Uint8Array | undefined)[] = new Array(CACHED_VIEWS).fill(undefined);
 
   /** Returns the bytes of a key or value. Binary data is returned unchanged; for strings see I1. */
   encode(data: string | Uint8Array): Uint8Array {
@@ -28,7 +28,7 @@ export class TextEncoding {
     if (data.length * BYTES_PER_UNIT_MAX > SHARED_BYTES) return Buffer.from(data);
     const length = this.#shared.write(data);
     assert(length <= SHARED_BYTES, "I1: the encoded string does not fit in the shared buffer");
-    if (length >= KEPT_VIEWS) return this.#shared.subarray(0, length);
+    if (length >= CACHED_VIEWS) return this.#shared.subarray(0, length);
     return (this.#views[length] ??= this.#shared.subarray(0, length));
   }
 }
@@ -40,7 +40,7 @@ export function copyBytes(data: string | Uint8Array): Uint8Array {
 }
 
 /** Converts bytes that the caller already owns to the requested format, without a copy. */
-export function present(bytes: Uint8Array, format: Format): string | Uint8Array {
+export function toLevelFormat(bytes: Uint8Array, format: Format): string | Uint8Array {
   if (format === "view") return bytes;
   const { buffer, byteOffset, length } = bytes;
   const wrapped = Buffer.from(buffer as ArrayBuffer, byteOffset, length);
@@ -51,17 +51,17 @@ export function present(bytes: Uint8Array, format: Format): string | Uint8Array 
  * Copies or decodes keys and values from scan chunks, whose bytes are valid only until the next
  * call on the cursor.
  */
-export class BorrowedBytes {
+export class ChunkBytesCopier {
   /**
    * A Buffer over the memory of the last chunk, cached because the next record is probably in the
    * same memory.
    */
-  #wrapped = NO_BUFFER;
-  takenBytes = 0;
+  #wrapped = EMPTY_BUFFER;
+  copiedBytes = 0;
 
   /** Returns the bytes as a string or as a copy, depending on `format`. */
-  take(bytes: Uint8Array, format: Format): string | Uint8Array {
-    this.takenBytes += bytes.length;
+  copy(bytes: Uint8Array, format: Format): string | Uint8Array {
+    this.copiedBytes += bytes.length;
     if (format === "utf8") {
       const { buffer, byteOffset, length } = bytes;
       if (this.#wrapped.buffer !== buffer) this.#wrapped = Buffer.from(buffer as ArrayBuffer);

@@ -22,7 +22,7 @@ import type { EngineError } from "../errors.ts";
 interface PressureGauges {
   readonly level0Tables: number;
   /** The fraction of the spare space that unmerged data uses (compaction-plan.ts). */
-  readonly spareShare: number;
+  readonly spareUsage: number;
   readonly isCompacting: boolean;
 }
 
@@ -33,7 +33,7 @@ const LEVEL0_PACE = 1 / 4;
  * As the used fraction of the spare space goes from `from` to `to`, the pace falls linearly from 1
  * to PACE_MIN. The space above `to` is left for the output of merges.
  */
-const PACED_SHARE = { from: 0.35, to: 0.6 };
+const PACED_SPARE_USAGE = { from: 0.35, to: 0.6 };
 const PACE_MIN = 1 / 32;
 
 interface WaitingWrite {
@@ -44,7 +44,7 @@ interface WaitingWrite {
 
 export class BackPressure {
   readonly #options: EngineOptions;
-  readonly #nextEvent: () => number;
+  readonly #nextEventId: () => number;
   readonly #slowTables: number;
   readonly #waiting: WaitingWrite[] = [];
   #mode: "free" | "paced" | "stopped" = "free";
@@ -53,16 +53,16 @@ export class BackPressure {
   /** The bytes of writes admitted per byte merged. */
   #pace = 1;
   #creditBytes = 0;
-  #waitingSince = 0;
+  #waitingSinceNs = 0;
   /** The event id of the current stall; 0 if no write is waiting. */
-  #event = 0;
+  #stallEventId = 0;
   stalls = 0;
   stallNs = 0;
 
   /** @param runs the maximum number of tables that the policy leaves in level 0 */
-  constructor(options: EngineOptions, nextEvent: () => number, runs: number) {
+  constructor(options: EngineOptions, nextEventId: () => number, runs: number) {
     this.#options = options;
-    this.#nextEvent = nextEvent;
+    this.#nextEventId = nextEventId;
     this.#slowTables = Math.max(SLOW_TABLES, runs + 1);
   }
 
@@ -71,10 +71,10 @@ export class BackPressure {
   }
 
   /** Recomputes the mode and the pace from the current backlog of background work. */
-  measure({ level0Tables, spareShare, isCompacting }: PressureGauges): void {
-    const { from, to } = PACED_SHARE;
-    const bySpace = Math.max(PACE_MIN, 1 - Math.max(0, spareShare - from) / (to - from));
-    this.#pace = Math.min(bySpace, level0Tables >= this.#slowTables ? LEVEL0_PACE : 1);
+  update({ level0Tables, spareUsage, isCompacting }: PressureGauges): void {
+    const { from, to } = PACED_SPARE_USAGE;
+    const paceBySpace = Math.max(PACE_MIN, 1 - Math.max(0, spareUsage - from) / (to - from));
+    this.#pace = Math.min(paceBySpace, level0Tables >= this.#slowTables ? LEVEL0_PACE : 1);
     if (level0Tables >= 2 * this.#slowTables) this.#mode = "stopped";
     else this.#mode = this.#pace < 1 && isCompacting ? "paced" : "free";
     this.#updateFree();
@@ -87,7 +87,7 @@ export class BackPressure {
   }
 
   /** Returns whether `length` bytes may be written now, and if so deducts them from the credit. */
-  admits(length: number): boolean {
+  tryAdmit(length: number): boolean {
     if (this.#mode === "free") return true;
     if (this.#mode === "stopped" || this.#creditBytes <= 0) return false;
     this.#creditBytes -= length;
@@ -101,10 +101,10 @@ export class BackPressure {
     this.isFree = false;
     if (this.#waiting.length === 0) {
       const { clock, onEvent } = this.#options;
-      this.#waitingSince = clock.now();
+      this.#waitingSinceNs = clock.now();
       this.stalls++;
-      this.#event = this.#nextEvent();
-      onEvent({ kind: "stall", phase: "begin", id: this.#event });
+      this.#stallEventId = this.#nextEventId();
+      onEvent({ kind: "stall", phase: "begin", id: this.#stallEventId });
     }
     return new Promise((resolve, reject) => this.#waiting.push({ batch, resolve, reject }));
   }
@@ -127,7 +127,7 @@ export class BackPressure {
   }
 
   /** Rejects the waiting writes, because the job that they are waiting for has failed (I4). */
-  refuse(error: EngineError): void {
+  rejectWaiting(error: EngineError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
     this.#endWait();
     assert(this.#waiting.length === 0, "I4: writes are still waiting after all were rejected");
@@ -139,10 +139,10 @@ export class BackPressure {
 
   #endWait(): void {
     this.#updateFree();
-    if (this.#event === 0) return;
+    if (this.#stallEventId === 0) return;
     const { clock, onEvent } = this.#options;
-    this.stallNs += clock.now() - this.#waitingSince;
-    onEvent({ kind: "stall", phase: "end", id: this.#event });
-    this.#event = 0;
+    this.stallNs += clock.now() - this.#waitingSinceNs;
+    onEvent({ kind: "stall", phase: "end", id: this.#stallEventId });
+    this.#stallEventId = 0;
   }
 }

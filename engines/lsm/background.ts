@@ -15,13 +15,17 @@ import { getCompileCacheDir } from "node:module";
 import { Worker } from "node:worker_threads";
 import { EngineError } from "../errors.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { nodeFileSystem, turn } from "../storage/machine.ts";
-import { freeAddressSpaceBytes } from "../storage/process-limits.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../storage/machine.ts";
+import { readFreeAddressSpaceBytes } from "../storage/process-limits.ts";
 import { isAddressSpaceScarce } from "../storage/wasm.ts";
-import { workerEntry, workerEnvironment, workerExecArgv } from "../threads/worker-entry.ts";
+import {
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
+} from "../threads/worker-entry.ts";
 import { runJob } from "./compaction.ts";
 import {
-  engineError,
+  fromPlainError,
   type Job,
   type JobReport,
   type JobRequest,
@@ -72,7 +76,7 @@ export class InlineBackground implements Background {
       onProgress(step.value);
       await undefined;
       // The job cleans up after itself, as after any error.
-      if (this.#isClosed) steps.throw(closedError());
+      if (this.#isClosed) steps.throw(createClosedError());
     }
   }
 
@@ -85,7 +89,7 @@ export class InlineBackground implements Background {
   }
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", "the engine was closed");
 }
 
@@ -105,7 +109,7 @@ const THREAD_ADDRESS_BYTES = 2 ** 30;
  * When run from source, Node strips the types from a thread's modules with a WebAssembly module,
  * which reserves up to this much address space.
  */
-const STRIPPER_ADDRESS_BYTES = import.meta.url.endsWith(".ts") ? 10 * 2 ** 30 : 0;
+const TYPE_STRIPPING_ADDRESS_BYTES = import.meta.url.endsWith(".ts") ? 10 * 2 ** 30 : 0;
 
 /**
  * The number of threads, across all stores, that are still loading and may yet reserve address
@@ -115,11 +119,12 @@ let loadingThreads = 0;
 let hasWarned = false;
 
 function hasSpaceForThread(): boolean {
-  const promisedBytes = loadingThreads * (THREAD_ADDRESS_BYTES + STRIPPER_ADDRESS_BYTES);
-  return freeAddressSpaceBytes() - promisedBytes >= THREAD_ADDRESS_BYTES;
+  const pendingReservationBytes =
+    loadingThreads * (THREAD_ADDRESS_BYTES + TYPE_STRIPPING_ADDRESS_BYTES);
+  return readFreeAddressSpaceBytes() - pendingReservationBytes >= THREAD_ADDRESS_BYTES;
 }
 
-interface Pending {
+interface PendingJob {
   readonly job: Job;
   readonly resolve: (result: JobResult) => void;
   readonly reject: (error: Error) => void;
@@ -141,8 +146,8 @@ export class WorkerBackground implements Background {
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
     const [first, second] = this.#threads;
-    const needsTwo = job.kind === "compaction" && this.#pace[0] === Pace.full;
-    const thread = needsTwo && first.jobCount > second.jobCount ? second : first;
+    const mayUseSecond = job.kind === "compaction" && this.#pace[0] === Pace.full;
+    const thread = mayUseSecond && first.jobCount > second.jobCount ? second : first;
     return thread.run(job, onProgress);
   }
 
@@ -181,7 +186,7 @@ class JobThread {
   #isClosed = false;
   /** Resolves when the thread sends its first message or exits. */
   #loaded: Promise<void> = Promise.resolve();
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, PendingJob>();
   #lastNumber = 0;
 
   constructor(pace: Int32Array, fallback: Background["run"]) {
@@ -194,7 +199,7 @@ class JobThread {
   }
 
   run(job: Job, onProgress: (bytes: number) => void): Promise<JobResult> {
-    if (this.#isClosed) return Promise.reject(closedError());
+    if (this.#isClosed) return Promise.reject(createClosedError());
     this.prepare();
     if (this.#isUnavailable) return this.#fallback(job, onProgress);
     this.#worker!.ref();
@@ -217,21 +222,21 @@ class JobThread {
     this.#worker.ref();
     await this.#loaded;
     if (this.#worker === undefined) return;
-    let isGone = false;
-    const gone = this.#worker.terminate().finally(() => {
-      isGone = true;
+    let hasExited = false;
+    const exited = this.#worker.terminate().finally(() => {
+      hasExited = true;
     });
     // I3: while the thread terminates, Node may find nothing else that keeps the process alive, and
     // exit.
-    while (!isGone) await turn();
-    await gone;
+    while (!hasExited) await yieldToEventLoop();
+    await exited;
   }
 
   #start(): Worker {
-    const worker = new Worker(workerEntry(new URL("./worker-thread.ts", import.meta.url)), {
+    const worker = new Worker(createWorkerEntry(new URL("./worker-thread.ts", import.meta.url)), {
       name: "ringbench-lsm",
-      execArgv: workerExecArgv(),
-      env: environment(),
+      execArgv: getWorkerExecArgv(),
+      env: createThreadEnvironment(),
       workerData: this.#pace,
       // A job creates few garbage objects, but its large buffers are freed only when they are
       // collected. A small young generation makes collections frequent and keeps memory low; by
@@ -246,9 +251,9 @@ class JobThread {
     });
     worker.on("message", (report: JobReport) => this.#receive(report));
     worker.on("error", (cause) =>
-      this.#end(worker, `the lsm worker thread failed: ${String(cause)}`, cause),
+      this.#handleExit(worker, `the lsm worker thread failed: ${String(cause)}`, cause),
     );
-    worker.on("exit", () => this.#end(worker, "the lsm worker thread exited", undefined));
+    worker.on("exit", () => this.#handleExit(worker, "the lsm worker thread exited", undefined));
     return worker;
   }
 
@@ -267,18 +272,18 @@ class JobThread {
     this.#pending.delete(report.number);
     if (this.#pending.size === 0) this.#worker?.unref();
     if (report.kind === "done") pending.resolve(report.result);
-    else pending.reject(engineError(report.failure));
+    else pending.reject(fromPlainError(report.failure));
   }
 
   /**
    * Handles the exit or failure of the thread: rejects its pending jobs (I1), or passes them to the
    * fallback (I5). The next job starts a new thread.
    */
-  #end(worker: Worker, what: string, cause: unknown): void {
+  #handleExit(worker: Worker, message: string, cause: unknown): void {
     // A failed thread emits "exit" after "error", possibly when its replacement is already running.
     if (this.#worker !== worker) return;
     this.#worker = undefined;
-    const error = new EngineError("ENGINE_IO", what, cause === undefined ? {} : { cause });
+    const error = new EngineError("ENGINE_IO", message, cause === undefined ? {} : { cause });
     this.#isUnavailable = isAddressSpaceScarce && !this.#hasLoaded;
     this.#hasLoaded = false;
     for (const { job, onProgress, resolve, reject } of this.#pending.values()) {
@@ -294,8 +299,8 @@ class JobThread {
  * if NODE_COMPILE_CACHE is set (see Node's documentation of `module.enableCompileCache`). Without
  * the cache, loading the modules takes five times as long.
  */
-function environment(): NodeJS.ProcessEnv {
+function createThreadEnvironment(): NodeJS.ProcessEnv {
   const NODE_COMPILE_CACHE = getCompileCacheDir();
-  const env = workerEnvironment();
+  const env = getWorkerEnvironment();
   return NODE_COMPILE_CACHE === undefined ? env : { ...env, NODE_COMPILE_CACHE };
 }

@@ -17,12 +17,12 @@
 import type { File } from "../storage/filesystem.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { LogWindow } from "../storage/log-file.ts";
-import { placeSeed } from "../storage/record.ts";
+import { computeLocationSeed } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { RunningHash32 } from "../storage/xxhash.ts";
-import { EntryRun, RESTART_INTERVAL, wordAt } from "./block.ts";
+import { EntryRun, RESTART_INTERVAL, readBlockUint32 } from "./block.ts";
 
-const PIECE_BYTES = 64 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 const RESYNC_BYTES_MAX = 64 * 1024;
 const CHECKSUM_BYTES = 4;
 /** The type and the checksum. */
@@ -47,12 +47,12 @@ export function* findBlocks(
   const window = new LogWindow(file);
   let isAfterBlock = true;
   for (let offset = 0; offset + TRAILER_BYTES < limit; ) {
-    const isTried: boolean = isAfterBlock || looksLikeStart(window, offset);
+    const isCandidate: boolean = isAfterBlock || isPlausibleStart(window, offset);
     const endMax: number = isAfterBlock ? limit : Math.min(limit, offset + RESYNC_BYTES_MAX);
-    const end: number = isTried ? blockEnd(window, fileId, offset, endMax) : 0;
+    const end: number = isCandidate ? findBlockEnd(window, fileId, offset, endMax) : 0;
     isAfterBlock = end > 0;
     if (end > 0) yield { offset, storedLength: end - offset };
-    else if (offset % PIECE_BYTES === 0) yield undefined;
+    else if (offset % CHUNK_BYTES === 0) yield undefined;
     offset = Math.max(end, offset + 1);
   }
 }
@@ -61,7 +61,7 @@ export function* findBlocks(
  * Whether a block could start at `offset`: the previous block's trailer would have a valid type,
  * and the first bytes are plausible.
  */
-function looksLikeStart(window: LogWindow, offset: number): boolean {
+function isPlausibleStart(window: LogWindow, offset: number): boolean {
   if (offset < TRAILER_BYTES) return false;
   const at = window.locate(offset - TRAILER_BYTES, TRAILER_BYTES + 4);
   if (at < 0 || window.buffer.bytes[at]! > TYPE_MAX) return false;
@@ -75,10 +75,10 @@ function looksLikeStart(window: LogWindow, offset: number): boolean {
  * Returns the end offset of the block that begins at `start`, or 0 if no end is found before
  * `limit`.
  */
-function blockEnd(window: LogWindow, fileId: number, start: number, limit: number): number {
-  const checksum = new RunningHash32(placeSeed(fileId, start));
+function findBlockEnd(window: LogWindow, fileId: number, start: number, limit: number): number {
+  const checksum = new RunningHash32(computeLocationSeed(fileId, start));
   for (let offset = start; offset + CHECKSUM_BYTES < limit; ) {
-    const length = Math.min(PIECE_BYTES, limit - offset);
+    const length = Math.min(CHUNK_BYTES, limit - offset);
     const at = window.locate(offset, length);
     if (at < 0) return 0;
     const { bytes } = window.buffer;
@@ -88,7 +88,8 @@ function blockEnd(window: LogWindow, fileId: number, start: number, limit: numbe
       if (bytes[i]! > TYPE_MAX || offset + i - at === start) continue;
       checksum.update(bytes.subarray(hashed, i + 1));
       hashed = i + 1;
-      if (checksum.digest() === wordAt(bytes, hashed)) return offset + hashed - at + CHECKSUM_BYTES;
+      if (checksum.digest() === readBlockUint32(bytes, hashed))
+        return offset + hashed - at + CHECKSUM_BYTES;
     }
     checksum.update(bytes.subarray(hashed, last));
     offset += length - CHECKSUM_BYTES;
@@ -119,7 +120,7 @@ export function isEntryBlock(bytes: Uint8Array): boolean {
  * shared prefix is longer than the previous key.
  */
 function hasEntryShape(bytes: Uint8Array): boolean {
-  const restartCount = bytes.length < 8 ? 0 : wordAt(bytes, bytes.length - 4);
+  const restartCount = bytes.length < 8 ? 0 : readBlockUint32(bytes, bytes.length - 4);
   const restartsAt = bytes.length - 4 - 4 * restartCount;
   if (restartCount === 0 || restartsAt <= 0) return false;
   const reader = new VarintReader(bytes, 0);
@@ -128,7 +129,10 @@ function hasEntryShape(bytes: Uint8Array): boolean {
   for (; reader.at < restartsAt; count++) {
     const isRestart = count % RESTART_INTERVAL === 0;
     const restart = restartsAt + (4 * count) / RESTART_INTERVAL;
-    if (isRestart && (restart >= bytes.length - 4 || wordAt(bytes, restart) !== reader.at)) {
+    if (
+      isRestart &&
+      (restart >= bytes.length - 4 || readBlockUint32(bytes, restart) !== reader.at)
+    ) {
       return false;
     }
     const shared = reader.next();

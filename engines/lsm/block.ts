@@ -18,7 +18,7 @@
 import assert from "node:assert";
 import { compareRanges } from "../storage/keys.ts";
 import { copyBytes, sequenceAt } from "../storage/record.ts";
-import { longVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
+import { readLongVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "../storage/varint.ts";
 import type { LogImage } from "./memtable.ts";
 
 export const RESTART_INTERVAL = 16;
@@ -31,14 +31,14 @@ export class BlockBuilder {
   #entryCount = 0;
   #lastKey = new Uint8Array(256);
   #lastKeyLength = 0;
-  readonly #hasWholeKeys: boolean;
+  readonly #hasFullKeys: boolean;
 
   /**
    * With `hasFullKeys`, keys are not prefix-compressed: every entry is a restart point and can be
    * read on its own.
    */
-  constructor(hasWholeKeys = false) {
-    this.#hasWholeKeys = hasWholeKeys;
+  constructor(hasFullKeys = false) {
+    this.#hasFullKeys = hasFullKeys;
   }
 
   get isEmpty(): boolean {
@@ -75,7 +75,7 @@ export class BlockBuilder {
   ): void {
     this.#reserve(keyLength + valueLength + 4 * VARINT_BYTES_MAX);
     let shared = 0;
-    if (this.#hasWholeKeys || this.#entryCount % RESTART_INTERVAL === 0) this.#addRestart();
+    if (this.#hasFullKeys || this.#entryCount % RESTART_INTERVAL === 0) this.#addRestart();
     else {
       const last = this.#lastKey;
       const limit = Math.min(keyLength, this.#lastKeyLength);
@@ -90,15 +90,15 @@ export class BlockBuilder {
     copyBytes(valueBytes, valueStart, valueLength, bytes, at);
     this.#used = at + valueLength;
     this.#entryCount++;
-    this.#keepKey(keyBytes, keyStart, keyLength, shared);
+    this.#saveLastKey(keyBytes, keyStart, keyLength, shared);
   }
 
   /** Returns the block, valid until the next `add`, and empties the builder. */
   finish(): Uint8Array {
     this.#reserve(4 * (this.#restartCount + 1));
     let at = this.#used;
-    for (let i = 0; i < this.#restartCount; i++) at = this.#putWord(at, this.#restarts[i]!);
-    at = this.#putWord(at, this.#restartCount);
+    for (let i = 0; i < this.#restartCount; i++) at = this.#writeUint32(at, this.#restarts[i]!);
+    at = this.#writeUint32(at, this.#restartCount);
     this.#used = 0;
     this.#restartCount = 0;
     this.#entryCount = 0;
@@ -125,7 +125,7 @@ export class BlockBuilder {
     this.#restarts[this.#restartCount++] = this.#used;
   }
 
-  #keepKey(keyBytes: Uint8Array, keyStart: number, keyLength: number, shared: number): void {
+  #saveLastKey(keyBytes: Uint8Array, keyStart: number, keyLength: number, shared: number): void {
     if (keyLength > this.#lastKey.length) {
       const larger = new Uint8Array(keyLength * 2);
       larger.set(this.#lastKey);
@@ -136,12 +136,12 @@ export class BlockBuilder {
     this.#lastKeyLength = keyLength;
   }
 
-  #putWord(at: number, word: number): number {
+  #writeUint32(at: number, value: number): number {
     const bytes = this.#bytes;
-    bytes[at] = word;
-    bytes[at + 1] = word >>> 8;
-    bytes[at + 2] = word >>> 16;
-    bytes[at + 3] = word >>> 24;
+    bytes[at] = value;
+    bytes[at + 1] = value >>> 8;
+    bytes[at + 2] = value >>> 16;
+    bytes[at + 3] = value >>> 24;
     return at + 4;
   }
 
@@ -158,17 +158,17 @@ export class BlockBuilder {
 export const EntryKind = { value: 0, delete: 1, pointer: 2 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 
-function kindOf(tag: number): EntryKind {
+function toEntryKind(tag: number): EntryKind {
   if (tag % 2 === 0) return EntryKind.value;
   return tag === 1 ? EntryKind.delete : EntryKind.pointer;
 }
 
 /** The result of a lookup in a block or a table. */
-export const LookupResult = { nothing: 0, value: 1, tombstone: 2, pointer: 3 } as const;
+export const LookupResult = { notFound: 0, value: 1, tombstone: 2, pointer: 3 } as const;
 export type LookupResult = (typeof LookupResult)[keyof typeof LookupResult];
 
 /** Reads the little-endian 32-bit integer at `at`, which need not be aligned. */
-export function wordAt(bytes: Uint8Array, at: number): number {
+export function readBlockUint32(bytes: Uint8Array, at: number): number {
   return (
     (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
   );
@@ -196,61 +196,61 @@ export class BlockSeeker {
   valueLength = 0;
   /** 0 when the entry is older than every snapshot, else sequence - baseSequence + 1. */
   age = 0;
-  /** The offset just after the varint that `#rest` read last. */
-  #restEnd = 0;
+  /** The offset just after the varint that `#readLongVarint` read last. */
+  #varintEnd = 0;
 
   /** Finds the newest entry of the key whose age is at most `ageMax`. */
   seekPoint(bytes: Uint8Array, key: Uint8Array, ageMax: number): LookupResult {
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
     assert(restartsAt > 0, "a block must have at least one entry");
     const keyLength = key.length;
     let matched = 0;
-    for (let at = this.restartBefore(bytes, key); at < restartsAt; ) {
+    for (let at = this.findRestartBefore(bytes, key); at < restartsAt; ) {
       let shared = bytes[at++]!;
       if (shared > 127) {
-        shared = this.#rest(bytes, at, shared);
-        at = this.#restEnd;
+        shared = this.#readLongVarint(bytes, at, shared);
+        at = this.#varintEnd;
       }
       let unshared = bytes[at++]!;
       if (unshared > 127) {
-        unshared = this.#rest(bytes, at, unshared);
-        at = this.#restEnd;
+        unshared = this.#readLongVarint(bytes, at, unshared);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
-      const tailAt = at;
+      const suffixAt = at;
       const valueLength = Math.floor(tag / 2);
-      at = tailAt + unshared + valueLength;
+      at = suffixAt + unshared + valueLength;
       if (shared > matched) continue;
       // A restart point stores its full key, which is compared from the first byte.
-      if (shared < matched && shared > 0) return LookupResult.nothing;
+      if (shared < matched && shared > 0) return LookupResult.notFound;
       const length = shared + unshared;
       const limit = Math.min(length, keyLength);
-      const shift = tailAt - shared;
+      const shift = suffixAt - shared;
       let i = shared;
       while (i < limit && bytes[shift + i] === key[i]) i++;
       matched = i;
       if (i < limit) {
-        if (bytes[shift + i]! > key[i]!) return LookupResult.nothing;
+        if (bytes[shift + i]! > key[i]!) return LookupResult.notFound;
         continue;
       }
       if (length < keyLength) continue;
-      if (length > keyLength) return LookupResult.nothing;
+      if (length > keyLength) return LookupResult.notFound;
       if (age > ageMax) continue;
-      this.valueStart = tailAt + unshared;
+      this.valueStart = suffixAt + unshared;
       this.valueLength = valueLength;
       this.age = age;
-      return resultOf(tag);
+      return toLookupResult(tag);
     }
-    return LookupResult.nothing;
+    return LookupResult.notFound;
   }
 
   /**
@@ -262,43 +262,44 @@ export class BlockSeeker {
     let next = at + 1;
     let length = bytes[next++]!;
     if (length > 127) {
-      length = this.#rest(bytes, next, length);
-      next = this.#restEnd;
+      length = this.#readLongVarint(bytes, next, length);
+      next = this.#varintEnd;
     }
-    if (length !== keyLength) return LookupResult.nothing;
+    if (length !== keyLength) return LookupResult.notFound;
     let tag = bytes[next++]!;
     if (tag > 127) {
-      tag = this.#rest(bytes, next, tag);
-      next = this.#restEnd;
+      tag = this.#readLongVarint(bytes, next, tag);
+      next = this.#varintEnd;
     }
     let age = bytes[next++]!;
     if (age > 127) {
-      age = this.#rest(bytes, next, age);
-      next = this.#restEnd;
+      age = this.#readLongVarint(bytes, next, age);
+      next = this.#varintEnd;
     }
-    for (let i = 0; i < keyLength; i++) if (bytes[next + i] !== key[i]) return LookupResult.nothing;
+    for (let i = 0; i < keyLength; i++)
+      if (bytes[next + i] !== key[i]) return LookupResult.notFound;
     this.valueStart = next + keyLength;
     this.valueLength = Math.floor(tag / 2);
     this.age = age;
-    return resultOf(tag);
+    return toLookupResult(tag);
   }
 
   /**
    * Returns the offset of the last restart point whose key sorts before `key`, or else of the first
    * restart point.
    */
-  restartBefore(bytes: Uint8Array, key: Uint8Array): number {
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
+  findRestartBefore(bytes: Uint8Array, key: Uint8Array): number {
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
     let low = 0;
     let high = (bytes.length - 4 - restartsAt) / 4 - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       // Skip `shared`, which is a single 0 byte at a restart point.
-      let at = wordAt(bytes, restartsAt + 4 * middle) + 1;
+      let at = readBlockUint32(bytes, restartsAt + 4 * middle) + 1;
       let length = bytes[at++]!;
       if (length > 127) {
-        length = this.#rest(bytes, at, length);
-        at = this.#restEnd;
+        length = this.#readLongVarint(bytes, at, length);
+        at = this.#varintEnd;
       }
       // Skip the tag and the age.
       while (bytes[at++]! > 127);
@@ -306,25 +307,25 @@ export class BlockSeeker {
       if (sortsBefore(bytes, at, length, key)) low = middle;
       else high = middle - 1;
     }
-    return wordAt(bytes, restartsAt + 4 * low);
+    return readBlockUint32(bytes, restartsAt + 4 * low);
   }
 
   /** Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`. */
-  #rest(bytes: Uint8Array, at: number, first: number): number {
+  #readLongVarint(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
     const low = (first & 127) | ((second & 127) << 7);
-    this.#restEnd = at + 1;
+    this.#varintEnd = at + 1;
     if (second < 128) return low;
     const third = bytes[at + 1]!;
-    this.#restEnd = at + 2;
+    this.#varintEnd = at + 2;
     if (third < 128) return low | (third << 14);
-    const value = longVarint(bytes, at + 1, low);
-    this.#restEnd = at + varintBytes(value) - 1;
+    const value = readLongVarint(bytes, at + 1, low);
+    this.#varintEnd = at + varintBytes(value) - 1;
     return value;
   }
 }
 
-function resultOf(tag: number): LookupResult {
+function toLookupResult(tag: number): LookupResult {
   if (tag % 2 === 0) return LookupResult.value;
   return tag === 1 ? LookupResult.tombstone : LookupResult.pointer;
 }
@@ -340,8 +341,8 @@ function sortsBefore(bytes: Uint8Array, start: number, length: number, key: Uint
 
 /** More entries than any block has. */
 const ENTRIES_MAX = 2 ** 30;
-const RUNS_KEPT = 32;
-const KEY_BYTES_KEPT = 64 * 1024;
+const POOLED_RUNS_MAX = 32;
+const POOLED_KEY_BYTES_MAX = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 // A sequence of decoded entries in parallel arrays: an unpacked block, or a range of a memtable.
@@ -368,12 +369,12 @@ export class EntryRun {
    * The generation of the scan chunk that holds a copy of this block (0 for none), and the offset
    * of the copy in that chunk. See scan-records.ts.
    */
-  heldBy = 0;
-  heldAt = 0;
+  copyGeneration = 0;
+  copyOffset = 0;
   /** The offset of the copied keys in that scan chunk. */
-  keysHeldAt = 0;
+  keysCopyOffset = 0;
   /** The number of values that scans have read from this block. */
-  taken = 0;
+  valuesRead = 0;
 
   keyStart(i: number): number {
     return this.keyStarts[i]!;
@@ -393,8 +394,8 @@ export class EntryRun {
     this.values = values;
     this.count = 0;
     this.isBlock = false;
-    this.heldBy = 0;
-    this.taken = 0;
+    this.copyGeneration = 0;
+    this.valuesRead = 0;
   }
 
   /**
@@ -405,7 +406,7 @@ export class EntryRun {
   decode(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
     this.clear(bytes);
     this.isBlock = true;
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
     assert(restartsAt > 0, "a block must have at least one entry");
     let keyEnd = 0;
     let keyStart = 0;
@@ -413,27 +414,27 @@ export class EntryRun {
     for (let at = from; at < restartsAt; ) {
       let shared = bytes[at++]!;
       if (shared > 127) {
-        shared = this.#rest(bytes, at, shared);
-        at = this.#restEnd;
+        shared = this.#readLongVarint(bytes, at, shared);
+        at = this.#varintEnd;
       }
       let unshared = bytes[at++]!;
       if (unshared > 127) {
-        unshared = this.#rest(bytes, at, unshared);
-        at = this.#restEnd;
+        unshared = this.#readLongVarint(bytes, at, unshared);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
       if (count === this.keyEnds.length) this.#growEntries();
-      const lacksRoom = keyEnd + shared + unshared > this.keys.length;
-      if (lacksRoom) this.#growKeys(keyEnd + shared + unshared);
+      const needsCapacity = keyEnd + shared + unshared > this.keys.length;
+      if (needsCapacity) this.#growKeys(keyEnd + shared + unshared);
       const keys = this.keys;
       for (let i = 0; i < shared; i++) keys[keyEnd + i] = keys[keyStart + i]!;
       keyStart = keyEnd;
@@ -447,7 +448,7 @@ export class EntryRun {
       this.valueStarts[count] = at;
       this.valueLengths[count] = valueLength;
       this.sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
-      this.kinds[count] = kindOf(tag);
+      this.kinds[count] = toEntryKind(tag);
       count++;
       at += valueLength;
       if (count < entriesMin || at === restartsAt || bytes[at] !== 0) continue;
@@ -461,12 +462,17 @@ export class EntryRun {
   /**
    * Like `decode`, for a block that stores full keys. The keys are referenced in place, not copied.
    */
-  decodeWhole(bytes: Uint8Array, baseSequence: number, from = 0, entriesMin = ENTRIES_MAX): number {
+  decodeFullKeys(
+    bytes: Uint8Array,
+    baseSequence: number,
+    from = 0,
+    entriesMin = ENTRIES_MAX,
+  ): number {
     this.clear(bytes);
     this.isBlock = true;
     this.keys = bytes;
     // Every entry is a restart point.
-    const entryCount = wordAt(bytes, bytes.length - 4);
+    const entryCount = readBlockUint32(bytes, bytes.length - 4);
     const restartsAt = bytes.length - 4 - 4 * entryCount;
     assert(restartsAt > 0, "a block must have at least one entry");
     while (this.keyEnds.length < entryCount) this.#growEntries();
@@ -478,18 +484,18 @@ export class EntryRun {
       let length = bytes[at + 1]!;
       at += 2;
       if (length > 127) {
-        length = this.#rest(bytes, at, length);
-        at = this.#restEnd;
+        length = this.#readLongVarint(bytes, at, length);
+        at = this.#varintEnd;
       }
       let tag = bytes[at++]!;
       if (tag > 127) {
-        tag = this.#rest(bytes, at, tag);
-        at = this.#restEnd;
+        tag = this.#readLongVarint(bytes, at, tag);
+        at = this.#varintEnd;
       }
       let age = bytes[at++]!;
       if (age > 127) {
-        age = this.#rest(bytes, at, age);
-        at = this.#restEnd;
+        age = this.#readLongVarint(bytes, at, age);
+        at = this.#varintEnd;
       }
       // The tag fits in 32 bits, since a table image is at most 1 GiB.
       const valueLength = tag >>> 1;
@@ -499,7 +505,7 @@ export class EntryRun {
       valueStarts[count] = at;
       valueLengths[count] = valueLength;
       sequences[count] = age === 0 ? 0 : baseSequence + age - 1;
-      kinds[count] = (tag & 1) === 0 ? EntryKind.value : kindOf(tag);
+      kinds[count] = (tag & 1) === 0 ? EntryKind.value : toEntryKind(tag);
       count++;
       at += valueLength;
     }
@@ -529,23 +535,23 @@ export class EntryRun {
     this.count = count;
   }
 
-  #restEnd = 0;
+  #varintEnd = 0;
 
   /**
    * Reads a multi-byte varint whose first byte is `first`, and whose second byte is at `at`, and
-   * sets `#restEnd`. It duplicates the method in BlockSeeker on purpose: a shared module-level
+   * sets `#varintEnd`. It duplicates the method in BlockSeeker on purpose: a shared module-level
    * function makes seeks markedly slower.
    */
-  #rest(bytes: Uint8Array, at: number, first: number): number {
+  #readLongVarint(bytes: Uint8Array, at: number, first: number): number {
     const second = bytes[at]!;
     const low = (first & 127) | ((second & 127) << 7);
-    this.#restEnd = at + 1;
+    this.#varintEnd = at + 1;
     if (second < 128) return low;
     const third = bytes[at + 1]!;
-    this.#restEnd = at + 2;
+    this.#varintEnd = at + 2;
     if (third < 128) return low | (third << 14);
-    const value = longVarint(bytes, at + 1, low);
-    this.#restEnd = at + varintBytes(value) - 1;
+    const value = readLongVarint(bytes, at + 1, low);
+    this.#varintEnd = at + varintBytes(value) - 1;
     return value;
   }
 
@@ -558,16 +564,16 @@ export class EntryRun {
 
   #growEntries(): void {
     const capacity = this.keyEnds.length * 2;
-    const grown = <T extends Uint32Array | Float64Array | Uint8Array>(old: T, larger: T): T => {
+    const copyInto = <T extends Uint32Array | Float64Array | Uint8Array>(old: T, larger: T): T => {
       larger.set(old);
       return larger;
     };
-    this.keyStarts = grown(this.keyStarts, new Uint32Array(capacity));
-    this.keyEnds = grown(this.keyEnds, new Uint32Array(capacity));
-    this.valueStarts = grown(this.valueStarts, new Uint32Array(capacity));
-    this.valueLengths = grown(this.valueLengths, new Uint32Array(capacity));
-    this.sequences = grown(this.sequences, new Float64Array(capacity));
-    this.kinds = grown(this.kinds, new Uint8Array(capacity));
+    this.keyStarts = copyInto(this.keyStarts, new Uint32Array(capacity));
+    this.keyEnds = copyInto(this.keyEnds, new Uint32Array(capacity));
+    this.valueStarts = copyInto(this.valueStarts, new Uint32Array(capacity));
+    this.valueLengths = copyInto(this.valueLengths, new Uint32Array(capacity));
+    this.sequences = copyInto(this.sequences, new Float64Array(capacity));
+    this.kinds = copyInto(this.kinds, new Uint8Array(capacity));
   }
 }
 
@@ -579,9 +585,10 @@ export class RunPool {
     return this.#free.pop() ?? new EntryRun();
   }
 
-  give(run: EntryRun): void {
+  release(run: EntryRun): void {
     // Clearing drops the run's references to its block. A run that has grown large is not pooled.
     run.clear(NO_BYTES);
-    if (this.#free.length < RUNS_KEPT && run.keyCapacity <= KEY_BYTES_KEPT) this.#free.push(run);
+    if (this.#free.length < POOLED_RUNS_MAX && run.keyCapacity <= POOLED_KEY_BYTES_MAX)
+      this.#free.push(run);
   }
 }

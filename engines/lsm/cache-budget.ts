@@ -17,15 +17,15 @@ import type { LsmSettings } from "./settings.ts";
 import { SharedBlocks } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
 import type { BlockCache, Table } from "./table.ts";
-import { imageBytes } from "./table-image.ts";
+import { estimateTableImageBytes } from "./table-image.ts";
 
 /** The approximate memory that a table's index takes per block. */
-const MAP_BYTES_PER_BLOCK = 48;
+const INDEX_BYTES_PER_BLOCK = 48;
 /**
  * Once images were dropped, they are allowed again only if they fit in this fraction of the cache.
  * This hysteresis avoids rebuilding them repeatedly.
  */
-const RETURN_SHARE = 7 / 8;
+const READMIT_FRACTION = 7 / 8;
 
 export class CacheBudget {
   /** The cache of the thread that owns the store. */
@@ -35,7 +35,7 @@ export class CacheBudget {
   #threads = 1;
   /** The size of the shared block cache; 0 if there is none. */
   #sharedBytes = 0;
-  #hadToGo = false;
+  #areImagesDropped = false;
 
   constructor(cache: BlockCache, { blockCacheBytes, blockBytes }: LsmSettings) {
     this.#cache = cache;
@@ -45,14 +45,14 @@ export class CacheBudget {
 
   /** Whether the images of all tables fit in the cache. */
   fits(tables: readonly Table[]): boolean {
-    let bytes = (this.#threads - 1) * mapsBytes(tables);
-    for (const { facts } of tables) bytes += imageBytes(facts);
-    return bytes <= this.#cacheBytes * (this.#hadToGo ? RETURN_SHARE : 1);
+    let bytes = (this.#threads - 1) * estimateIndexAndFilterBytes(tables);
+    for (const { metadata } of tables) bytes += estimateTableImageBytes(metadata);
+    return bytes <= this.#cacheBytes * (this.#areImagesDropped ? READMIT_FRACTION : 1);
   }
 
   /** Whether an image of this size fits in addition to the existing images. */
-  hasRoom(tables: readonly Table[], sizeBytes: number): boolean {
-    return imagesBytesOf(tables) + sizeBytes <= this.#cacheBytes;
+  canAddImage(tables: readonly Table[], sizeBytes: number): boolean {
+    return sumImageBytes(tables) + sizeBytes <= this.#cacheBytes;
   }
 
   /**
@@ -60,19 +60,19 @@ export class CacheBudget {
    * images or the number of threads have changed.
    */
   divide(tables: readonly Table[], threads = this.#threads): void {
-    const isOther = threads !== this.#threads;
+    const hasThreadCountChanged = threads !== this.#threads;
     this.#threads = threads;
-    this.#hadToGo = !this.fits(tables);
-    if (this.#hadToGo) for (const table of tables) table.dropImage();
-    if (threads > 1 && this.#hadToGo) {
-      if (isOther || this.#sharedBytes === 0) this.#shareBlocks(tables);
+    this.#areImagesDropped = !this.fits(tables);
+    if (this.#areImagesDropped) for (const table of tables) table.dropImage();
+    if (threads > 1 && this.#areImagesDropped) {
+      if (hasThreadCountChanged || this.#sharedBytes === 0) this.#shareBlocks(tables);
       else this.#fitFrames(tables);
     } else {
       this.#replaceShared(undefined);
       this.#sharedBytes = 0;
-      this.#cache.resize(Math.floor((this.#cacheBytes - imagesBytesOf(tables)) / threads));
+      this.#cache.resize(Math.floor((this.#cacheBytes - sumImageBytes(tables)) / threads));
     }
-    const usedBytes = imagesBytesOf(tables) + this.#sharedBytes;
+    const usedBytes = sumImageBytes(tables) + this.#sharedBytes;
     assert(
       usedBytes + threads * this.#cache.capacityBytes <= this.#cacheBytes,
       "I2: the caches exceed cacheBytes",
@@ -83,11 +83,16 @@ export class CacheBudget {
     const threads = this.#threads;
     // Each thread needs headroom beyond the current indexes and filters: tables are added and
     // removed, and some blocks are too long for the shared cache.
-    const wantedBytes = Math.max(this.#cacheBytes / (4 * threads), 1.5 * mapsBytes(tables));
-    const ownBytes = Math.floor(Math.min(wantedBytes, this.#cacheBytes / threads));
-    this.#cache.resize(ownBytes);
-    this.#sharedBytes = this.#cacheBytes - threads * ownBytes;
-    this.#replaceShared(SharedBlocks.ofSize(this.#sharedBytes, this.#longestBytes(tables)));
+    const wantedBytes = Math.max(
+      this.#cacheBytes / (4 * threads),
+      1.5 * estimateIndexAndFilterBytes(tables),
+    );
+    const perThreadBytes = Math.floor(Math.min(wantedBytes, this.#cacheBytes / threads));
+    this.#cache.resize(perThreadBytes);
+    this.#sharedBytes = this.#cacheBytes - threads * perThreadBytes;
+    this.#replaceShared(
+      SharedBlocks.ofSize(this.#sharedBytes, this.#estimateLongestBlockBytes(tables)),
+    );
   }
 
   /**
@@ -96,7 +101,7 @@ export class CacheBudget {
    */
   #fitFrames(tables: readonly Table[]): void {
     const { shared } = this.#cache;
-    const longestBytes = this.#longestBytes(tables);
+    const longestBytes = this.#estimateLongestBlockBytes(tables);
     if (shared === undefined || shared.memory.frameBytes >= longestBytes) return;
     this.#replaceShared(SharedBlocks.ofSize(this.#sharedBytes, longestBytes));
   }
@@ -111,22 +116,25 @@ export class CacheBudget {
    * Estimates the length of the longest blocks. A block can exceed `blockBytes`, because it
    * includes the entry that fills it.
    */
-  #longestBytes(tables: readonly Table[]): number {
-    const lengths = tables.map(({ facts }) => {
-      const entryBytes = Math.max(1, (facts.keyBytes + facts.valueBytes) / facts.entryCount);
+  #estimateLongestBlockBytes(tables: readonly Table[]): number {
+    const lengths = tables.map(({ metadata }) => {
+      const entryBytes = Math.max(
+        1,
+        (metadata.keyBytes + metadata.valueBytes) / metadata.entryCount,
+      );
       return Math.ceil(this.#blockBytes / entryBytes) * entryBytes;
     });
     return Math.ceil(Math.max(this.#blockBytes, ...lengths));
   }
 }
 
-export function imagesBytesOf(tables: readonly Table[]): number {
+export function sumImageBytes(tables: readonly Table[]): number {
   return tables.reduce((sum, { image }) => sum + (image?.memoryBytes ?? 0), 0);
 }
 
 /** Estimates the memory that the indexes and filters take in each thread. */
-function mapsBytes(tables: readonly Table[]): number {
-  return tables.reduce((sum, { facts: { filterLength, blockCount } }) => {
-    return sum + filterLength + MAP_BYTES_PER_BLOCK * blockCount;
+function estimateIndexAndFilterBytes(tables: readonly Table[]): number {
+  return tables.reduce((sum, { metadata: { filterLength, blockCount } }) => {
+    return sum + filterLength + INDEX_BYTES_PER_BLOCK * blockCount;
   }, 0);
 }

@@ -99,8 +99,11 @@ const TABLE_BYTES_MIN = MIB;
  * Returns the target size of new tables. It is smaller in a small store, to limit the extra disk
  * space that a merge needs.
  */
-export function tableBytesOf(version: TreeVersion, most: number): number {
-  return Math.min(most, Math.max(TABLE_BYTES_MIN, bytesOf(version.tables()) / TABLES_MIN));
+export function computeTargetTableBytes(version: TreeVersion, maxBytes: number): number {
+  return Math.min(
+    maxBytes,
+    Math.max(TABLE_BYTES_MIN, sumTableBytes(version.tables()) / TABLES_MIN),
+  );
 }
 
 /** Even a small store has spare space for this many memtables of unmerged data. */
@@ -111,12 +114,12 @@ const SPARE_MEMTABLES = 16;
  * beyond its data. The result can exceed 1. The deepest level counts as the data, since it holds
  * each key only once. Returns 0 for an `onlyRuns` policy, which has no such limit.
  */
-export function spareShare(version: TreeVersion, settings: SpaceSettings): number {
-  return spareShareOf(version.levels.map(bytesOf), settings);
+export function computeSpareUsage(version: TreeVersion, settings: SpaceSettings): number {
+  return computeSpareUsageFromLevels(version.levels.map(sumTableBytes), settings);
 }
 
-/** Like `spareShare`, but computed from the size of each level. */
-export function spareShareOf(
+/** Like `computeSpareUsage`, but computed from the size of each level. */
+export function computeSpareUsageFromLevels(
   levelBytes: readonly number[],
   { policy, spacePercentMax, memtableBytes }: SpaceSettings,
 ): number {
@@ -124,8 +127,8 @@ export function spareShareOf(
   const deepest = levelBytes.findLastIndex((bytes) => bytes > 0);
   const dataBytes = deepest < 1 ? 0 : levelBytes[deepest]!;
   const spareBytes = (dataBytes * (spacePercentMax - 100)) / 100;
-  const takenBytes = levelBytes.reduce((sum, bytes) => sum + bytes, 0) - dataBytes;
-  return takenBytes / Math.max(spareBytes, SPARE_MEMTABLES * memtableBytes);
+  const usedBytes = levelBytes.reduce((sum, bytes) => sum + bytes, 0) - dataBytes;
+  return usedBytes / Math.max(spareBytes, SPARE_MEMTABLES * memtableBytes);
 }
 
 /**
@@ -144,9 +147,11 @@ export function planCompaction(
       ? planDeletesOfRuns(version, table)
       : planDeletes(version, level, table, settings);
   }
-  const { choice, error } = ask(version, settings);
+  const { choice, error } = consultPolicy(version, settings);
   if (error !== undefined) throw error;
-  return choice ? planChoice(version, choice, settings) : planValues(version, settings);
+  return choice
+    ? planChoice(version, choice, settings)
+    : planValueGarbageCollection(version, settings);
 }
 
 /**
@@ -154,7 +159,7 @@ export function planCompaction(
  * plan works through a large level range by range. Returns undefined if the policy would not merge
  * these runs with each other.
  */
-export function planNewer(
+export function planNewerRuns(
   version: TreeVersion,
   running: CompactionPlan,
   settings: PlanSettings,
@@ -162,12 +167,12 @@ export function planNewer(
   if (running.fromLevel !== 0 || running.parts?.[0]?.range === undefined) return undefined;
   const [runs = [], ...deeper] = version.levels;
   const newer = runs.slice(0, Math.max(0, runs.indexOf(running.groups[0]![0]!)));
-  const { choice } = ask(new TreeVersion([newer, ...deeper], () => {}), settings);
+  const { choice } = consultPolicy(new TreeVersion([newer, ...deeper], () => {}), settings);
   return choice?.toLevel === 0 ? planChoice(version, choice, settings) : undefined;
 }
 
 /** Returns the ids of the value files that are mostly garbage. */
-export function emptiedFiles(version: TreeVersion): number[] {
+export function listGarbageValueFiles(version: TreeVersion): number[] {
   const files = [...version.valueFiles];
   return files
     .filter(([, { fileBytes, liveBytes }]) => 2 * liveBytes < fileBytes)
@@ -175,7 +180,7 @@ export function emptiedFiles(version: TreeVersion): number[] {
 }
 
 /** Returns the number of bytes in value files that no table points to. */
-export function garbageBytes(version: TreeVersion): number {
+export function sumValueGarbageBytes(version: TreeVersion): number {
   let bytes = 0;
   for (const { fileBytes, liveBytes } of version.valueFiles.values())
     bytes += fileBytes - liveBytes;
@@ -185,12 +190,12 @@ export function garbageBytes(version: TreeVersion): number {
 /**
  * Returns the count of skipped deletes that an output table of the plan inherits from the inputs.
  */
-export function deletesSkippedIn(plan: CompactionPlan, { facts }: Table): number {
+export function computeInheritedDeletesSkipped(plan: CompactionPlan, { metadata }: Table): number {
   const isDeepest = plan.older.every((list) => list.length === 0);
-  if (isDeepest || facts.deleteCount === 0) return 0;
+  if (isDeepest || metadata.deleteCount === 0) return 0;
   const counts = plan.groups
     .flat()
-    .filter((input) => overlaps(input.facts, facts))
+    .filter((input) => overlaps(input.metadata, metadata))
     .map(({ deletesSkipped }) => deletesSkipped);
   return Math.max(0, ...counts);
 }
@@ -199,22 +204,27 @@ export function deletesSkippedIn(plan: CompactionPlan, { facts }: Table): number
  * Estimates the number of bytes that remain to be compacted: the policy's estimate, or else the
  * size of the next plan's inputs. Returns 0 if and only if no compaction is due.
  */
-export function compactionDebtBytes(version: TreeVersion, settings: PlanSettings): number {
+export function estimateCompactionDebtBytes(version: TreeVersion, settings: PlanSettings): number {
   const plan = planCompaction(version, settings);
   if (plan === undefined) return 0;
-  const { tree } = ask(version, settings);
-  return settings.policy.debtBytes?.(tree) || bytesOf(plan.groups.flat());
+  const { tree } = consultPolicy(version, settings);
+  return settings.policy.debtBytes?.(tree) || sumTableBytes(plan.groups.flat());
 }
 
 /** Plans to merge all tables into one level. Returns undefined if that would change nothing. */
-export function planFull(version: TreeVersion, settings: PlanSettings): CompactionPlan | undefined {
+export function planFullCompaction(
+  version: TreeVersion,
+  settings: PlanSettings,
+): CompactionPlan | undefined {
   const tables = version.tables();
-  const used = version.levels.filter((level) => level.length > 0).length;
-  const hasOld = tables.some(({ facts }) => facts.deleteCount + facts.entryCount > facts.keyCount);
-  const hasWaste = hasOld || used > 1;
+  const usedLevels = version.levels.filter((level) => level.length > 0).length;
+  const hasObsoleteEntries = tables.some(
+    ({ metadata }) => metadata.deleteCount + metadata.entryCount > metadata.keyCount,
+  );
+  const hasWaste = hasObsoleteEntries || usedLevels > 1;
   const isOneRun = version.levels[0]!.length < 2;
   if (tables.length === 0 || (!hasWaste && isOneRun)) return undefined;
-  const total = bytesOf(tables);
+  const total = sumTableBytes(tables);
   let toLevel = 0;
   if (!settings.policy.onlyRuns) {
     toLevel = 1;
@@ -223,14 +233,14 @@ export function planFull(version: TreeVersion, settings: PlanSettings): Compacti
     const deepest = version.levels.findLastIndex((level) => level.length > 0);
     toLevel = Math.max(toLevel, deepest);
   }
-  const groups = groupsOf(version.levels);
+  const groups = toMergeGroups(version.levels);
   const plan = { fromLevel: 0, toLevel, groups, older: [], isMove: false, splits: toLevel > 0 };
   const below = version.levels[toLevel]!;
   const isDivided = toLevel > 0 && below.length > 1;
-  return isDivided ? { ...plan, ...partsOf(groups.slice(0, -1), below, PARTS) } : plan;
+  return isDivided ? { ...plan, ...splitIntoParts(groups.slice(0, -1), below, PARTS) } : plan;
 }
 
-interface Answer {
+interface PolicyResult {
   readonly settings: PlanSettings;
   readonly tree: PolicyTree;
   readonly choice?: CompactionChoice | undefined;
@@ -238,56 +248,58 @@ interface Answer {
 }
 
 /** Caches the policy's result, so that the policy is called once per version. */
-const answers = new WeakMap<TreeVersion, Answer>();
+const policyResults = new WeakMap<TreeVersion, PolicyResult>();
 
-function ask(version: TreeVersion, settings: PlanSettings): Answer {
-  const known = answers.get(version);
-  if (known?.settings === settings) return known;
-  const tree = treeOf(version, settings);
-  const answer = { settings, tree, ...answerOf(version, settings.policy, tree) };
-  answers.set(version, answer);
-  return answer;
+function consultPolicy(version: TreeVersion, settings: PlanSettings): PolicyResult {
+  const cached = policyResults.get(version);
+  if (cached?.settings === settings) return cached;
+  const tree = toPolicyTree(version, settings);
+  const result = { settings, tree, ...runPolicy(version, settings.policy, tree) };
+  policyResults.set(version, result);
+  return result;
 }
 
-function answerOf(
+function runPolicy(
   version: TreeVersion,
   policy: CompactionPolicy,
   tree: PolicyTree,
-): Pick<Answer, "choice" | "error"> {
+): Pick<PolicyResult, "choice" | "error"> {
   let choice: CompactionChoice | undefined;
   try {
     choice = policy.plan(tree) ?? undefined;
   } catch (cause) {
-    return { error: policyError(policy, `failed: ${firstLine(cause)}`, cause) };
+    return { error: createPolicyError(policy, `failed: ${firstLine(cause)}`, cause) };
   }
   if (choice === undefined) return {};
   // A promise is an invalid plan. If it rejects, that must not end the process as an unhandled
   // rejection.
   if (choice instanceof Promise) choice.catch(() => {});
   // Validate against the version's own levels, because the policy may have modified `tree`.
-  const levels = version.levels.map((tables) => tables.map(({ facts }) => facts));
-  const broken = brokenRule(levels, choice);
-  return broken === undefined
+  const levels = version.levels.map((tables) => tables.map(({ metadata }) => metadata));
+  const violation = brokenRule(levels, choice);
+  return violation === undefined
     ? { choice }
-    : { error: policyError(policy, `violates rule ${broken}`) };
+    : { error: createPolicyError(policy, `violates rule ${violation}`) };
 }
 
-export function policyError({ name }: CompactionPolicy, what: string, cause?: unknown) {
-  const message = `compaction policy ${name} ${what}; fix the policy, or choose another`;
+export function createPolicyError({ name }: CompactionPolicy, problem: string, cause?: unknown) {
+  const message = `compaction policy ${name} ${problem}; fix the policy, or choose another`;
   return new EngineError("ENGINE_UNAVAILABLE", message, { cause });
 }
 
-function treeOf(version: TreeVersion, settings: PlanSettings): PolicyTree {
-  const newest = version.tables().reduce((most, { facts }) => Math.max(most, facts.maxSequence), 0);
+function toPolicyTree(version: TreeVersion, settings: PlanSettings): PolicyTree {
+  const newest = version
+    .tables()
+    .reduce((most, { metadata }) => Math.max(most, metadata.maxSequence), 0);
   const levels = version.levels.map((tables) => {
-    return tables.map(({ facts, keyCopies }) => ({
-      id: facts.id,
-      bytes: facts.sizeBytes,
-      keys: facts.keyCount,
-      deletes: facts.deleteCount,
+    return tables.map(({ metadata, keyCopies }) => ({
+      id: metadata.id,
+      bytes: metadata.sizeBytes,
+      keys: metadata.keyCount,
+      deletes: metadata.deleteCount,
       smallest: keyCopies.smallest,
       largest: keyCopies.largest,
-      age: newest - facts.maxSequence,
+      age: newest - metadata.maxSequence,
     }));
   });
   const { sizeRatio, memtableBytes, level0Trigger, levelBaseBytes } = settings;
@@ -301,29 +313,29 @@ function planChoice(
   settings: PlanSettings,
 ): CompactionPlan {
   const ids = new Set(tables);
-  const isChosen = ({ facts }: Table): boolean => ids.has(facts.id);
+  const isChosen = ({ metadata }: Table): boolean => ids.has(metadata.id);
   const fromLevel = version.levels.findIndex((level) => level.some(isChosen));
   const chosen = version.levels[fromLevel]!.filter(isChosen);
   if (toLevel === 0) return planRuns(version, chosen);
-  const stepOf = (from: readonly Table[]) => {
+  const planStepFrom = (from: readonly Table[]) => {
     return planStep(version, from, { fromLevel, toLevel }, settings);
   };
-  if (fromLevel === 0 || toLevel !== fromLevel + 1) return stepOf(chosen);
-  const together: Table[][] = [];
+  if (fromLevel === 0 || toLevel !== fromLevel + 1) return planStepFrom(chosen);
+  const mergeSets: Table[][] = [];
   let end: Uint8Array | undefined;
   for (const table of chosen) {
-    const { smallest, largest } = rangeOf(stepOf([table]).groups.flat());
-    if (end !== undefined && compareKeys(smallest, end) <= 0) together.at(-1)!.push(table);
-    else together.push([table]);
+    const { smallest, largest } = computeKeyRange(planStepFrom([table]).groups.flat());
+    if (end !== undefined && compareKeys(smallest, end) <= 0) mergeSets.at(-1)!.push(table);
+    else mergeSets.push([table]);
     end = largest;
   }
-  const steps = together.map(stepOf);
+  const steps = mergeSets.map(planStepFrom);
   const moves = steps.filter(({ isMove }) => isMove);
-  return joined(moves.length > 0 ? moves : steps);
+  return combinePlans(moves.length > 0 ? moves : steps);
 }
 
 /** Combines several plans with disjoint key ranges into one plan with parts. */
-function joined(steps: readonly CompactionPlan[]): CompactionPlan {
+function combinePlans(steps: readonly CompactionPlan[]): CompactionPlan {
   const [first] = steps;
   if (steps.length === 1) return first!;
   const groups = first!.groups.map((_, at) => steps.flatMap((step) => step.groups[at]!));
@@ -344,43 +356,43 @@ function planStep(
   { levelBaseBytes }: PlanSettings,
 ): CompactionPlan {
   const inputs = version.levels.map((_, level) => (level === 0 && fromLevel === 0 ? from : []));
-  let { smallest, largest } = rangeOf(from);
+  let { smallest, largest } = computeKeyRange(from);
   const older: Table[][] = [];
   for (let level = Math.max(1, fromLevel); level < LEVELS_MAX; level++) {
-    const met = version.overlapping(level, smallest, largest);
-    if (level > toLevel) older.push(met);
-    else if (met.length > 0) {
-      inputs[level] = met;
+    const overlapping = version.findOverlapping(level, smallest, largest);
+    if (level > toLevel) older.push(overlapping);
+    else if (overlapping.length > 0) {
+      inputs[level] = overlapping;
       // The added tables may widen the key range, and older versions in the wider range matter too.
-      ({ smallest, largest } = rangeOf(inputs.flat()));
+      ({ smallest, largest } = computeKeyRange(inputs.flat()));
     }
   }
-  const groups = groupsOf(inputs);
+  const groups = toMergeGroups(inputs);
   const isMove = toLevel > fromLevel && inputs.flat().length === 1;
   const plan = { fromLevel, toLevel, groups, older, isMove, splits: true };
   const below = inputs[toLevel]!;
   const isDivided = below.length > 1 && toLevel > fromLevel && (fromLevel === 0 || from.length > 1);
   if (!isDivided) return plan;
-  const count = Math.max(PARTS, Math.ceil((PARTS * bytesOf(below)) / levelBaseBytes));
-  return { ...plan, ...partsOf(groups.slice(0, -1), below, count) };
+  const count = Math.max(PARTS, Math.ceil((PARTS * sumTableBytes(below)) / levelBaseBytes));
+  return { ...plan, ...splitIntoParts(groups.slice(0, -1), below, count) };
 }
 
 /** Splits a merge into key ranges, at the table boundaries of the output level. */
-function partsOf(
+function splitIntoParts(
   newer: readonly (readonly Table[])[],
   below: readonly Table[],
   partsMax: number,
 ): Pick<CompactionPlan, "parts"> {
   // Do not split if there are value pointers: while both levels pointed to the same values, those
   // would be counted twice as live in their file.
-  if ([...newer.flat(), ...below].some(({ facts }) => facts.valueUses.length > 0)) return {};
+  if ([...newer.flat(), ...below].some(({ metadata }) => metadata.valueUses.length > 0)) return {};
   const count = Math.min(partsMax, below.length);
-  const firstOf = (part: number) => Math.round((part * below.length) / count);
+  const getFirstTableIndex = (part: number) => Math.round((part * below.length) / count);
   const parts = Array.from({ length: count }, (_, part) => {
-    const [first, end] = [firstOf(part), firstOf(part + 1)];
+    const [first, end] = [getFirstTableIndex(part), getFirstTableIndex(part + 1)];
     const range = {
-      start: first === 0 ? undefined : below[first]!.facts.smallest,
-      end: below[end]?.facts.smallest,
+      start: first === 0 ? undefined : below[first]!.metadata.smallest,
+      end: below[end]?.metadata.smallest,
     };
     return { groups: [...newer, below.slice(first, end)], range };
   });
@@ -405,9 +417,11 @@ function planDeletes(
   table: Table,
   settings: PlanSettings,
 ): CompactionPlan {
-  const { smallest, largest } = table.facts;
+  const { smallest, largest } = table.metadata;
   const deeper = version.levels.map((_, at) => at).slice(fromLevel + 1);
-  const isDeepest = deeper.every((at) => version.overlapping(at, smallest, largest).length === 0);
+  const isDeepest = deeper.every(
+    (at) => version.findOverlapping(at, smallest, largest).length === 0,
+  );
   if (isDeepest && fromLevel > 0) return planRewrite(version, fromLevel, table, settings);
   const from = fromLevel === 0 ? version.levels[0]! : [table];
   const step = planStep(version, from, { fromLevel, toLevel: fromLevel + 1 }, settings);
@@ -418,7 +432,7 @@ function planDeletes(
 function planDeletesOfRuns({ levels }: TreeVersion, table: Table): CompactionPlan {
   const [runs = [], ...deeper] = levels;
   const at = runs.indexOf(table);
-  const groups = groupsOf([at < 0 ? [] : runs.slice(at), ...deeper]);
+  const groups = toMergeGroups([at < 0 ? [] : runs.slice(at), ...deeper]);
   return { fromLevel: 0, toLevel: 0, groups, older: [], isMove: false, splits: false };
 }
 
@@ -437,34 +451,36 @@ function planRewrite(
  * Returns a plan that moves live values out of value files, if these files hold more garbage than
  * live data.
  */
-export function planValues(
+export function planValueGarbageCollection(
   version: TreeVersion,
   settings: PlanSettings,
 ): CompactionPlan | undefined {
   let fileBytes = 0;
   for (const file of version.valueFiles.values()) fileBytes += file.fileBytes;
-  if (2 * garbageBytes(version) <= fileBytes) return undefined;
-  const emptied = new Set(emptiedFiles(version));
+  if (2 * sumValueGarbageBytes(version) <= fileBytes) return undefined;
+  const garbageFiles = new Set(listGarbageValueFiles(version));
   for (const [level, tables] of version.levels.entries()) {
-    const table = tables.find(({ facts }) => facts.valueUses.some(({ id }) => emptied.has(id)));
+    const table = tables.find(({ metadata }) =>
+      metadata.valueUses.some(({ id }) => garbageFiles.has(id)),
+    );
     if (table !== undefined) return planRewrite(version, level, table, settings);
   }
   return undefined;
 }
 
-function bytesOf(tables: readonly Table[]): number {
-  return tables.reduce((sum, { facts }) => sum + facts.sizeBytes, 0);
+function sumTableBytes(tables: readonly Table[]): number {
+  return tables.reduce((sum, { metadata }) => sum + metadata.sizeBytes, 0);
 }
 
 /** Returns one group per table of level 0, and one group per non-empty deeper level. */
-function groupsOf([level0, ...rest]: readonly (readonly Table[])[]): (readonly Table[])[] {
+function toMergeGroups([level0, ...rest]: readonly (readonly Table[])[]): (readonly Table[])[] {
   return [...level0!.map((table) => [table]), ...rest.filter((level) => level.length > 0)];
 }
 
-function rangeOf(tables: readonly Table[]): KeyRange {
+function computeKeyRange(tables: readonly Table[]): KeyRange {
   return {
-    smallest: tables.map(({ facts }) => facts.smallest).reduce(lesser),
-    largest: tables.map(({ facts }) => facts.largest).reduce(greater),
+    smallest: tables.map(({ metadata }) => metadata.smallest).reduce(minKey),
+    largest: tables.map(({ metadata }) => metadata.largest).reduce(maxKey),
   };
 }
 
@@ -474,10 +490,10 @@ function overlaps(left: KeyRange, right: KeyRange): boolean {
   );
 }
 
-function lesser(left: Uint8Array, right: Uint8Array): Uint8Array {
+function minKey(left: Uint8Array, right: Uint8Array): Uint8Array {
   return compareKeys(left, right) <= 0 ? left : right;
 }
 
-function greater(left: Uint8Array, right: Uint8Array): Uint8Array {
+function maxKey(left: Uint8Array, right: Uint8Array): Uint8Array {
   return compareKeys(left, right) >= 0 ? left : right;
 }

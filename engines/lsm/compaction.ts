@@ -29,17 +29,17 @@ import { sortIdsByKey } from "../storage/sort-keys.ts";
 import { EntryKind } from "./block.ts";
 import { EntrySource, LastKey, MergedSources, TableFeeder } from "./entry-source.ts";
 import type { CompactionJob, FlushJob, Job, JobSteps, KeyRange, PartRange } from "./job.ts";
-import { hasBetween, LogImage } from "./memtable.ts";
+import { hasSequenceBetween, LogImage } from "./memtable.ts";
 import { Table } from "./table.ts";
-import type { TableFacts } from "./table-file.ts";
+import type { TableMetadata } from "./table-file.ts";
 import { TableOutput } from "./table-writer.ts";
 import { unpackTable } from "./unpack.ts";
-import { valueFilePath } from "./value-file.ts";
+import { getValueFilePath } from "./value-file.ts";
 import { ValueReader } from "./value-reader.ts";
 
 /** A job can pause after this many bytes of keys and values. */
 const STEP_BYTES = 64 * 1024;
-const FETCHED_RECORDS = 32;
+const PREFETCH_RECORDS = 32;
 
 /** Runs a job in steps. If it throws EngineError, it leaves no files behind. */
 export function runJob(job: Job, fileSystem: FileSystem): JobSteps {
@@ -51,24 +51,24 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
   const image = LogImage.view(job.memory);
   const { buffer } = image;
   const { bytes } = buffer;
-  const records = image.records(LOG_HEADER_BYTES, job.endOffset);
+  const records = image.listRecordOffsets(LOG_HEADER_BYTES, job.endOffset);
   const baseSequence = sequenceAt(buffer, records[0]!);
   const sorted = sortIdsByKey(image, records);
   yield 0;
   const output = new TableOutput(fileSystem, job.dir, job.tableOptions);
   try {
     const writer = output.start(job.tableId, baseSequence, baseSequence);
-    let newer = Number.POSITIVE_INFINITY;
+    let newerSequence = Number.POSITIVE_INFINITY;
     let stepBytes = 0;
     for (let i = 0; i < sorted.length; i++) {
-      if (i % FETCHED_RECORDS === 0) image.fetch(sorted, i, i + FETCHED_RECORDS);
+      if (i % PREFETCH_RECORDS === 0) image.prefetch(sorted, i, i + PREFETCH_RECORDS);
       const offset = sorted[i]!;
       const keyStart = image.keyStart(offset);
       const keyLength = image.keyLength(offset);
       const sequence = sequenceAt(buffer, offset);
       const isNewest = writer.isNewKey(bytes, keyStart, keyLength);
-      const isKept = isNewest || hasBetween(job.snapshots, sequence, newer);
-      newer = sequence;
+      const isKept = isNewest || hasSequenceBetween(job.snapshots, sequence, newerSequence);
+      newerSequence = sequence;
       if (!isKept) continue;
       const kind = image.isPut(offset) ? EntryKind.value : EntryKind.delete;
       const valueStart = keyStart + keyLength;
@@ -92,14 +92,14 @@ function* runFlush(job: FlushJob, fileSystem: FileSystem): JobSteps {
     }
     yield* output.finish();
     const tables = output.publish();
-    return { tables, bytesRead: 0, bytesWritten: writtenBytes(tables) };
+    return { tables, bytesRead: 0, bytesWritten: sumWrittenBytes(tables) };
   } catch (cause) {
     throw output.discard(cause);
   }
 }
 
 /** The size of the tables, and of the value files that were written with them. */
-function writtenBytes(tables: readonly TableFacts[]): number {
+function sumWrittenBytes(tables: readonly TableMetadata[]): number {
   return tables.reduce((sum, { id, sizeBytes, valueUses }) => {
     return sum + sizeBytes + (valueUses.find((use) => use.id === id)?.fileBytes ?? 0);
   }, 0);
@@ -109,7 +109,7 @@ function writtenBytes(tables: readonly TableFacts[]): number {
  * The read-ahead size. It is small because each input has such a buffer, which is garbage-collected
  * only long after the job.
  */
-const AHEAD_BYTES = 64 * 1024;
+const READ_AHEAD_BYTES = 64 * 1024;
 const NO_BYTES = new Uint8Array(0);
 
 function* runCompaction(job: CompactionJob, fileSystem: FileSystem): JobSteps {
@@ -129,15 +129,15 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   const { snapshots, tableBytes } = job;
   const { baseSequence, newestSequence } = inputs;
   const oldestSnapshot = snapshots[0] ?? Number.POSITIVE_INFINITY;
-  const below = new RangesBelow(job.older);
-  const seams = new Seams(job.older.find((list) => list.length > 0) ?? [], tableBytes);
-  const sources = inputs.sources();
+  const olderRanges = new OlderRanges(job.older);
+  const splitter = new OutputSplitter(job.older.find((list) => list.length > 0) ?? [], tableBytes);
+  const sources = inputs.createSources();
   const lastGroup = sources.at(-1)!;
   const end = job.range?.end;
   const ids = [...job.outputIds];
   const last = new LastKey();
   const merged = new MergedSources(sources, false);
-  let newer = Number.POSITIVE_INFINITY;
+  let newerSequence = Number.POSITIVE_INFINITY;
   let entriesRead = 0;
   let rangeEntries = 0;
   let stepBytes = 0;
@@ -148,15 +148,15 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
     if (end !== undefined && lastGroup.done && compareTo(end, run.keys, keyStart, keyLength) <= 0) {
       break;
     }
-    const isNewest = last.changesTo(run.keys, keyStart, keyLength);
+    const isNewest = last.update(run.keys, keyStart, keyLength);
     let { valueLength } = source;
-    if (isNewest || hasBetween(snapshots, sequence, newer)) {
+    if (isNewest || hasSequenceBetween(snapshots, sequence, newerSequence)) {
       const isOldest =
         sequence === 0 ||
-        (sequence <= oldestSnapshot && !below.mayHold(run.keys, keyStart, keyLength));
+        (sequence <= oldestSnapshot && !olderRanges.mayHold(run.keys, keyStart, keyLength));
       if (!source.isDelete || !isOldest) {
         const mayEnd = isNewest && ids.length > 0;
-        if (mayEnd && seams.endsTable(output, run.keys, keyStart, keyLength)) {
+        if (mayEnd && splitter.shouldEndTable(output, run.keys, keyStart, keyLength)) {
           yield* output.finish();
         }
         const writer = output.writer ?? output.start(ids.shift()!, baseSequence, newestSequence);
@@ -176,7 +176,7 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
         valueLength = value.length;
       }
     }
-    newer = sequence;
+    newerSequence = sequence;
     if (job.range === undefined || source === lastGroup) entriesRead++;
     else rangeEntries++;
     stepBytes += keyLength + valueLength;
@@ -187,18 +187,18 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
   }
   if (entriesRead !== inputs.entryCount) {
     const first = inputs.groups.flat()[0]!;
-    const what =
+    const problem =
       `expected ${inputs.entryCount} entries in the ` + `compaction inputs, found ${entriesRead}`;
-    throw corruption(first.file.path, 0, what);
+    throw corruption(first.file.path, 0, problem);
   }
   yield* output.finish();
   const tables = output.publish();
-  const bytesWritten = writtenBytes(tables);
+  const bytesWritten = sumWrittenBytes(tables);
   return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
 }
 
 /** The value or value pointer of an entry, as it is written to the output. */
-interface KeptValue {
+interface OutputValue {
   kind: EntryKind;
   bytes: Uint8Array;
   start: number;
@@ -219,17 +219,23 @@ class Inputs {
   readonly #dir: string;
   readonly #fileSystem: FileSystem;
   readonly #range: PartRange | undefined;
-  readonly #emptied: ReadonlySet<number>;
+  readonly #garbageValueFiles: ReadonlySet<number>;
   readonly #valueFiles: File[] = [];
   readonly #values: ValueReader;
-  readonly #kept: KeptValue = { kind: 0, bytes: NO_BYTES, start: 0, length: 0, sequence: 0 };
+  readonly #outputValue: OutputValue = {
+    kind: 0,
+    bytes: NO_BYTES,
+    start: 0,
+    length: 0,
+    sequence: 0,
+  };
   bytesRead = 0;
 
-  constructor({ groups, dir, emptied, range }: CompactionJob, fileSystem: FileSystem) {
+  constructor({ groups, dir, garbageValueFiles, range }: CompactionJob, fileSystem: FileSystem) {
     this.#range = range;
     this.#dir = dir;
     this.#fileSystem = fileSystem;
-    this.#emptied = new Set(emptied);
+    this.#garbageValueFiles = new Set(garbageValueFiles);
     this.#values = new ValueReader((id) => this.#openValues(id), false, this.#onRead);
     try {
       for (const ids of groups) {
@@ -247,20 +253,20 @@ class Inputs {
    * The number of entries in the tables that are merged completely, not just within a key range.
    */
   get entryCount(): number {
-    const whole = this.#range === undefined ? this.groups.flat() : this.groups.at(-1)!;
-    return whole.reduce((sum, { facts }) => sum + facts.entryCount, 0);
+    const completeTables = this.#range === undefined ? this.groups.flat() : this.groups.at(-1)!;
+    return completeTables.reduce((sum, { metadata }) => sum + metadata.entryCount, 0);
   }
 
   get baseSequence(): number {
-    return Math.min(...this.groups.flat().map((table) => table.facts.baseSequence));
+    return Math.min(...this.groups.flat().map((table) => table.metadata.baseSequence));
   }
 
   get newestSequence(): number {
-    return Math.max(...this.groups.flat().map((table) => table.facts.maxSequence));
+    return Math.max(...this.groups.flat().map((table) => table.metadata.maxSequence));
   }
 
   get valueFileSizes(): Map<number, number> {
-    const uses = this.groups.flat().flatMap(({ facts }) => facts.valueUses);
+    const uses = this.groups.flat().flatMap(({ metadata }) => metadata.valueUses);
     return new Map(uses.map(({ id, fileBytes }) => [id, fileBytes]));
   }
 
@@ -273,37 +279,37 @@ class Inputs {
    * garbage, returns the value read from that file instead. The result is valid until the next
    * call.
    */
-  valueOf(source: EntrySource): Readonly<KeptValue> {
+  valueOf(source: EntrySource): Readonly<OutputValue> {
     const { run, kind, keyLength, valueStart, valueLength } = source;
-    const kept = this.#kept;
+    const outputValue = this.#outputValue;
     const values = this.#values;
-    if (kind === EntryKind.pointer && this.#emptied.size > 0) {
+    if (kind === EntryKind.pointer && this.#garbageValueFiles.size > 0) {
       values.pointer.decode(run.values, valueStart);
-      if (this.#emptied.has(values.pointer.fileId)) {
+      if (this.#garbageValueFiles.has(values.pointer.fileId)) {
         values.read(run.values, valueStart, keyLength);
-        kept.kind = EntryKind.value;
-        kept.bytes = values.bytes;
-        kept.start = values.start;
-        kept.length = values.length;
-        kept.sequence = values.sequence;
-        return kept;
+        outputValue.kind = EntryKind.value;
+        outputValue.bytes = values.bytes;
+        outputValue.start = values.start;
+        outputValue.length = values.length;
+        outputValue.sequence = values.sequence;
+        return outputValue;
       }
     }
-    kept.kind = kind;
-    kept.bytes = run.values;
-    kept.start = valueStart;
-    kept.length = valueLength;
-    kept.sequence = 0;
-    return kept;
+    outputValue.kind = kind;
+    outputValue.bytes = run.values;
+    outputValue.start = valueStart;
+    outputValue.length = valueLength;
+    outputValue.sequence = 0;
+    return outputValue;
   }
 
-  sources(): EntrySource[] {
+  createSources(): EntrySource[] {
     const key = this.#range?.start;
     const start = key && { key, inclusive: true };
     const options = {
       reverse: false,
       start,
-      aheadBytesMax: AHEAD_BYTES,
+      aheadBytesMax: READ_AHEAD_BYTES,
       onRead: this.#onRead,
     };
     return this.groups.map(
@@ -317,14 +323,14 @@ class Inputs {
   }
 
   #openValues(id: number): File {
-    const file = openCached(this.#fileSystem, valueFilePath(this.#dir, id), "read");
+    const file = openCached(this.#fileSystem, getValueFilePath(this.#dir, id), "read");
     this.#valueFiles.push(file);
     return file;
   }
 }
 
 /** Decides where to end each output table. Keys must be passed in ascending order. */
-class Seams {
+class OutputSplitter {
   /** The tables of the next level. */
   readonly #next: readonly KeyRange[];
   readonly #tableBytes: number;
@@ -333,7 +339,7 @@ class Seams {
    * Whether `#at` was updated for the previous key. If not, the next key only repositions it, and
    * does not count as crossing a boundary.
    */
-  #isFollowed = false;
+  #isPositioned = false;
 
   constructor(next: readonly KeyRange[], tableBytes: number) {
     this.#next = next;
@@ -341,16 +347,16 @@ class Seams {
   }
 
   /** Returns whether the current table should end before this key. */
-  endsTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
+  shouldEndTable(output: TableOutput, keys: Uint8Array, start: number, length: number): boolean {
     if (!output.isFull(this.#tableBytes / 2)) return false;
     const next = this.#next;
     const before = this.#at;
     while (this.#at < next.length && compareTo(next[this.#at]!.largest, keys, start, length) < 0) {
       this.#at++;
     }
-    const isAtSeam = this.#isFollowed && this.#at > before;
-    const isEnd = isAtSeam || output.isFull(this.#tableBytes);
-    this.#isFollowed = !isEnd;
+    const isAtBoundary = this.#isPositioned && this.#at > before;
+    const isEnd = isAtBoundary || output.isFull(this.#tableBytes);
+    this.#isPositioned = !isEnd;
     return isEnd;
   }
 }
@@ -359,7 +365,7 @@ class Seams {
  * Determines whether other tables may hold an older version of a key. Keys must be passed in
  * ascending order.
  */
-class RangesBelow {
+class OlderRanges {
   readonly #lists: readonly (readonly KeyRange[])[];
   /** For each list, the index of the first range that does not end before the last key passed. */
   readonly #at: number[];

@@ -18,35 +18,39 @@ import { corruption, EngineError, ignoreIoErrors, ioError } from "../errors.ts";
 import type { Background } from "./background.ts";
 import {
   type CompactionPlan,
-  compactionDebtBytes,
-  deletesSkippedIn,
-  emptiedFiles,
+  computeInheritedDeletesSkipped,
+  computeTargetTableBytes,
+  createPolicyError,
+  estimateCompactionDebtBytes,
+  listGarbageValueFiles,
   type PlanPart,
   planCompaction,
-  planFull,
-  planNewer,
-  planValues,
-  policyError,
-  tableBytesOf,
+  planFullCompaction,
+  planNewerRuns,
+  planValueGarbageCollection,
 } from "./compaction-plan.ts";
-import { bitsOfRun, runsAfter, runsWithFlush } from "./filter-bits.ts";
+import {
+  computeRunFilterBits,
+  listRunKeysAfterFlush,
+  listRunKeysAfterPlan,
+} from "./filter-bits.ts";
 import type { CompactionJob, FlushJob, JobResult } from "./job.ts";
 import type { SnapshotList } from "./memtable.ts";
 import type { LsmSettings } from "./settings.ts";
-import { tablePath } from "./table-file.ts";
-import { VALUE_FILE_TABLES } from "./table-writer.ts";
+import { getTablePath } from "./table-file.ts";
+import { VALUE_FILE_SIZE_FACTOR } from "./table-writer.ts";
 import type { Tree } from "./tree.ts";
-import { valueFilePath } from "./value-file.ts";
+import { getValueFilePath } from "./value-file.ts";
 
 /**
  * The number of parts in flight. There are two worker threads (background.ts), so a thread that
  * finishes a part finds another one queued.
  */
-const PARTS_AT_ONCE = 3;
+const CONCURRENT_PARTS = 3;
 /** More merges than any table needs to reach the deepest level. */
 const MERGES_PER_TABLE = 10;
 
-export interface CompactorParts {
+export interface CompactorDeps {
   readonly options: EngineOptions;
   readonly settings: LsmSettings;
   readonly tree: Tree;
@@ -62,20 +66,20 @@ export interface CompactorParts {
    * Whether writes are waiting that arrived after the last failure was reported, while the failed
    * job was still finishing.
    */
-  readonly isAwaited: () => boolean;
+  readonly hasWaitingWrites: () => boolean;
   /** Returns the id for the next event. */
-  readonly nextEvent: () => number;
+  readonly nextEventId: () => number;
 }
 
 export class Compactor {
-  readonly #parts: CompactorParts;
+  readonly #deps: CompactorDeps;
   #flushing: Promise<void> | undefined;
   #compacting: Promise<void> | undefined;
-  #running: CompactionPlan | undefined;
+  #runningPlan: CompactionPlan | undefined;
   /**
    * The second compaction (I1), which merges newer level 0 runs while `#compacting` is in progress.
    */
-  #merging: Promise<void> | undefined;
+  #mergingNewer: Promise<void> | undefined;
   #unpacking: Promise<void> | undefined;
   #closing = false;
   #flushFailure: EngineError | undefined;
@@ -86,8 +90,8 @@ export class Compactor {
   bytesWritten = { table: 0, compaction: 0 };
   bytesRead = 0;
 
-  constructor(parts: CompactorParts) {
-    this.#parts = parts;
+  constructor(parts: CompactorDeps) {
+    this.#deps = parts;
   }
 
   /**
@@ -99,7 +103,7 @@ export class Compactor {
   }
 
   get isCompacting(): boolean {
-    return (this.#compacting ?? this.#merging) !== undefined;
+    return (this.#compacting ?? this.#mergingNewer) !== undefined;
   }
 
   get isBusy(): boolean {
@@ -107,16 +111,16 @@ export class Compactor {
   }
 
   /** Starts the jobs that are due and not running. */
-  kick(): void {
+  schedule(): void {
     if (this.#closing) return;
-    if (this.#flushing === undefined && this.#parts.tree.sealed.length > 0) {
+    if (this.#flushing === undefined && this.#deps.tree.sealed.length > 0) {
       this.#flushing = this.#flush().finally(() => {
         this.#flushing = undefined;
-        if (this.#flushFailure === undefined || this.#parts.isAwaited()) this.kick();
-        this.#parts.onProgress(0);
+        if (this.#flushFailure === undefined || this.#deps.hasWaitingWrites()) this.schedule();
+        this.#deps.onProgress(0);
       });
     }
-    if (this.#merging !== undefined) return;
+    if (this.#mergingNewer !== undefined) return;
     if (this.#compacting !== undefined) {
       this.#mergeNewer();
       return;
@@ -131,36 +135,36 @@ export class Compactor {
    * large level is rewritten, and writes would stop.
    */
   #mergeNewer(): void {
-    const { tree, settings, onProgress } = this.#parts;
-    const plan = this.#running && planNewer(tree.version, this.#running, settings);
+    const { tree, settings, onProgress } = this.#deps;
+    const plan = this.#runningPlan && planNewerRuns(tree.version, this.#runningPlan, settings);
     if (plan === undefined) return;
-    const endless = this.#endlessError();
-    if (endless !== undefined) {
-      this.policyFailure = endless;
+    const limitError = this.#checkMergeLimit();
+    if (limitError !== undefined) {
+      this.policyFailure = limitError;
       return;
     }
-    this.#merging = this.#compact(plan).finally(() => {
-      this.#merging = undefined;
-      if (this.#compactionFailure === undefined || this.#parts.isAwaited()) this.kick();
+    this.#mergingNewer = this.#compact(plan).finally(() => {
+      this.#mergingNewer = undefined;
+      if (this.#compactionFailure === undefined || this.#deps.hasWaitingWrites()) this.schedule();
       onProgress(0);
     });
   }
 
   #nextPlan(): CompactionPlan | undefined {
-    const { tree, settings } = this.#parts;
+    const { tree, settings } = this.#deps;
     this.policyFailure = undefined;
     try {
       const plan = planCompaction(tree.version, settings);
       const count = tree.version.levels[0]!.length;
       // Otherwise writes would wait for a compaction that never comes.
       if (plan === undefined && count > settings.policy.runs) {
-        throw policyError(
+        throw createPolicyError(
           settings.policy,
           `violates rule P4: it leaves ${count} tables in level 0`,
         );
       }
-      const endless = plan && this.#endlessError();
-      if (endless !== undefined) throw endless;
+      const limitError = plan && this.#checkMergeLimit();
+      if (limitError !== undefined) throw limitError;
       return plan;
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
@@ -172,21 +176,21 @@ export class Compactor {
   /**
    * Returns an error if the policy has exceeded the limit of compactions between two flushes (I5).
    */
-  #endlessError(): EngineError | undefined {
-    const { tree, settings } = this.#parts;
+  #checkMergeLimit(): EngineError | undefined {
+    const { tree, settings } = this.#deps;
     const mergesMax = MERGES_PER_TABLE * (1 + tree.version.tables().length);
     if (this.#mergesSinceFlush < mergesMax) return undefined;
-    const what =
+    const problem =
       "violates rule P3: it still plans more work after " +
       `${mergesMax} compactions since the last flush`;
-    return policyError(settings.policy, what);
+    return createPolicyError(settings.policy, problem);
   }
 
   /** Waits until every sealed memtable is flushed. Throws the error of a failed flush. */
   async flushAll(): Promise<void> {
-    const { tree } = this.#parts;
+    const { tree } = this.#deps;
     while (tree.sealed.length > 0) {
-      this.kick();
+      this.schedule();
       await this.#flushing;
       this.assertOpen();
       // A successful flush has started the next one; after a failed one none is running.
@@ -205,15 +209,17 @@ export class Compactor {
    * mostly garbage. Throws the error of a failed job.
    */
   async compactAll(): Promise<void> {
-    while (this.isCompacting) await (this.#compacting ?? this.#merging);
+    while (this.isCompacting) await (this.#compacting ?? this.#mergingNewer);
     this.assertOpen();
-    const { tree, settings } = this.#parts;
-    let plan = planFull(tree.version, settings) ?? planValues(tree.version, settings);
+    const { tree, settings } = this.#deps;
+    let plan =
+      planFullCompaction(tree.version, settings) ??
+      planValueGarbageCollection(tree.version, settings);
     while (plan !== undefined) {
-      await (this.#compacting ?? this.#merging ?? this.#startCompaction(plan));
+      await (this.#compacting ?? this.#mergingNewer ?? this.#startCompaction(plan));
       this.assertOpen();
       if (this.#compactionFailure !== undefined) throw this.#compactionFailure;
-      plan = planValues(tree.version, settings);
+      plan = planValueGarbageCollection(tree.version, settings);
     }
   }
 
@@ -230,16 +236,16 @@ export class Compactor {
   }
 
   get debtBytes(): number {
-    const { tree, settings } = this.#parts;
-    return this.#nextPlan() === undefined ? 0 : compactionDebtBytes(tree.version, settings);
+    const { tree, settings } = this.#deps;
+    return this.#nextPlan() === undefined ? 0 : estimateCompactionDebtBytes(tree.version, settings);
   }
 
   /** Lets a flush finish, and stops a compaction. */
   async close(): Promise<void> {
     this.#closing = true;
     await this.#flushing;
-    await this.#parts.background.close();
-    await Promise.all([this.#compacting, this.#merging]);
+    await this.#deps.background.close();
+    await Promise.all([this.#compacting, this.#mergingNewer]);
     await this.#unpacking;
   }
 
@@ -248,19 +254,19 @@ export class Compactor {
    * entire store fits in the cache.
    */
   unpackNext(): void {
-    const { tree, options, background } = this.#parts;
+    const { tree, options, background } = this.#deps;
     if (this.#closing || this.isCompacting) return;
-    if (this.#unpacking !== undefined || !tree.fitsUnpacked) return;
-    const table = tree.version.tables().find(({ isWanted }) => isWanted);
+    if (this.#unpacking !== undefined || !tree.canFitAllImages) return;
+    const table = tree.version.tables().find(({ isHot }) => isHot);
     if (table === undefined) return;
-    const job = { kind: "unpack", dir: options.dir, tableId: table.facts.id } as const;
+    const job = { kind: "unpack", dir: options.dir, tableId: table.metadata.id } as const;
     const pinned = tree.version.hold();
     this.#unpacking = background
       .run(job, () => {})
       .then(
-        ({ image }) => tree.takeImage(table, image!),
+        ({ image }) => tree.installImage(table, image!),
         // Reads continue to use single blocks, and report any damage when they reach it.
-        () => table.refuseImage(),
+        () => table.disableImageRequests(),
       )
       .finally(() => {
         pinned.release();
@@ -271,30 +277,32 @@ export class Compactor {
 
   #startCompaction(plan: CompactionPlan): Promise<void> {
     assert(!this.isCompacting, "I1: a compaction is already running");
-    const { onProgress } = this.#parts;
-    this.#running = plan;
+    const { onProgress } = this.#deps;
+    this.#runningPlan = plan;
     this.#compacting = this.#compact(plan).finally(() => {
       this.#compacting = undefined;
-      this.#running = undefined;
-      if (this.#compactionFailure === undefined || this.#parts.isAwaited()) this.kick();
+      this.#runningPlan = undefined;
+      if (this.#compactionFailure === undefined || this.#deps.hasWaitingWrites()) this.schedule();
       onProgress(0);
     });
     return this.#compacting;
   }
 
   async #flush(): Promise<void> {
-    const { tree, options, settings, snapshots, background } = this.#parts;
+    const { tree, options, settings, snapshots, background } = this.#deps;
     const memtable = tree.sealed[0]!;
     const job: FlushJob = {
       kind: "flush",
       dir: options.dir,
-      tableOptions: tableOptionsOf(settings, () => runsWithFlush(tree.version, memtable.keyCount)),
-      snapshots: snapshots.sequences(),
+      tableOptions: createTableOptions(settings, () =>
+        listRunKeysAfterFlush(tree.version, memtable.keyCount),
+      ),
+      snapshots: snapshots.listSequences(),
       tableId: tree.files.nextId(),
       memory: memtable.image.buffer.bytes.buffer,
       endOffset: memtable.sealedBytes,
     };
-    const event = this.#begin("flush", `${memtable.keyCount} keys`);
+    const event = this.#beginEvent("flush", `${memtable.keyCount} keys`);
     let result: JobResult | undefined;
     try {
       result = await background.run(job, () => {});
@@ -304,17 +312,17 @@ export class Compactor {
       this.#flushFailure = undefined;
     } catch (error) {
       this.#flushFailure = ioError(error, "cannot flush a memtable");
-      this.#giveUp(this.#flushFailure, [job.tableId]);
+      this.#handleFailure(this.#flushFailure, [job.tableId]);
     } finally {
-      this.#end(event, result?.bytesWritten);
+      this.#endEvent(event, result?.bytesWritten);
     }
   }
 
   async #compact(plan: CompactionPlan): Promise<void> {
     this.#mergesSinceFlush++;
-    const { tree } = this.#parts;
+    const { tree } = this.#deps;
     const tables = plan.groups.flat();
-    const from = `${tables.length} tables into level ${plan.toLevel}`;
+    const detail = `${tables.length} tables into level ${plan.toLevel}`;
     if (plan.isMove) {
       // Install the result asynchronously, like that of any other job.
       await undefined;
@@ -326,11 +334,11 @@ export class Compactor {
         this.#compactionFailure = undefined;
       } catch (error) {
         this.#compactionFailure = ioError(error, "cannot move a table");
-        this.#giveUp(this.#compactionFailure, []);
+        this.#handleFailure(this.#compactionFailure, []);
       }
       return;
     }
-    const event = this.#begin("compaction", from);
+    const event = this.#beginEvent("compaction", detail);
     const before = this.bytesRead + this.bytesWritten.compaction;
     const unlisted = new Set<number>();
     let isDone = false;
@@ -346,23 +354,25 @@ export class Compactor {
           rangeEntries += entries;
         }
       };
-      const ends = await Promise.allSettled(Array.from({ length: PARTS_AT_ONCE }, work));
-      const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+      const outcomes = await Promise.allSettled(Array.from({ length: CONCURRENT_PARTS }, work));
+      const errors = outcomes.flatMap((outcome) =>
+        outcome.status === "rejected" ? [outcome.reason] : [],
+      );
       // I4: an ENGINE_READ_ONLY error takes precedence over the errors of other parts, since the
       // manifest may list the output of the part that threw it.
-      const isUnknown = (error: { code?: unknown }) => error.code === "ENGINE_READ_ONLY";
-      if (errors.length > 0) throw errors.find(isUnknown) ?? errors[0];
-      this.#endRanges(plan, rangeEntries);
+      const isManifestUnknown = (error: { code?: unknown }) => error.code === "ENGINE_READ_ONLY";
+      if (errors.length > 0) throw errors.find(isManifestUnknown) ?? errors[0];
+      this.#removeRangeInputs(plan, rangeEntries);
       this.#compactionFailure = undefined;
       isDone = true;
     } catch (error) {
       this.#compactionFailure = ioError(error, "cannot compact");
       // I3: reset the count, or every read that skips another delete would trigger a retry.
       for (const table of tables) table.deletesSkipped = 0;
-      this.#giveUp(this.#compactionFailure, [...unlisted]);
+      this.#handleFailure(this.#compactionFailure, [...unlisted]);
     } finally {
       const bytes = this.bytesRead + this.bytesWritten.compaction - before;
-      this.#end(event, isDone ? bytes : undefined);
+      this.#endEvent(event, isDone ? bytes : undefined);
     }
   }
 
@@ -373,17 +383,18 @@ export class Compactor {
    * @param unlisted holds the ids of the output tables until they are installed
    */
   async #merge(plan: CompactionPlan, part: PlanPart, unlisted: Set<number>): Promise<number> {
-    const { tree, background, onProgress } = this.#parts;
+    const { tree, background, onProgress } = this.#deps;
     const { groups, range } = part;
-    const job = this.#jobOf(plan, part);
+    const job = this.#createCompactionJob(plan, part);
     for (const id of job.outputIds) unlisted.add(id);
     // Pin the version only for this part, because a pin keeps replaced tables on disk.
     const pinned = tree.version.hold();
     try {
       const result = await background.run(job, onProgress);
-      const fresh = tree.files.openTables(result.tables);
-      for (const table of fresh) table.deletesSkipped = deletesSkippedIn(plan, table);
-      const added = fresh.map((table) => ({ level: plan.toLevel, table }));
+      const newTables = tree.files.openTables(result.tables);
+      for (const table of newTables)
+        table.deletesSkipped = computeInheritedDeletesSkipped(plan, table);
+      const added = newTables.map((table) => ({ level: plan.toLevel, table }));
       tree.installTables(range === undefined ? groups.flat() : groups.at(-1)!, added);
       for (const id of job.outputIds) unlisted.delete(id);
       this.bytesRead += result.bytesRead;
@@ -396,55 +407,56 @@ export class Compactor {
   }
 
   /** After all parts are done, removes the tables that were merged range by range. */
-  #endRanges({ parts, groups }: CompactionPlan, entriesRead: number): void {
+  #removeRangeInputs({ parts, groups }: CompactionPlan, entriesRead: number): void {
     if (parts?.[0]?.range === undefined) return;
     const tables = groups.slice(0, -1).flat();
     if (tables.length === 0) return;
-    const entries = tables.reduce((sum, { facts }) => sum + facts.entryCount, 0);
+    const entries = tables.reduce((sum, { metadata }) => sum + metadata.entryCount, 0);
     if (entries !== entriesRead) {
-      const what = `expected ${entries} entries in the compaction inputs, found ${entriesRead}`;
-      throw corruption(tables[0]!.file.path, 0, what);
+      const problem = `expected ${entries} entries in the compaction inputs, found ${entriesRead}`;
+      throw corruption(tables[0]!.file.path, 0, problem);
     }
-    this.#parts.tree.installTables(tables, []);
+    this.#deps.tree.installTables(tables, []);
   }
 
-  #jobOf(plan: CompactionPlan, { groups, range }: PlanPart): CompactionJob {
-    const { tree, options, settings, snapshots } = this.#parts;
-    const tableBytes = tableBytesOf(tree.version, settings.tableBytes);
+  #createCompactionJob(plan: CompactionPlan, { groups, range }: PlanPart): CompactionJob {
+    const { tree, options, settings, snapshots } = this.#deps;
+    const tableBytes = computeTargetTableBytes(tree.version, settings.tableBytes);
     let inputBytes = 0;
-    for (const { facts } of groups.flat()) {
-      inputBytes += facts.sizeBytes;
+    for (const { metadata } of groups.flat()) {
+      inputBytes += metadata.sizeBytes;
       // Moved values fill value files, and a full value file also ends an output table.
-      for (const { liveBytes } of facts.valueUses) inputBytes += liveBytes / VALUE_FILE_TABLES;
+      for (const { liveBytes } of metadata.valueUses)
+        inputBytes += liveBytes / VALUE_FILE_SIZE_FACTOR;
     }
     const outputs = plan.splits ? Math.ceil((2 * inputBytes) / tableBytes) + 1 : 1;
     return {
       kind: "compaction",
       dir: options.dir,
-      tableOptions: tableOptionsOf(settings, () => runsAfter(tree.version, plan)),
-      snapshots: snapshots.sequences(),
+      tableOptions: createTableOptions(settings, () => listRunKeysAfterPlan(tree.version, plan)),
+      snapshots: snapshots.listSequences(),
       range,
-      groups: groups.map((group) => group.map(({ facts }) => facts.id)),
+      groups: groups.map((group) => group.map(({ metadata }) => metadata.id)),
       older: plan.older.map((list) =>
-        list.map(({ facts: { smallest, largest } }) => ({ smallest, largest })),
+        list.map(({ metadata: { smallest, largest } }) => ({ smallest, largest })),
       ),
       outputIds: Array.from({ length: outputs }, () => tree.files.nextId()),
       tableBytes: plan.splits ? tableBytes : Number.POSITIVE_INFINITY,
-      emptied: emptiedFiles(tree.version),
+      garbageValueFiles: listGarbageValueFiles(tree.version),
     };
   }
 
   /** Removes the output of a job, unless the manifest may list it (I4). */
-  #giveUp(error: EngineError, ids: readonly number[]): void {
-    const { tree, options, onFailure } = this.#parts;
-    const listed = new Set(tree.version.tables().map(({ facts }) => facts.id));
+  #handleFailure(error: EngineError, ids: readonly number[]): void {
+    const { tree, options, onFailure } = this.#deps;
+    const listed = new Set(tree.version.tables().map(({ metadata }) => metadata.id));
     assert(
       !ids.some((id) => listed.has(id)),
       "I4: cannot remove a table that is part of the store",
     );
     if (error.code !== "ENGINE_READ_ONLY") {
       for (const id of ids) {
-        for (const path of [tablePath(options.dir, id), valueFilePath(options.dir, id)]) {
+        for (const path of [getTablePath(options.dir, id), getValueFilePath(options.dir, id)]) {
           ignoreIoErrors(() => options.fileSystem.removeSync(path));
         }
       }
@@ -452,15 +464,15 @@ export class Compactor {
     if (!this.#closing) onFailure(error);
   }
 
-  #begin(kind: EngineEvent["kind"], detail: string): Pick<EngineEvent, "kind" | "id"> {
-    const id = this.#parts.nextEvent();
-    this.#parts.options.onEvent({ kind, id, phase: "begin", detail });
+  #beginEvent(kind: EngineEvent["kind"], detail: string): Pick<EngineEvent, "kind" | "id"> {
+    const id = this.#deps.nextEventId();
+    this.#deps.options.onEvent({ kind, id, phase: "begin", detail });
     return { kind, id };
   }
 
-  #end(event: Pick<EngineEvent, "kind" | "id">, bytes: number | undefined): void {
+  #endEvent(event: Pick<EngineEvent, "kind" | "id">, bytes: number | undefined): void {
     const measured = bytes === undefined ? {} : { bytes };
-    this.#parts.options.onEvent({ ...event, phase: "end", ...measured });
+    this.#deps.options.onEvent({ ...event, phase: "end", ...measured });
   }
 }
 
@@ -469,9 +481,11 @@ export class Compactor {
  *
  * @param runs returns the key count of each sorted run of the store, with the new run first
  */
-function tableOptionsOf(settings: LsmSettings, runs: () => number[]) {
+function createTableOptions(settings: LsmSettings, runs: () => number[]) {
   const { blockBytes, filter, compress, largeValueBytes } = settings;
   const given = settings.filterBitsPerKey;
-  const filterBitsPerKey = settings.filterBitsByRun ? bitsOfRun(runs(), 0, given, filter) : given;
+  const filterBitsPerKey = settings.filterBitsByRun
+    ? computeRunFilterBits(runs(), 0, given, filter)
+    : given;
   return { blockBytes, filter, filterBitsPerKey, compress, largeValueBytes };
 }

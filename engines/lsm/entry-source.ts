@@ -205,7 +205,7 @@ export class LastKey {
   }
 
   /** Stores the given key as the last key, and returns whether it differs from the previous one. */
-  changesTo(keys: Uint8Array, start: number, length: number): boolean {
+  update(keys: Uint8Array, start: number, length: number): boolean {
     if (this.compareTo(keys, start, length) === 0) return false;
     this.set(keys, start, length);
     return true;
@@ -225,7 +225,7 @@ export class MemtableFeeder implements Feeder {
   #bound: Bound | undefined;
   #order: OrderedIndex;
   #changesSeen: number;
-  #place: OrderedPosition;
+  #position: OrderedPosition;
   #offsets = new Uint32Array(RUN_ENTRIES_MIN);
 
   constructor(memtable: Memtable, sequence: number, reverse: boolean, start: Bound | undefined) {
@@ -235,7 +235,7 @@ export class MemtableFeeder implements Feeder {
     this.#bound = start;
     this.#order = memtable.order;
     this.#changesSeen = this.#order.changes;
-    this.#place = this.#seek();
+    this.#position = this.#seek();
   }
 
   get origin(): Memtable {
@@ -243,42 +243,42 @@ export class MemtableFeeder implements Feeder {
   }
 
   fill(run: EntryRun): boolean {
-    this.#findPlaceAgain();
+    this.#reseekIfChanged();
     const offsets = this.#offsets;
     let count = 0;
     while (count === 0) {
-      const asked = this.#nextIds(offsets);
-      if (asked === 0) return false;
-      count = this.#memtable.resolveAll(offsets, asked, this.#sequence);
+      const idCount = this.#readNextIds(offsets);
+      if (idCount === 0) return false;
+      count = this.#memtable.resolveAll(offsets, idCount, this.#sequence);
     }
     const { image } = this.#memtable;
     this.#bound = { key: image.keyView(offsets[count - 1]!).slice(), inclusive: false };
     if (this.#reverse) offsets.subarray(0, count).reverse();
     run.viewLog(image, offsets, count);
-    const longer = Math.min(RUN_ENTRIES_MAX, offsets.length * 4);
-    if (longer > offsets.length) this.#offsets = new Uint32Array(longer);
+    const nextLength = Math.min(RUN_ENTRIES_MAX, offsets.length * 4);
+    if (nextLength > offsets.length) this.#offsets = new Uint32Array(nextLength);
     return true;
   }
 
   /** Writes the next ids from the ordered index to `ids`, and returns their number. */
-  #nextIds(ids: Uint32Array): number {
+  #readNextIds(ids: Uint32Array): number {
     const order = this.#order;
-    const place = this.#place;
+    const position = this.#position;
     let count = 0;
     while (count < ids.length) {
-      const id = this.#reverse ? order.backward(place) : order.forward(place);
+      const id = this.#reverse ? order.backward(position) : order.forward(position);
       if (id === 0) break;
       ids[count++] = id;
     }
     return count;
   }
 
-  #findPlaceAgain(): void {
+  #reseekIfChanged(): void {
     const { order } = this.#memtable;
     if (order === this.#order && order.changes === this.#changesSeen) return;
     this.#order = order;
     this.#changesSeen = order.changes;
-    this.#place = this.#seek();
+    this.#position = this.#seek();
     assert(
       this.#order.changes === this.#changesSeen,
       "I1: the ordered index changed during the seek",
@@ -323,82 +323,82 @@ interface FeederOptions {
 export class TableFeeder implements Feeder {
   readonly #tables: readonly Table[];
   readonly #options: FeederOptions;
-  #tableAt: number;
+  #tableIndex: number;
   #index: TableIndex | undefined;
   #reader: BlockReader | undefined;
-  #blockAt = 0;
+  #blockIndex = 0;
   /** The reader holds the blocks from `#aheadFrom` (inclusive) to `#aheadTo` (exclusive). */
   #aheadFrom = 0;
   #aheadTo = 0;
   #aheadBytes = 0;
   #isFirst = true;
   /** Whether the last block came from a table image (table-image.ts), which stores full keys. */
-  #hasWholeKeys = false;
+  #hasFullKeys = false;
   /** The offset of the undecoded remainder of the first block; 0 if there is none. */
-  #restAt = 0;
+  #remainderOffset = 0;
 
   /** @param tables sorted by key, and not overlapping */
   constructor(tables: readonly Table[], options: FeederOptions) {
     this.#tables = tables;
     this.#options = options;
-    this.#tableAt = this.#firstTable();
+    this.#tableIndex = this.#findFirstTable();
   }
 
   get origin(): Table {
-    return this.#tables[this.#tableAt]!;
+    return this.#tables[this.#tableIndex]!;
   }
 
   fill(run: EntryRun): boolean {
-    if (this.#restAt > 0) {
-      this.#restAt = this.#unpack(run, run.values, this.#restAt);
+    if (this.#remainderOffset > 0) {
+      this.#remainderOffset = this.#unpack(run, run.values, this.#remainderOffset);
       return true;
     }
     if (!this.#enterBlock()) return false;
-    const table = this.#tables[this.#tableAt]!;
+    const table = this.#tables[this.#tableIndex]!;
     const { reverse, start, ignoresCache = false, onRead } = this.#options;
     const isFirst = this.#isFirst;
     this.#isFirst = false;
     const block =
       isFirst && !ignoresCache
-        ? table.firstBlock(this.#blockAt, onRead)
-        : this.#readBlock(table, this.#blockAt);
-    this.#hasWholeKeys = table.image !== undefined && !ignoresCache;
+        ? table.readFirstScanBlock(this.#blockIndex, onRead)
+        : this.#readBlock(table, this.#blockIndex);
+    this.#hasFullKeys = table.image !== undefined && !ignoresCache;
     if (isFirst && !reverse && start !== undefined) {
-      const from = SEEKER.restartBefore(block, start.key);
-      this.#restAt = this.#unpack(run, block, from, FIRST_ENTRIES);
+      const from = SEEKER.findRestartBefore(block, start.key);
+      this.#remainderOffset = this.#unpack(run, block, from, FIRST_ENTRIES);
     } else this.#unpack(run, block);
-    this.#blockAt += reverse ? -1 : 1;
+    this.#blockIndex += reverse ? -1 : 1;
     return true;
   }
 
   #unpack(run: EntryRun, block: Uint8Array, from?: number, entriesMin?: number): number {
-    const { baseSequence } = this.origin.facts;
-    return this.#hasWholeKeys
-      ? run.decodeWhole(block, baseSequence, from, entriesMin)
+    const { baseSequence } = this.origin.metadata;
+    return this.#hasFullKeys
+      ? run.decodeFullKeys(block, baseSequence, from, entriesMin)
       : run.decode(block, baseSequence, from, entriesMin);
   }
 
-  /** Moves `#blockAt` to an existing block, in the next table if necessary. */
+  /** Moves `#blockIndex` to an existing block, in the next table if necessary. */
   #enterBlock(): boolean {
     const { reverse } = this.#options;
     for (;;) {
       if (this.#index === undefined) {
-        const table = this.#tables[this.#tableAt];
+        const table = this.#tables[this.#tableIndex];
         if (table === undefined) return false;
         this.#index = table.map().index;
-        const { file, facts } = table;
-        if (this.#reader === undefined) this.#reader = new BlockReader(file, facts.id);
-        else this.#reader.moveTo(file, facts.id);
+        const { file, metadata } = table;
+        if (this.#reader === undefined) this.#reader = new BlockReader(file, metadata.id);
+        else this.#reader.moveTo(file, metadata.id);
         this.#aheadTo = this.#aheadFrom;
-        this.#blockAt = this.#firstBlock(table, this.#index);
+        this.#blockIndex = this.#findFirstBlock(table, this.#index);
       }
-      if (this.#blockAt >= 0 && this.#blockAt < this.#index.blockCount) return true;
+      if (this.#blockIndex >= 0 && this.#blockIndex < this.#index.blockCount) return true;
       this.#index = undefined;
-      this.#tableAt += reverse ? -1 : 1;
+      this.#tableIndex += reverse ? -1 : 1;
     }
   }
 
-  #firstTable(): number {
+  #findFirstTable(): number {
     const { reverse, start } = this.#options;
     const tables = this.#tables;
     if (start === undefined) return reverse ? tables.length - 1 : 0;
@@ -407,7 +407,7 @@ export class TableFeeder implements Feeder {
     let high = tables.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const { smallest, largest } = tables[middle]!.facts;
+      const { smallest, largest } = tables[middle]!.metadata;
       const isBefore = reverse ? compareKeys(smallest, key) <= 0 : compareKeys(largest, key) < 0;
       if (isBefore) low = middle + 1;
       else high = middle;
@@ -415,18 +415,18 @@ export class TableFeeder implements Feeder {
     return reverse ? low - 1 : low;
   }
 
-  #firstBlock(table: Table, index: TableIndex): number {
+  #findFirstBlock(table: Table, index: TableIndex): number {
     const { reverse, start } = this.#options;
     const last = index.blockCount - 1;
     if (start === undefined) return reverse ? last : 0;
-    const { smallest, largest } = table.facts;
+    const { smallest, largest } = table.metadata;
     if (compareKeys(start.key, smallest) < 0) return reverse ? -1 : 0;
     if (compareKeys(start.key, largest) > 0) return reverse ? last : last + 1;
-    return index.blockOf(start.key);
+    return index.findBlock(start.key);
   }
 
   #readBlock(table: Table, number: number): Uint8Array {
-    const cached = table.cachedBlock(number);
+    const cached = table.peekCachedBlock(number);
     if (cached !== undefined && this.#options.ignoresCache !== true) return cached;
     if (this.#options.ignoresCache !== true) table.countRead();
     const { offsets } = this.#index!;

@@ -19,7 +19,7 @@ const BITS_PER_FACTOR: Readonly<Record<FilterKind, number>> = {
 };
 
 /** Returns the filter bits per key for run `at`. `runs` has the key count of each run. */
-export function bitsOfRun(
+export function computeRunFilterBits(
   runs: readonly number[],
   at: number,
   bitsPerKey: number,
@@ -27,17 +27,18 @@ export function bitsOfRun(
 ): number {
   const keys = runs[at]!;
   // The largest runs get no filter if there is not enough memory for all runs.
-  let filtered = runs.filter((count) => count > 0);
-  const allBits = bitsPerKey * sumOf(filtered);
+  let runsWithFilter = runs.filter((count) => count > 0);
+  const allBits = bitsPerKey * addUp(runsWithFilter);
   for (;;) {
-    const sum = sumOf(filtered);
-    const entropy = sumOf(filtered.map((count) => count * Math.log(count))) / sum;
-    const bitsOf = (count: number) => {
+    const sum = addUp(runsWithFilter);
+    const entropy = addUp(runsWithFilter.map((count) => count * Math.log(count))) / sum;
+    const computeBits = (count: number) => {
       return allBits / sum + BITS_PER_FACTOR[kind] * (entropy - Math.log(count));
     };
-    const largest = Math.max(...filtered);
-    if (bitsOf(largest) >= 0 || filtered.length === 1) return Math.max(0, Math.round(bitsOf(keys)));
-    filtered = filtered.filter((count) => count < largest);
+    const largest = Math.max(...runsWithFilter);
+    if (computeBits(largest) >= 0 || runsWithFilter.length === 1)
+      return Math.max(0, Math.round(computeBits(keys)));
+    runsWithFilter = runsWithFilter.filter((count) => count < largest);
     if (keys >= largest) return 0;
   }
 }
@@ -46,27 +47,32 @@ export function bitsOfRun(
  * Returns the key count of each run after a flush adds a table with `keyCount` keys to level 0. The
  * new run comes first.
  */
-export function runsWithFlush({ levels }: TreeVersion, keyCount: number): number[] {
+export function listRunKeysAfterFlush({ levels }: TreeVersion, keyCount: number): number[] {
   const [level0 = [], ...deeper] = levels;
-  return [keyCount, ...level0.map((table) => keysOf([table])), ...deeper.map(keysOf)];
+  return [keyCount, ...level0.map((table) => countKeys([table])), ...deeper.map(countKeys)];
 }
 
 /**
  * Returns the key count of each run after the plan is carried out. The output's run comes first.
  */
-export function runsAfter({ levels }: TreeVersion, { groups, toLevel }: CompactionPlan): number[] {
+export function listRunKeysAfterPlan(
+  { levels }: TreeVersion,
+  { groups, toLevel }: CompactionPlan,
+): number[] {
   const merged = new Set(groups.flat());
-  const [level0 = [], ...deeper] = levels.map((tables) => tables.filter((it) => !merged.has(it)));
-  const others = deeper.map((tables, i) => (i + 1 === toLevel ? 0 : keysOf(tables)));
-  const beside = toLevel === 0 ? [] : deeper[toLevel - 1]!;
-  const output = keysOf([...merged, ...beside]);
-  return [output, ...level0.map((table) => keysOf([table])), ...others];
+  const [level0 = [], ...deeper] = levels.map((tables) =>
+    tables.filter((table) => !merged.has(table)),
+  );
+  const deeperKeys = deeper.map((tables, i) => (i + 1 === toLevel ? 0 : countKeys(tables)));
+  const unmergedInOutputLevel = toLevel === 0 ? [] : deeper[toLevel - 1]!;
+  const output = countKeys([...merged, ...unmergedInOutputLevel]);
+  return [output, ...level0.map((table) => countKeys([table])), ...deeperKeys];
 }
 
-function keysOf(tables: readonly Table[]): number {
-  return sumOf(tables.map(({ facts }) => facts.keyCount));
+function countKeys(tables: readonly Table[]): number {
+  return addUp(tables.map(({ metadata }) => metadata.keyCount));
 }
 
-function sumOf(numbers: readonly number[]): number {
-  return numbers.reduce((sum, each) => sum + each, 0);
+function addUp(numbers: readonly number[]): number {
+  return numbers.reduce((sum, value) => sum + value, 0);
 }

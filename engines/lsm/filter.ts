@@ -1,8 +1,13 @@
 // The filter of a table rules out most keys that the table does not contain. There are two kinds,
 // Bloom and binary fuse, and each table records which kind it has.
 
-import { bloomRate, buildFilter, mayContain, probesFor } from "./bloom.ts";
-import { buildFuse, FuseFilter, widthFor } from "./fuse.ts";
+import {
+  buildBloomFilter,
+  estimateBloomFalsePositiveRate,
+  getBloomProbeCount,
+  mayContain,
+} from "./bloom.ts";
+import { buildFuse, computeFuseWidth, FuseFilter } from "./fuse.ts";
 
 /** The filter kinds, indexed by the number that is stored in the table file. */
 export const FILTER_KINDS = ["bloom", "fuse"] as const;
@@ -10,7 +15,7 @@ export const FILTER_KINDS = ["bloom", "fuse"] as const;
 export type FilterKind = (typeof FILTER_KINDS)[number];
 
 /** The table metadata that is needed to query its filter. */
-export interface FilterFacts {
+export interface FilterMetadata {
   /** The size of the filter in bytes; 0 if the table has no filter. */
   readonly filterLength: number;
   /** Bits that each key sets in a Bloom filter, or the length of a fingerprint in a fuse filter. */
@@ -24,24 +29,34 @@ export interface Filter {
   mayContain(hash: number): boolean;
 }
 
-interface BuiltFilter extends Omit<FilterFacts, "filterLength"> {
+interface BuiltFilter extends Omit<FilterMetadata, "filterLength"> {
   /** Empty if there is no filter. */
   readonly bytes: Uint8Array;
 }
 
 /** Builds a filter from these key hashes (`hashKey`). May reorder `hashes`. */
-export function filterOf(kind: FilterKind, hashes: Uint32Array, bitsPerKey: number): BuiltFilter {
+export function buildTableFilter(
+  kind: FilterKind,
+  hashes: Uint32Array,
+  bitsPerKey: number,
+): BuiltFilter {
   const isFuse = kind === "fuse";
   return {
     filterKind: FILTER_KINDS.indexOf(kind),
-    filterProbes: isFuse ? widthFor(bitsPerKey) : probesFor(bitsPerKey),
-    bytes: isFuse ? buildFuse(hashes, bitsPerKey) : buildFilter(hashes, bitsPerKey),
+    filterProbes: isFuse ? computeFuseWidth(bitsPerKey) : getBloomProbeCount(bitsPerKey),
+    bytes: isFuse ? buildFuse(hashes, bitsPerKey) : buildBloomFilter(hashes, bitsPerKey),
   };
 }
 
 /** Returns the expected false positive rate of a filter with about the given number of keys. */
-export function falsePositiveRate(kind: FilterKind, keys: number, bitsPerKey: number): number {
-  return kind === "fuse" ? 2 ** -widthFor(bitsPerKey) : bloomRate(keys, bitsPerKey);
+export function estimateFalsePositiveRate(
+  kind: FilterKind,
+  keys: number,
+  bitsPerKey: number,
+): number {
+  return kind === "fuse"
+    ? 2 ** -computeFuseWidth(bitsPerKey)
+    : estimateBloomFalsePositiveRate(keys, bitsPerKey);
 }
 
 /**
@@ -49,7 +64,7 @@ export function falsePositiveRate(kind: FilterKind, keys: number, bitsPerKey: nu
  * then assume that any key may be present.
  */
 export function openFilter(
-  { filterLength, filterProbes, filterKind }: FilterFacts,
+  { filterLength, filterProbes, filterKind }: FilterMetadata,
   bytes: Uint8Array,
 ): Filter | undefined {
   if (filterLength === 0) return undefined;

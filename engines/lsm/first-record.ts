@@ -18,22 +18,22 @@ import { EngineError } from "../errors.ts";
 import { compareKeys, compareRanges } from "../storage/keys.ts";
 import { copyBytes, ReadPool } from "../storage/record.ts";
 import { VarintReader } from "../storage/varint.ts";
-import { BlockSeeker, wordAt } from "./block.ts";
+import { BlockSeeker, readBlockUint32 } from "./block.ts";
 import type { Memtable } from "./memtable.ts";
 import type { ScanCounters } from "./scan.ts";
 import type { Table } from "./table.ts";
 import type { Tree } from "./tree.ts";
-import { placeOf } from "./version.ts";
+import { findTableIndex } from "./version.ts";
 
 const EMPTY = new Uint8Array(0);
-const NOTHING = 0;
+const NO_ID = 0;
 
-export class FirstRecord {
+export class FirstRecordFinder {
   readonly #tree: Tree;
   readonly #counters: ScanCounters;
   readonly #assertOpen: () => void;
   readonly #pool = new ReadPool();
-  readonly #restarts = new BlockSeeker();
+  readonly #seeker = new BlockSeeker();
   readonly #ids = new Uint32Array(1);
   /** The target key, and whether the target itself is excluded. */
   #bound: Uint8Array = EMPTY;
@@ -57,13 +57,13 @@ export class FirstRecord {
   /** Returns a cursor with the result, or undefined if the scan needs a regular cursor. */
   scan(options: ScanOptions): Cursor | undefined {
     const { version, sequence } = this.#tree;
-    if (options.reverse === true || sequence < version.singleFrom) return undefined;
+    if (options.reverse === true || sequence < version.singleVersionSequence) return undefined;
     this.#bound = options.gt ?? options.gte ?? EMPTY;
     this.#isExclusive = options.gt !== undefined;
     this.#hasFound = false;
     try {
       this.#search();
-      return this.#result(options);
+      return this.#createCursor(options);
     } catch (error) {
       if (error instanceof EngineError) return undefined;
       throw error;
@@ -83,14 +83,14 @@ export class FirstRecord {
     const level0 = levels[0]!;
     for (let i = 0; i < level0.length; i++) {
       const table = level0[i]!;
-      if (compareKeys(table.facts.largest, this.#bound) >= 0) this.#searchTable(table);
+      if (compareKeys(table.metadata.largest, this.#bound) >= 0) this.#searchTable(table);
     }
     for (let level = 1; level < levels.length; level++) {
       const tables = levels[level]!;
       if (tables.length === 0) continue;
       // If the bound is exclusive and equals the last key of the first table, the entry is in the
       // next table.
-      for (let i = placeOf(tables, this.#bound); i < tables.length; i++) {
+      for (let i = findTableIndex(tables, this.#bound); i < tables.length; i++) {
         if (this.#searchTable(tables[i]!)) break;
       }
     }
@@ -99,15 +99,15 @@ export class FirstRecord {
   #searchMemtable(memtable: Memtable): void {
     if (memtable.isEmpty) return;
     const { order, image } = memtable;
-    const place = order.seek(this.#bound, this.#isExclusive);
+    const position = order.seek(this.#bound, this.#isExclusive);
     const ids = this.#ids;
     do {
-      ids[0] = order.forward(place);
-      if (ids[0] === NOTHING) return;
+      ids[0] = order.forward(position);
+      if (ids[0] === NO_ID) return;
     } while (memtable.resolveAll(ids, 1, this.#tree.sequence) === 0);
     const offset = ids[0]!;
     const { bytes } = image.buffer;
-    if (!this.#isSmallest(bytes, image.keyStart(offset), image.keyLength(offset))) return;
+    if (!this.#keepIfSmallest(bytes, image.keyStart(offset), image.keyLength(offset))) return;
     this.#isValue = image.isPut(offset);
     this.#values = bytes;
     this.#valueStart = image.valueStart(offset);
@@ -116,7 +116,7 @@ export class FirstRecord {
 
   /** Returns false if the table has no entry at or after the bound. */
   #searchTable(table: Table): boolean {
-    const { smallest } = table.facts;
+    const { smallest } = table.metadata;
     const isBefore = compareKeys(this.#bound, smallest) < 0;
     if (isBefore && this.#hasFound) {
       const { length } = smallest;
@@ -124,8 +124,8 @@ export class FirstRecord {
       if (order >= 0) return true;
     }
     const { index } = table.map();
-    for (let i = isBefore ? 0 : index.blockOf(this.#bound); i < index.blockCount; i++) {
-      if (this.#searchBlock(table.firstBlock(i, this.#onRead))) return true;
+    for (let i = isBefore ? 0 : index.findBlock(this.#bound); i < index.blockCount; i++) {
+      if (this.#searchBlock(table.readFirstScanBlock(i, this.#onRead))) return true;
     }
     return false;
   }
@@ -136,32 +136,32 @@ export class FirstRecord {
 
   #searchBlock(bytes: Uint8Array): boolean {
     const key = this.#bound;
-    const restartsAt = bytes.length - 4 - 4 * wordAt(bytes, bytes.length - 4);
-    const reader = new VarintReader(bytes, this.#restarts.restartBefore(bytes, key));
+    const restartsAt = bytes.length - 4 - 4 * readBlockUint32(bytes, bytes.length - 4);
+    const reader = new VarintReader(bytes, this.#seeker.findRestartBefore(bytes, key));
     let matched = 0;
     while (reader.at < restartsAt) {
       const shared = reader.next();
       const unshared = reader.next();
       const tag = reader.next();
       reader.next();
-      const tailAt = reader.at;
+      const suffixAt = reader.at;
       const valueLength = Math.floor(tag / 2);
-      reader.at = tailAt + unshared + valueLength;
+      reader.at = suffixAt + unshared + valueLength;
       if (shared > matched) continue;
       if (shared === matched || shared === 0) {
         const length = shared + unshared;
         const limit = Math.min(length, key.length);
-        const shift = tailAt - shared;
+        const shift = suffixAt - shared;
         let i = shared;
         while (i < limit && bytes[shift + i] === key[i]) i++;
         matched = i;
         if (i < limit ? bytes[shift + i]! < key[i]! : length < key.length) continue;
         if (this.#isExclusive && i === length && i === key.length) continue;
       }
-      if (this.#isSmallestTail(bytes, shared, tailAt, unshared)) {
+      if (this.#keepIfSmallestWithPrefix(bytes, shared, suffixAt, unshared)) {
         this.#isValue = tag % 2 === 0;
         this.#values = bytes;
-        this.#valueStart = tailAt + unshared;
+        this.#valueStart = suffixAt + unshared;
         this.#valueLength = valueLength;
       }
       return true;
@@ -170,22 +170,27 @@ export class FirstRecord {
   }
 
   /**
-   * Like `#isSmallest`, for a key that consists of the first `shared` bytes of the bound and a
+   * Like `#keepIfSmallest`, for a key that consists of the first `shared` bytes of the bound and a
    * suffix.
    */
-  #isSmallestTail(bytes: Uint8Array, shared: number, tailAt: number, tailLength: number): boolean {
-    if (shared === 0) return this.#isSmallest(bytes, tailAt, tailLength);
-    const key = new Uint8Array(shared + tailLength);
+  #keepIfSmallestWithPrefix(
+    bytes: Uint8Array,
+    shared: number,
+    suffixAt: number,
+    suffixLength: number,
+  ): boolean {
+    if (shared === 0) return this.#keepIfSmallest(bytes, suffixAt, suffixLength);
+    const key = new Uint8Array(shared + suffixLength);
     for (let i = 0; i < shared; i++) key[i] = this.#bound[i]!;
-    for (let i = 0; i < tailLength; i++) key[shared + i] = bytes[tailAt + i]!;
-    return this.#isSmallest(key, 0, key.length);
+    for (let i = 0; i < suffixLength; i++) key[shared + i] = bytes[suffixAt + i]!;
+    return this.#keepIfSmallest(key, 0, key.length);
   }
 
   /**
    * Keeps the key if it sorts before the smallest key found so far, and returns whether it was
    * kept.
    */
-  #isSmallest(keys: Uint8Array, start: number, length: number): boolean {
+  #keepIfSmallest(keys: Uint8Array, start: number, length: number): boolean {
     const order = this.#hasFound
       ? compareRanges(keys, start, length, this.#keys, this.#keyStart, this.#keyLength)
       : -1;
@@ -197,14 +202,14 @@ export class FirstRecord {
     return true;
   }
 
-  #result({ lt, lte, keysOnly }: ScanOptions): Cursor | undefined {
+  #createCursor({ lt, lte, keysOnly }: ScanOptions): Cursor | undefined {
     const end = lt ?? lte;
     const keyLength = this.#keyLength;
     if (this.#hasFound && end !== undefined) {
       const order = compareRanges(this.#keys, this.#keyStart, keyLength, end, 0, end.length);
       if (order > 0 || (order === 0 && lt !== undefined)) this.#hasFound = false;
     }
-    if (!this.#hasFound) return new OneRecord(this.#assertOpen, 0, EMPTY.buffer, 0, 0, 0);
+    if (!this.#hasFound) return new SingleRecordCursor(this.#assertOpen, 0, EMPTY.buffer, 0, 0, 0);
     if (!this.#isValue) return undefined;
     const valueLength = keysOnly === true ? 0 : this.#valueLength;
     const at = this.#pool.take(keyLength + valueLength);
@@ -212,12 +217,12 @@ export class FirstRecord {
     copyBytes(this.#keys, this.#keyStart, keyLength, bytes, at);
     copyBytes(this.#values, this.#valueStart, valueLength, bytes, at + keyLength);
     this.#counters.userBytesRead += keyLength + valueLength;
-    return new OneRecord(this.#assertOpen, 1, memory, at, keyLength, valueLength);
+    return new SingleRecordCursor(this.#assertOpen, 1, memory, at, keyLength, valueLength);
   }
 }
 
 /** A cursor with at most one record, which also serves as its own chunk. */
-class OneRecord implements Cursor, ScanChunk {
+class SingleRecordCursor implements Cursor, ScanChunk {
   readonly count: number;
   readonly #assertOpen: () => void;
   readonly #memory: ArrayBufferLike;

@@ -2,8 +2,8 @@
 
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
-import type { TableFacts } from "./table-file.ts";
-import type { TableImageParts } from "./table-image.ts";
+import type { TableMetadata } from "./table-file.ts";
+import type { TableImageBuffers } from "./table-image.ts";
 import type { TableOptions } from "./table-writer.ts";
 
 interface CommonJob {
@@ -51,7 +51,7 @@ export interface CompactionJob extends CommonJob {
   /** The target size of an output table, in bytes. */
   readonly tableBytes: number;
   /** The ids of value files that are mostly garbage. The job moves live values out of them. */
-  readonly emptied: readonly number[];
+  readonly garbageValueFiles: readonly number[];
 }
 
 /** Unpacks a table into memory (table-image.ts). */
@@ -65,12 +65,12 @@ export type Job = FlushJob | CompactionJob | UnpackJob;
 
 export interface JobResult {
   /** The new tables in the order of their keys, all durable. */
-  readonly tables: readonly TableFacts[];
+  readonly tables: readonly TableMetadata[];
   readonly bytesRead: number;
   readonly bytesWritten: number;
   /** The number of entries read from tables that the job merges only within its key range. */
   readonly rangeEntries?: number;
-  readonly image?: TableImageParts;
+  readonly image?: TableImageBuffers;
 }
 
 /**
@@ -106,7 +106,7 @@ interface PlainError {
   readonly offset: number | undefined;
 }
 
-export function plainError(error: unknown): PlainError {
+export function toPlainError(error: unknown): PlainError {
   if (error instanceof EngineError) {
     const { code, message, file, offset } = error;
     return { code, message, file, offset };
@@ -115,7 +115,7 @@ export function plainError(error: unknown): PlainError {
   return { code: "ENGINE_IO", message, file: undefined, offset: undefined };
 }
 
-export function engineError({ code, message, file, offset }: PlainError): EngineError {
+export function fromPlainError({ code, message, file, offset }: PlainError): EngineError {
   return new EngineError(code, message, {
     ...(file === undefined ? {} : { file }),
     ...(offset === undefined ? {} : { offset }),

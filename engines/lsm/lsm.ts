@@ -36,11 +36,11 @@ import type {
   Snapshot,
   VerifyReport,
 } from "../engine.ts";
-import { EngineError, ioError, readOnlyError } from "../errors.ts";
+import { createReadOnlyError, EngineError, ioError } from "../errors.ts";
 import { copyFiles, writeCheckpoint } from "../storage/checkpoint.ts";
 import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder } from "../storage/folder.ts";
-import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import {
   checkLimits,
@@ -53,27 +53,27 @@ import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { BackPressure } from "./back-pressure.ts";
 import { type Background, InlineBackground, WorkerBackground } from "./background.ts";
-import { DELETES_SKIPPED_MAX, garbageBytes, spareShare } from "./compaction-plan.ts";
+import { computeSpareUsage, DELETES_SKIPPED_MAX, sumValueGarbageBytes } from "./compaction-plan.ts";
 import { Compactor } from "./compactor.ts";
-import { FirstRecord } from "./first-record.ts";
+import { FirstRecordFinder } from "./first-record.ts";
 import { Pace } from "./job.ts";
 import { LsmSnapshot, SnapshotList } from "./memtable.ts";
-import { lsmProfiles } from "./profiles.ts";
+import { listLsmProfiles } from "./profiles.ts";
 import { attachToTree } from "./reader.ts";
 import { LSM_IDENTITY } from "./recovery.ts";
 import { type ScanCounters, scanTree } from "./scan.ts";
 import {
   completeLsmSettings,
+  createLsmSettingSpecs,
   hasLsmModules,
   type LsmSettings,
   loadLsmModules,
-  lsmSettingSpecs,
   readLsmSettings,
 } from "./settings.ts";
-import { SyncAhead, wantsSyncAhead } from "./sync-ahead.ts";
-import { tableName } from "./table-file.ts";
+import { SyncAhead, shouldSyncAhead } from "./sync-ahead.ts";
+import { formatTableName } from "./table-file.ts";
 import { Tree } from "./tree.ts";
-import { valueFileName } from "./value-file.ts";
+import { formatValueFileName } from "./value-file.ts";
 import { verifyTree } from "./verify.ts";
 
 export const lsmModule: EngineModule = {
@@ -81,9 +81,9 @@ export const lsmModule: EngineModule = {
   description: "log-structured merge tree: lz4 blocks, Bloom filters, leveled compaction",
   version: () => PACKAGE_VERSION,
   supports: LOGGED_CAPABILITIES,
-  settings: (cacheBytes) => lsmSettingSpecs({ cacheBytes, settings: {} }),
+  settings: (cacheBytes) => createLsmSettingSpecs({ cacheBytes, settings: {} }),
   defaults: (cacheBytes) => completeLsmSettings({ cacheBytes, settings: {} }),
-  profiles: lsmProfiles,
+  profiles: listLsmProfiles,
   prepare: loadLsmModules,
   async open(options) {
     if (!hasLsmModules(options.settings)) await loadLsmModules(options.settings);
@@ -130,12 +130,12 @@ class Lsm implements Engine {
   readonly #background: Background;
   /** Whether the background runner was already prepared for the flush of the active memtable. */
   #isPrepared = false;
-  readonly #ahead: SyncAhead;
+  readonly #syncAhead: SyncAhead;
   readonly #compactor: Compactor;
   readonly #pressure: BackPressure;
   readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
-  readonly #first: FirstRecord;
-  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #firstRecordFinder: FirstRecordFinder;
+  readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
   #closed = false;
@@ -153,15 +153,17 @@ class Lsm implements Engine {
     this.#lock = lock;
     this.#background = background;
     let events = 0;
-    const nextEvent = (): number => ++events;
-    this.#pressure = new BackPressure(options, nextEvent, settings.policy.runs);
+    const nextEventId = (): number => ++events;
+    this.#pressure = new BackPressure(options, nextEventId, settings.policy.runs);
     this.#tree = new Tree(options, settings);
-    this.#ahead = new SyncAhead(
+    this.#syncAhead = new SyncAhead(
       (path) => options.fileSystem.openSync(path, "write"),
       (error) => this.#tree.writer.stop(error),
     );
     this.#syncAheadOfSeal();
-    this.#first = new FirstRecord(this.#tree, this.#counters, () => this.#assertOpen());
+    this.#firstRecordFinder = new FirstRecordFinder(this.#tree, this.#counters, () =>
+      this.#assertOpen(),
+    );
     this.#compactor = new Compactor({
       options,
       settings,
@@ -169,12 +171,12 @@ class Lsm implements Engine {
       snapshots: this.#snapshots,
       background,
       onProgress: (bytes) => this.#onProgress(bytes),
-      onFailure: (error) => this.#refuseWaiting(error),
-      isAwaited: () => this.#pressure.hasWaiting,
-      nextEvent,
+      onFailure: (error) => this.#rejectWaiting(error),
+      hasWaitingWrites: () => this.#pressure.hasWaiting,
+      nextEventId,
     });
-    this.#tree.cache.onWanted = () => this.#compactor.unpackNext();
-    this.#compactor.kick();
+    this.#tree.cache.onHotTable = () => this.#compactor.unpackNext();
+    this.#compactor.schedule();
   }
 
   get showsWrites(): boolean {
@@ -184,7 +186,8 @@ class Lsm implements Engine {
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, EMPTY);
-    const sequence = snapshot === undefined ? Number.POSITIVE_INFINITY : this.#asOf(snapshot);
+    const sequence =
+      snapshot === undefined ? Number.POSITIVE_INFINITY : this.#getSnapshotSequence(snapshot);
     const value = this.#tree.get(key, hashKey(key, 0, key.length), sequence);
     if (value !== undefined) this.#counters.userBytesRead += key.length + value.length;
     return value;
@@ -198,7 +201,7 @@ class Lsm implements Engine {
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, value);
-    if (!this.#admits(recordBytes(key.length, value.length))) {
+    if (!this.#tryAdmit(recordBytes(key.length, value.length))) {
       return this.#wait((batch) => batch.put(key, value));
     }
     this.#append(RecordKind.put, key, value);
@@ -208,7 +211,8 @@ class Lsm implements Engine {
   delete(key: Uint8Array): MaybePromise<void> {
     if (this.#closed) this.#assertOpen();
     checkLimits(key, EMPTY);
-    if (!this.#admits(recordBytes(key.length, 0))) return this.#wait((batch) => batch.delete(key));
+    if (!this.#tryAdmit(recordBytes(key.length, 0)))
+      return this.#wait((batch) => batch.delete(key));
     this.#append(RecordKind.delete, key, EMPTY);
     return this.#tree.writer.commit();
   }
@@ -217,7 +221,7 @@ class Lsm implements Engine {
     this.#assertOpen();
     const batch = WriteBatch.of(given);
     if (batch.count === 0) return this.#tree.writer.commit();
-    if (this.#admits(batch.recordBytes())) return this.#write(batch);
+    if (this.#tryAdmit(batch.recordBytes())) return this.#write(batch);
     return this.#wait((copy) => {
       batch.forEach((key, value) => {
         if (value === undefined) copy.delete(key);
@@ -230,14 +234,15 @@ class Lsm implements Engine {
     this.#assertOpen();
     checkBounds(options);
     const given = options.snapshot;
-    const found = options.limit === 1 && given === undefined && this.#first.scan(options);
+    const found =
+      options.limit === 1 && given === undefined && this.#firstRecordFinder.scan(options);
     if (found) return found;
-    const sequence = given === undefined ? this.#tree.sequence : this.#asOf(given);
+    const sequence = given === undefined ? this.#tree.sequence : this.#getSnapshotSequence(given);
     return scanTree(this.#tree, options, {
       pin: this.#snapshots.take(sequence),
       counters: this.#counters,
       assertOpen: () => this.#assertOpen(),
-      onDeletesInTheWay: () => this.#compactDeletes(),
+      onTooManyTombstones: () => this.#compactDeletes(),
     });
   }
 
@@ -250,9 +255,9 @@ class Lsm implements Engine {
     this.#assertOpen();
     if (this.#owned === undefined) {
       const tree = this.#tree;
-      const describe = tree.describe.bind(tree);
+      const describe = tree.sendState.bind(tree);
       const onThreads = tree.divideCache.bind(tree);
-      const onHot = tree.wantImage.bind(tree);
+      const onHot = tree.requestImage.bind(tree);
       const parts = { describe, onThreads, onHot, writeEach: this.#writeEach };
       this.#owned = new OwnedEngine(this, this.#options, parts);
       tree.share(this.#owned);
@@ -272,7 +277,7 @@ class Lsm implements Engine {
     this.#background.setPace(Pace.full);
     await this.#compactor.flushAll();
     this.#assertOpen();
-    if (!this.#tree.active.isEmpty) this.#roll(0);
+    if (!this.#tree.active.isEmpty) this.#rotateMemtable(0);
     await this.#compactor.flushAll();
     await this.#compactor.compactAll();
   }
@@ -292,13 +297,13 @@ class Lsm implements Engine {
     const logs = files.reopenLogs(sealed, active);
     try {
       const values = [...version.valueFiles].map(([id, { fileBytes }]) => ({
-        name: valueFileName(id),
+        name: formatValueFileName(id),
         sizeBytes: fileBytes,
-        file: files.values.fileOf(id),
+        file: files.values.getFile(id),
       }));
       const tables = version.levels.flatMap((list, level) =>
-        list.map(({ facts: { id, sizeBytes }, file }) => ({
-          name: tableName(id),
+        list.map(({ metadata: { id, sizeBytes }, file }) => ({
+          name: formatTableName(id),
           sizeBytes,
           level,
           file,
@@ -315,7 +320,7 @@ class Lsm implements Engine {
   }
 
   stats(): EngineStats {
-    return lsmStats(this.#tree, this.#compactor, this.#pressure, this.#counters);
+    return collectLsmStats(this.#tree, this.#compactor, this.#pressure, this.#counters);
   }
 
   close(): Promise<void> {
@@ -330,8 +335,8 @@ class Lsm implements Engine {
     await this.#owned?.close();
     try {
       await this.#compactor.close();
-      this.#pressure.refuse(this.#closedError());
-      await this.#ahead.settled();
+      this.#pressure.rejectWaiting(this.#createClosedError());
+      await this.#syncAhead.settled();
       await writer.end();
     } catch (error) {
       writer.stop(error as EngineError);
@@ -347,16 +352,16 @@ class Lsm implements Engine {
    * Step 2 of the write path. Returns false if the write has to wait. Throws if no job can end the
    * wait.
    */
-  #admits(length: number): boolean {
+  #tryAdmit(length: number): boolean {
     const pressure = this.#pressure;
-    if (pressure.isFree) return this.#hasRoom(length);
-    return !pressure.hasWaiting && pressure.admits(length) && this.#hasRoom(length);
+    if (pressure.isFree) return this.#tryMakeSpace(length);
+    return !pressure.hasWaiting && pressure.tryAdmit(length) && this.#tryMakeSpace(length);
   }
 
-  #hasRoom(length: number): boolean {
-    if (this.#tree.hasRoom(length)) {
+  #tryMakeSpace(length: number): boolean {
+    if (this.#tree.hasCapacity(length)) {
       const { endOffset } = this.#tree.writer;
-      if (endOffset >= this.#ahead.dueOffset) this.#ahead.start(endOffset);
+      if (endOffset >= this.#syncAhead.dueOffset) this.#syncAhead.start(endOffset);
       if (!this.#isPrepared && this.#tree.isNearlyFull) {
         this.#isPrepared = true;
         this.#background.prepare();
@@ -365,18 +370,18 @@ class Lsm implements Engine {
       return true;
     }
     if (this.#tree.sealed.length >= SEALED_MAX) return false;
-    const hasTime = this.#options.spreadsWork === true && !this.#compactor.isBusy;
-    this.#background.setPace(hasTime && !this.#pressure.hasWaiting ? Pace.spread : Pace.full);
-    this.#roll(length);
+    const maySpread = this.#options.spreadsWork === true && !this.#compactor.isBusy;
+    this.#background.setPace(maySpread && !this.#pressure.hasWaiting ? Pace.spread : Pace.full);
+    this.#rotateMemtable(length);
     return true;
   }
 
-  #roll(length: number): void {
-    this.#tree.roll(length);
+  #rotateMemtable(length: number): void {
+    this.#tree.rotateMemtable(length);
     this.#isPrepared = false;
     this.#syncAheadOfSeal();
-    this.#measure();
-    this.#compactor.kick();
+    this.#updatePressure();
+    this.#compactor.schedule();
   }
 
   /**
@@ -385,9 +390,9 @@ class Lsm implements Engine {
    * calls.
    */
   #syncAheadOfSeal(): void {
-    if (this.#background instanceof InlineBackground || !wantsSyncAhead(this.#options)) return;
+    if (this.#background instanceof InlineBackground || !shouldSyncAhead(this.#options)) return;
     const { log, image } = this.#tree.active;
-    this.#ahead.enter(log.file.path, image.capacityBytes);
+    this.#syncAhead.switchLog(log.file.path, image.capacityBytes);
   }
 
   /**
@@ -398,11 +403,11 @@ class Lsm implements Engine {
     const { active, sealed, writer } = this.#tree;
     const isInMemtable = active.deletesSkipped >= DELETES_SKIPPED_MAX;
     if (!isInMemtable || sealed.length >= SEALED_MAX || writer.failure !== undefined) {
-      this.#compactor.kick();
+      this.#compactor.schedule();
       return;
     }
     try {
-      this.#roll(0);
+      this.#rotateMemtable(0);
     } catch {
       // The read is correct without the flush. If the failure persists, later writes report it.
       active.deletesSkipped = 0;
@@ -411,44 +416,46 @@ class Lsm implements Engine {
 
   #wait(fill: (batch: WriteBatch) => void): Promise<void> {
     const { failure } = this.#tree.writer;
-    if (failure !== undefined) throw readOnlyError(failure);
+    if (failure !== undefined) throw createReadOnlyError(failure);
     const done = this.#pressure.wait(fill);
     this.#background.setPace(Pace.full);
-    this.#compactor.kick();
-    this.#refuseVain();
+    this.#compactor.schedule();
+    this.#rejectIfStuck();
     return done;
   }
 
   #onProgress(bytes: number): void {
     if (!this.#compactor.isBusy) this.#background.setPace(Pace.full);
-    if (bytes === 0) this.#measure();
+    if (bytes === 0) this.#updatePressure();
     else this.#pressure.credit(bytes);
     this.#pressure.resume((batch) => {
       const length = batch.recordBytes();
-      return this.#hasRoom(length) && this.#pressure.admits(length) ? this.#write(batch) : "wait";
+      return this.#tryMakeSpace(length) && this.#pressure.tryAdmit(length)
+        ? this.#write(batch)
+        : "wait";
     });
-    this.#refuseVain();
+    this.#rejectIfStuck();
   }
 
   /**
    * I4: rejects the waiting writes if the compaction policy has failed, since no job is running
    * that could end their wait.
    */
-  #refuseVain(): void {
+  #rejectIfStuck(): void {
     const { policyFailure, isBusy } = this.#compactor;
-    const isVain = policyFailure !== undefined && !isBusy && this.#pressure.hasWaiting;
-    if (isVain) this.#refuseWaiting(policyFailure);
+    const isStuck = policyFailure !== undefined && !isBusy && this.#pressure.hasWaiting;
+    if (isStuck) this.#rejectWaiting(policyFailure);
   }
 
-  #refuseWaiting(error: EngineError): void {
-    this.#measure();
-    this.#pressure.refuse(error);
+  #rejectWaiting(error: EngineError): void {
+    this.#updatePressure();
+    this.#pressure.rejectWaiting(error);
   }
 
-  #measure(): void {
-    this.#pressure.measure({
+  #updatePressure(): void {
+    this.#pressure.update({
       level0Tables: this.#tree.version.levels[0]!.length,
-      spareShare: spareShare(this.#tree.version, this.#settings),
+      spareUsage: computeSpareUsage(this.#tree.version, this.#settings),
       isCompacting: this.#compactor.isCompacting,
     });
   }
@@ -462,8 +469,8 @@ class Lsm implements Engine {
     const { writer } = this.#tree;
     const length = writes.recordBytes();
     // A batch that does not fit would seal the memtable early, or get a larger one.
-    const isOne = writer.sharesCommits && length > 0 && this.#tree.hasRoom(length);
-    if (!isOne || !this.#admits(length)) return writeEach(this, writes);
+    const canShareCommit = writer.sharesCommits && length > 0 && this.#tree.hasCapacity(length);
+    if (!canShareCommit || !this.#tryAdmit(length)) return writeEach(this, writes);
     this.#appendAll(writes);
     return writer.commit();
   };
@@ -483,7 +490,7 @@ class Lsm implements Engine {
     for (let from = 0; from < batch.count; from += hashes.length) {
       const end = Math.min(batch.count, from + hashes.length);
       for (let i = from; i < end; i++) hashes[i - from] = batch.keyHash(i);
-      memtable.fetch(hashes, end - from);
+      memtable.prefetch(hashes, end - from);
       for (let i = from; i < end; i++) {
         const offset = tree.writer.appendPacked(batch, i, tree.sequence + 1);
         tree.sequence++;
@@ -505,22 +512,22 @@ class Lsm implements Engine {
     this.#counters.userBytesWritten += key.length + value.length;
   }
 
-  #asOf(snapshot: Snapshot): number {
-    const ours = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
-    if (ours && snapshot.open) return snapshot.sequence;
+  #getSnapshotSequence(snapshot: Snapshot): number {
+    const isOwnSnapshot = snapshot instanceof LsmSnapshot && snapshot.owner === this.#snapshots;
+    if (isOwnSnapshot && snapshot.open) return snapshot.sequence;
     throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
   #assertOpen(): void {
-    if (this.#closed) throw this.#closedError();
+    if (this.#closed) throw this.#createClosedError();
   }
 
-  #closedError(): EngineError {
+  #createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine lsm on ${this.#options.dir} is closed`);
   }
 }
 
-function lsmStats(
+function collectLsmStats(
   tree: Tree,
   compactor: Compactor,
   pressure: BackPressure,
@@ -551,11 +558,11 @@ function lsmStats(
     files: version.tables().length + version.valueFiles.size + memtables.length,
     // Obsolete versions in tables are not counted, as they are unknown until a compaction finds
     // them.
-    ...(version.valueFiles.size > 0 ? { deadBytes: garbageBytes(version) } : {}),
+    ...(version.valueFiles.size > 0 ? { deadBytes: sumValueGarbageBytes(version) } : {}),
     diskBytes: tree.diskBytes,
     levels: version.levels.map((tables, level) => ({
       files: tables.length,
-      bytes: version.levelBytes(level),
+      bytes: version.sumLevelBytes(level),
     })),
     memoryBytes: {
       memtables: memtables.reduce((sum, memtable) => sum + memtable.memoryBytes, 0),

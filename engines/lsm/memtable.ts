@@ -19,10 +19,10 @@ import { compareRanges, type KeySource } from "../storage/keys.ts";
 import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { OrderedIndex } from "../storage/ordered-index.ts";
 import {
+  createSharedRecordBuffer,
   hashKey,
   keyLengthAt,
   kindAt,
-  newSharedRecordBuffer,
   RECORD_HEADER_BYTES,
   type RecordBuffer,
   RecordKind,
@@ -61,8 +61,8 @@ export class Memtable {
   #undo = new Uint32Array(2 * 64);
   #undoCount = 0;
   #recordCount = 0;
-  /** Written by `fetch` only so that the compiler cannot optimise away its reads. */
-  fetched = 0;
+  /** Written by `prefetch` only so that the compiler cannot optimise away its reads. */
+  prefetchSink = 0;
   #order: OrderedIndex | undefined;
   /**
    * The value of `#recordCount` when the ordered index was built. While the two are equal, the ids
@@ -114,20 +114,20 @@ export class Memtable {
   /**
    * Returns the offset of the key's newest record with a sequence number up to `sequence`, or 0.
    */
-  findAsOf(hash: number, key: Uint8Array, sequence: number): number {
-    return this.#asOf(this.find(hash, key), sequence);
+  findAtSequence(hash: number, key: Uint8Array, sequence: number): number {
+    return this.#findVisible(this.find(hash, key), sequence);
   }
 
   /**
    * Prefetches the slots of keys that are about to be added. The slots are scattered in memory, and
    * a tight loop lets the CPU overlap their cache misses.
    */
-  fetch(hashes: Uint32Array, count: number): void {
+  prefetch(hashes: Uint32Array, count: number): void {
     const slots = this.#slots;
     const mask = this.#mask;
     let fetched = 0;
     for (let i = 0; i < count; i++) fetched ^= slots[(hashes[i]! << 1) & mask]!;
-    this.fetched = fetched;
+    this.prefetchSink = fetched;
   }
 
   /**
@@ -201,7 +201,7 @@ export class Memtable {
    */
   get order(): OrderedIndex {
     if (this.#order === undefined) {
-      this.#order = new OrderedIndex(this.image, this.#newestOffsets());
+      this.#order = new OrderedIndex(this.image, this.#listNewestOffsets());
       this.#orderedCount = this.#recordCount;
     }
     return this.#order;
@@ -215,11 +215,11 @@ export class Memtable {
     const isNewest = this.#recordCount === this.#orderedCount;
     const { buffer } = this.image;
     let found = 0;
-    this.image.fetch(ids, 0, count);
+    this.image.prefetch(ids, 0, count);
     for (let i = 0; i < count; i++) {
       const id = ids[i]!;
-      const isIt = isNewest && sequenceAt(buffer, id) <= sequence;
-      const offset = isIt ? id : this.#resolve(id, sequence);
+      const isVisible = isNewest && sequenceAt(buffer, id) <= sequence;
+      const offset = isVisible ? id : this.#resolve(id, sequence);
       if (offset !== 0) ids[found++] = offset;
     }
     return found;
@@ -227,13 +227,13 @@ export class Memtable {
 
   #resolve(id: number, sequence: number): number {
     const key = this.image.keyView(id);
-    return this.#asOf(this.find(hashKey(key, 0, key.length), key), sequence);
+    return this.#findVisible(this.find(hashKey(key, 0, key.length), key), sequence);
   }
 
   /** Builds the memtable of a log that recovery has read into its image. */
-  static recovered(log: MemtableLog, image: LogImage, endOffset: number): Memtable {
+  static fromRecoveredLog(log: MemtableLog, image: LogImage, endOffset: number): Memtable {
     const table = new Memtable(log, image);
-    for (const offset of image.records(LOG_HEADER_BYTES, endOffset)) {
+    for (const offset of image.listRecordOffsets(LOG_HEADER_BYTES, endOffset)) {
       const key = image.keyView(offset);
       table.add(hashKey(key, 0, key.length), offset, false);
     }
@@ -241,7 +241,7 @@ export class Memtable {
     return table;
   }
 
-  #asOf(newest: number, sequence: number): number {
+  #findVisible(newest: number, sequence: number): number {
     let offset = newest;
     while (offset > 0 && sequenceAt(this.image.buffer, offset) > sequence) {
       offset = this.#older.get(offset);
@@ -253,7 +253,7 @@ export class Memtable {
    * Returns the offset of the newest record of each key, in log order, in which the keys can be
    * read fastest.
    */
-  #newestOffsets(): Uint32Array {
+  #listNewestOffsets(): Uint32Array {
     const offsets = new Uint32Array(this.#slotCount);
     let count = 0;
     for (let at = 1; at < this.#slots.length; at += 2) {
@@ -329,15 +329,15 @@ export function findSharedRecord(
  */
 export class LogImage implements KeySource {
   readonly buffer: RecordBuffer;
-  /** Written by `fetch` only so that the compiler cannot optimise away its reads. */
-  fetched = 0;
+  /** Written by `prefetch` only so that the compiler cannot optimise away its reads. */
+  prefetchSink = 0;
 
   constructor(buffer: RecordBuffer) {
     this.buffer = buffer;
   }
 
-  static ofSize(sizeBytes: number): LogImage {
-    return new LogImage(newSharedRecordBuffer(sizeBytes));
+  static allocate(sizeBytes: number): LogImage {
+    return new LogImage(createSharedRecordBuffer(sizeBytes));
   }
 
   /** Wraps memory that another thread has filled, without copying it. */
@@ -353,7 +353,7 @@ export class LogImage implements KeySource {
    * Prefetches the first three cache lines of records that are about to be copied. The records are
    * scattered in memory, and a tight loop lets the CPU overlap their cache misses.
    */
-  fetch(offsets: Uint32Array, from: number, end: number): void {
+  prefetch(offsets: Uint32Array, from: number, end: number): void {
     const { bytes } = this.buffer;
     const last = bytes.length - 1;
     let fetched = 0;
@@ -361,7 +361,7 @@ export class LogImage implements KeySource {
       const at = offsets[i]!;
       fetched ^= bytes[at]! ^ bytes[Math.min(at + 64, last)]! ^ bytes[Math.min(at + 128, last)]!;
     }
-    this.fetched = fetched;
+    this.prefetchSink = fetched;
   }
 
   /** Returns whether the record is a put or a delete, and not a sync mark. */
@@ -454,7 +454,7 @@ export class LogImage implements KeySource {
   }
 
   /** Returns the offsets of the puts and deletes from `from` to `end`, in the order of writing. */
-  records(from: number, end: number): Uint32Array {
+  listRecordOffsets(from: number, end: number): Uint32Array {
     let offsets = new Uint32Array(1024);
     let count = 0;
     for (let offset = from; offset < end; ) {
@@ -517,7 +517,7 @@ export class SnapshotList {
   }
 
   /** Returns the distinct sequence numbers of the open snapshots, in ascending order. */
-  sequences(): number[] {
+  listSequences(): number[] {
     return [...new Set([...this.#open].map(({ sequence }) => sequence))].sort((a, b) => a - b);
   }
 }
@@ -526,7 +526,11 @@ export class SnapshotList {
  * Returns whether the sorted array `sequences` has a value that is at least `from` and less than
  * `to`.
  */
-export function hasBetween(sequences: readonly number[], from: number, to: number): boolean {
+export function hasSequenceBetween(
+  sequences: readonly number[],
+  from: number,
+  to: number,
+): boolean {
   let low = 0;
   let high = sequences.length;
   while (low < high) {

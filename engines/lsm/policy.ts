@@ -109,10 +109,10 @@ export function brokenRule(
   if (!Number.isInteger(toLevel) || toLevel < level || toLevel >= levels.length) {
     return `P1: the plan writes tables of level ${level} to level ${toLevel}`;
   }
-  return level === 0 ? brokenAge(levels[0]!, chosen, toLevel > 0) : undefined;
+  return level === 0 ? findAgeViolation(levels[0]!, chosen, toLevel > 0) : undefined;
 }
 
-function brokenAge(
+function findAgeViolation(
   runs: readonly KeyedTable[],
   chosen: readonly KeyedTable[],
   movesDown: boolean,
@@ -122,7 +122,7 @@ function brokenAge(
   if (between !== undefined)
     return `P2: the plan skips table ${between.id}, whose age is between those of selected tables`;
   if (!movesDown) return undefined;
-  const older = runs.slice(end).find((run) => chosen.some((each) => overlaps(run, each)));
+  const older = runs.slice(end).find((run) => chosen.some((table) => overlaps(run, table)));
   return (
     older && `P2: the plan omits table ${older.id}, which is older and overlaps a selected table`
   );

@@ -1,10 +1,10 @@
 // The settings that `choose --try` compares with the defaults.
 
 import type { EngineProfile } from "../engine.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
-import { lsmSettingSpecs } from "./settings.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
+import { createLsmSettingSpecs } from "./settings.ts";
 
-export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
+export function listLsmProfiles(cacheBytes: number): readonly EngineProfile[] {
   return [
     {
       name: "tiered",
@@ -38,9 +38,9 @@ export function lsmProfiles(cacheBytes: number): readonly EngineProfile[] {
       why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compress: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "memtableBytes",
-      range: lsmSettingSpecs({ cacheBytes, settings: {} }).memtableBytes,
+      range: createLsmSettingSpecs({ cacheBytes, settings: {} }).memtableBytes,
       largeBytes: (cacheBytes * 3) / 8,
       smallBytes: cacheBytes / 16,
     }),

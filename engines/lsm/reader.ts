@@ -15,23 +15,23 @@ import { LookupResult } from "./block.ts";
 import { findSharedRecord, LogImage } from "./memtable.ts";
 import { SharedBlocks, type SharedBlocksMemory } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
-import { BlockCache, noTableCounters, Table, TableSeeker } from "./table.ts";
-import { type TableFacts, tablePath } from "./table-file.ts";
-import type { TableImageParts } from "./table-image.ts";
-import { valueFilePath } from "./value-file.ts";
+import { BlockCache, createTableCounters, Table, TableSeeker } from "./table.ts";
+import { getTablePath, type TableMetadata } from "./table-file.ts";
+import type { TableImageBuffers } from "./table-image.ts";
+import { getValueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
 import { TreeVersion } from "./version.ts";
 
 /** Memtables and tables are sent together, because a flush moves data from one to the other. */
-export interface TreeNews {
+export interface TreeUpdate {
   /** The memtables, newest first. */
   readonly memtables: readonly {
     readonly memory: SharedArrayBuffer;
     readonly slots: Uint32Array;
   }[];
-  readonly levels: readonly (readonly TableFacts[])[];
+  readonly levels: readonly (readonly TableMetadata[])[];
   /** The images of fully decompressed tables, by table id. */
-  readonly images: ReadonlyMap<number, TableImageParts>;
+  readonly images: ReadonlyMap<number, TableImageBuffers>;
   /** The size of this thread's private block cache. */
   readonly cacheBytes: number;
   /** The block cache shared by all threads. */
@@ -43,10 +43,10 @@ interface SharedMemtable {
   readonly slots: Uint32Array;
 }
 
-class LsmReader extends FollowingReader<TreeNews> {
+class LsmReader extends FollowingReader<TreeUpdate> {
   readonly #dir: string;
   readonly #cache = new BlockCache(0);
-  readonly #counters = noTableCounters();
+  readonly #counters = createTableCounters();
   readonly #seeker = new TableSeeker();
   readonly #pool = new ReadPool();
   readonly #tables = new Map<number, Table>();
@@ -54,85 +54,85 @@ class LsmReader extends FollowingReader<TreeNews> {
   #memtables: readonly SharedMemtable[] = [];
   #version = TreeVersion.empty(() => {});
   /** Whether a table could not be opened because the owner deleted it after the last update. */
-  #isBehind = false;
+  #isStale = false;
 
   constructor(handle: EngineHandle, owner: OwnerLink) {
     super("lsm", handle, owner);
     this.#dir = handle.options.dir;
     // Request that the owner decompress a hot table for all threads. The request fails if the owner
     // has closed the store, which is harmless.
-    this.#cache.onWanted = ({ facts }) => {
-      owner.send({ kind: "hot", part: facts.id }).catch(() => {});
+    this.#cache.onHotTable = ({ metadata }) => {
+      owner.send({ kind: "hot", part: metadata.id }).catch(() => {});
     };
     this.#values = new ValueFiles(
-      (id) => openCached(nodeFileSystem, valueFilePath(this.#dir, id), "read"),
+      (id) => openCached(nodeFileSystem, getValueFilePath(this.#dir, id), "read"),
       () => {},
     );
   }
 
-  protected follow(news: TreeNews): void {
+  protected applyUpdate(update: TreeUpdate): void {
     this.#seeker.forget();
-    this.#cache.resize(news.cacheBytes);
-    const { blocks } = news;
+    this.#cache.resize(update.cacheBytes);
+    const { blocks } = update;
     if (blocks?.id !== this.#cache.shared?.memory.id) {
       const before = this.#cache.shared;
       this.#cache.shared = blocks && new SharedBlocks(blocks);
       releaseShared(before?.sizeBytes ?? 0);
     }
-    this.#memtables = news.memtables.map(({ memory, slots }) => {
+    this.#memtables = update.memtables.map(({ memory, slots }) => {
       return { image: LogImage.view(memory), slots };
     });
-    const left = new Set(this.#tables.keys());
-    this.#isBehind = false;
-    const levels = news.levels.map((list) =>
-      list.flatMap((facts) => {
-        left.delete(facts.id);
-        return this.#tableOf(facts) ?? [];
+    const obsoleteIds = new Set(this.#tables.keys());
+    this.#isStale = false;
+    const levels = update.levels.map((list) =>
+      list.flatMap((metadata) => {
+        obsoleteIds.delete(metadata.id);
+        return this.#getOrOpenTable(metadata) ?? [];
       }),
     );
-    for (const id of left) {
+    for (const id of obsoleteIds) {
       this.#close(this.#tables.get(id)!);
       this.#tables.delete(id);
     }
     this.#version = new TreeVersion(levels, () => {});
     for (const table of this.#tables.values()) {
-      const parts = news.images.get(table.facts.id);
+      const parts = update.images.get(table.metadata.id);
       if (parts === undefined) table.dropImage();
-      else if (table.image === undefined) table.takeImage(parts);
+      else if (table.image === undefined) table.installImage(parts);
     }
   }
 
-  #tableOf(facts: TableFacts): Table | undefined {
-    const open = this.#tables.get(facts.id);
+  #getOrOpenTable(metadata: TableMetadata): Table | undefined {
+    const open = this.#tables.get(metadata.id);
     if (open !== undefined) return open;
     try {
-      this.#values.hold(facts.valueUses);
-      const table = this.#openTable(facts);
-      this.#tables.set(facts.id, table);
+      this.#values.hold(metadata.valueUses);
+      const table = this.#openTable(metadata);
+      this.#tables.set(metadata.id, table);
       return table;
     } catch {
-      this.#isBehind = true;
+      this.#isStale = true;
       return undefined;
     }
   }
 
-  #openTable(facts: TableFacts): Table {
+  #openTable(metadata: TableMetadata): Table {
     try {
-      const file = openCached(nodeFileSystem, tablePath(this.#dir, facts.id), "read");
-      return new Table(file, facts, this.#cache, this.#counters);
+      const file = openCached(nodeFileSystem, getTablePath(this.#dir, metadata.id), "read");
+      return new Table(file, metadata, this.#cache, this.#counters);
     } catch (error) {
-      this.#values.release(facts.valueUses);
+      this.#values.release(metadata.valueUses);
       throw error;
     }
   }
 
   #close(table: Table): void {
     table.close();
-    this.#values.release(table.facts.valueUses);
+    this.#values.release(table.metadata.valueUses);
   }
 
-  protected read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.again {
-    if (this.#isBehind) return FollowingReader.again;
+  protected read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.retry {
+    if (this.#isStale) return FollowingReader.retry;
     const hash = hashKey(key, 0, key.length);
     for (const { image, slots } of this.#memtables) {
       const offset = findSharedRecord(slots, image, hash, key);
@@ -141,27 +141,27 @@ class LsmReader extends FollowingReader<TreeNews> {
       const start = image.valueStart(offset);
       const length = image.valueLength(offset);
       // After a failed write is rolled back, its header may be overwritten with other bytes.
-      if (start + length > image.capacityBytes) return FollowingReader.again;
+      if (start + length > image.capacityBytes) return FollowingReader.retry;
       return this.#pool.copy(image.buffer.bytes, start, length);
     }
     const { levels } = this.#version;
     for (const table of levels[0]!) {
       if (!table.covers(key)) continue;
       const found = table.get(key, hash, Number.POSITIVE_INFINITY, this.#seeker);
-      if (found !== LookupResult.nothing) return this.#tableValue(found, key);
+      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
     }
     for (let level = 1; level < levels.length; level++) {
       if (levels[level]!.length === 0) continue;
-      const table = this.#version.tableOf(level, key);
+      const table = this.#version.findTable(level, key);
       const found = table?.get(key, hash, Number.POSITIVE_INFINITY, this.#seeker);
-      if (found !== undefined && found !== LookupResult.nothing) {
-        return this.#tableValue(found, key);
+      if (found !== undefined && found !== LookupResult.notFound) {
+        return this.#readTableValue(found, key);
       }
     }
     return undefined;
   }
 
-  #tableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
+  #readTableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
     if (found === LookupResult.tombstone) return undefined;
     const { block, inBlock } = this.#seeker;
     if (found === LookupResult.pointer) {

@@ -16,18 +16,24 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import { sequenceAt } from "../storage/record.ts";
 import { LogImage, Memtable } from "./memtable.ts";
-import { readFacts, type TableFacts } from "./table-file.ts";
-import { valueFileName } from "./value-file.ts";
+import { readTableMetadata, type TableMetadata } from "./table-file.ts";
+import { formatValueFileName } from "./value-file.ts";
 import { LEVELS_MAX } from "./version.ts";
 
 /** A store's format version is the newest table format it has ever contained (table-file.ts). */
@@ -35,7 +41,7 @@ export const LSM_IDENTITY: FolderIdentity = { engine: "lsm", format: 1, formatMa
 
 interface RecoveredTable {
   readonly file: File;
-  readonly facts: TableFacts;
+  readonly metadata: TableMetadata;
   readonly level: number;
 }
 
@@ -48,30 +54,30 @@ export interface RecoveredStore {
   readonly sequence: number;
   readonly lastId: number;
   /** Statistics about the recovery, reported by `stats()`. */
-  readonly facts: Record<string, number | string | boolean>;
+  readonly metadata: Record<string, number | string | boolean>;
 }
 
 /** Returns the id in the name of a table, a value file or a log; undefined for another name. */
-function fileId(name: string): number | undefined {
+function parseFileId(name: string): number | undefined {
   const match = /^(\d{6,10})\.(log|sst|val)$/.exec(name);
   return match === null ? undefined : Number(match[1]);
 }
 
-export function logName(id: number): string {
+export function formatLogName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
 /** Closes all files and throws EngineError on failure. `imageBytes` is the memtable size limit. */
 export function recoverStore(options: EngineOptions, imageBytes: number): RecoveredStore {
-  const listed = listedFiles(options, (name) => fileId(name) !== undefined);
+  const listed = readListedFiles(options, (name) => parseFileId(name) !== undefined);
   const opened: File[] = [];
   const recovery = new Recovery(options, imageBytes, opened);
   try {
-    for (const [i, entry] of listed.entries()) recovery.take(entry, i === listed.length - 1);
-    recovery.makeLogsSafe();
+    for (const [i, entry] of listed.entries()) recovery.recoverFile(entry, i === listed.length - 1);
+    recovery.truncateAndSyncLogs();
     const names = new Set(listed.map(({ name }) => name));
-    removeOrphans(options, (name) => fileId(name) !== undefined && !names.has(name));
-    return recovery.result();
+    removeOrphans(options, (name) => parseFileId(name) !== undefined && !names.has(name));
+    return recovery.getResult();
   } catch (error) {
     for (const file of opened) file.closeSync();
     throw error;
@@ -97,9 +103,9 @@ class Recovery {
     this.#opened = opened;
   }
 
-  take(entry: ManifestEntry, isLast: boolean): void {
+  recoverFile(entry: ManifestEntry, isLast: boolean): void {
     const { fileSystem, dir } = this.#options;
-    const id = fileId(entry.name);
+    const id = parseFileId(entry.name);
     if (id === undefined) {
       throw corruption(
         path.join(dir, MANIFEST_NAME),
@@ -109,7 +115,7 @@ class Recovery {
     }
     checkListed(fileSystem, dir, entry);
     this.#lastId = Math.max(this.#lastId, id);
-    if (entry.name === valueFileName(id)) {
+    if (entry.name === formatValueFileName(id)) {
       this.#valueFiles.add(id);
       return;
     }
@@ -119,8 +125,8 @@ class Recovery {
       ? openCached(fileSystem, filePath, "read")
       : fileSystem.openSync(filePath, "write");
     this.#opened.push(file);
-    if (isTable) this.#takeTable(file, id, entry.level ?? 0);
-    else this.#takeLog(file, id, entry.sizeBytes, isLast);
+    if (isTable) this.#recoverTable(file, id, entry.level ?? 0);
+    else this.#recoverLog(file, id, entry.sizeBytes, isLast);
   }
 
   /**
@@ -128,20 +134,20 @@ class Recovery {
    * only in the page cache, but the manifest is about to list them and a flush will report them as
    * durable.
    */
-  makeLogsSafe(): void {
+  truncateAndSyncLogs(): void {
     const last = this.#memtables.at(-1);
-    if (last !== undefined) cutLog(last.memtable.log.file, last.endOffset);
+    if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);
     for (const { memtable } of this.#memtables) memtable.log.file.syncSync();
   }
 
-  result(): RecoveredStore {
+  getResult(): RecoveredStore {
     return {
       tables: this.#tables,
       memtables: this.#memtables,
       lastDurability: this.#lastDurability,
       sequence: this.#sequence,
       lastId: this.#lastId,
-      facts: {
+      metadata: {
         scannedRecords: this.#scannedRecords,
         tornBytes: this.#tornBytes,
         tables: this.#tables.length,
@@ -150,26 +156,26 @@ class Recovery {
     };
   }
 
-  #takeTable(file: File, id: number, level: number): void {
-    const facts = readFacts(file, id);
+  #recoverTable(file: File, id: number, level: number): void {
+    const metadata = readTableMetadata(file, id);
     if (!(level >= 0 && level < LEVELS_MAX))
       throw corruption(file.path, 0, `invalid level ${level}`);
-    const unlisted = facts.valueUses.find((use) => !this.#valueFiles.has(use.id));
+    const unlisted = metadata.valueUses.find((use) => !this.#valueFiles.has(use.id));
     if (unlisted !== undefined) {
       const what =
-        `the manifest does not list ${valueFileName(unlisted.id)}, which ${file.path} ` +
+        `the manifest does not list ${formatValueFileName(unlisted.id)}, which ${file.path} ` +
         "references";
       throw corruption(path.join(this.#options.dir, MANIFEST_NAME), 0, what);
     }
-    this.#tables.push({ file, facts, level });
-    this.#sequence = Math.max(this.#sequence, facts.maxSequence);
+    this.#tables.push({ file, metadata, level });
+    this.#sequence = Math.max(this.#sequence, metadata.maxSequence);
   }
 
-  #takeLog(file: File, id: number, sizeBytes: number | undefined, isLast: boolean): void {
+  #recoverLog(file: File, id: number, sizeBytes: number | undefined, isLast: boolean): void {
     const durability = readLogHeader(file, id);
     this.#lastDurability = durability;
     const fileBytes = file.sizeSync();
-    const image = LogImage.ofSize(isLast ? Math.max(this.#imageBytes, fileBytes) : fileBytes);
+    const image = LogImage.allocate(isLast ? Math.max(this.#imageBytes, fileBytes) : fileBytes);
     const scan = scanLog(
       {
         file,
@@ -178,21 +184,21 @@ class Recovery {
         durability,
         isLast,
         provenBytes: sizeBytes ?? 0,
-        bootId: bootOf(this.#options.fileSystem),
+        bootId: getBootId(this.#options.fileSystem),
       },
       (buffer, at, offset, length) => {
         image.buffer.bytes.set(buffer.bytes.subarray(at, at + length), offset);
-        this.#sequence = Math.max(this.#sequence, sequenceOf(image, offset));
+        this.#sequence = Math.max(this.#sequence, readRecordSequence(image, offset));
         this.#scannedRecords++;
       },
     );
     this.#tornBytes = scan.tornBytes;
-    const memtable = Memtable.recovered({ id, file }, image, scan.end);
+    const memtable = Memtable.fromRecoveredLog({ id, file }, image, scan.end);
     this.#memtables.push({ memtable, endOffset: scan.end });
   }
 }
 
 /** Returns the sequence number of a record, or 0 for a sync mark, which stores an offset there. */
-function sequenceOf(image: LogImage, offset: number): number {
+function readRecordSequence(image: LogImage, offset: number): number {
   return image.isRecord(offset) ? sequenceAt(image.buffer, offset) : 0;
 }

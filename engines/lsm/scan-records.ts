@@ -15,16 +15,16 @@ import { copyBytes } from "../storage/record.ts";
 import type { EntryRun } from "./block.ts";
 
 /** This many values of a block are copied individually first, which is cheaper for short scans. */
-const SINGLE_VALUES = 3;
+const INDIVIDUAL_COPIES_MAX = 3;
 /** Larger blocks are never copied in full, because a scan may need only a small part of them. */
-const WHOLE_BYTES_MAX = 16 * 1024;
+const COPIED_BLOCK_BYTES_MAX = 16 * 1024;
 /** Growing the buffer is expensive for a scan of a few dozen records, so one step must suffice. */
 const GROWTH = 4;
 const GROWN_BYTES_MIN = 32 * 1024;
-const PLACES_GROWTH = 16;
-const PLACE_WORDS = 4;
+const OFFSETS_GROWTH = 16;
+const WORDS_PER_RECORD = 4;
 /** The initial capacity in records: V8 allocates a typed array this small on its own heap. */
-const SMALL_RECORDS = 4;
+const INITIAL_RECORD_CAPACITY = 4;
 
 export class ScanRecords implements ScanChunk {
   count = 0;
@@ -38,7 +38,7 @@ export class ScanRecords implements ScanChunk {
   #memory = this.#bytes.buffer;
   #used = 0;
   /** Four 32-bit words per record: key offset, key length, value offset and value length. */
-  #places = new Uint32Array(SMALL_RECORDS * PLACE_WORDS);
+  #offsets = new Uint32Array(INITIAL_RECORD_CAPACITY * WORDS_PER_RECORD);
   #currentStart = 0;
   /** The length of the current key, or -1 if there is no current key. */
   #currentLength = -1;
@@ -47,10 +47,10 @@ export class ScanRecords implements ScanChunk {
 
   /** Saves the last key of a chunk, so that the next chunk can resume after it. */
   finish(): void {
-    const last = PLACE_WORDS * (this.count - 1);
+    const last = WORDS_PER_RECORD * (this.count - 1);
     const isCurrent = this.#currentLength >= 0;
-    const start = isCurrent ? this.#currentStart : this.#places[last]!;
-    const length = isCurrent ? this.#currentLength : this.#places[last + 1]!;
+    const start = isCurrent ? this.#currentStart : this.#offsets[last]!;
+    const length = isCurrent ? this.#currentLength : this.#offsets[last + 1]!;
     this.lastKey = this.#bytes.slice(start, start + length);
   }
 
@@ -88,7 +88,7 @@ export class ScanRecords implements ScanChunk {
 
   /** Whether the chunk holds a copy of the run's block. */
   holds(run: EntryRun): boolean {
-    return run.heldBy === this.#generation;
+    return run.copyGeneration === this.#generation;
   }
 
   /**
@@ -97,36 +97,39 @@ export class ScanRecords implements ScanChunk {
   hold(run: EntryRun, count: number, keysOnly: boolean): void {
     const { keys, values } = run;
     // A scan that continues past its first chunk will probably read most of the block.
-    const isWanted = run.taken++ + count > SINGLE_VALUES || this.lastKey !== undefined;
-    if (!run.isBlock || !isWanted || values.length > WHOLE_BYTES_MAX) return;
-    run.heldBy = this.#generation;
-    const isWhole = keys === values;
-    if (isWhole || !keysOnly) run.heldAt = this.#copy(values, 0, values.length);
-    run.keysHeldAt = isWhole ? run.heldAt : this.#copy(keys, 0, run.keyEnds[run.count - 1]!);
+    const isWorthCopying =
+      run.valuesRead++ + count > INDIVIDUAL_COPIES_MAX || this.lastKey !== undefined;
+    if (!run.isBlock || !isWorthCopying || values.length > COPIED_BLOCK_BYTES_MAX) return;
+    run.copyGeneration = this.#generation;
+    const hasKeysInBlock = keys === values;
+    if (hasKeysInBlock || !keysOnly) run.copyOffset = this.#copy(values, 0, values.length);
+    run.keysCopyOffset = hasKeysInBlock
+      ? run.copyOffset
+      : this.#copy(keys, 0, run.keyEnds[run.count - 1]!);
   }
 
   /** Adds entry `at` of the run, which must have an inline value, and clears the current key. */
   pushEntry(run: EntryRun, at: number, keysOnly: boolean): void {
-    const place = PLACE_WORDS * this.count;
-    if (place === this.#places.length) this.#growPlaces();
-    const places = this.#places;
+    const base = WORDS_PER_RECORD * this.count;
+    if (base === this.#offsets.length) this.#growOffsets();
+    const offsets = this.#offsets;
     const start = run.keyStarts[at]!;
     const length = run.keyEnds[at]! - start;
     const valueLength = keysOnly ? 0 : run.valueLengths[at]!;
     if (this.holds(run)) {
-      places[place] = run.keysHeldAt + start;
-      places[place + 2] = keysOnly ? 0 : run.heldAt + run.valueStarts[at]!;
+      offsets[base] = run.keysCopyOffset + start;
+      offsets[base + 2] = keysOnly ? 0 : run.copyOffset + run.valueStarts[at]!;
     } else if (run.keys === run.values) {
       // The value directly follows its key.
       const copyAt = this.#copy(run.keys, start, length + valueLength);
-      places[place] = copyAt;
-      places[place + 2] = copyAt + length;
+      offsets[base] = copyAt;
+      offsets[base + 2] = copyAt + length;
     } else {
-      places[place] = this.#copy(run.keys, start, length);
-      places[place + 2] = this.#copy(run.values, run.valueStarts[at]!, valueLength);
+      offsets[base] = this.#copy(run.keys, start, length);
+      offsets[base + 2] = this.#copy(run.values, run.valueStarts[at]!, valueLength);
     }
-    places[place + 1] = length;
-    places[place + 3] = valueLength;
+    offsets[base + 1] = length;
+    offsets[base + 3] = valueLength;
     this.byteLength += length + valueLength;
     this.count++;
     this.#currentLength = -1;
@@ -134,14 +137,14 @@ export class ScanRecords implements ScanChunk {
 
   /** A fast path of `pushEntry` with values. Requires `holds(run)` and `endsWithEntry`. */
   pushHeld(run: EntryRun, at: number, keyStart: number, keyLength: number): void {
-    const place = PLACE_WORDS * this.count++;
-    if (place === this.#places.length) this.#growPlaces();
-    const places = this.#places;
+    const base = WORDS_PER_RECORD * this.count++;
+    if (base === this.#offsets.length) this.#growOffsets();
+    const offsets = this.#offsets;
     const valueLength = run.valueLengths[at]!;
-    places[place] = run.keysHeldAt + keyStart;
-    places[place + 1] = keyLength;
-    places[place + 2] = run.heldAt + run.valueStarts[at]!;
-    places[place + 3] = valueLength;
+    offsets[base] = run.keysCopyOffset + keyStart;
+    offsets[base + 1] = keyLength;
+    offsets[base + 2] = run.copyOffset + run.valueStarts[at]!;
+    offsets[base + 3] = valueLength;
     this.byteLength += keyLength + valueLength;
   }
 
@@ -151,15 +154,15 @@ export class ScanRecords implements ScanChunk {
     const length = run.valueLengths[at]!;
     if (!this.holds(run)) {
       const { values } = run;
-      const isWanted = run.isBlock && run.taken++ >= SINGLE_VALUES;
-      if (!isWanted || values.length > WHOLE_BYTES_MAX) {
+      const isWorthCopying = run.isBlock && run.valuesRead++ >= INDIVIDUAL_COPIES_MAX;
+      if (!isWorthCopying || values.length > COPIED_BLOCK_BYTES_MAX) {
         this.pushValue(values, start, length);
         return;
       }
-      run.heldBy = this.#generation;
-      run.heldAt = this.#copy(values, 0, values.length);
+      run.copyGeneration = this.#generation;
+      run.copyOffset = this.#copy(values, 0, values.length);
     }
-    this.#add(run.heldAt + start, length);
+    this.#add(run.copyOffset + start, length);
   }
 
   /** Adds the current key with a value that is not stored in a run. */
@@ -171,45 +174,47 @@ export class ScanRecords implements ScanChunk {
   pop(): void {
     assert(this.count > 0 && this.#hasRecord, "I1: the record to remove must have the current key");
     this.count--;
-    const place = PLACE_WORDS * this.count;
-    this.byteLength -= this.#currentLength + this.#places[place + 3]!;
+    const base = WORDS_PER_RECORD * this.count;
+    this.byteLength -= this.#currentLength + this.#offsets[base + 3]!;
     const keyEnd = this.#currentStart + this.#currentLength;
     // Unless the value is part of a copied block, it directly follows the key.
-    if (this.#places[place + 2] === keyEnd) this.#used = keyEnd;
+    if (this.#offsets[base + 2] === keyEnd) this.#used = keyEnd;
   }
 
   key(i: number): Uint8Array {
     assert(i >= 0 && i < this.count, "chunk record index out of range");
-    const place = PLACE_WORDS * i;
-    return new Uint8Array(this.#memory, this.#places[place]!, this.#places[place + 1]!);
+    const base = WORDS_PER_RECORD * i;
+    return new Uint8Array(this.#memory, this.#offsets[base]!, this.#offsets[base + 1]!);
   }
 
   value(i: number): Uint8Array {
     assert(i >= 0 && i < this.count, "chunk record index out of range");
-    const place = PLACE_WORDS * i;
-    return new Uint8Array(this.#memory, this.#places[place + 2]!, this.#places[place + 3]!);
+    const base = WORDS_PER_RECORD * i;
+    return new Uint8Array(this.#memory, this.#offsets[base + 2]!, this.#offsets[base + 3]!);
   }
 
   get #hasRecord(): boolean {
-    return this.count > 0 && this.#places[PLACE_WORDS * (this.count - 1)] === this.#currentStart;
+    return (
+      this.count > 0 && this.#offsets[WORDS_PER_RECORD * (this.count - 1)] === this.#currentStart
+    );
   }
 
   #add(valueStart: number, valueLength: number): void {
-    const place = PLACE_WORDS * this.count;
-    if (place === this.#places.length) this.#growPlaces();
-    const places = this.#places;
-    places[place] = this.#currentStart;
-    places[place + 1] = this.#currentLength;
-    places[place + 2] = valueStart;
-    places[place + 3] = valueLength;
+    const base = WORDS_PER_RECORD * this.count;
+    if (base === this.#offsets.length) this.#growOffsets();
+    const offsets = this.#offsets;
+    offsets[base] = this.#currentStart;
+    offsets[base + 1] = this.#currentLength;
+    offsets[base + 2] = valueStart;
+    offsets[base + 3] = valueLength;
     this.byteLength += this.#currentLength + valueLength;
     this.count++;
   }
 
-  #growPlaces(): void {
-    const larger = new Uint32Array(this.#places.length * PLACES_GROWTH);
-    larger.set(this.#places);
-    this.#places = larger;
+  #growOffsets(): void {
+    const larger = new Uint32Array(this.#offsets.length * OFFSETS_GROWTH);
+    larger.set(this.#offsets);
+    this.#offsets = larger;
   }
 
   /** Appends bytes to the buffer, and returns their offset. */

@@ -15,7 +15,7 @@
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
-import { scanBounds } from "../scan.ts";
+import { toScanBounds } from "../scan.ts";
 import { compareRanges } from "../storage/keys.ts";
 import { EntryKind, type RunPool } from "./block.ts";
 import { DELETES_SKIPPED_MAX } from "./compaction-plan.ts";
@@ -28,7 +28,7 @@ import {
 } from "./entry-source.ts";
 import type { LsmSnapshot, Memtable } from "./memtable.ts";
 import { ScanRecords } from "./scan-records.ts";
-import { SingleSources } from "./single-sources.ts";
+import { SingleVersionMerger } from "./single-sources.ts";
 import type { Tree } from "./tree.ts";
 import { ValueReader } from "./value-reader.ts";
 import type { TreeVersion } from "./version.ts";
@@ -39,17 +39,17 @@ export interface ScanCounters {
   scanBytesRead: number;
 }
 
-interface ScanParts {
+interface ScanDeps {
   /** A snapshot owned by the scan, and closed when the scan ends. */
   readonly pin: LsmSnapshot;
   readonly counters: ScanCounters;
   readonly assertOpen: () => void;
   /** Called when reads have skipped enough tombstones to warrant a compaction. */
-  readonly onDeletesInTheWay: () => void;
+  readonly onTooManyTombstones: () => void;
 }
 
-export function scanTree(tree: Tree, options: ScanOptions, parts: ScanParts): Cursor {
-  const { pin, counters, assertOpen, onDeletesInTheWay } = parts;
+export function scanTree(tree: Tree, options: ScanOptions, deps: ScanDeps): Cursor {
+  const { pin, counters, assertOpen, onTooManyTombstones } = deps;
   const { sequence } = pin;
   const { runs } = tree;
   const version = tree.version.hold();
@@ -61,17 +61,17 @@ export function scanTree(tree: Tree, options: ScanOptions, parts: ScanParts): Cu
   return new LsmCursor(
     {
       sequence,
-      isSingle: sequence >= version.singleFrom,
+      isSingleVersion: sequence >= version.singleVersionSequence,
       openSources: (reverse, start) => [
-        ...memtableSources(memtables, sequence, reverse, start, runs),
-        ...tableSources(version, reverse, start, onRead, runs),
+        ...createMemtableSources(memtables, sequence, reverse, start, runs),
+        ...createTableSources(version, reverse, start, onRead, runs),
       ],
       generation: () => memtables.reduce((sum, { rollbacks }) => sum + rollbacks, 0),
       runs,
-      openValues: (reverse) => new ValueReader(tree.files.values.fileOf, reverse, onRead),
+      openValues: (reverse) => new ValueReader(tree.files.values.getFile, reverse, onRead),
       assertOpen,
       oldestSnapshot: () => pin.owner.oldest,
-      onDeletesInTheWay,
+      onTooManyTombstones,
       onRead: (bytes) => {
         counters.userBytesRead += bytes;
       },
@@ -85,9 +85,9 @@ export function scanTree(tree: Tree, options: ScanOptions, parts: ScanParts): Cu
   );
 }
 
-const AHEAD_BYTES_MAX = 256 * 1024;
+const READ_AHEAD_BYTES_MAX = 256 * 1024;
 
-function memtableSources(
+function createMemtableSources(
   memtables: readonly Memtable[],
   sequence: number,
   reverse: boolean,
@@ -103,7 +103,7 @@ function memtableSources(
 }
 
 /** Creates the sources for all tables: one per table of level 0, then one per deeper level. */
-export function tableSources(
+export function createTableSources(
   version: TreeVersion,
   reverse: boolean,
   start: Bound | undefined,
@@ -111,7 +111,7 @@ export function tableSources(
   runs: RunPool,
   ignoresCache = false,
 ): EntrySource[] {
-  const options = { reverse, start, onRead, aheadBytesMax: AHEAD_BYTES_MAX, ignoresCache };
+  const options = { reverse, start, onRead, aheadBytesMax: READ_AHEAD_BYTES_MAX, ignoresCache };
   const [level0 = [], ...deeper] = version.levels;
   return [...level0.map((table) => [table]), ...deeper]
     .filter((tables) => tables.length > 0)
@@ -124,11 +124,11 @@ const CHUNK_BYTES = 64 * 1024;
 const CHUNK_RECORDS = 512;
 const EMPTY = new Uint8Array(0);
 
-interface CursorParts {
+interface CursorDeps {
   /** The cursor sees writes up to this sequence number, inclusive. */
   readonly sequence: number;
   /** Whether each source has at most one version per key, and none newer than `sequence`. */
-  readonly isSingle: boolean;
+  readonly isSingleVersion: boolean;
   /** Returns a number that changes when the open sources become invalid. */
   readonly generation: () => number;
   readonly openSources: (reverse: boolean, start: Bound | undefined) => EntrySource[];
@@ -138,7 +138,7 @@ interface CursorParts {
   readonly openValues: (reverse: boolean) => ValueReader;
   readonly assertOpen: () => void;
   readonly oldestSnapshot: () => number;
-  readonly onDeletesInTheWay: () => void;
+  readonly onTooManyTombstones: () => void;
   /** Called with the bytes of returned keys and values. */
   readonly onRead: (bytes: number) => void;
   /** Releases everything that is pinned. */
@@ -146,30 +146,30 @@ interface CursorParts {
 }
 
 class LsmCursor implements Cursor {
-  readonly #parts: CursorParts;
+  readonly #deps: CursorDeps;
   readonly #reverse: boolean;
   readonly #keysOnly: boolean;
   readonly #start: Bound | undefined;
   readonly #stop: Bound | undefined;
   readonly #chunk = new ScanRecords();
   #remaining: number;
-  #merged: MergedSources | SingleSources | undefined;
+  #merged: MergedSources | SingleVersionMerger | undefined;
   #sources: readonly EntrySource[] = [];
   #values: ValueReader | undefined;
   #generation = 0;
   #failure: unknown;
   /** No snapshot needs the tombstones up to this sequence number. */
   #oldestSnapshot = 0;
-  #hasDeletesInTheWay = false;
+  #hasTooManyTombstones = false;
   #done = false;
 
-  constructor(parts: CursorParts, options: ScanOptions) {
-    this.#parts = parts;
-    const range = scanBounds(options);
+  constructor(deps: CursorDeps, options: ScanOptions) {
+    this.#deps = deps;
+    const range = toScanBounds(options);
     this.#reverse = range.reverse;
     this.#keysOnly = range.keysOnly;
-    const lower = boundOf(range.lower, range.lowerInclusive);
-    const upper = boundOf(range.upper, range.upperInclusive);
+    const lower = toBound(range.lower, range.lowerInclusive);
+    const upper = toBound(range.upper, range.upperInclusive);
     this.#start = this.#reverse ? upper : lower;
     this.#stop = this.#reverse ? lower : upper;
     this.#remaining = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
@@ -177,7 +177,7 @@ class LsmCursor implements Cursor {
 
   next(): ScanChunk | undefined {
     if (this.#done) return undefined;
-    this.#parts.assertOpen();
+    this.#deps.assertOpen();
     // I3: an error ends the scan.
     if (this.#failure !== undefined) throw this.#failure;
     this.#chunk.clear();
@@ -195,54 +195,54 @@ class LsmCursor implements Cursor {
     if (this.#done) return;
     this.#done = true;
     this.#recycle();
-    this.#parts.release();
+    this.#deps.release();
   }
 
   #fill(): void {
-    const generation = this.#parts.generation();
-    this.#oldestSnapshot = this.#parts.oldestSnapshot();
-    this.#hasDeletesInTheWay = false;
+    const generation = this.#deps.generation();
+    this.#oldestSnapshot = this.#deps.oldestSnapshot();
+    this.#hasTooManyTombstones = false;
     if (this.#merged === undefined || generation !== this.#generation) {
       this.#generation = generation;
       this.#recycle();
       // A chunk ends after all versions of its last key.
       const key = this.#chunk.lastKey;
       const start = key === undefined ? this.#start : { key, inclusive: false };
-      this.#sources = this.#parts.openSources(this.#reverse, start);
-      this.#merged = this.#parts.isSingle
-        ? new SingleSources(this.#sources, this.#reverse, this.#countDelete)
+      this.#sources = this.#deps.openSources(this.#reverse, start);
+      this.#merged = this.#deps.isSingleVersion
+        ? new SingleVersionMerger(this.#sources, this.#reverse, this.#countDelete)
         : new MergedSources(this.#sources, this.#reverse);
     }
-    if (this.#merged instanceof SingleSources) this.#fillSingle(this.#merged);
+    if (this.#merged instanceof SingleVersionMerger) this.#fillSingle(this.#merged);
     else if (this.#reverse) this.#fillBackward(this.#merged);
     else this.#fillForward(this.#merged);
     if (this.#remaining > 0) this.#chunk.finish();
-    if (this.#hasDeletesInTheWay) this.#parts.onDeletesInTheWay();
-    this.#parts.onRead(this.#chunk.byteLength);
+    if (this.#hasTooManyTombstones) this.#deps.onTooManyTombstones();
+    this.#deps.onRead(this.#chunk.byteLength);
   }
 
   /** Returns the sources' buffers to the pool; the chunk has its own copies. */
   #recycle(): void {
-    for (const { run } of this.#sources) this.#parts.runs.give(run);
+    for (const { run } of this.#sources) this.#deps.runs.release(run);
     this.#sources = [];
     this.#merged = undefined;
   }
 
-  #fillSingle(merged: SingleSources): void {
+  #fillSingle(merged: SingleVersionMerger): void {
     const chunk = this.#chunk;
     const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
     const isPlain = this.#stop === undefined && !this.#keysOnly;
-    if (chunk.lastKey !== undefined) merged.renewHeads();
+    if (chunk.lastKey !== undefined) merged.recomputeHeads();
     while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
-      if (top === undefined || this.#isBeyond(top)) {
+      if (top === undefined || this.#isPastEnd(top)) {
         this.#remaining = 0;
         return;
       }
       if (top.kind === EntryKind.value) {
         if (!chunk.holds(top.run)) {
-          const wanted = Math.min(top.run.count, (countMax - chunk.count) / merged.count);
-          chunk.hold(top.run, wanted, this.#keysOnly);
+          const expectedCount = Math.min(top.run.count, (countMax - chunk.count) / merged.count);
+          chunk.hold(top.run, expectedCount, this.#keysOnly);
         }
         chunk.pushEntry(top.run, top.at, this.#keysOnly);
       } else if (top.isDelete) this.#countDelete(top);
@@ -258,7 +258,7 @@ class LsmCursor implements Cursor {
   }
 
   #fillForward(merged: MergedSources): void {
-    const { sequence } = this.#parts;
+    const { sequence } = this.#deps;
     const chunk = this.#chunk;
     while (this.#remaining > 0 && chunk.count < CHUNK_RECORDS && chunk.byteLength < CHUNK_BYTES) {
       const top = merged.top;
@@ -270,7 +270,7 @@ class LsmCursor implements Cursor {
         top.sequence <= sequence &&
         !chunk.isCurrentKey(top.run.keys, top.keyStart, top.keyLength)
       ) {
-        if (this.#isBeyond(top)) {
+        if (this.#isPastEnd(top)) {
           this.#remaining = 0;
           return;
         }
@@ -286,7 +286,7 @@ class LsmCursor implements Cursor {
   }
 
   #fillBackward(merged: MergedSources): void {
-    const { sequence } = this.#parts;
+    const { sequence } = this.#deps;
     const chunk = this.#chunk;
     let isPushed = false;
     for (;;) {
@@ -294,7 +294,7 @@ class LsmCursor implements Cursor {
       if (top === undefined || !chunk.isCurrentKey(top.run.keys, top.keyStart, top.keyLength)) {
         if (isPushed) this.#remaining--;
         isPushed = false;
-        if (top === undefined || this.#isBeyond(top)) this.#remaining = 0;
+        if (top === undefined || this.#isPastEnd(top)) this.#remaining = 0;
         const isFull = chunk.count >= CHUNK_RECORDS || chunk.byteLength >= CHUNK_BYTES;
         if (top === undefined || this.#remaining === 0 || isFull) return;
         chunk.setCurrentKey(top.run.keys, top.keyStart, top.keyLength);
@@ -316,7 +316,7 @@ class LsmCursor implements Cursor {
   /** Counts a skipped tombstone, unless a snapshot needs it and compaction cannot drop it. */
   readonly #countDelete = (top: EntrySource): void => {
     if (!top.isDelete || top.sequence > this.#oldestSnapshot) return;
-    if (top.countSkipped() >= DELETES_SKIPPED_MAX) this.#hasDeletesInTheWay = true;
+    if (top.countSkipped() >= DELETES_SKIPPED_MAX) this.#hasTooManyTombstones = true;
   };
 
   #push(top: EntrySource): void {
@@ -324,14 +324,14 @@ class LsmCursor implements Cursor {
     const chunk = this.#chunk;
     if (this.#keysOnly) chunk.pushValue(EMPTY, 0, 0);
     else if (top.kind === EntryKind.pointer) {
-      this.#values ??= this.#parts.openValues(this.#reverse);
+      this.#values ??= this.#deps.openValues(this.#reverse);
       const values = this.#values;
       values.read(run.values, run.valueStarts[at]!, keyLength);
       chunk.pushValue(values.bytes, values.start, values.length);
     } else chunk.push(run, at);
   }
 
-  #isBeyond({ run, keyStart, keyLength }: EntrySource): boolean {
+  #isPastEnd({ run, keyStart, keyLength }: EntrySource): boolean {
     if (this.#stop === undefined) return false;
     const { key, inclusive } = this.#stop;
     const order = compareRanges(run.keys, keyStart, keyLength, key, 0, key.length);
@@ -340,6 +340,6 @@ class LsmCursor implements Cursor {
   }
 }
 
-function boundOf(key: Uint8Array | undefined, inclusive: boolean): Bound | undefined {
+function toBound(key: Uint8Array | undefined, inclusive: boolean): Bound | undefined {
   return key === undefined ? undefined : { key, inclusive };
 }

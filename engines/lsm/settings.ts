@@ -4,10 +4,15 @@ import path from "node:path";
 import type { EngineOptions, SettingSpecs } from "../engine.ts";
 import { EngineError } from "../errors.ts";
 import { readSettings } from "../options.ts";
-import { MARK_NAME } from "../storage/folder.ts";
+import { MARKER_NAME } from "../storage/folder.ts";
 import type { PlanSettings } from "./compaction-plan.ts";
 import { FILTER_KINDS, type FilterKind } from "./filter.ts";
-import { DEFAULT_POLICY, knownPolicy, loadPolicy, unknownPolicy } from "./policies/load.ts";
+import {
+  createUnknownPolicyError,
+  DEFAULT_POLICY,
+  findLoadedPolicy,
+  loadPolicy,
+} from "./policies/load.ts";
 import type { CompactionPolicy } from "./policy.ts";
 import type { TableOptions } from "./table-writer.ts";
 
@@ -32,9 +37,9 @@ export interface LsmSettings extends PlanSettings, TableOptions {
 /** By default half of `cacheBytes` is for two memtables, each up to this size. */
 const MEMTABLE_BYTES_DEFAULT_MAX = 64 * MIB;
 
-type Given = Pick<EngineOptions, "cacheBytes" | "settings">;
+type SettingsInput = Pick<EngineOptions, "cacheBytes" | "settings">;
 
-function memtableDefault({ cacheBytes }: Given): number {
+function computeDefaultMemtableBytes({ cacheBytes }: SettingsInput): number {
   return Math.min(MEMTABLE_BYTES_DEFAULT_MAX, Math.max(64 * KIB, Math.floor(cacheBytes / 4)));
 }
 
@@ -42,22 +47,22 @@ const TABLE_BYTES_DEFAULT = 16 * MIB;
 /** The default maximum size of level 1 in memtables: up to this size it is worth a single merge. */
 const LEVEL_BASE_MEMTABLES = 16;
 
-function levelBaseDefault(options: Given): number {
-  const { memtableBytes = memtableDefault(options), tableBytes = 0 } = options.settings;
+function computeDefaultLevelBaseBytes(options: SettingsInput): number {
+  const { memtableBytes = computeDefaultMemtableBytes(options), tableBytes = 0 } = options.settings;
   // The settings may be strings. A non-numeric value is rejected when that setting is validated.
-  const fitting = Math.max(Number(tableBytes), LEVEL_BASE_MEMTABLES * Number(memtableBytes));
-  return Math.max(TABLE_BYTES_DEFAULT, fitting);
+  const preferredBytes = Math.max(Number(tableBytes), LEVEL_BASE_MEMTABLES * Number(memtableBytes));
+  return Math.max(TABLE_BYTES_DEFAULT, preferredBytes);
 }
 
 const SIZE_RATIO_DEFAULT = 10;
 
 /** Whether the `tiered` setting is on, which is a legacy alias of `compaction: tiered`. */
-function isTiered({ settings: { tiered = false } }: Given): boolean {
+function isTiered({ settings: { tiered = false } }: SettingsInput): boolean {
   return tiered === true || tiered === "true";
 }
 
 /** Returns the total size of the full upper levels as a percentage of the deepest level. */
-function levelsPercent(sizeRatio: number): number {
+function computeUpperLevelsPercent(sizeRatio: number): number {
   return 100 / (sizeRatio - 1);
 }
 
@@ -65,8 +70,10 @@ function levelsPercent(sizeRatio: number): number {
  * Returns a limit at which writers only just begin to slow down (back-pressure.ts) when all levels
  * are full.
  */
-function spaceDefault({ settings: { sizeRatio = SIZE_RATIO_DEFAULT } }: Given): number {
-  const percent = Math.ceil(100 + 2.7 * levelsPercent(Number(sizeRatio)));
+function computeDefaultSpacePercent({
+  settings: { sizeRatio = SIZE_RATIO_DEFAULT },
+}: SettingsInput): number {
+  const percent = Math.ceil(100 + 2.7 * computeUpperLevelsPercent(Number(sizeRatio)));
   return Number.isFinite(percent) ? Math.max(130, percent) : 130;
 }
 
@@ -110,7 +117,7 @@ const TABLE_SETTINGS = {
   },
 } as const;
 
-function compactionSettings(options: Given) {
+function createCompactionSettingSpecs(options: SettingsInput) {
   return {
     level0Trigger: {
       kind: "integer",
@@ -121,7 +128,7 @@ function compactionSettings(options: Given) {
     },
     levelBaseBytes: {
       kind: "integer",
-      default: levelBaseDefault(options),
+      default: computeDefaultLevelBaseBytes(options),
       min: 4 * KIB,
       max: 2 ** 40,
       defaultText: "16 memtables, at least 16 MiB",
@@ -144,7 +151,7 @@ function compactionSettings(options: Given) {
     },
     spacePercentMax: {
       kind: "integer",
-      default: spaceDefault(options),
+      default: computeDefaultSpacePercent(options),
       min: 120,
       max: 10_000,
       defaultText: "130; more with a `sizeRatio` below 10",
@@ -163,11 +170,11 @@ function compactionSettings(options: Given) {
 }
 
 /** Returns the specs of all settings, with defaults derived from the given options. */
-export function lsmSettingSpecs(options: Given) {
+export function createLsmSettingSpecs(options: SettingsInput) {
   return {
     memtableBytes: {
       kind: "integer",
-      default: memtableDefault(options),
+      default: computeDefaultMemtableBytes(options),
       min: 64 * KIB,
       max: 1024 * MIB,
       defaultText: "a quarter of `cacheBytes`, 64 KiB to 64 MiB",
@@ -175,7 +182,7 @@ export function lsmSettingSpecs(options: Given) {
       meaning: "size of each of the two memtables",
     },
     ...TABLE_SETTINGS,
-    ...compactionSettings(options),
+    ...createCompactionSettingSpecs(options),
     largeValueBytes: {
       kind: "integer",
       default: 4 * KIB,
@@ -189,14 +196,14 @@ export function lsmSettingSpecs(options: Given) {
 /**
  * Returns all settings with defaults applied. Throws ENGINE_OPTION if one is unknown or invalid.
  */
-export function completeLsmSettings(options: Given) {
-  return readSettings("lsm", options.settings, lsmSettingSpecs(options));
+export function completeLsmSettings(options: SettingsInput) {
+  return readSettings("lsm", options.settings, createLsmSettingSpecs(options));
 }
 
 /** Whether the modules are already loaded, so `readLsmSettings` does not need `loadLsmModules`. */
 export function hasLsmModules(settings: EngineOptions["settings"]): boolean {
   const { compaction } = settings;
-  return compaction === undefined || knownPolicy(String(compaction)) !== undefined;
+  return compaction === undefined || findLoadedPolicy(String(compaction)) !== undefined;
 }
 
 /** Loads the user modules that the settings refer to. */
@@ -208,8 +215,8 @@ export async function loadLsmModules(settings: EngineOptions["settings"]): Promi
  * Returns the default policy for an existing store whose policy cannot be found. Any policy can
  * take over a store, and its data must stay accessible when a module is removed.
  */
-function standInFor(name: string, { fileSystem, dir }: EngineOptions): CompactionPolicy {
-  if (!fileSystem.existsSync(path.join(dir, MARK_NAME))) throw unknownPolicy(name);
+function getFallbackPolicy(name: string, { fileSystem, dir }: EngineOptions): CompactionPolicy {
+  if (!fileSystem.existsSync(path.join(dir, MARKER_NAME))) throw createUnknownPolicyError(name);
   process.emitWarning(
     `compaction policy "${name}" not found: opening ${dir} with ${DEFAULT_POLICY.name} instead`,
   );
@@ -219,7 +226,7 @@ function standInFor(name: string, { fileSystem, dir }: EngineOptions): Compactio
 /** Throws ENGINE_OPTION for settings that are unknown, out of range, or contradict each other. */
 export function readLsmSettings(options: EngineOptions): LsmSettings {
   const given = completeLsmSettings(options);
-  const policy = knownPolicy(given.compaction) ?? standInFor(given.compaction, options);
+  const policy = findLoadedPolicy(given.compaction) ?? getFallbackPolicy(given.compaction, options);
   if (given.tiered && given.compaction !== "tiered") {
     throw new EngineError(
       "ENGINE_OPTION",
@@ -236,18 +243,18 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
     );
   }
   // Below this limit, writers would always be throttled as much as possible.
-  const spaceLeast = Math.ceil(100 + levelsPercent(given.sizeRatio) / 0.6);
-  if (!policy.onlyRuns && given.spacePercentMax < spaceLeast) {
+  const minSpacePercent = Math.ceil(100 + computeUpperLevelsPercent(given.sizeRatio) / 0.6);
+  if (!policy.onlyRuns && given.spacePercentMax < minSpacePercent) {
     throw new EngineError(
       "ENGINE_OPTION",
       `conflicting settings for engine lsm: sizeRatio ${given.sizeRatio} ` +
-        `requires spacePercentMax of at least ${spaceLeast}, got ` +
+        `requires spacePercentMax of at least ${minSpacePercent}, got ` +
         `${given.spacePercentMax}; raise either setting`,
     );
   }
   // The default of at least 64 KiB is exempt from this check; a larger explicit size is not.
   if (
-    given.memtableBytes > memtableDefault(options) &&
+    given.memtableBytes > computeDefaultMemtableBytes(options) &&
     2 * given.memtableBytes > options.cacheBytes
   ) {
     throw new EngineError(

@@ -15,7 +15,7 @@
 const FRAMES_PER_SET = 8;
 
 /** The index of each 32-bit word in a frame header; `words` is the header length. */
-const Head = { version: 0, table: 1, block: 2, length: 3, wasUsed: 4, words: 5 } as const;
+const FrameHeader = { version: 0, table: 1, block: 2, length: 3, wasUsed: 4, words: 5 } as const;
 
 /** The shared memory that another thread needs in order to use the cache. */
 export interface SharedBlocksMemory {
@@ -37,12 +37,12 @@ export class SharedBlocks {
   readonly #copy: Buffer;
   /** Views of the start of `#copy`, indexed by length, so that a read allocates nothing. */
   readonly #copies: (Buffer | undefined)[] = [];
-  #hand = 0;
+  #clockHand = 0;
 
   constructor(memory: SharedBlocksMemory) {
     this.memory = memory;
     this.#heads = memory.heads;
-    const frameCount = memory.heads.length / Head.words;
+    const frameCount = memory.heads.length / FrameHeader.words;
     this.#setCount = frameCount / FRAMES_PER_SET;
     this.#frames = new Array(frameCount).fill(undefined);
     this.#copy = Buffer.alloc(memory.frameBytes);
@@ -51,10 +51,10 @@ export class SharedBlocks {
   /** Creates a cache for blocks of about `blockBytes`; undefined if not even one set fits. */
   static ofSize(sizeBytes: number, blockBytes: number): SharedBlocks | undefined {
     const frameBytes = (blockBytes + Math.ceil(blockBytes / 8) + 7) & ~7;
-    const setBytes = FRAMES_PER_SET * (frameBytes + 4 * Head.words);
+    const setBytes = FRAMES_PER_SET * (frameBytes + 4 * FrameHeader.words);
     const frameCount = Math.floor(sizeBytes / setBytes) * FRAMES_PER_SET;
     if (frameCount === 0) return undefined;
-    const heads = new Int32Array(new SharedArrayBuffer(4 * Head.words * frameCount));
+    const heads = new Int32Array(new SharedArrayBuffer(4 * FrameHeader.words * frameCount));
     const frames = new SharedArrayBuffer(frameCount * frameBytes);
     return new SharedBlocks({ id: ++lastId, heads, frames, frameBytes });
   }
@@ -66,18 +66,20 @@ export class SharedBlocks {
   /** Returns a copy of the block, which is valid until the next call. */
   find(table: number, block: number): Uint8Array | undefined {
     const heads = this.#heads;
-    const first = this.#firstFrame(table, block);
+    const first = this.#findFirstFrame(table, block);
     for (let frame = first; frame < first + FRAMES_PER_SET; frame++) {
-      const head = frame * Head.words;
-      if (heads[head + Head.block] !== block || heads[head + Head.table] !== table) continue;
+      const head = frame * FrameHeader.words;
+      if (heads[head + FrameHeader.block] !== block || heads[head + FrameHeader.table] !== table)
+        continue;
       const version = Atomics.load(heads, head);
-      const length = heads[head + Head.length]!;
-      const isStill = heads[head + Head.block] === block && heads[head + Head.table] === table;
-      if ((version & 1) === 1 || !isStill) continue;
-      this.#copy.set(this.#frame(frame));
+      const length = heads[head + FrameHeader.length]!;
+      const isSameBlock =
+        heads[head + FrameHeader.block] === block && heads[head + FrameHeader.table] === table;
+      if ((version & 1) === 1 || !isSameBlock) continue;
+      this.#copy.set(this.#getFrame(frame));
       // Use compare-exchange as a fence: earlier reads could be reordered after a plain load.
       if (Atomics.compareExchange(heads, head, version, version) !== version) continue;
-      heads[head + Head.wasUsed] = 1;
+      heads[head + FrameHeader.wasUsed] = 1;
       this.#copies[length] ??= this.#copy.subarray(0, length);
       return this.#copies[length];
     }
@@ -88,40 +90,40 @@ export class SharedBlocks {
   add(table: number, block: number, bytes: Uint8Array): boolean {
     if (bytes.length > this.memory.frameBytes) return false;
     const heads = this.#heads;
-    const frame = this.#victim(this.#firstFrame(table, block));
-    const head = frame * Head.words;
+    const frame = this.#pickVictim(this.#findFirstFrame(table, block));
+    const head = frame * FrameHeader.words;
     const version = Atomics.load(heads, head);
     // If another thread is writing the frame, skip caching; the block is simply read again later.
     if ((version & 1) === 1) return true;
     if (Atomics.compareExchange(heads, head, version, version + 1) !== version) return true;
-    heads[head + Head.table] = table;
-    heads[head + Head.block] = block;
-    heads[head + Head.length] = bytes.length;
-    heads[head + Head.wasUsed] = 0;
-    this.#frame(frame).set(bytes);
+    heads[head + FrameHeader.table] = table;
+    heads[head + FrameHeader.block] = block;
+    heads[head + FrameHeader.length] = bytes.length;
+    heads[head + FrameHeader.wasUsed] = 0;
+    this.#getFrame(frame).set(bytes);
     Atomics.store(heads, head, version + 2);
     return true;
   }
 
   /** Returns an empty frame of the set, or else the frame that the clock algorithm evicts. */
-  #victim(first: number): number {
+  #pickVictim(first: number): number {
     for (let frame = first; frame < first + FRAMES_PER_SET; frame++) {
-      if (this.#heads[frame * Head.words + Head.length] === 0) return frame;
+      if (this.#heads[frame * FrameHeader.words + FrameHeader.length] === 0) return frame;
     }
     for (;;) {
-      this.#hand = (this.#hand + 1) % FRAMES_PER_SET;
-      const used = (first + this.#hand) * Head.words + Head.wasUsed;
-      if (this.#heads[used] === 0) return first + this.#hand;
+      this.#clockHand = (this.#clockHand + 1) % FRAMES_PER_SET;
+      const used = (first + this.#clockHand) * FrameHeader.words + FrameHeader.wasUsed;
+      if (this.#heads[used] === 0) return first + this.#clockHand;
       this.#heads[used] = 0;
     }
   }
 
-  #firstFrame(table: number, block: number): number {
+  #findFirstFrame(table: number, block: number): number {
     const hash = Math.imul(Math.imul(table, 0x9e3779b1) ^ block, 0x85ebca6b);
     return (((hash ^ (hash >>> 15)) >>> 0) % this.#setCount) * FRAMES_PER_SET;
   }
 
-  #frame(frame: number): Uint8Array {
+  #getFrame(frame: number): Uint8Array {
     const { frames, frameBytes } = this.memory;
     this.#frames[frame] ??= new Uint8Array(frames, frame * frameBytes, frameBytes);
     return this.#frames[frame];

@@ -8,14 +8,14 @@
 // memory.
 
 /** V8's `kExternalAllocationSoftLimit`. */
-const COLLECTED_BYTES = 64 * 1024 * 1024;
+const GC_TRIGGER_BYTES = 64 * 1024 * 1024;
 
 let droppedBytes = 0;
 
 /** Records that this thread has dropped its last reference to `sizeBytes` of shared memory. */
 export function releaseShared(sizeBytes: number): void {
   droppedBytes += sizeBytes;
-  if (droppedBytes < COLLECTED_BYTES) return;
+  if (droppedBytes < GC_TRIGGER_BYTES) return;
   droppedBytes = 0;
-  void new ArrayBuffer(COLLECTED_BYTES + 1024 * 1024);
+  void new ArrayBuffer(GC_TRIGGER_BYTES + 1024 * 1024);
 }

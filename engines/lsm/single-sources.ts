@@ -13,12 +13,12 @@
 //  I2. While there are several sources, all keys remaining in their current runs share the first
 //      `#commonBytes` bytes, and each head holds the bytes that follow this prefix.
 
-import { commonLength, compareRanges, orderedWord } from "../storage/keys.ts";
+import { compareRanges, countCommonPrefix, readSortPrefix } from "../storage/keys.ts";
 import { EntryKind } from "./block.ts";
 import type { EntrySource } from "./entry-source.ts";
 import type { ScanRecords } from "./scan-records.ts";
 
-export class SingleSources {
+export class SingleVersionMerger {
   /** The sources in their original order, newest first. */
   readonly #byAge: readonly EntrySource[];
   readonly #sources: EntrySource[] = [];
@@ -38,12 +38,12 @@ export class SingleSources {
     this.#byAge = sources;
     this.#reverse = reverse;
     this.#onSkip = onSkip;
-    this.renewHeads();
+    this.recomputeHeads();
     for (let rank = 0; rank < sources.length; rank++) sources[rank]!.rank = rank;
     for (const source of sources) {
       if (source.done) continue;
       this.#sources.unshift(source);
-      this.#settle();
+      this.#restoreOrder();
     }
   }
 
@@ -64,7 +64,7 @@ export class SingleSources {
     if (sources.length === 1) top.advance();
     else this.#step(top, sources[1]!);
     if (top.done) sources.shift();
-    else this.#settle();
+    else this.#restoreOrder();
   }
 
   /**
@@ -86,32 +86,36 @@ export class SingleSources {
       top.keyStart = start;
       top.keyLength = end - start;
       if (sources.length === 1) continue;
-      top.head = orderedWord(run.keys, start + this.#commonBytes, end);
-      if (step * (top.head - sources[1]!.head) >= 0) this.#settle();
+      top.head = readSortPrefix(run.keys, start + this.#commonBytes, end);
+      if (step * (top.head - sources[1]!.head) >= 0) this.#restoreOrder();
     }
   }
 
   /** Recomputes the common prefix and the heads. Between calls, the prefix can only shrink. */
-  renewHeads(): void {
+  recomputeHeads(): void {
     let first: EntrySource | undefined;
     let common = 0;
     for (const source of this.#byAge) {
       if (source.done) continue;
       if (first === undefined) [first, common] = [source, source.keyLength];
-      const ofEnd = commonWith(first, source, source.lastAt);
-      common = Math.min(common, ofEnd, commonWith(first, source, source.at));
+      const commonWithLastKey = computeCommonPrefixLength(first, source, source.lastAt);
+      common = Math.min(
+        common,
+        commonWithLastKey,
+        computeCommonPrefixLength(first, source, source.at),
+      );
     }
-    this.#setCommon(common);
+    this.#setCommonPrefix(common);
   }
 
-  #setCommon(common: number): void {
+  #setCommonPrefix(common: number): void {
     this.#commonBytes = common;
     for (const source of this.#byAge) if (!source.done) this.#readHead(source);
   }
 
   #readHead(source: EntrySource): void {
     const { run, keyStart, keyLength } = source;
-    source.head = orderedWord(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
+    source.head = readSortPrefix(run.keys, keyStart + this.#commonBytes, keyStart + keyLength);
   }
 
   /** Advances `source`, and maintains I2 by comparing its keys with the next key of `other`. */
@@ -120,18 +124,20 @@ export class SingleSources {
     source.advance();
     if (source.done) return;
     // The keys of a new run lie between the previous key and the run's last key.
-    const common = isLast ? commonWith(other, source, source.lastAt) : this.#commonBytes;
-    if (common < this.#commonBytes) this.#setCommon(common);
+    const common = isLast
+      ? computeCommonPrefixLength(other, source, source.lastAt)
+      : this.#commonBytes;
+    if (common < this.#commonBytes) this.#setCommonPrefix(common);
     else this.#readHead(source);
   }
 
   /** Moves the first source to its sorted position (I1). */
-  #settle(): void {
+  #restoreOrder(): void {
     const sources = this.#sources;
     let moved = sources[0]!;
     for (let at = 0; at + 1 < sources.length; ) {
       const other = sources[at + 1]!;
-      const ascending = moved.head - other.head || compare(moved, other, this.#commonBytes);
+      const ascending = moved.head - other.head || compareNextKeys(moved, other, this.#commonBytes);
       const order = this.#reverse ? -ascending : ascending;
       if (order < 0) break;
       if (order > 0) {
@@ -155,14 +161,14 @@ export class SingleSources {
   }
 }
 
-function compare(left: EntrySource, right: EntrySource, from: number): number {
+function compareNextKeys(left: EntrySource, right: EntrySource, from: number): number {
   const [leftLength, rightLength] = [left.keyLength - from, right.keyLength - from];
   const [leftAt, rightAt] = [left.keyStart + from, right.keyStart + from];
   return compareRanges(left.run.keys, leftAt, leftLength, right.run.keys, rightAt, rightLength);
 }
 
 /** Returns the common prefix length of the first source's next key and entry `at` of the second. */
-function commonWith(one: EntrySource, { run }: EntrySource, at: number): number {
-  const lengthMax = Math.min(one.keyLength, run.keyLength(at));
-  return commonLength(one.run.keys, one.keyStart, run.keys, run.keyStart(at), lengthMax);
+function computeCommonPrefixLength(source: EntrySource, { run }: EntrySource, at: number): number {
+  const lengthMax = Math.min(source.keyLength, run.keyLength(at));
+  return countCommonPrefix(source.run.keys, source.keyStart, run.keys, run.keyStart(at), lengthMax);
 }

@@ -17,10 +17,10 @@ import { type EngineError, ignoreIoErrors, ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
 
 /** Syncing fewer bytes than this takes barely longer than syncing nothing. */
-const REST_BYTES_MIN = 512 * 1024;
+const SYNC_INTERVAL_BYTES_MIN = 512 * 1024;
 
 /** Whether full logs must be synced although commits do not sync them. */
-export function wantsSyncAhead({ durability, scratch }: EngineOptions): boolean {
+export function shouldSyncAhead({ durability, scratch }: EngineOptions): boolean {
   return durability === "os" && scratch !== true;
 }
 
@@ -44,23 +44,24 @@ export class SyncAhead {
   }
 
   /** Switches to a new log. */
-  enter(path: string, capacityBytes: number): void {
+  switchLog(path: string, capacityBytes: number): void {
     this.#path = path;
     this.#capacityBytes = capacityBytes;
-    this.#planFrom(0);
+    this.#scheduleNextSync(0);
   }
 
   /** Starts a sync unless one is already running (I1). `endOffset` is the end of the log. */
   start(endOffset: number): void {
-    this.#planFrom(endOffset);
+    this.#scheduleNextSync(endOffset);
     if (this.#syncing !== undefined) return;
     // If the log cannot be opened, the writer's final sync covers all of it.
     ignoreIoErrors(() => this.#sync(this.#open(this.#path)));
   }
 
-  #planFrom(offset: number): void {
-    const restBytes = Math.floor((this.#capacityBytes - offset) / 2);
-    this.dueOffset = restBytes < REST_BYTES_MIN ? Number.POSITIVE_INFINITY : offset + restBytes;
+  #scheduleNextSync(offset: number): void {
+    const intervalBytes = Math.floor((this.#capacityBytes - offset) / 2);
+    this.dueOffset =
+      intervalBytes < SYNC_INTERVAL_BYTES_MIN ? Number.POSITIVE_INFINITY : offset + intervalBytes;
   }
 
   #sync(file: File): void {

@@ -17,10 +17,10 @@
 import { corruption, ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
 import { compressBlock, uncompressBlock } from "../storage/lz4.ts";
-import { checksumBytes, placeSeed } from "../storage/record.ts";
+import { checksumBytes, computeLocationSeed } from "../storage/record.ts";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../storage/varint.ts";
-import { wordAt } from "./block.ts";
-import type { FilterFacts } from "./filter.ts";
+import { readBlockUint32 } from "./block.ts";
+import type { FilterMetadata } from "./filter.ts";
 import type { ValueUse } from "./value-file.ts";
 
 /** The size of the type and checksum that follow the payload of a stored block. */
@@ -29,32 +29,37 @@ const TYPE_PLAIN = 0;
 const TYPE_LZ4 = 1;
 
 /** Blocks that compress to more than this fraction of their size are stored uncompressed. */
-const WORTHWHILE = 7 / 8;
+const COMPRESSED_FRACTION_MAX = 7 / 8;
 
 /**
  * Encodes a block for storage at `offset` in file `fileId`. The result is overwritten by the next
  * call or read, because a new buffer per block would create garbage that every compaction thread
  * holds for a while.
  */
-export function encodeStored(
+export function encodeStoredBlock(
   block: Uint8Array,
   fileId: number,
   offset: number,
   compress: boolean,
 ): Uint8Array {
-  const packed = compress ? compressBlock(block) : undefined;
-  const isPacked = packed !== undefined && packed.length < block.length * WORTHWHILE;
-  const payload = isPacked ? packed : block;
+  const compressed = compress ? compressBlock(block) : undefined;
+  const isCompressed =
+    compressed !== undefined && compressed.length < block.length * COMPRESSED_FRACTION_MAX;
+  const payload = isCompressed ? compressed : block;
   const length = payload.length + TRAILER_BYTES;
-  const stored = scratchFor(length).subarray(0, length);
+  const stored = getScratchBuffer(length).subarray(0, length);
   stored.set(payload);
-  stored[payload.length] = isPacked ? TYPE_LZ4 : TYPE_PLAIN;
+  stored[payload.length] = isCompressed ? TYPE_LZ4 : TYPE_PLAIN;
   const checked = stored.subarray(0, payload.length + 1);
-  putWord(stored, payload.length + 1, checksumBytes(checked, placeSeed(fileId, offset)));
+  writeUint32(
+    stored,
+    payload.length + 1,
+    checksumBytes(checked, computeLocationSeed(fileId, offset)),
+  );
   return stored;
 }
 
-function putWord(bytes: Uint8Array, at: number, word: number): void {
+function writeUint32(bytes: Uint8Array, at: number, word: number): void {
   bytes[at] = word;
   bytes[at + 1] = word >>> 8;
   bytes[at + 2] = word >>> 16;
@@ -67,7 +72,7 @@ let scratch = new Uint8Array(64 * 1024);
 /** Longer blocks get their own buffer. */
 const SCRATCH_BYTES_MAX = 4 * 1024 * 1024;
 
-function scratchFor(length: number): Uint8Array {
+function getScratchBuffer(length: number): Uint8Array {
   if (length <= scratch.length) return scratch;
   const larger = new Uint8Array(length);
   if (length <= SCRATCH_BYTES_MAX) scratch = larger;
@@ -95,7 +100,7 @@ export class BlockReader {
 
   /** Returns a copy of the block whose stored form is at `offset`. Throws ENGINE_CORRUPTION. */
   read(offset: number, storedLength: number): Uint8Array {
-    const buffer = scratchFor(storedLength);
+    const buffer = getScratchBuffer(storedLength);
     this.#fill(buffer, offset, storedLength);
     return this.#decode(buffer, 0, offset, storedLength);
   }
@@ -139,12 +144,12 @@ export class BlockReader {
   ): Uint8Array {
     const end = at + storedLength - TRAILER_BYTES;
     const checked = buffer.subarray(at, end + 1);
-    const checksum = checksumBytes(checked, placeSeed(this.#fileId, offset));
-    if (storedLength <= TRAILER_BYTES || checksum !== wordAt(buffer, end + 1)) {
+    const checksum = checksumBytes(checked, computeLocationSeed(this.#fileId, offset));
+    if (storedLength <= TRAILER_BYTES || checksum !== readBlockUint32(buffer, end + 1)) {
       throw corruption(this.#file.path, offset, "block checksum mismatch");
     }
     const type = buffer[end]!;
-    if (type === TYPE_PLAIN) return copyOf(buffer.subarray(at, end), target);
+    if (type === TYPE_PLAIN) return copyInto(buffer.subarray(at, end), target);
     if (type !== TYPE_LZ4) throw corruption(this.#file.path, offset, `unknown block type ${type}`);
     const block = uncompressBlock(buffer.subarray(at, end), target);
     if (block === undefined) throw corruption(this.#file.path, offset, "invalid LZ4 data in block");
@@ -152,7 +157,7 @@ export class BlockReader {
   }
 }
 
-function copyOf(bytes: Uint8Array, target: Uint8Array | undefined): Uint8Array {
+function copyInto(bytes: Uint8Array, target: Uint8Array | undefined): Uint8Array {
   if (target === undefined || target.length < bytes.length) return bytes.slice();
   target.set(bytes);
   return target.subarray(0, bytes.length);
@@ -167,7 +172,7 @@ const MAGIC = 0x54534252; // "RBST" in little-endian
 const Format = { plain: 1, values: 2, filterKind: 3 } as const;
 
 /** The numeric fields of the tail, in stored order. */
-const FACT_NAMES = [
+const METADATA_FIELDS = [
   "indexOffset",
   "indexLength",
   "filterOffset",
@@ -184,7 +189,7 @@ const FACT_NAMES = [
   "maxSequence",
 ] as const;
 
-export interface TableFacts extends FilterFacts {
+export interface TableMetadata extends FilterMetadata {
   readonly id: number;
   readonly sizeBytes: number;
   readonly indexOffset: number;
@@ -213,37 +218,37 @@ export interface TableFacts extends FilterFacts {
   readonly valueUses: readonly ValueUse[];
 }
 
-export function tablePath(dir: string, id: number): string {
-  return `${dir}/${tableName(id)}`;
+export function getTablePath(dir: string, id: number): string {
+  return `${dir}/${formatTableName(id)}`;
 }
 
-export function tableName(id: number): string {
+export function formatTableName(id: number): string {
   return `${String(id).padStart(6, "0")}.sst`;
 }
 
 /** Returns the format version of a table, which is also the minimum version of its store. */
-export function tableFormat({
+export function getTableFormat({
   filterKind,
   valueUses,
-}: Pick<TableFacts, "filterKind" | "valueUses">) {
+}: Pick<TableMetadata, "filterKind" | "valueUses">) {
   if (filterKind > 0) return Format.filterKind;
   return valueUses.length > 0 ? Format.values : Format.plain;
 }
 
 /** Encodes the tail block. */
-export function encodeFacts(facts: Omit<TableFacts, "sizeBytes">): Uint8Array {
-  const { smallest, largest, valueUses, filterKind } = facts;
-  const numbers = FACT_NAMES.length + 4 + 3 * valueUses.length;
-  const room = numbers * VARINT_BYTES_MAX + smallest.length + largest.length;
-  const bytes = new Uint8Array(room);
+export function encodeTableMetadata(metadata: Omit<TableMetadata, "sizeBytes">): Uint8Array {
+  const { smallest, largest, valueUses, filterKind } = metadata;
+  const numbers = METADATA_FIELDS.length + 4 + 3 * valueUses.length;
+  const capacityBytes = numbers * VARINT_BYTES_MAX + smallest.length + largest.length;
+  const bytes = new Uint8Array(capacityBytes);
   let at = 0;
-  for (const name of FACT_NAMES) at = writeVarint(bytes, at, facts[name]);
+  for (const name of METADATA_FIELDS) at = writeVarint(bytes, at, metadata[name]);
   for (const key of [smallest, largest]) {
     at = writeVarint(bytes, at, key.length);
     bytes.set(key, at);
     at += key.length;
   }
-  const format = tableFormat(facts);
+  const format = getTableFormat(metadata);
   if (format >= Format.values) at = writeVarint(bytes, at, valueUses.length);
   for (const { id, fileBytes, liveBytes } of valueUses) {
     for (const number of [id, fileBytes, liveBytes]) at = writeVarint(bytes, at, number);
@@ -258,40 +263,41 @@ export function encodeFooter(
   format: number = Format.plain,
 ): Uint8Array {
   const bytes = new Uint8Array(FOOTER_BYTES);
-  putWord(bytes, 0, tailOffset % 0x1_0000_0000);
-  putWord(bytes, 4, tailOffset / 0x1_0000_0000);
-  putWord(bytes, 8, tailLength);
-  putWord(bytes, 12, format);
-  putWord(bytes, 16, MAGIC);
+  writeUint32(bytes, 0, tailOffset % 0x1_0000_0000);
+  writeUint32(bytes, 4, tailOffset / 0x1_0000_0000);
+  writeUint32(bytes, 8, tailLength);
+  writeUint32(bytes, 12, format);
+  writeUint32(bytes, 16, MAGIC);
   return bytes;
 }
 
 /** Reads the metadata of a table. Throws ENGINE_CORRUPTION. */
-export function readFacts(file: File, id: number): TableFacts {
+export function readTableMetadata(file: File, id: number): TableMetadata {
   const sizeBytes = file.sizeSync();
   const footerAt = sizeBytes - FOOTER_BYTES;
   const footer = new Uint8Array(FOOTER_BYTES);
   if (footerAt < 0 || file.readSync(footer, 0, FOOTER_BYTES, footerAt) < FOOTER_BYTES) {
     throw corruption(file.path, sizeBytes, "truncated table");
   }
-  if (wordAt(footer, 16) !== MAGIC) throw corruption(file.path, footerAt, "missing table footer");
+  if (readBlockUint32(footer, 16) !== MAGIC)
+    throw corruption(file.path, footerAt, "missing table footer");
   // The store's marker file has already passed the version check, so an unknown format is
   // corruption.
-  const format = wordAt(footer, 12);
+  const format = readBlockUint32(footer, 12);
   if (!Object.values(Format).some((known) => known === format)) {
     throw corruption(file.path, footerAt + 12, `unknown table format ${format}`);
   }
-  const tailOffset = wordAt(footer, 0) + wordAt(footer, 4) * 0x1_0000_0000;
-  const tailLength = wordAt(footer, 8);
+  const tailOffset = readBlockUint32(footer, 0) + readBlockUint32(footer, 4) * 0x1_0000_0000;
+  const tailLength = readBlockUint32(footer, 8);
   if (tailOffset + tailLength !== footerAt) {
     throw corruption(file.path, footerAt, "the footer does not match the file size");
   }
   const tail = new VarintReader(new BlockReader(file, id).read(tailOffset, tailLength), 0);
-  const numbers = Object.fromEntries(FACT_NAMES.map((name) => [name, tail.next()])) as Record<
-    (typeof FACT_NAMES)[number],
+  const numbers = Object.fromEntries(METADATA_FIELDS.map((name) => [name, tail.next()])) as Record<
+    (typeof METADATA_FIELDS)[number],
     number
   >;
-  const [smallest, largest] = [keyFrom(tail), keyFrom(tail)];
+  const [smallest, largest] = [readKey(tail), readKey(tail)];
   // Use the tail's length rather than the format number, which is not covered by a checksum.
   const useCount = tail.at < tail.bytes.length ? tail.next() : 0;
   const valueUses = Array.from({ length: useCount }, () => {
@@ -301,7 +307,7 @@ export function readFacts(file: File, id: number): TableFacts {
   return { id, sizeBytes, ...numbers, filterKind, smallest, largest, valueUses };
 }
 
-function keyFrom(tail: VarintReader): Uint8Array {
+function readKey(tail: VarintReader): Uint8Array {
   const length = tail.next();
   const key = tail.bytes.slice(tail.at, tail.at + length);
   tail.at += length;

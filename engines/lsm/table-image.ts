@@ -12,57 +12,62 @@
 import { compareRanges } from "../storage/keys.ts";
 import { hashKey } from "../storage/record.ts";
 import { BlockBuilder, type BlockSeeker, EntryKind, type EntryRun, LookupResult } from "./block.ts";
-import type { TableFacts } from "./table-file.ts";
+import type { TableMetadata } from "./table-file.ts";
 
 /** The load factor of the hash index. */
-const LOAD = 0.7;
+const LOAD_FACTOR = 0.7;
 /** The approximate size of an entry, excluding its key and value. */
-const ENTRY_BYTES = 9;
+const ENTRY_OVERHEAD_BYTES = 9;
 /** The maximum image size, because an offset must fit in a 32-bit slot next to some hash bits. */
 const IMAGE_BYTES_MAX = 2 ** 30;
 
 /** Estimates the memory for a table's image; infinite if the table is too large to have one. */
-export function imageBytes(facts: TableFacts): number {
-  const bytes = blocksBytes(facts);
-  const { keyCount, blockCount, filterLength } = facts;
-  const rest = (4 * keyCount) / LOAD + 40 * blockCount + filterLength;
+export function estimateTableImageBytes(metadata: TableMetadata): number {
+  const bytes = estimateBlocksBytes(metadata);
+  const { keyCount, blockCount, filterLength } = metadata;
+  const rest = (4 * keyCount) / LOAD_FACTOR + 40 * blockCount + filterLength;
   return bytes > IMAGE_BYTES_MAX ? Number.POSITIVE_INFINITY : bytes + rest;
 }
 
-function blocksBytes({ keyBytes, valueBytes, entryCount, blockCount }: TableFacts): number {
-  return keyBytes + valueBytes + ENTRY_BYTES * entryCount + 8 * blockCount;
+function estimateBlocksBytes({
+  keyBytes,
+  valueBytes,
+  entryCount,
+  blockCount,
+}: TableMetadata): number {
+  return keyBytes + valueBytes + ENTRY_OVERHEAD_BYTES * entryCount + 8 * blockCount;
 }
 
 /** The buffers of an image, in memory shared by all threads. */
-export interface TableImageParts {
+export interface TableImageBuffers {
   readonly bytes: Uint8Array<SharedArrayBuffer>;
   /** The end of each block in `bytes`. */
   readonly blockEnds: Uint32Array<SharedArrayBuffer>;
   readonly slots: Uint32Array<SharedArrayBuffer>;
 }
 
-export function partsBytes({ bytes, blockEnds, slots }: TableImageParts): number {
+export function sumImageBufferBytes({ bytes, blockEnds, slots }: TableImageBuffers): number {
   return bytes.byteLength + blockEnds.byteLength + slots.byteLength;
 }
 
 export class TableImage {
-  readonly parts: TableImageParts;
+  readonly parts: TableImageBuffers;
   readonly bytes: Uint8Array;
   readonly #blockEnds: Uint32Array;
   readonly #slots: Uint32Array;
   readonly #offsetBits: number;
 
-  constructor(parts: TableImageParts) {
-    const { bytes, blockEnds, slots } = parts;
-    this.parts = parts;
+  constructor(buffers: TableImageBuffers) {
+    const { bytes, blockEnds, slots } = buffers;
+    this.parts = buffers;
     this.bytes = bytes;
     this.#blockEnds = blockEnds;
     this.#slots = slots;
-    this.#offsetBits = offsetBitsOf(bytes);
+    this.#offsetBits = countOffsetBits(bytes);
   }
 
   get memoryBytes(): number {
-    return partsBytes(this.parts);
+    return sumImageBufferBytes(this.parts);
   }
 
   block(number: number): Uint8Array {
@@ -74,33 +79,33 @@ export class TableImage {
   find(key: Uint8Array, hash: number, seeker: BlockSeeker): LookupResult {
     const slots = this.#slots;
     const bits = this.#offsetBits;
-    const mark = hash << bits;
-    for (let at = firstSlot(hash, slots.length); ; ) {
+    const hashBits = hash << bits;
+    for (let at = computeFirstSlot(hash, slots.length); ; ) {
       const slot = slots[at]!;
-      if (slot === 0) return LookupResult.nothing;
-      if ((slot ^ mark) >>> bits === 0) {
+      if (slot === 0) return LookupResult.notFound;
+      if ((slot ^ hashBits) >>> bits === 0) {
         const offset = (slot & ((1 << bits) - 1)) - 1;
         const found = seeker.readAt(this.bytes, offset, key);
-        if (found !== LookupResult.nothing) return found;
+        if (found !== LookupResult.notFound) return found;
       }
       if (++at === slots.length) at = 0;
     }
   }
 }
 
-function offsetBitsOf(bytes: Uint8Array): number {
+function countOffsetBits(bytes: Uint8Array): number {
   return 32 - Math.clz32(bytes.length);
 }
 
-function firstSlot(hash: number, slotCount: number): number {
+function computeFirstSlot(hash: number, slotCount: number): number {
   return Math.floor((hash * slotCount) / 0x1_0000_0000);
 }
 
-function sharedBytes(length: number): Uint8Array<SharedArrayBuffer> {
+function allocateSharedBytes(length: number): Uint8Array<SharedArrayBuffer> {
   return new Uint8Array(new SharedArrayBuffer(length));
 }
 
-function sharedWords(length: number): Uint32Array<SharedArrayBuffer> {
+function allocateSharedUint32s(length: number): Uint32Array<SharedArrayBuffer> {
   return new Uint32Array(new SharedArrayBuffer(4 * length));
 }
 
@@ -116,11 +121,11 @@ export class ImageBuilder {
   readonly #keys: Uint32Array;
   #keyCount = 0;
 
-  constructor(facts: TableFacts) {
-    this.#baseSequence = facts.baseSequence;
-    this.#blockEnds = sharedWords(facts.blockCount);
-    this.#bytes = sharedBytes(Math.ceil(blocksBytes(facts)));
-    this.#keys = new Uint32Array(2 * facts.keyCount);
+  constructor(metadata: TableMetadata) {
+    this.#baseSequence = metadata.baseSequence;
+    this.#blockEnds = allocateSharedUint32s(metadata.blockCount);
+    this.#bytes = allocateSharedBytes(Math.ceil(estimateBlocksBytes(metadata)));
+    this.#keys = new Uint32Array(2 * metadata.keyCount);
   }
 
   add(run: EntryRun): void {
@@ -146,7 +151,7 @@ export class ImageBuilder {
     const block = this.#block.finish();
     const end = this.#used + block.length;
     if (end > this.#bytes.length) {
-      const larger = sharedBytes(Math.ceil(end * 1.25));
+      const larger = allocateSharedBytes(Math.ceil(end * 1.25));
       larger.set(this.#bytes.subarray(0, this.#used));
       this.#bytes = larger;
     }
@@ -155,12 +160,12 @@ export class ImageBuilder {
     this.#blockEnds[this.#blockCount++] = end;
   }
 
-  finish(): TableImageParts {
-    const slots = sharedWords(Math.ceil(this.#keyCount / LOAD) + 1);
-    const bits = offsetBitsOf(this.#bytes);
+  finish(): TableImageBuffers {
+    const slots = allocateSharedUint32s(Math.ceil(this.#keyCount / LOAD_FACTOR) + 1);
+    const bits = countOffsetBits(this.#bytes);
     for (let i = 0; i < this.#keyCount; i++) {
       const hash = this.#keys[2 * i]!;
-      let at = firstSlot(hash, slots.length);
+      let at = computeFirstSlot(hash, slots.length);
       while (slots[at] !== 0) if (++at === slots.length) at = 0;
       slots[at] = (hash << bits) | (this.#keys[2 * i + 1]! + 1);
     }

@@ -17,16 +17,16 @@ import type { File, FileSystem } from "../storage/filesystem.ts";
 import { hashKey } from "../storage/record.ts";
 import { writeVarint } from "../storage/varint.ts";
 import { BlockBuilder, EntryKind } from "./block.ts";
-import { type FilterKind, filterOf } from "./filter.ts";
+import { buildTableFilter, type FilterKind } from "./filter.ts";
 import {
-  encodeFacts,
   encodeFooter,
-  encodeStored,
-  type TableFacts,
-  tableFormat,
-  tablePath,
+  encodeStoredBlock,
+  encodeTableMetadata,
+  getTableFormat,
+  getTablePath,
+  type TableMetadata,
 } from "./table-file.ts";
-import { ValueOutput, valueFilePath } from "./value-file.ts";
+import { getValueFilePath, ValueOutput } from "./value-file.ts";
 
 const WRITE_BYTES = 256 * 1024;
 const EMPTY = new Uint8Array(0);
@@ -44,7 +44,7 @@ export interface TableOptions {
 }
 
 /** A value file may grow to this multiple of the table size limit. */
-export const VALUE_FILE_TABLES = 16;
+export const VALUE_FILE_SIZE_FACTOR = 16;
 
 // The output files of a flush or compaction job: tables, each with a value file if it has large
 // values. The files are created one at a time, and all are removed if the job fails.
@@ -57,7 +57,7 @@ export class TableOutput {
   #file: File | undefined;
   #values: ValueOutput | undefined;
   #id = 0;
-  readonly #finished: TableFacts[] = [];
+  readonly #finished: TableMetadata[] = [];
   writer: TableWriter | undefined;
 
   /** @param valueFileSizes the sizes, by id, of the value files that the input tables point to */
@@ -79,13 +79,13 @@ export class TableOutput {
   isFull(tableBytes: number): boolean {
     if (this.writer === undefined) return false;
     const valueBytes = this.#values?.sizeBytes ?? 0;
-    return this.writer.sizeBytes >= tableBytes || valueBytes >= VALUE_FILE_TABLES * tableBytes;
+    return this.writer.sizeBytes >= tableBytes || valueBytes >= VALUE_FILE_SIZE_FACTOR * tableBytes;
   }
 
   /** Creates a table; the previous one must be finished. */
   start(id: number, baseSequence: number, newestSequence: number): TableWriter {
     this.#id = id;
-    const path = tablePath(this.#dir, id);
+    const path = getTablePath(this.#dir, id);
     // A crash may have left an orphaned file with this name, which no manifest lists.
     this.#fileSystem.removeSync(path);
     this.#file = this.#fileSystem.openSync(path, "create");
@@ -107,7 +107,7 @@ export class TableOutput {
   }
 
   /** Syncs the directory so that the new files are durable, and returns the tables' metadata. */
-  publish(): TableFacts[] {
+  publish(): TableMetadata[] {
     this.#fileSystem.syncDirSync(this.#dir);
     return this.#finished;
   }
@@ -115,12 +115,12 @@ export class TableOutput {
   /** Closes and removes everything; returns the error to throw. */
   discard(cause: unknown): Error {
     this.#close();
-    for (const id of [...this.#finished.map((facts) => facts.id), this.#id]) {
+    for (const id of [...this.#finished.map((metadata) => metadata.id), this.#id]) {
       if (id === 0) continue;
-      this.#remove(tablePath(this.#dir, id));
-      this.#remove(valueFilePath(this.#dir, id));
+      this.#remove(getTablePath(this.#dir, id));
+      this.#remove(getValueFilePath(this.#dir, id));
     }
-    const path = this.#id === 0 ? "" : tablePath(this.#dir, this.#id);
+    const path = this.#id === 0 ? "" : getTablePath(this.#dir, this.#id);
     return ioError(cause, `cannot write ${path}`, path);
   }
 
@@ -141,7 +141,7 @@ export class TableOutput {
  * The write buffer of the last finished table, reused by the next table. With a new buffer per
  * table, a compaction would spend much of its time zeroing and garbage-collecting memory.
  */
-let spare: Uint8Array | undefined;
+let spareBuffer: Uint8Array | undefined;
 
 export class TableWriter {
   readonly #file: File;
@@ -155,7 +155,7 @@ export class TableWriter {
   #offset = 0;
   #hashes = new Uint32Array(4096);
   #hashCount = 0;
-  #bound: Uint8Array = EMPTY;
+  #separator: Uint8Array = EMPTY;
   #smallest: Uint8Array = EMPTY;
   #blockCount = 0;
   #keyCount = 0;
@@ -183,8 +183,8 @@ export class TableWriter {
   ) {
     this.#values = values;
     this.#largeValueBytes = options.largeValueBytes ?? Number.POSITIVE_INFINITY;
-    this.#buffer = spare ?? new Uint8Array(WRITE_BYTES);
-    spare = undefined;
+    this.#buffer = spareBuffer ?? new Uint8Array(WRITE_BYTES);
+    spareBuffer = undefined;
     this.#maxSequence = newestSequence;
     this.#file = file;
     this.#id = id;
@@ -207,9 +207,9 @@ export class TableWriter {
   }
 
   /**
-   * @param isNewKey whether the key differs from the key of the previous entry
-   * @param isOld whether the sequence number can be zeroed, because no snapshot needs it and no
-   *        older version of the key exists in a deeper level
+   * @param isNewKey whether the key differs from the key of the previous entry @param
+   * canZeroSequence whether the sequence number can be zeroed, because no snapshot needs it and no
+   * older version of the key exists in a deeper level
    * @param valueBytes the buffer that holds the value, or the pointer to the value
    */
   add(
@@ -218,7 +218,7 @@ export class TableWriter {
     keyStart: number,
     keyLength: number,
     sequence: number,
-    isOld: boolean,
+    canZeroSequence: boolean,
     kind: EntryKind,
     valueBytes: Uint8Array,
     valueStart: number,
@@ -230,19 +230,19 @@ export class TableWriter {
       const value = valueBytes.subarray(valueStart, valueStart + valueLength);
       const length = values.add(sequence, key, value);
       const pointer = [EntryKind.pointer, values.pointerBytes, 0, length] as const;
-      this.add(isNewKey, keyBytes, keyStart, keyLength, sequence, isOld, ...pointer);
+      this.add(isNewKey, keyBytes, keyStart, keyLength, sequence, canZeroSequence, ...pointer);
       return;
     }
-    if (kind === EntryKind.pointer) this.#values.note(valueBytes, valueStart, keyLength);
+    if (kind === EntryKind.pointer) this.#values.trackPointer(valueBytes, valueStart, keyLength);
     if (isNewKey) {
       this.#startKey(keyBytes, keyStart, keyLength);
       this.#keyCount++;
     }
     assert(
-      isOld || sequence >= this.#baseSequence,
+      canZeroSequence || sequence >= this.#baseSequence,
       "I1: a sequence number must not be below the table's base sequence number",
     );
-    const age = isOld ? 0 : sequence - this.#baseSequence + 1;
+    const age = canZeroSequence ? 0 : sequence - this.#baseSequence + 1;
     const tag = valueLength * 2 + (kind === EntryKind.value ? 0 : 1);
     this.#block.add(keyBytes, keyStart, keyLength, tag, age, valueBytes, valueStart, valueLength);
     this.#entryCount++;
@@ -254,7 +254,7 @@ export class TableWriter {
   }
 
   /** Writes the rest of the table, which must not be empty. The writer must not be used again. */
-  finish(): TableFacts {
+  finish(): TableMetadata {
     assert(this.#entryCount > 0, "I2: a table must have at least one entry");
     // Finish the value file first: a table must never point to data that a crash could lose.
     const valueUses = this.#values.finish();
@@ -262,18 +262,18 @@ export class TableWriter {
     this.#endBlock();
     const { filter: kind = "bloom", filterBitsPerKey } = this.#options;
     const hashes = this.#hashes.subarray(0, this.#hashCount);
-    const { bytes: filter, ...asked } = filterOf(kind, hashes, filterBitsPerKey);
+    const { bytes: filter, ...filterMetadata } = buildTableFilter(kind, hashes, filterBitsPerKey);
     const filterOffset = this.#offset;
-    const filterLength = filter.length === 0 ? 0 : this.#store(filter, false);
+    const filterLength = filter.length === 0 ? 0 : this.#writeBlock(filter, false);
     const indexOffset = this.#offset;
-    const indexLength = this.#store(this.#index.finish(), this.#options.compress);
-    const facts = {
+    const indexLength = this.#writeBlock(this.#index.finish(), this.#options.compress);
+    const metadata = {
       id: this.#id,
       indexOffset,
       indexLength,
       filterOffset,
       filterLength,
-      ...asked,
+      ...filterMetadata,
       blockCount: this.#blockCount,
       keyCount: this.#keyCount,
       entryCount: this.#entryCount,
@@ -288,11 +288,11 @@ export class TableWriter {
       valueUses,
     };
     const tailOffset = this.#offset;
-    const tailLength = this.#store(encodeFacts(facts), false);
-    this.#write(encodeFooter(tailOffset, tailLength, tableFormat(facts)));
+    const tailLength = this.#writeBlock(encodeTableMetadata(metadata), false);
+    this.#write(encodeFooter(tailOffset, tailLength, getTableFormat(metadata)));
     this.#flush();
-    spare = this.#buffer;
-    return { ...facts, sizeBytes: this.#offset };
+    spareBuffer = this.#buffer;
+    return { ...metadata, sizeBytes: this.#offset };
   }
 
   #startKey(keyBytes: Uint8Array, keyStart: number, keyLength: number): void {
@@ -303,9 +303,9 @@ export class TableWriter {
       let shared = 0;
       while (shared < last.length && last[shared] === keyBytes[keyStart + shared]) shared++;
       assert(shared < keyLength, "I1: keys must be added in ascending order");
-      const bound = keyBytes.slice(keyStart, keyStart + shared + 1);
+      const separator = keyBytes.slice(keyStart, keyStart + shared + 1);
       this.#endBlock();
-      this.#bound = bound;
+      this.#separator = separator;
     }
     if (this.#options.filterBitsPerKey > 0) {
       this.#addHash(hashKey(keyBytes, keyStart, keyLength));
@@ -313,11 +313,11 @@ export class TableWriter {
   }
 
   #endBlock(): void {
-    const length = this.#store(this.#block.finish(), this.#options.compress);
+    const length = this.#writeBlock(this.#block.finish(), this.#options.compress);
     const lengthLength = writeVarint(this.#lengthBytes, 0, length);
     const tag = lengthLength * 2;
-    const bound = this.#bound;
-    this.#index.add(bound, 0, bound.length, tag, 0, this.#lengthBytes, 0, lengthLength);
+    const separator = this.#separator;
+    this.#index.add(separator, 0, separator.length, tag, 0, this.#lengthBytes, 0, lengthLength);
     this.#blockCount++;
   }
 
@@ -330,8 +330,8 @@ export class TableWriter {
     this.#hashes[this.#hashCount++] = hash;
   }
 
-  #store(block: Uint8Array, compress: boolean): number {
-    const stored = encodeStored(block, this.#id, this.#offset, compress);
+  #writeBlock(block: Uint8Array, compress: boolean): number {
+    const stored = encodeStoredBlock(block, this.#id, this.#offset, compress);
     this.#write(stored);
     return stored.length;
   }

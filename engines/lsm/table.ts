@@ -20,27 +20,27 @@
 import assert from "node:assert";
 import { openCached } from "../storage/file-cache.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
-import { commonLength, compareKeys, compareRanges } from "../storage/keys.ts";
+import { compareKeys, compareRanges, countCommonPrefix } from "../storage/keys.ts";
 import { VarintReader } from "../storage/varint.ts";
 import { BlockSeeker, EntryRun, LookupResult } from "./block.ts";
 import { type Filter, openFilter } from "./filter.ts";
 import type { SharedBlocks } from "./shared-blocks.ts";
 import { releaseShared } from "./shared-memory.ts";
-import { BlockReader, readFacts, type TableFacts, tablePath } from "./table-file.ts";
-import { TableImage, type TableImageParts } from "./table-image.ts";
+import { BlockReader, getTablePath, readTableMetadata, type TableMetadata } from "./table-file.ts";
+import { TableImage, type TableImageBuffers } from "./table-image.ts";
 
 /** The cache slot of the index and filter; a block's slot is its block number. */
 const MAP_SLOT = -1;
 
 /**
  * A table is worth an image once reads have loaded this fraction of its blocks, and at least
- * `READ_BLOCKS_MIN` blocks.
+ * `HOT_BLOCKS_MIN` blocks.
  */
-const READ_SHARE = 1 / 8;
-const READ_BLOCKS_MIN = 64;
+const HOT_BLOCK_FRACTION = 1 / 8;
+const HOT_BLOCKS_MIN = 64;
 
 /** The index and the filter, which a lookup reads before any block. */
-interface TableMap {
+interface IndexAndFilter {
   readonly index: TableIndex;
   /** Undefined if the table has no filter. */
   readonly filter: Filter | undefined;
@@ -54,18 +54,18 @@ export interface TableCounters {
   getBytesRead: number;
 }
 
-export function noTableCounters(): TableCounters {
+export function createTableCounters(): TableCounters {
   return { filterChecks: 0, filterNegatives: 0, filterFalsePositives: 0, getBytesRead: 0 };
 }
 
 export class Table implements CacheOwner {
-  readonly facts: TableFacts;
+  readonly metadata: TableMetadata;
   readonly file: File;
   readonly #cache: BlockCache;
   readonly #counters: TableCounters;
   readonly #reader: BlockReader;
   readonly #blocks: (CachedItem<Uint8Array> | undefined)[] = [];
-  #map: CachedItem<TableMap> | undefined;
+  #map: CachedItem<IndexAndFilter> | undefined;
   #image: TableImage | undefined;
   /**
    * The number of blocks that reads have loaded; NaN while the table is not eligible for an image.
@@ -79,23 +79,23 @@ export class Table implements CacheOwner {
    * The number of droppable tombstones that reads have skipped in this table (compaction-plan.ts).
    */
   deletesSkipped = 0;
-  #keyCopies: Pick<TableFacts, "smallest" | "largest"> | undefined;
+  #keyCopies: Pick<TableMetadata, "smallest" | "largest"> | undefined;
 
-  constructor(file: File, facts: TableFacts, cache: BlockCache, counters: TableCounters) {
+  constructor(file: File, metadata: TableMetadata, cache: BlockCache, counters: TableCounters) {
     this.file = file;
-    this.facts = facts;
+    this.metadata = metadata;
     this.#cache = cache;
     this.#counters = counters;
-    this.#reader = new BlockReader(file, facts.id);
-    this.#blocks = new Array(facts.blockCount).fill(undefined);
+    this.#reader = new BlockReader(file, metadata.id);
+    this.#blocks = new Array(metadata.blockCount).fill(undefined);
   }
 
   /** Opens a table for a background job, which reads it once without caching. */
   static openForJob(fileSystem: FileSystem, dir: string, id: number): Table {
-    const file = openCached(fileSystem, tablePath(dir, id), "read");
+    const file = openCached(fileSystem, getTablePath(dir, id), "read");
     try {
-      const counters = noTableCounters();
-      return new Table(file, readFacts(file, id), new BlockCache(0), counters);
+      const counters = createTableCounters();
+      return new Table(file, readTableMetadata(file, id), new BlockCache(0), counters);
     } catch (error) {
       file.closeSync();
       throw error;
@@ -103,22 +103,22 @@ export class Table implements CacheOwner {
   }
 
   /** Copies of the key bounds, for a policy that might modify them. Cached, as copying is slow. */
-  get keyCopies(): Pick<TableFacts, "smallest" | "largest"> {
+  get keyCopies(): Pick<TableMetadata, "smallest" | "largest"> {
     this.#keyCopies ??= {
-      smallest: new Uint8Array(this.facts.smallest),
-      largest: new Uint8Array(this.facts.largest),
+      smallest: new Uint8Array(this.metadata.smallest),
+      largest: new Uint8Array(this.metadata.largest),
     };
     return this.#keyCopies;
   }
 
   covers(key: Uint8Array): boolean {
-    const { smallest, largest } = this.facts;
+    const { smallest, largest } = this.metadata;
     return compareKeys(smallest, key) <= 0 && compareKeys(key, largest) <= 0;
   }
 
   /** Looks up a key. If it is found, `seeker` holds the block and the position of the value. */
   get(key: Uint8Array, hash: number, sequence: number, seeker: TableSeeker): LookupResult {
-    const { baseSequence } = this.facts;
+    const { baseSequence } = this.metadata;
     // Entries older than every snapshot have a relative sequence number of 0, and are always
     // visible.
     const ageMax = Math.max(0, sequence - baseSequence + 1);
@@ -127,19 +127,19 @@ export class Table implements CacheOwner {
       this.#cache.hits++;
       const found = image.find(key, hash, seeker.inBlock);
       seeker.block = image.bytes;
-      if (found === LookupResult.nothing || seeker.inBlock.age <= ageMax) return found;
+      if (found === LookupResult.notFound || seeker.inBlock.age <= ageMax) return found;
     }
     const { index, filter } = this.map();
     if (filter !== undefined) {
       this.#counters.filterChecks++;
       if (!filter.mayContain(hash)) {
         this.#counters.filterNegatives++;
-        return LookupResult.nothing;
+        return LookupResult.notFound;
       }
     }
-    const block = this.#block(index, index.blockOf(key));
+    const block = this.#getBlock(index, index.findBlock(key));
     const found = seeker.inBlock.seekPoint(block, key, ageMax);
-    if (found === LookupResult.nothing) {
+    if (found === LookupResult.notFound) {
       if (filter !== undefined) this.#counters.filterFalsePositives++;
       return found;
     }
@@ -147,22 +147,22 @@ export class Table implements CacheOwner {
     return found;
   }
 
-  map(): TableMap {
+  map(): IndexAndFilter {
     const cached = this.#map;
     if (cached !== undefined) {
       cached.wasUsed = true;
       return cached.content;
     }
-    const { facts } = this;
-    const indexBlock = this.#reader.read(facts.indexOffset, facts.indexLength);
-    const index = new TableIndex(indexBlock, facts.smallest, facts.largest);
+    const { metadata } = this;
+    const indexBlock = this.#reader.read(metadata.indexOffset, metadata.indexLength);
+    const index = new TableIndex(indexBlock, metadata.smallest, metadata.largest);
     const filterBytes =
-      facts.filterLength === 0
+      metadata.filterLength === 0
         ? new Uint8Array(0)
-        : this.#reader.read(facts.filterOffset, facts.filterLength);
-    this.#counters.getBytesRead += facts.indexLength + facts.filterLength;
-    const map = { index, filter: openFilter(facts, filterBytes) };
-    const sizeBytes = index.memoryBytes + filterBytes.length + 8 * facts.blockCount;
+        : this.#reader.read(metadata.filterOffset, metadata.filterLength);
+    this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
+    const map = { index, filter: openFilter(metadata, filterBytes) };
+    const sizeBytes = index.memoryBytes + filterBytes.length + 8 * metadata.blockCount;
     this.#map = new CachedItem(map, this, MAP_SLOT, sizeBytes);
     this.#cache.add(this.#map);
     return map;
@@ -176,8 +176,8 @@ export class Table implements CacheOwner {
   }
 
   /** Whether reads have loaded so much of the table that it should get an in-memory image. */
-  get isWanted(): boolean {
-    const blocksMin = Math.max(READ_BLOCKS_MIN, READ_SHARE * this.facts.blockCount);
+  get isHot(): boolean {
+    const blocksMin = Math.max(HOT_BLOCKS_MIN, HOT_BLOCK_FRACTION * this.metadata.blockCount);
     return this.#blocksRead >= blocksMin;
   }
 
@@ -186,21 +186,21 @@ export class Table implements CacheOwner {
   }
 
   /** Replaces the cached blocks with an image. */
-  takeImage(parts: TableImageParts): void {
-    this.refuseImage();
+  installImage(parts: TableImageBuffers): void {
+    this.disableImageRequests();
     this.#forgetBlocks();
     this.#image = new TableImage(parts);
   }
 
   /** Requests an image on behalf of another thread. */
-  wantImage(): void {
+  requestImage(): void {
     if (Number.isNaN(this.#blocksRead)) return;
     this.#blocksRead = Number.POSITIVE_INFINITY;
-    this.#cache.onWanted(this);
+    this.#cache.onHotTable(this);
   }
 
   /** Marks the table as not eligible for an image, so that no further image is requested. */
-  refuseImage(): void {
+  disableImageRequests(): void {
     this.#blocksRead = Number.NaN;
   }
 
@@ -214,11 +214,11 @@ export class Table implements CacheOwner {
   }
 
   /** Returns the block if it is cached, without marking it as used; for scans. */
-  cachedBlock(number: number): Uint8Array | undefined {
+  peekCachedBlock(number: number): Uint8Array | undefined {
     if (this.#image !== undefined) return this.#image.block(number);
     const cached = this.#blocks[number]?.content;
     if (cached !== undefined || this.#cache.shared === undefined) return cached;
-    const copy = this.#cache.shared.find(this.facts.id, number);
+    const copy = this.#cache.shared.find(this.metadata.id, number);
     return copy === undefined ? undefined : new Uint8Array(copy);
   }
 
@@ -250,21 +250,21 @@ export class Table implements CacheOwner {
   }
 
   /** Returns the first block of a scan, and caches it as a get would. */
-  firstBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
-    const found = this.#usedBlock(number) ?? this.#load(this.map().index, number, onRead);
+  readFirstScanBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
+    const found = this.#getCachedBlock(number) ?? this.#load(this.map().index, number, onRead);
     // A block returned by the shared cache is valid only until the next call.
     return this.#cache.shared === undefined ? found : new Uint8Array(found);
   }
 
-  #block(index: TableIndex, number: number): Uint8Array {
-    return this.#usedBlock(number) ?? this.#load(index, number, this.#onRead);
+  #getBlock(index: TableIndex, number: number): Uint8Array {
+    return this.#getCachedBlock(number) ?? this.#load(index, number, this.#onRead);
   }
 
   readonly #onRead = (bytes: number): void => {
     this.#counters.getBytesRead += bytes;
   };
 
-  #usedBlock(number: number): Uint8Array | undefined {
+  #getCachedBlock(number: number): Uint8Array | undefined {
     if (this.#image !== undefined) {
       this.#cache.hits++;
       return this.#image.block(number);
@@ -275,7 +275,7 @@ export class Table implements CacheOwner {
       this.#cache.hits++;
       return cached.content;
     }
-    const copy = this.#cache.shared?.find(this.facts.id, number);
+    const copy = this.#cache.shared?.find(this.metadata.id, number);
     if (copy !== undefined) this.#cache.hits++;
     return copy;
   }
@@ -287,7 +287,7 @@ export class Table implements CacheOwner {
     const storedLength = index.offsets[number + 1]! - offset;
     const block = this.#reader.read(offset, storedLength);
     onRead(storedLength);
-    if (shared?.add(this.facts.id, number, block) === true) return block;
+    if (shared?.add(this.metadata.id, number, block) === true) return block;
     const item = new CachedItem(block, this, number, block.length);
     this.#cache.add(item);
     this.#blocks[number] = item;
@@ -301,9 +301,9 @@ export class Table implements CacheOwner {
 
   /** Counts a block that a read needed and did not find in the cache. */
   countRead(): void {
-    const wasWanted = this.isWanted;
+    const wasHot = this.isHot;
     this.#blocksRead++;
-    if (this.isWanted && !wasWanted) this.#cache.onWanted(this);
+    if (this.isHot && !wasHot) this.#cache.onHotTable(this);
   }
 }
 
@@ -330,7 +330,7 @@ export class TableIndex {
   /** The file offset of each block, followed by the end offset of the last block. */
   readonly offsets: Float64Array;
   readonly #commonLength: number;
-  readonly #words: Uint32Array;
+  readonly #abbreviatedKeys: Uint32Array;
   readonly #bounds: Uint8Array;
   readonly #boundEnds: Uint32Array;
 
@@ -342,46 +342,52 @@ export class TableIndex {
     this.offsets = new Float64Array(count + 1);
     this.#boundEnds = run.keyEnds.slice(0, count);
     this.#bounds = run.keys.slice(0, this.#boundEnds[count - 1]);
-    this.#words = new Uint32Array(count);
+    this.#abbreviatedKeys = new Uint32Array(count);
     const lengthMax = Math.min(smallest.length, largest.length);
-    this.#commonLength = commonLength(smallest, 0, largest, 0, lengthMax);
+    this.#commonLength = countCommonPrefix(smallest, 0, largest, 0, lengthMax);
     const value = new VarintReader(run.values, 0);
     for (let i = 0; i < count; i++) {
       value.at = run.valueStarts[i]!;
       this.offsets[i + 1] = this.offsets[i]! + value.next();
-      this.#words[i] = wordOf(run.keys, run.keyStart(i), run.keyLength(i), this.#commonLength);
+      this.#abbreviatedKeys[i] = abbreviateKey(
+        run.keys,
+        run.keyStart(i),
+        run.keyLength(i),
+        this.#commonLength,
+      );
     }
   }
 
   get blockCount(): number {
-    return this.#words.length;
+    return this.#abbreviatedKeys.length;
   }
 
   get memoryBytes(): number {
     return (
       this.offsets.byteLength +
-      this.#words.byteLength +
+      this.#abbreviatedKeys.byteLength +
       this.#bounds.byteLength +
       this.#boundEnds.byteLength
     );
   }
 
   /** Returns the only block that can hold the key, which is within the table's range. */
-  blockOf(key: Uint8Array): number {
-    const word = wordOf(key, 0, key.length, this.#commonLength);
+  findBlock(key: Uint8Array): number {
+    const abbreviated = abbreviateKey(key, 0, key.length, this.#commonLength);
     let low = 0;
-    let high = this.#words.length - 1;
+    let high = this.#abbreviatedKeys.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      const bound = this.#words[middle]!;
-      if (bound < word || (bound === word && this.#boundIsAtOrBefore(middle, key))) low = middle;
+      const bound = this.#abbreviatedKeys[middle]!;
+      if (bound < abbreviated || (bound === abbreviated && this.#isBoundAtOrBefore(middle, key)))
+        low = middle;
       else high = middle - 1;
     }
-    assert(low < this.#words.length, "a table must have at least one block");
+    assert(low < this.#abbreviatedKeys.length, "a table must have at least one block");
     return low;
   }
 
-  #boundIsAtOrBefore(i: number, key: Uint8Array): boolean {
+  #isBoundAtOrBefore(i: number, key: Uint8Array): boolean {
     const start = i === 0 ? 0 : this.#boundEnds[i - 1]!;
     const length = this.#boundEnds[i]! - start;
     return compareRanges(this.#bounds, start, length, key, 0, key.length) <= 0;
@@ -389,10 +395,11 @@ export class TableIndex {
 }
 
 /** Returns the four key bytes starting at `from` as a big-endian number, padded with zeros. */
-function wordOf(bytes: Uint8Array, start: number, length: number, from: number): number {
-  let word = 0;
-  for (let i = from; i < from + 4; i++) word = (word << 8) | (i < length ? bytes[start + i]! : 0);
-  return word >>> 0;
+function abbreviateKey(bytes: Uint8Array, start: number, length: number, from: number): number {
+  let abbreviated = 0;
+  for (let i = from; i < from + 4; i++)
+    abbreviated = (abbreviated << 8) | (i < length ? bytes[start + i]! : 0);
+  return abbreviated >>> 0;
 }
 
 /** The memory overhead of a cached item: its object and its entry in the ring. */
@@ -413,7 +420,7 @@ export class CachedItem<T> {
   /** The reference bit: set by each use of the item, and cleared by the clock hand. */
   wasUsed = false;
   /** The index in the cache's ring; -1 when the item is not cached. */
-  place = -1;
+  ringIndex = -1;
 
   constructor(content: T, owner: CacheOwner, slot: number, contentBytes: number) {
     this.content = content;
@@ -432,14 +439,14 @@ export class BlockCache {
   #capacityBytes: number;
   readonly #ring: (CachedItem<unknown> | undefined)[] = [];
   readonly #free: number[] = [];
-  #hand = 0;
+  #clockHand = 0;
   #usedBytes = 0;
   hits = 0;
   misses = 0;
   /** If other threads also read the store, blocks are kept in this shared cache instead. */
   shared: SharedBlocks | undefined;
   /** Called when a table has been read enough to be worth an in-memory image. */
-  onWanted: (table: Table) => void = () => {};
+  onHotTable: (table: Table) => void = () => {};
 
   constructor(capacityBytes: number) {
     this.#capacityBytes = capacityBytes;
@@ -464,25 +471,25 @@ export class BlockCache {
     while (this.#usedBytes + item.chargeBytes > this.#capacityBytes && this.#usedBytes > 0) {
       this.#evictOne();
     }
-    item.place = this.#free.pop() ?? this.#ring.length;
-    this.#ring[item.place] = item;
+    item.ringIndex = this.#free.pop() ?? this.#ring.length;
+    this.#ring[item.ringIndex] = item;
     this.#usedBytes += item.chargeBytes;
   }
 
   /** Removes an item at the request of its owner, without calling `evict`. */
   remove(item: CachedItem<unknown>): void {
-    assert(this.#ring[item.place] === item, "I4: an item to remove must be in the ring");
-    this.#ring[item.place] = undefined;
-    this.#free.push(item.place);
-    item.place = -1;
+    assert(this.#ring[item.ringIndex] === item, "I4: an item to remove must be in the ring");
+    this.#ring[item.ringIndex] = undefined;
+    this.#free.push(item.ringIndex);
+    item.ringIndex = -1;
     this.#usedBytes -= item.chargeBytes;
     assert(this.#usedBytes >= 0, "I3: the used bytes of the cache must not be negative");
   }
 
   #evictOne(): void {
     for (;;) {
-      if (this.#hand >= this.#ring.length) this.#hand = 0;
-      const item = this.#ring[this.#hand++];
+      if (this.#clockHand >= this.#ring.length) this.#clockHand = 0;
+      const item = this.#ring[this.#clockHand++];
       if (item === undefined) continue;
       if (item.wasUsed) {
         item.wasUsed = false;

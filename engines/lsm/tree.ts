@@ -28,25 +28,31 @@ import { type ManifestEntry, writeManifest } from "../storage/manifest.ts";
 import { ReadPool } from "../storage/record.ts";
 import type { OwnedEngine } from "../threads/owner.ts";
 import { LookupResult, RunPool } from "./block.ts";
-import { CacheBudget, imagesBytesOf } from "./cache-budget.ts";
+import { CacheBudget, sumImageBytes } from "./cache-budget.ts";
 import { LogImage, Memtable } from "./memtable.ts";
-import type { TreeNews } from "./reader.ts";
-import { LSM_IDENTITY, logName, type RecoveredStore, recoverStore } from "./recovery.ts";
+import type { TreeUpdate } from "./reader.ts";
+import { formatLogName, LSM_IDENTITY, type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
-import { BlockCache, noTableCounters, Table, type TableCounters, TableSeeker } from "./table.ts";
-import { type TableFacts, tableName, tablePath } from "./table-file.ts";
-import { partsBytes, type TableImageParts } from "./table-image.ts";
-import { valueFileName, valueFilePath } from "./value-file.ts";
+import {
+  BlockCache,
+  createTableCounters,
+  Table,
+  type TableCounters,
+  TableSeeker,
+} from "./table.ts";
+import { formatTableName, getTablePath, type TableMetadata } from "./table-file.ts";
+import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
+import { formatValueFileName, getValueFilePath } from "./value-file.ts";
 import { ValueFiles } from "./value-reader.ts";
-import { type Placed, TreeVersion } from "./version.ts";
+import { type LeveledTable, TreeVersion } from "./version.ts";
 
 /** The fill fraction of the memtable at which the worker thread for the first flush is started. */
-const NEARLY_FULL = 0.75;
+const NEARLY_FULL_FRACTION = 0.75;
 
 export class Tree {
   readonly cache: BlockCache;
   readonly #budget: CacheBudget;
-  readonly counters = noTableCounters();
+  readonly counters = createTableCounters();
   readonly writer: LogWriter;
   readonly files: TreeFiles;
   readonly runs = new RunPool();
@@ -63,7 +69,7 @@ export class Tree {
   /** The sequence number of the last write. */
   sequence: number;
   /** Sends updates to the reader threads; undefined until the tree is shared. */
-  #tell: ((news: TreeNews) => void) | undefined;
+  #sendUpdate: ((update: TreeUpdate) => void) | undefined;
   #atomically: OwnedEngine["atomically"] = (change) => change();
 
   /** Throws EngineError if the store is corrupt, and leaves no file open in that case. */
@@ -82,17 +88,17 @@ export class Tree {
     });
     const found = recoverStore(options, settings.memtableBytes);
     this.sequence = found.sequence;
-    this.recovery = found.facts;
+    this.recovery = found.metadata;
     this.files = new TreeFiles(options, this.writer, this.cache, this.counters, found.lastId);
     try {
-      const placed = found.tables.map(({ file, facts, level }) => ({
+      const placed = found.tables.map(({ file, metadata, level }) => ({
         level,
-        table: this.files.adoptTable(file, facts),
+        table: this.files.adoptTable(file, metadata),
       }));
       this.#version = TreeVersion.empty((table) => this.files.removeTable(table))
-        .edited(new Set(), placed)
+        .applyEdit(new Set(), placed)
         .hold();
-      this.#active = this.#start(found);
+      this.#active = this.#openActiveMemtable(found);
     } catch (error) {
       for (const { memtable } of found.memtables) memtable.log.file.closeSync();
       for (const { file } of found.tables) file.closeSync();
@@ -115,57 +121,57 @@ export class Tree {
   }
 
   /** Lets other threads read the tree (reader.ts). */
-  share({ tell, atomically }: Pick<OwnedEngine, "tell" | "atomically">): void {
-    this.#tell = tell;
+  share({ publish: sendUpdate, atomically }: Pick<OwnedEngine, "publish" | "atomically">): void {
+    this.#sendUpdate = sendUpdate;
     this.#atomically = atomically;
-    for (const memtable of [...this.#sealed, this.#active]) memtable.share(this.#tellMemtables);
+    for (const memtable of [...this.#sealed, this.#active]) memtable.share(this.#notifyReaders);
   }
 
   /** Requests an in-memory image of a table that another thread reads heavily. */
-  wantImage(id: number): void {
-    const table = this.#version.tables().find(({ facts }) => facts.id === id);
-    table?.wantImage();
+  requestImage(id: number): void {
+    const table = this.#version.tables().find(({ metadata }) => metadata.id === id);
+    table?.requestImage();
   }
 
   /** Divides the cache budget among the given number of threads. */
   divideCache(threads: number): void {
     this.#seeker.forget();
     this.#budget.divide(this.#version.tables(), threads);
-    this.#tellMemtables();
+    this.#notifyReaders();
   }
 
   /** Sends the complete current state of the tree. */
-  describe(tell: (news: TreeNews) => void): void {
+  sendState(sendUpdate: (update: TreeUpdate) => void): void {
     const memtables = [...this.#sealed, this.#active].reverse().map(({ image, slots }) => {
       return { memory: image.buffer.bytes.buffer as SharedArrayBuffer, slots };
     });
-    const levels = this.#version.levels.map((tables) => tables.map(({ facts }) => facts));
-    const images = new Map<number, TableImageParts>();
-    for (const { facts, image } of this.#version.tables()) {
-      if (image !== undefined) images.set(facts.id, image.parts);
+    const levels = this.#version.levels.map((tables) => tables.map(({ metadata }) => metadata));
+    const images = new Map<number, TableImageBuffers>();
+    for (const { metadata, image } of this.#version.tables()) {
+      if (image !== undefined) images.set(metadata.id, image.parts);
     }
     const { capacityBytes, shared } = this.cache;
-    tell({ memtables, levels, images, cacheBytes: capacityBytes, blocks: shared?.memory });
+    sendUpdate({ memtables, levels, images, cacheBytes: capacityBytes, blocks: shared?.memory });
   }
 
-  readonly #tellMemtables = (): void => {
-    if (this.#tell !== undefined) this.describe(this.#tell);
+  readonly #notifyReaders = (): void => {
+    if (this.#sendUpdate !== undefined) this.sendState(this.#sendUpdate);
   };
 
   /** The cache memory in use, including table images and the cache shared between threads. */
   get cachedBytes(): number {
     const { usedBytes, shared } = this.cache;
-    return usedBytes + imagesBytesOf(this.#version.tables()) + (shared?.sizeBytes ?? 0);
+    return usedBytes + sumImageBytes(this.#version.tables()) + (shared?.sizeBytes ?? 0);
   }
 
   /** Returns a copy of the newest value up to `sequence`, or undefined if there is none. */
   get(key: Uint8Array, hash: number, sequence: number): Uint8Array | undefined {
-    const offset = this.#active.findAsOf(hash, key, sequence);
-    if (offset !== 0) return this.#imageValue(this.#active.image, offset);
+    const offset = this.#active.findAtSequence(hash, key, sequence);
+    if (offset !== 0) return this.#readMemtableValue(this.#active.image, offset);
     for (let i = this.#sealed.length - 1; i >= 0; i--) {
       const memtable = this.#sealed[i]!;
-      const older = memtable.findAsOf(hash, key, sequence);
-      if (older !== 0) return this.#imageValue(memtable.image, older);
+      const older = memtable.findAtSequence(hash, key, sequence);
+      if (older !== 0) return this.#readMemtableValue(memtable.image, older);
     }
     const { levels } = this.#version;
     const level0 = levels[0]!;
@@ -173,40 +179,40 @@ export class Tree {
       const table = level0[i]!;
       if (!table.covers(key)) continue;
       const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.nothing) return this.#tableValue(found, key);
+      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
     }
     for (let level = 1; level < levels.length; level++) {
       if (levels[level]!.length === 0) continue;
-      const table = this.#version.tableOf(level, key);
+      const table = this.#version.findTable(level, key);
       if (table === undefined) continue;
       const found = table.get(key, hash, sequence, this.#seeker);
-      if (found !== LookupResult.nothing) return this.#tableValue(found, key);
+      if (found !== LookupResult.notFound) return this.#readTableValue(found, key);
     }
     return undefined;
   }
 
   /** Returns whether the memtable has space for `length` bytes of records plus a sync mark. */
-  hasRoom(length: number): boolean {
+  hasCapacity(length: number): boolean {
     return this.writer.endOffset + length + 64 <= this.#active.image.capacityBytes;
   }
 
   /** Whether a flush is close enough that the worker thread should start loading its modules. */
   get isNearlyFull(): boolean {
-    return this.writer.endOffset > NEARLY_FULL * this.#active.image.capacityBytes;
+    return this.writer.endOffset > NEARLY_FULL_FRACTION * this.#active.image.capacityBytes;
   }
 
   /** Seals the memtable, and starts a new one with space for at least `length` bytes. */
-  roll(length: number): void {
+  rotateMemtable(length: number): void {
     this.writer.seal();
     const { endOffset } = this.writer;
     const sizeBytes = Math.max(this.#settings.memtableBytes, length + LOG_HEADER_BYTES + 64);
-    const next = this.files.newMemtable(sizeBytes);
+    const next = this.files.createMemtable(sizeBytes);
     const full = this.#active;
     full.seal(endOffset);
     // An empty memtable, replaced because it was too small for one record, needs no flush.
     const sealed = full.isEmpty ? this.#sealed : [...this.#sealed, full];
     try {
-      this.files.list(this.#version, sealed, next);
+      this.files.writeManifest(this.#version, sealed, next);
     } catch (error) {
       full.seal(0);
       this.files.discardLog(next, error);
@@ -215,45 +221,45 @@ export class Tree {
     if (full.isEmpty) this.files.removeLog(full);
     this.#sealed = sealed;
     this.#active = next;
-    if (this.#tell !== undefined) next.share(this.#tellMemtables);
-    this.#tellMemtables();
-    this.#enter(next);
+    if (this.#sendUpdate !== undefined) next.share(this.#notifyReaders);
+    this.#notifyReaders();
+    this.#switchLog(next);
   }
 
   /** Adds the table of a flushed memtable to level 0. If it throws, the tree is unchanged. */
-  installFlush(memtable: Memtable, facts: TableFacts): void {
+  installFlush(memtable: Memtable, metadata: TableMetadata): void {
     assert(this.#sealed[0] === memtable, "I1: memtables must be flushed oldest first");
-    const table = this.files.openTable(facts);
+    const table = this.files.openTable(metadata);
     table.deletesSkipped = memtable.deletesSkipped;
-    const version = this.#version.edited(new Set(), [{ level: 0, table }]);
+    const version = this.#version.applyEdit(new Set(), [{ level: 0, table }]);
     const sealed = this.#sealed.slice(1);
     this.#install(version, sealed, [table]);
     this.#sealed = sealed;
-    this.#tellMemtables();
+    this.#notifyReaders();
     this.files.removeLog(memtable);
     // Reuse the memory only if no cursor or other thread can still read it.
-    if (this.openScans === 0 && this.#tell === undefined) this.files.recycle(memtable);
+    if (this.openScans === 0 && this.#sendUpdate === undefined) this.files.recycle(memtable);
   }
 
   /** Whether the images of all tables (table-image.ts) fit in the cache budget. */
-  get fitsUnpacked(): boolean {
+  get canFitAllImages(): boolean {
     return this.#budget.fits(this.#version.tables());
   }
 
   /** Makes all threads read the table from its image, if the image still fits in the budget. */
-  takeImage(table: Table, parts: TableImageParts): void {
+  installImage(table: Table, parts: TableImageBuffers): void {
     const tables = this.#version.tables();
     if (table.isObsolete || !this.#budget.fits(tables)) return;
     // The image may be larger than estimated.
-    if (this.#budget.hasRoom(tables, partsBytes(parts))) table.takeImage(parts);
-    else table.refuseImage();
+    if (this.#budget.canAddImage(tables, sumImageBufferBytes(parts))) table.installImage(parts);
+    else table.disableImageRequests();
     this.#budget.divide(tables);
-    this.#tellMemtables();
+    this.#notifyReaders();
   }
 
   /** Replaces the `removed` tables with the `added` tables. If it throws, the tree is unchanged. */
-  installTables(removed: readonly Table[], added: readonly Placed[]): void {
-    const version = this.#version.edited(new Set(removed), added);
+  installTables(removed: readonly Table[], added: readonly LeveledTable[]): void {
+    const version = this.#version.applyEdit(new Set(removed), added);
     const kept = new Set(added.map(({ table }) => table));
     const obsolete = removed.filter((table) => !kept.has(table));
     this.#install(version, this.#sealed, [...kept], () => {
@@ -269,10 +275,12 @@ export class Tree {
    * Closes every file. If the store is healthy, first records all file lengths in the manifest, so
    * that the next open can verify them.
    */
-  close(isSound: boolean): void {
+  close(isHealthy: boolean): void {
     try {
-      if (isSound)
-        ignoreIoErrors(() => this.files.list(this.#version, this.#sealed, this.#active, true));
+      if (isHealthy)
+        ignoreIoErrors(() =>
+          this.files.writeManifest(this.#version, this.#sealed, this.#active, true),
+        );
     } finally {
       for (const { log } of [...this.#sealed, this.#active]) log.file.closeSync();
       this.files.closeTables();
@@ -282,7 +290,7 @@ export class Tree {
   /** The size of all files of the store on disk, in bytes. */
   get diskBytes(): number {
     let bytes = this.writer.endOffset;
-    for (const { facts } of this.#version.tables()) bytes += facts.sizeBytes;
+    for (const { metadata } of this.#version.tables()) bytes += metadata.sizeBytes;
     for (const { fileBytes } of this.#version.valueFiles.values()) bytes += fileBytes;
     for (const { sealedBytes } of this.#sealed) bytes += sealedBytes;
     return bytes;
@@ -292,12 +300,12 @@ export class Tree {
    * Resumes the last log if it is less than half full and has the same durability level; otherwise
    * starts a new log.
    */
-  #start({ memtables, lastDurability }: RecoveredStore): Memtable {
+  #openActiveMemtable({ memtables, lastDurability }: RecoveredStore): Memtable {
     const { memtableBytes } = this.#settings;
     const last = memtables.at(-1);
-    const isRoomy = last !== undefined && last.endOffset * 2 < memtableBytes;
+    const hasFreeSpace = last !== undefined && last.endOffset * 2 < memtableBytes;
     const empty: Memtable[] = [];
-    const continues = isRoomy && lastDurability === this.#options.durability;
+    const continues = hasFreeSpace && lastDurability === this.#options.durability;
     for (const { memtable, endOffset } of memtables) {
       if (continues && memtable === last.memtable) continue;
       if (memtable.isEmpty) {
@@ -310,19 +318,19 @@ export class Tree {
     if (continues) {
       const { log, image } = last.memtable;
       this.writer.switchTo(log.id, log.file, last.endOffset, image.buffer);
-      this.files.list(this.#version, this.#sealed, last.memtable);
+      this.files.writeManifest(this.#version, this.#sealed, last.memtable);
       for (const memtable of empty) this.files.removeLog(memtable);
       return last.memtable;
     }
-    const active = this.files.newMemtable(memtableBytes);
+    const active = this.files.createMemtable(memtableBytes);
     try {
-      this.files.list(this.#version, this.#sealed, active);
+      this.files.writeManifest(this.#version, this.#sealed, active);
     } catch (error) {
       this.files.discardLog(active, error);
       throw error;
     }
     for (const memtable of empty) this.files.removeLog(memtable);
-    this.#enter(active);
+    this.#switchLog(active);
     return active;
   }
 
@@ -333,10 +341,10 @@ export class Tree {
     onListed: () => void = () => {},
   ): void {
     try {
-      this.files.list(version, sealed, this.#active);
+      this.files.writeManifest(version, sealed, this.#active);
     } catch (error) {
       // The manifest may or may not list the new tables, so close them but keep their files.
-      for (const table of fresh) if (table.references === 0) this.files.giveUpTable(table);
+      for (const table of fresh) if (table.references === 0) this.files.closeTable(table);
       throw error;
     }
     onListed();
@@ -345,20 +353,20 @@ export class Tree {
     this.#seeker.forget();
     this.#budget.divide(version.tables());
     // After a flush, `installFlush` sends the update once it has also removed the memtable.
-    if (sealed === this.#sealed) this.#tellMemtables();
+    if (sealed === this.#sealed) this.#notifyReaders();
     before.release();
   }
 
-  #enter({ log, image }: Memtable): void {
+  #switchLog({ log, image }: Memtable): void {
     this.writer.switchTo(log.id, log.file, LOG_HEADER_BYTES, image.buffer);
   }
 
-  #imageValue(image: LogImage, offset: number): Uint8Array | undefined {
+  #readMemtableValue(image: LogImage, offset: number): Uint8Array | undefined {
     if (!image.isPut(offset)) return undefined;
     return this.#pool.copy(image.buffer.bytes, image.valueStart(offset), image.valueLength(offset));
   }
 
-  #tableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
+  #readTableValue(found: LookupResult, key: Uint8Array): Uint8Array | undefined {
     if (found === LookupResult.tombstone) return undefined;
     const { block, inBlock } = this.#seeker;
     if (found === LookupResult.pointer) {
@@ -404,7 +412,7 @@ class TreeFiles {
     this.#counters = counters;
     this.#lastId = lastId;
     const { fileSystem, dir } = options;
-    const open = (id: number): File => openCached(fileSystem, valueFilePath(dir, id), "read");
+    const open = (id: number): File => openCached(fileSystem, getValueFilePath(dir, id), "read");
     this.values = new ValueFiles(open, (bytes) => {
       counters.getBytesRead += bytes;
     });
@@ -415,11 +423,11 @@ class TreeFiles {
     return ++this.#lastId;
   }
 
-  openTable(facts: TableFacts): Table {
+  openTable(metadata: TableMetadata): Table {
     const { fileSystem, dir } = this.#options;
-    const file = openCached(fileSystem, tablePath(dir, facts.id), "read");
+    const file = openCached(fileSystem, getTablePath(dir, metadata.id), "read");
     try {
-      return this.adoptTable(file, facts);
+      return this.adoptTable(file, metadata);
     } catch (error) {
       file.closeSync();
       throw error;
@@ -427,31 +435,31 @@ class TreeFiles {
   }
 
   /** Opens all tables, or throws and leaves none open. */
-  openTables(list: readonly TableFacts[]): Table[] {
+  openTables(list: readonly TableMetadata[]): Table[] {
     const opened: Table[] = [];
     try {
-      for (const facts of list) opened.push(this.openTable(facts));
+      for (const metadata of list) opened.push(this.openTable(metadata));
     } catch (error) {
-      for (const table of opened) this.giveUpTable(table);
+      for (const table of opened) this.closeTable(table);
       throw error;
     }
     return opened;
   }
 
   /** Wraps an open file in a `Table`, and opens the value files that it points to. */
-  adoptTable(file: File, facts: TableFacts): Table {
-    this.values.hold(facts.valueUses);
-    const table = new Table(file, facts, this.#cache, this.#counters);
+  adoptTable(file: File, metadata: TableMetadata): Table {
+    this.values.hold(metadata.valueUses);
+    const table = new Table(file, metadata, this.#cache, this.#counters);
     this.#tables.add(table);
     return table;
   }
 
   /** Closes a table that was not added to the store. */
-  giveUpTable(table: Table): void {
+  closeTable(table: Table): void {
     this.#tables.delete(table);
     table.dropImage();
     table.file.closeSync();
-    this.values.release(table.facts.valueUses);
+    this.values.release(table.metadata.valueUses);
   }
 
   /** Closes every table, even if it is in use; another process may open the store from now on. */
@@ -459,7 +467,7 @@ class TreeFiles {
     this.#isClosed = true;
     const listed = [...this.#tables].filter(({ isObsolete }) => !isObsolete);
     for (const table of this.#tables) if (table.isObsolete) this.#dropTable(table);
-    for (const table of listed) this.giveUpTable(table);
+    for (const table of listed) this.closeTable(table);
   }
 
   /** Closes and removes a table that has no readers and is not in the manifest. */
@@ -473,7 +481,7 @@ class TreeFiles {
   #dropTable(table: Table): void {
     this.#tables.delete(table);
     this.#discard(table.file);
-    for (const file of this.values.release(table.facts.valueUses)) this.#removeFile(file);
+    for (const file of this.values.release(table.metadata.valueUses)) this.#removeFile(file);
   }
 
   /**
@@ -501,12 +509,12 @@ class TreeFiles {
     ignoreIoErrors(() => this.#options.fileSystem.removeSync(file.path));
   }
 
-  newMemtable(sizeBytes: number): Memtable {
+  createMemtable(sizeBytes: number): Memtable {
     const { fileSystem, dir, durability } = this.#options;
     const id = this.nextId();
-    const file = createLogFile(fileSystem, path.join(dir, logName(id)), id, durability);
+    const file = createLogFile(fileSystem, path.join(dir, formatLogName(id)), id, durability);
     const at = this.#spareImages.findIndex((image) => image.capacityBytes === sizeBytes);
-    const image = at < 0 ? LogImage.ofSize(sizeBytes) : this.#spareImages.splice(at, 1)[0]!;
+    const image = at < 0 ? LogImage.allocate(sizeBytes) : this.#spareImages.splice(at, 1)[0]!;
     return new Memtable({ id, file }, image);
   }
 
@@ -521,7 +529,7 @@ class TreeFiles {
     active: Memtable,
   ): { name: string; id: number; sizeBytes: number; file: File }[] {
     return [...sealed, active].map(({ log: { id, file }, sealedBytes }) => ({
-      name: logName(id),
+      name: formatLogName(id),
       id,
       sizeBytes: sealedBytes > 0 ? sealedBytes : this.#writer.endOffset,
       file: this.#options.fileSystem.openSync(file.path, "read"),
@@ -531,8 +539,8 @@ class TreeFiles {
   /** Closes a new log after a failed manifest write. Keeps its file if the manifest may list it. */
   discardLog({ log }: Memtable, error: unknown): void {
     log.file.closeSync();
-    const isUnknown = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
-    if (!isUnknown) this.#removeFile(log.file);
+    const mayBeListed = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
+    if (!mayBeListed) this.#removeFile(log.file);
   }
 
   /** Removes a log whose records are in a table, once any sync in progress has finished. */
@@ -548,7 +556,7 @@ class TreeFiles {
    * exception is ENGINE_READ_ONLY: it is then unknown which manifest is valid, and the store stops
    * accepting writes.
    */
-  list(
+  writeManifest(
     version: TreeVersion,
     sealed: readonly Memtable[],
     active: Memtable,
@@ -557,18 +565,18 @@ class TreeFiles {
     const { fileSystem, dir } = this.#options;
     const entries: ManifestEntry[] = [];
     for (const [id, { fileBytes }] of version.valueFiles) {
-      entries.push({ name: valueFileName(id), sizeBytes: fileBytes });
+      entries.push({ name: formatValueFileName(id), sizeBytes: fileBytes });
     }
     for (const [level, tables] of version.levels.entries()) {
-      for (const { facts } of tables) {
-        entries.push({ name: tableName(facts.id), sizeBytes: facts.sizeBytes, level });
+      for (const { metadata } of tables) {
+        entries.push({ name: formatTableName(metadata.id), sizeBytes: metadata.sizeBytes, level });
       }
     }
     for (const { log, sealedBytes } of sealed) {
-      entries.push({ name: logName(log.id), sizeBytes: sealedBytes });
+      entries.push({ name: formatLogName(log.id), sizeBytes: sealedBytes });
     }
     const sizeBytes = isClosed ? this.#writer.endOffset : undefined;
-    entries.push({ name: logName(active.log.id), sizeBytes });
+    entries.push({ name: formatLogName(active.log.id), sizeBytes });
     const open = entries.filter((entry) => entry.sizeBytes === undefined);
     assert(
       open.every((entry) => entry === entries.at(-1)),

@@ -8,7 +8,7 @@ import type { JobSteps, UnpackJob } from "./job.ts";
 import { Table } from "./table.ts";
 import { ImageBuilder } from "./table-image.ts";
 
-const AHEAD_BYTES = 512 * 1024;
+const READ_AHEAD_BYTES = 512 * 1024;
 
 export function* unpackTable({ dir, tableId }: UnpackJob, fileSystem: FileSystem): JobSteps {
   const table = Table.openForJob(fileSystem, dir, tableId);
@@ -16,13 +16,13 @@ export function* unpackTable({ dir, tableId }: UnpackJob, fileSystem: FileSystem
   const feeder = new TableFeeder([table], {
     reverse: false,
     start: undefined,
-    aheadBytesMax: AHEAD_BYTES,
+    aheadBytesMax: READ_AHEAD_BYTES,
     onRead: (bytes) => {
       bytesRead += bytes;
     },
   });
   try {
-    const image = new ImageBuilder(table.facts);
+    const image = new ImageBuilder(table.metadata);
     for (const run = new EntryRun(); feeder.fill(run); ) {
       image.add(run);
       yield run.values.length;

@@ -27,9 +27,9 @@ import { corruption, ioError } from "../errors.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import { LOG_HEADER_BYTES, writeLogHeader } from "../storage/log-file.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
   keyLengthAt,
-  newRecordBuffer,
   type RecordBuffer,
   RecordKind,
   recordBytes,
@@ -47,12 +47,12 @@ export interface ValueUse {
   readonly liveBytes: number;
 }
 
-export function valueFileName(id: number): string {
+export function formatValueFileName(id: number): string {
   return `${String(id).padStart(6, "0")}.val`;
 }
 
-export function valueFilePath(dir: string, id: number): string {
-  return `${dir}/${valueFileName(id)}`;
+export function getValueFilePath(dir: string, id: number): string {
+  return `${dir}/${formatValueFileName(id)}`;
 }
 
 /** A pointer decoded from a verified block. Instances are reused, so reads allocate nothing. */
@@ -64,9 +64,9 @@ export class ValuePointer {
 
   decode(bytes: Uint8Array, at: number): void {
     this.#at = at;
-    this.fileId = this.#next(bytes);
-    this.offset = this.#next(bytes);
-    this.valueLength = this.#next(bytes);
+    this.fileId = this.#readVarint(bytes);
+    this.offset = this.#readVarint(bytes);
+    this.valueLength = this.#readVarint(bytes);
   }
 
   /** Returns the length of the encoded pointer. */
@@ -75,7 +75,7 @@ export class ValuePointer {
     return writeVarint(bytes, at, this.valueLength);
   }
 
-  #next(bytes: Uint8Array): number {
+  #readVarint(bytes: Uint8Array): number {
     let value = 0;
     for (let scale = 1; ; scale *= 128) {
       const byte = bytes[this.#at++]!;
@@ -91,8 +91,8 @@ const WRITE_BYTES = 256 * 1024;
  * The write buffer of the last finished file, reused by the next file to avoid zeroing and
  * garbage-collecting a new buffer.
  */
-let spare: RecordBuffer | undefined;
-const NO_BUFFER = newRecordBuffer(0);
+let spareBuffer: RecordBuffer | undefined;
+const NO_BUFFER = createRecordBuffer(0);
 
 // Writes a table's own value file, which is created for the first large value, and counts the bytes
 // that the table references in each value file, including files inherited from the compaction
@@ -120,7 +120,7 @@ export class ValueOutput {
     sizes: ReadonlyMap<number, number> = new Map(),
   ) {
     this.#fileSystem = fileSystem;
-    this.#path = valueFilePath(dir, id);
+    this.#path = getValueFilePath(dir, id);
     this.#id = id;
     this.#sizes = sizes;
   }
@@ -146,7 +146,7 @@ export class ValueOutput {
   }
 
   /** Records that the table contains the pointer at `at`. */
-  note(bytes: Uint8Array, at: number, keyLength: number): void {
+  trackPointer(bytes: Uint8Array, at: number, keyLength: number): void {
     this.#pointer.decode(bytes, at);
     const { fileId, valueLength } = this.#pointer;
     const liveBytes = this.#liveBytes.get(fileId) ?? 0;
@@ -169,7 +169,7 @@ export class ValueOutput {
   close(): void {
     this.#file?.closeSync();
     this.#file = undefined;
-    if (this.#buffer.bytes.length === WRITE_BYTES) spare = this.#buffer;
+    if (this.#buffer.bytes.length === WRITE_BYTES) spareBuffer = this.#buffer;
     this.#buffer = NO_BUFFER;
   }
 
@@ -178,16 +178,17 @@ export class ValueOutput {
     this.#fileSystem.removeSync(this.#path);
     this.#file = this.#fileSystem.openSync(this.#path, "create");
     writeLogHeader(this.#file, this.#id, "sync", 0);
-    this.#buffer = spare ?? newRecordBuffer(WRITE_BYTES);
-    spare = undefined;
+    this.#buffer = spareBuffer ?? createRecordBuffer(WRITE_BYTES);
+    spareBuffer = undefined;
     return this.#file;
   }
 
-  #flush(file: File, wantedBytes: number): void {
+  #flush(file: File, nextRecordBytes: number): void {
     file.writeSync(this.#buffer.bytes, 0, this.#buffered, this.#written);
     this.#written += this.#buffered;
     this.#buffered = 0;
-    if (wantedBytes > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(wantedBytes);
+    if (nextRecordBytes > this.#buffer.bytes.length)
+      this.#buffer = createRecordBuffer(nextRecordBytes);
   }
 }
 
@@ -221,9 +222,9 @@ export function checkValue(
   buffer: RecordBuffer,
   at: number,
 ): void {
-  const isWhole =
+  const isIntact =
     verifyRecord(buffer, at, recordBytes(keyLength, valueLength), fileId, offset) &&
     keyLengthAt(buffer, at) === keyLength &&
     valueLengthAt(buffer, at) === valueLength;
-  if (!isWhole) throw corruption(file.path, offset, "value record failed verification");
+  if (!isIntact) throw corruption(file.path, offset, "value record failed verification");
 }

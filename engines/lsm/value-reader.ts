@@ -3,7 +3,7 @@
 
 import type { File } from "../storage/filesystem.ts";
 import {
-  newRecordBuffer,
+  createRecordBuffer,
   RECORD_HEADER_BYTES,
   ReadPool,
   recordBytes,
@@ -15,7 +15,7 @@ import { checkValue, readValues, ValuePointer, type ValueUse } from "./value-fil
 export class ValueFiles {
   readonly #openFile: (id: number) => File;
   readonly #onRead: (bytes: number) => void;
-  readonly #open = new Map<number, { readonly file: File; holders: number }>();
+  readonly #open = new Map<number, { readonly file: File; references: number }>();
   readonly #pointer = new ValuePointer();
   readonly #pool = new ReadPool();
 
@@ -31,8 +31,8 @@ export class ValueFiles {
     const held: ValueUse[] = [];
     try {
       for (const use of uses) {
-        const open = this.#open.get(use.id) ?? { file: this.#openFile(use.id), holders: 0 };
-        open.holders++;
+        const open = this.#open.get(use.id) ?? { file: this.#openFile(use.id), references: 0 };
+        open.references++;
         this.#open.set(use.id, open);
         held.push(use);
       }
@@ -47,7 +47,7 @@ export class ValueFiles {
     const closed: File[] = [];
     for (const { id } of uses) {
       const open = this.#open.get(id)!;
-      if (--open.holders > 0) continue;
+      if (--open.references > 0) continue;
       this.#open.delete(id);
       open.file.closeSync();
       closed.push(open.file);
@@ -61,7 +61,7 @@ export class ValueFiles {
   }
 
   /** Returns an open file; a reference to it must be held. */
-  readonly fileOf = (id: number): File => this.#open.get(id)!.file;
+  readonly getFile = (id: number): File => this.#open.get(id)!.file;
 
   /** Reads the value of the pointer at `at`. The caller owns the result. */
   get(bytes: Uint8Array, at: number, keyLength: number): Uint8Array {
@@ -70,7 +70,7 @@ export class ValueFiles {
     const length = recordBytes(keyLength, pointer.valueLength);
     const start = this.#pool.take(length);
     const { buffer } = this.#pool;
-    const file = this.fileOf(pointer.fileId);
+    const file = this.getFile(pointer.fileId);
     readValues(file, buffer, start, length, pointer.offset, length);
     this.#onRead(length);
     checkValue(file, pointer, keyLength, buffer, start);
@@ -81,16 +81,16 @@ export class ValueFiles {
 
 /** A window reads ahead when the next value is at most this far from its buffered range. */
 const NEAR_BYTES = 64 * 1024;
-const AHEAD_BYTES_MAX = 256 * 1024;
+const READ_AHEAD_BYTES_MAX = 256 * 1024;
 /** The approximate read-ahead limit for all windows of a reader combined. */
-const ALL_AHEAD_BYTES = 4 * 1024 * 1024;
+const TOTAL_READ_AHEAD_BYTES = 4 * 1024 * 1024;
 
 // In the value file written by a flush, values of adjacent keys are adjacent. After compactions
 // they are spread over several files, so each file gets its own read window, which moves in one
 // direction.
 
 export class ValueReader {
-  readonly #fileOf: (id: number) => File;
+  readonly #getFile: (id: number) => File;
   readonly #reverse: boolean;
   readonly #onRead: (bytes: number) => void;
   readonly #windows = new Map<number, ValueWindow>();
@@ -103,11 +103,11 @@ export class ValueReader {
   sequence = 0;
 
   constructor(
-    fileOf: (id: number) => File,
+    getFile: (id: number) => File,
     reverse: boolean,
     onRead: (bytes: number) => void = () => {},
   ) {
-    this.#fileOf = fileOf;
+    this.#getFile = getFile;
     this.#reverse = reverse;
     this.#onRead = onRead;
   }
@@ -118,11 +118,11 @@ export class ValueReader {
     pointer.decode(bytes, at);
     let window = this.#windows.get(pointer.fileId);
     if (window === undefined) {
-      window = new ValueWindow(this.#fileOf(pointer.fileId), this.#onRead);
+      window = new ValueWindow(this.#getFile(pointer.fileId), this.#onRead);
       this.#windows.set(pointer.fileId, window);
     }
-    const share = Math.floor(ALL_AHEAD_BYTES / this.#windows.size) & ~3;
-    const aheadMax = Math.min(AHEAD_BYTES_MAX, share);
+    const bytesPerWindow = Math.floor(TOTAL_READ_AHEAD_BYTES / this.#windows.size) & ~3;
+    const aheadMax = Math.min(READ_AHEAD_BYTES_MAX, bytesPerWindow);
     const length = recordBytes(keyLength, pointer.valueLength);
     const found = window.locate(pointer.offset, length, aheadMax, this.#reverse);
     checkValue(window.file, pointer, keyLength, window.buffer, found);
@@ -136,7 +136,7 @@ export class ValueReader {
 class ValueWindow {
   readonly file: File;
   readonly #onRead: (bytes: number) => void;
-  buffer = newRecordBuffer(0);
+  buffer = createRecordBuffer(0);
   #from = 0;
   #to = 0;
   #aheadBytes = 0;
@@ -153,13 +153,13 @@ class ValueWindow {
     const distance = reverse ? this.#from - end : offset - this.#to;
     const isNear = this.#to > 0 && distance >= 0 && distance <= NEAR_BYTES;
     this.#aheadBytes = isNear ? Math.min(aheadMax, Math.max(2 * length, 2 * this.#aheadBytes)) : 0;
-    const wanted = Math.max(length, this.#aheadBytes);
-    const from = reverse ? Math.max(0, end - wanted) : offset;
+    const readBytes = Math.max(length, this.#aheadBytes);
+    const from = reverse ? Math.max(0, end - readBytes) : offset;
     const needed = end - from;
-    if (wanted > this.buffer.bytes.length) this.buffer = newRecordBuffer(wanted);
+    if (readBytes > this.buffer.bytes.length) this.buffer = createRecordBuffer(readBytes);
     // Invalidate the buffer first, in case the read fails.
     this.#to = 0;
-    const count = readValues(this.file, this.buffer, 0, reverse ? needed : wanted, from, needed);
+    const count = readValues(this.file, this.buffer, 0, reverse ? needed : readBytes, from, needed);
     this.#onRead(count);
     this.#from = from;
     this.#to = from + count;

@@ -8,14 +8,14 @@ import { LogWindow, verifyLogFiles } from "../storage/log-file.ts";
 import { keyLengthAt, RECORD_HEADER_BYTES, valueLengthAt } from "../storage/record.ts";
 import { EntryKind, RunPool } from "./block.ts";
 import { EntrySource, LastKey, MergedSources, TableFeeder } from "./entry-source.ts";
-import { tableSources } from "./scan.ts";
-import { BlockCache, noTableCounters, Table } from "./table.ts";
-import { readFacts } from "./table-file.ts";
+import { createTableSources } from "./scan.ts";
+import { BlockCache, createTableCounters, Table } from "./table.ts";
+import { readTableMetadata } from "./table-file.ts";
 import type { Tree } from "./tree.ts";
-import { ValuePointer, valueFileName } from "./value-file.ts";
-import { LEVELS_MAX, type Placed, TreeVersion } from "./version.ts";
+import { formatValueFileName, ValuePointer } from "./value-file.ts";
+import { LEVELS_MAX, type LeveledTable, TreeVersion } from "./version.ts";
 
-const AHEAD_BYTES = 1024 * 1024;
+const READ_AHEAD_BYTES = 1024 * 1024;
 /** Verification yields to the event loop after this many entries. */
 const PAUSE_ENTRIES = 20_000;
 /** The read size for fetching the header and key of a value record. */
@@ -30,16 +30,16 @@ export async function verifyTree(tree: Tree, durability: Durability): Promise<Ve
     const checked = await verifyLogFiles(logs, durability);
     const problems: VerifyProblem[] = [...checked.problems];
     let { filesChecked, recordsChecked, bytesChecked } = checked;
-    const values = new CheckedValues();
+    const values = new ValueFileVerifier();
     for (const [id, { fileBytes }] of version.valueFiles) {
-      const problem = await values.verify(tree.files.values.fileOf(id), id, fileBytes);
+      const problem = await values.verify(tree.files.values.getFile(id), id, fileBytes);
       if (problem !== undefined) problems.push(problem);
       filesChecked++;
       bytesChecked += fileBytes;
     }
     for (const table of version.tables()) {
       filesChecked++;
-      bytesChecked += table.facts.sizeBytes;
+      bytesChecked += table.metadata.sizeBytes;
       try {
         recordsChecked += await verifyTable(table, values);
       } catch (error) {
@@ -59,7 +59,7 @@ export async function verifyTree(tree: Tree, durability: Durability): Promise<Ve
 }
 
 /** Tracks verified value files, so that the pointers in tables can be checked against them. */
-class CheckedValues {
+class ValueFileVerifier {
   /** A read window for each value file, by id; undefined for a corrupt file. */
   readonly #files = new Map<number, LogWindow | undefined>();
   readonly #pointer = new ValuePointer();
@@ -80,14 +80,14 @@ class CheckedValues {
       throw corruption(
         table.path,
         0,
-        `the table points to ${valueFileName(fileId)}, which the manifest does not list`,
+        `the table points to ${formatValueFileName(fileId)}, which the manifest does not list`,
       );
     }
     const window = this.#files.get(fileId);
     if (window === undefined) return;
     const at = window.locate(offset, RECORD_HEADER_BYTES + keyLength);
     const { buffer } = window;
-    const isOurs =
+    const isMatch =
       at >= 0 &&
       keyLengthAt(buffer, at) === keyLength &&
       valueLengthAt(buffer, at) === valueLength &&
@@ -99,21 +99,21 @@ class CheckedValues {
         keyStart,
         keyLength,
       ) === 0;
-    if (isOurs) return;
-    const place = `offset ${offset} of ${valueFileName(fileId)}`;
+    if (isMatch) return;
+    const location = `offset ${offset} of ${formatValueFileName(fileId)}`;
     throw corruption(
       table.path,
       0,
-      `the table points to ${place}, which does not hold the expected value`,
+      `the table points to ${location}, which does not hold the expected value`,
     );
   }
 }
 
 /** Verifies the tables of a closed store one at a time, without caching blocks. */
-export class ClosedTables {
+export class OfflineTableVerifier {
   readonly #cache = new BlockCache(0);
-  readonly #values = new CheckedValues();
-  readonly #placed: Placed[] = [];
+  readonly #values = new ValueFileVerifier();
+  readonly #placed: LeveledTable[] = [];
 
   /** Verifies a value file; call it before verifying tables. Throws on corruption. */
   async verifyValues(file: File, id: number): Promise<void> {
@@ -125,41 +125,41 @@ export class ClosedTables {
 
   /** Verifies every byte of a table, and returns the number of entries. Throws on corruption. */
   async verify(file: File, id: number, level: number): Promise<number> {
-    const facts = readFacts(file, id);
+    const metadata = readTableMetadata(file, id);
     if (!(level >= 0 && level < LEVELS_MAX))
       throw corruption(file.path, 0, `invalid level ${level}`);
-    const counters = noTableCounters();
+    const counters = createTableCounters();
     // A table allocates a cache slot per block. No block is cached here, so skip that allocation.
-    const table = new Table(file, { ...facts, blockCount: 0 }, this.#cache, counters);
+    const table = new Table(file, { ...metadata, blockCount: 0 }, this.#cache, counters);
     this.#placed.push({ level, table });
     return await verifyTable(table, this.#values);
   }
 
   /** Visits each key that has a value, once, in order. */
   forEachLiveKey(visit: (bytes: Uint8Array, start: number, length: number) => void): void {
-    const version = TreeVersion.empty(() => {}).edited(new Set(), this.#placed);
-    const sources = tableSources(version, false, undefined, () => {}, new RunPool(), true);
+    const version = TreeVersion.empty(() => {}).applyEdit(new Set(), this.#placed);
+    const sources = createTableSources(version, false, undefined, () => {}, new RunPool(), true);
     const merged = new MergedSources(sources, false);
     const last = new LastKey();
     for (let top = merged.top; top !== undefined; merged.advance(), top = merged.top) {
       const { run, keyStart, keyLength, isDelete } = top;
       // The newest version of a key comes first.
-      if (!last.changesTo(run.keys, keyStart, keyLength)) continue;
+      if (!last.update(run.keys, keyStart, keyLength)) continue;
       if (!isDelete) visit(run.keys, keyStart, keyLength);
     }
   }
 }
 
 /** Verifies a table, and returns the number of entries. Throws on corruption. */
-async function verifyTable(table: Table, values: CheckedValues): Promise<number> {
-  const { facts, file } = table;
+async function verifyTable(table: Table, values: ValueFileVerifier): Promise<number> {
+  const { metadata, file } = table;
   const pause = new Uint8Array(1);
-  readFacts(file, facts.id);
+  readTableMetadata(file, metadata.id);
   table.reload();
   const feeder = new TableFeeder([table], {
     reverse: false,
     start: undefined,
-    aheadBytesMax: AHEAD_BYTES,
+    aheadBytesMax: READ_AHEAD_BYTES,
     onRead: () => {},
     ignoresCache: true,
   });
@@ -180,8 +180,8 @@ async function verifyTable(table: Table, values: CheckedValues): Promise<number>
     source.advance();
     if (entries % PAUSE_ENTRIES === 0) await file.read(pause, 0, 1, 0);
   }
-  if (entries !== facts.entryCount) {
-    const what = `${file.path} has ${entries} entries, expected ${facts.entryCount}`;
+  if (entries !== metadata.entryCount) {
+    const what = `${file.path} has ${entries} entries, expected ${metadata.entryCount}`;
     throw new EngineError("ENGINE_CORRUPTION", what, { file: file.path, offset: 0 });
   }
   return entries;

@@ -9,20 +9,20 @@
 import assert from "node:assert";
 import { compareKeys } from "../storage/keys.ts";
 import type { Table } from "./table.ts";
-import { tableFormat } from "./table-file.ts";
+import { getTableFormat } from "./table-file.ts";
 
 /** The maximum number of levels, level 0 included. */
 export const LEVELS_MAX = 7;
 
 /** The size of a value file, and how many of its bytes the tables of a version point to. */
-export interface ValueFileShare {
+export interface ValueFileUsage {
   readonly fileBytes: number;
   liveBytes: number;
 }
 
 export type Levels = readonly (readonly Table[])[];
 
-export interface Placed {
+export interface LeveledTable {
   readonly level: number;
   readonly table: Table;
 }
@@ -31,8 +31,8 @@ export class TreeVersion {
   readonly levels: Levels;
   #references = 0;
   readonly #onObsolete: (table: Table) => void;
-  #valueFiles: ReadonlyMap<number, ValueFileShare> | undefined;
-  #singleFrom: number | undefined;
+  #valueFiles: ReadonlyMap<number, ValueFileUsage> | undefined;
+  #singleVersionSequence: number | undefined;
 
   /** `onObsolete` is called for a table once neither the current nor any held version lists it. */
   constructor(levels: Levels, onObsolete: (table: Table) => void) {
@@ -40,16 +40,16 @@ export class TreeVersion {
     this.#onObsolete = onObsolete;
     for (const [level, tables] of levels.entries()) {
       for (let i = 1; i < tables.length; i++) {
-        const before = tables[i - 1]!.facts;
-        const { facts } = tables[i]!;
+        const before = tables[i - 1]!.metadata;
+        const { metadata } = tables[i]!;
         if (level === 0)
           assert(
-            before.maxSequence >= facts.maxSequence,
+            before.maxSequence >= metadata.maxSequence,
             "I1: level 0 tables must be ordered newest first",
           );
         else
           assert(
-            compareKeys(before.largest, facts.smallest) < 0,
+            compareKeys(before.largest, metadata.smallest) < 0,
             "I2: the tables of a level must be sorted and must not overlap",
           );
       }
@@ -64,12 +64,12 @@ export class TreeVersion {
   }
 
   /** Returns a version without the removed tables and with the added ones. */
-  edited(removed: ReadonlySet<Table>, added: readonly Placed[]): TreeVersion {
+  applyEdit(removed: ReadonlySet<Table>, added: readonly LeveledTable[]): TreeVersion {
     const levels = this.levels.map((tables, level) => {
       const kept = tables.filter((table) => !removed.has(table));
-      const fresh = added.filter((each) => each.level === level).map(({ table }) => table);
+      const fresh = added.filter((entry) => entry.level === level).map(({ table }) => table);
       if (fresh.length === 0) return kept;
-      return [...fresh, ...kept].sort(level === 0 ? byRecency : byKey);
+      return [...fresh, ...kept].sort(level === 0 ? compareByRecency : compareByKey);
     });
     return new TreeVersion(levels, this.#onObsolete);
   }
@@ -96,19 +96,19 @@ export class TreeVersion {
    * The lowest snapshot sequence number at which a scan sees every entry and exactly one version of
    * each key per table. Infinite if any table has several versions of a key.
    */
-  get singleFrom(): number {
-    this.#singleFrom ??= this.tables().reduce((sequence, { facts }) => {
-      const isSingle = facts.entryCount === facts.keyCount;
-      return isSingle ? Math.max(sequence, facts.maxSequence) : Number.POSITIVE_INFINITY;
+  get singleVersionSequence(): number {
+    this.#singleVersionSequence ??= this.tables().reduce((sequence, { metadata }) => {
+      const isSingle = metadata.entryCount === metadata.keyCount;
+      return isSingle ? Math.max(sequence, metadata.maxSequence) : Number.POSITIVE_INFINITY;
     }, 0);
-    return this.#singleFrom;
+    return this.#singleVersionSequence;
   }
 
   /** The value files that the tables point to, by id. */
-  get valueFiles(): ReadonlyMap<number, ValueFileShare> {
+  get valueFiles(): ReadonlyMap<number, ValueFileUsage> {
     if (this.#valueFiles !== undefined) return this.#valueFiles;
-    const found = new Map<number, ValueFileShare>();
-    for (const { id, fileBytes, liveBytes } of this.tables().flatMap((t) => t.facts.valueUses)) {
+    const found = new Map<number, ValueFileUsage>();
+    for (const { id, fileBytes, liveBytes } of this.tables().flatMap((t) => t.metadata.valueUses)) {
       const known = found.get(id);
       if (known === undefined) found.set(id, { fileBytes, liveBytes });
       else known.liveBytes += liveBytes;
@@ -119,48 +119,53 @@ export class TreeVersion {
 
   /** The minimum format version of a store that contains these tables. */
   get format(): number {
-    return this.tables().reduce((most, { facts }) => Math.max(most, tableFormat(facts)), 1);
+    return this.tables().reduce(
+      (highest, { metadata }) => Math.max(highest, getTableFormat(metadata)),
+      1,
+    );
   }
 
   /** Returns the table that covers the key in the given level (1 or deeper), if any. */
-  tableOf(level: number, key: Uint8Array): Table | undefined {
+  findTable(level: number, key: Uint8Array): Table | undefined {
     const tables = this.levels[level]!;
-    const table = tables[placeOf(tables, key)];
-    return table !== undefined && compareKeys(table.facts.smallest, key) <= 0 ? table : undefined;
+    const table = tables[findTableIndex(tables, key)];
+    return table !== undefined && compareKeys(table.metadata.smallest, key) <= 0
+      ? table
+      : undefined;
   }
 
   /** Returns the tables in the given level (1 or deeper) that overlap the inclusive key range. */
-  overlapping(level: number, smallest: Uint8Array, largest: Uint8Array): Table[] {
+  findOverlapping(level: number, smallest: Uint8Array, largest: Uint8Array): Table[] {
     const tables = this.levels[level]!;
-    const first = placeOf(tables, smallest);
+    const first = findTableIndex(tables, smallest);
     let end = first;
-    while (end < tables.length && compareKeys(tables[end]!.facts.smallest, largest) <= 0) end++;
+    while (end < tables.length && compareKeys(tables[end]!.metadata.smallest, largest) <= 0) end++;
     return tables.slice(first, end);
   }
 
-  levelBytes(level: number): number {
-    return this.levels[level]!.reduce((sum, { facts }) => sum + facts.sizeBytes, 0);
+  sumLevelBytes(level: number): number {
+    return this.levels[level]!.reduce((sum, { metadata }) => sum + metadata.sizeBytes, 0);
   }
 }
 
 /**
  * Returns the index of the first table whose largest key is not below `key` (binary search, I2).
  */
-export function placeOf(tables: readonly Table[], key: Uint8Array): number {
+export function findTableIndex(tables: readonly Table[], key: Uint8Array): number {
   let low = 0;
   let high = tables.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (compareKeys(tables[middle]!.facts.largest, key) < 0) low = middle + 1;
+    if (compareKeys(tables[middle]!.metadata.largest, key) < 0) low = middle + 1;
     else high = middle;
   }
   return low;
 }
 
-function byRecency(left: Table, right: Table): number {
-  return right.facts.maxSequence - left.facts.maxSequence;
+function compareByRecency(left: Table, right: Table): number {
+  return right.metadata.maxSequence - left.metadata.maxSequence;
 }
 
-function byKey(left: Table, right: Table): number {
-  return compareKeys(left.facts.smallest, right.facts.smallest);
+function compareByKey(left: Table, right: Table): number {
+  return compareKeys(left.metadata.smallest, right.metadata.smallest);
 }

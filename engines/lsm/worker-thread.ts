@@ -8,24 +8,24 @@ import assert from "node:assert";
 import { parentPort, workerData } from "node:worker_threads";
 import { ioError } from "../errors.ts";
 import type { File } from "../storage/filesystem.ts";
-import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
+import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { runJob } from "./compaction.ts";
-import { type JobReport, type JobRequest, type JobSteps, Pace, plainError } from "./job.ts";
+import { type JobReport, type JobRequest, type JobSteps, Pace, toPlainError } from "./job.ts";
 import { releaseShared } from "./shared-memory.ts";
-import { partsBytes } from "./table-image.ts";
+import { sumImageBufferBytes } from "./table-image.ts";
 
 const port = parentPort;
 assert(port !== null, "this module must be run as a worker thread");
 
 /** The key and value bytes processed between yields to the event loop and progress reports. */
-const TURN_BYTES = 256 * 1024;
+const YIELD_BYTES = 256 * 1024;
 
 /**
  * The ratio of sleep to work while throttled, so that jobs run for a fifth of the time. On busy
  * cores the steps take longer, and so do the sleeps.
  */
-const REST_PER_WORK = 4;
-const REST_MS_MAX = 200;
+const SLEEP_TO_WORK_RATIO = 4;
+const SLEEP_MS_MAX = 200;
 
 /** Limits concurrent syncs, which each keep a file open. By default libuv runs only 4 anyway. */
 const SYNCS_MAX = 4;
@@ -34,12 +34,12 @@ const pace = workerData as Int32Array<SharedArrayBuffer>;
 const waiting: JobRequest[] = [];
 let isWorking = false;
 
-function tell(report: JobReport): void {
+function sendReport(report: JobReport): void {
   port!.postMessage(report);
 }
 
 /** Syncs and closes files on other threads. */
-class Syncs {
+class FileSyncer {
   readonly #running = new Set<Promise<void>>();
   #failure: unknown;
 
@@ -62,8 +62,13 @@ class Syncs {
 }
 
 /** Sleeps while throttled. Returns immediately at full pace, and wakes when full pace resumes. */
-function rest(workedNs: number): void {
-  Atomics.wait(pace, 0, Pace.spread, Math.min(REST_MS_MAX, (REST_PER_WORK * workedNs) / 1e6));
+function throttle(workedNs: number): void {
+  Atomics.wait(
+    pace,
+    0,
+    Pace.spread,
+    Math.min(SLEEP_MS_MAX, (SLEEP_TO_WORK_RATIO * workedNs) / 1e6),
+  );
 }
 
 function takeFlush(): JobRequest | undefined {
@@ -76,37 +81,38 @@ function takeFlush(): JobRequest | undefined {
  * jobs while this job's files are still being synced. Resolves to the size of the shared memory
  * that the job allocated.
  */
-async function work({ number, job }: JobRequest): Promise<number> {
+async function processJob({ number, job }: JobRequest): Promise<number> {
   try {
     const steps: JobSteps = runJob(job, nodeFileSystem);
-    const syncs = new Syncs();
+    const syncs = new FileSyncer();
     let bytes = 0;
     let startNs = systemClock.now();
     for (let step = steps.next(); ; step = steps.next()) {
       if (step.done === true) {
         const { image } = step.value;
         void syncs.end().then((failure) => {
-          if (failure === undefined) tell({ kind: "done", number, result: step.value });
-          else tell({ kind: "failed", number, failure: plainError(failure) });
+          if (failure === undefined) sendReport({ kind: "done", number, result: step.value });
+          else sendReport({ kind: "failed", number, failure: toPlainError(failure) });
         });
-        return image === undefined ? 0 : partsBytes(image);
+        return image === undefined ? 0 : sumImageBufferBytes(image);
       }
       if (typeof step.value !== "number") {
         await syncs.begin(step.value);
         continue;
       }
       bytes += step.value;
-      if (bytes < TURN_BYTES) continue;
-      tell({ kind: "progress", number, bytes });
+      if (bytes < YIELD_BYTES) continue;
+      sendReport({ kind: "progress", number, bytes });
       bytes = 0;
-      rest(systemClock.now() - startNs);
+      throttle(systemClock.now() - startNs);
       startNs = systemClock.now();
-      await turn();
+      await yieldToEventLoop();
       if (job.kind === "flush") continue;
-      for (let flush = takeFlush(); flush !== undefined; flush = takeFlush()) await work(flush);
+      for (let flush = takeFlush(); flush !== undefined; flush = takeFlush())
+        await processJob(flush);
     }
   } catch (error) {
-    tell({ kind: "failed", number, failure: plainError(error) });
+    sendReport({ kind: "failed", number, failure: toPlainError(error) });
     return 0;
   }
 }
@@ -116,10 +122,10 @@ port.on("message", async (request: JobRequest) => {
   if (isWorking) return;
   isWorking = true;
   for (let next = takeFlush() ?? waiting.shift(); next !== undefined; ) {
-    releaseShared(await work(next));
+    releaseShared(await processJob(next));
     next = takeFlush() ?? waiting.shift();
   }
   isWorking = false;
 });
 
-tell({ kind: "loaded" });
+sendReport({ kind: "loaded" });

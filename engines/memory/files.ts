@@ -41,13 +41,13 @@ export interface SnapshotFile {
   readonly sizeBytes: number;
 }
 
-const PATTERN = /^(\d{6,9})\.(snap|log)$/;
+const FILE_NAME_PATTERN = /^(\d{6,9})\.(snap|log)$/;
 
-export function snapshotName(id: number): string {
+export function formatSnapshotName(id: number): string {
   return `${String(id).padStart(6, "0")}.snap`;
 }
 
-function logName(id: number): string {
+function formatLogName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
@@ -56,8 +56,8 @@ export function isLogName(name: string): boolean {
 }
 
 /** Returns the id in the name of a log or a snapshot file, or 0 for other names. */
-export function storeFileId(name: string): number {
-  return Number(PATTERN.exec(name)?.[1] ?? 0);
+export function parseStoreFileId(name: string): number {
+  return Number(FILE_NAME_PATTERN.exec(name)?.[1] ?? 0);
 }
 
 // The files of the store in the order of its manifest: snapshot files, then logs.
@@ -100,12 +100,12 @@ export class FileList {
   }
 
   get diskBytes(): number {
-    return this.#files.reduce((sum, file) => sum + this.#sizeOf(file), 0);
+    return this.#files.reduce((sum, file) => sum + this.#getSize(file), 0);
   }
 
   /** Returns copies of the file entries with their current sizes. */
   view(): StoreFile[] {
-    return this.#files.map((file) => ({ ...file, sizeBytes: this.#sizeOf(file) }));
+    return this.#files.map((file) => ({ ...file, sizeBytes: this.#getSize(file) }));
   }
 
   nextId(): number {
@@ -120,7 +120,7 @@ export class FileList {
       return;
     }
     this.#writer.switchTo(last.id, last.file, last.sizeBytes);
-    this.#list(this.#files);
+    this.#writeManifest(this.#files);
   }
 
   /**
@@ -131,14 +131,14 @@ export class FileList {
   startLog(): readonly StoreFile[] {
     const { fileSystem, dir, durability } = this.#options;
     const before = this.#files;
-    for (const file of before) file.sizeBytes = this.#sizeOf(file);
+    for (const file of before) file.sizeBytes = this.#getSize(file);
     const id = this.nextId();
-    const name = logName(id);
+    const name = formatLogName(id);
     const created = createLogFile(fileSystem, path.join(dir, name), id, durability);
     const file = addToCache(fileSystem, created);
     const added = this.#table.add(id, name, file, LOG_HEADER_BYTES);
     try {
-      this.#list([...before, added]);
+      this.#writeManifest([...before, added]);
     } catch (cause) {
       this.#table.forget(added);
       throw ioError(cause, `cannot add ${name} to the manifest`, file.path);
@@ -156,7 +156,7 @@ export class FileList {
         const file = openCached(fileSystem, path.join(dir, name), "write");
         added.push(this.#table.add(id, name, file, sizeBytes));
       }
-      this.#list([...added, ...this.#files.filter((file) => !replaced.includes(file))]);
+      this.#writeManifest([...added, ...this.#files.filter((file) => !replaced.includes(file))]);
     } catch (error) {
       for (const file of added) this.#table.forget(file);
       throw error;
@@ -165,15 +165,15 @@ export class FileList {
   }
 
   /** Writes the manifest of a clean close, with the length of every file. */
-  listClosed(): void {
-    this.#list(this.#files, true);
+  writeFinalManifest(): void {
+    this.#writeManifest(this.#files, true);
   }
 
-  #list(files: readonly StoreFile[], closed = false): void {
+  #writeManifest(files: readonly StoreFile[], closed = false): void {
     const last = files.length - 1;
     const entries = files.map((file, i) => ({
       name: file.name,
-      sizeBytes: closed || i < last ? this.#sizeOf(file) : undefined,
+      sizeBytes: closed || i < last ? this.#getSize(file) : undefined,
     }));
     assert(isLogName(files[last]!.name), "I1: the open log must be the last file");
     writeManifest(this.#options.fileSystem, this.#options.dir, entries);
@@ -184,14 +184,14 @@ export class FileList {
     }
   }
 
-  #sizeOf(file: StoreFile): number {
+  #getSize(file: StoreFile): number {
     return file.id === this.#writer.fileId ? this.#writer.endOffset : file.sizeBytes;
   }
 }
 
 /** Removed files are truncated in steps of this size, which take about a millisecond each. */
-const CUT_BYTES = 2 * 1024 * 1024;
-const PAUSE = new Uint8Array(1);
+const TRUNCATE_STEP_BYTES = 2 * 1024 * 1024;
+const YIELD_READ_BUFFER = new Uint8Array(1);
 
 // Maps file numbers to files, both current and retired.
 
@@ -201,7 +201,7 @@ export class FileTable {
   #retired: StoreFile[] = [];
   #removing: Promise<void> = Promise.resolve();
   /** Called when a file is assigned a number, and with no file when the number is freed. */
-  onNumber: (number: number, file?: StoreFile) => void = () => {};
+  onNumberChange: (number: number, file?: StoreFile) => void = () => {};
 
   constructor(options: EngineOptions) {
     this.#options = options;
@@ -212,7 +212,7 @@ export class FileTable {
     while (this.#files[number] !== undefined) number++;
     const stored = { number, id, name, file, sizeBytes };
     this.#files[number] = stored;
-    this.onNumber(number, stored);
+    this.onNumberChange(number, stored);
     return stored;
   }
 
@@ -239,7 +239,7 @@ export class FileTable {
     this.#retired = [];
     for (const { number } of files) {
       this.#files[number] = undefined;
-      this.onNumber(number);
+      this.onNumberChange(number);
     }
     this.#removing = this.#removing.then(() => this.#remove(files));
   }
@@ -247,7 +247,7 @@ export class FileTable {
   /** Closes a file that nothing refers to, without removing it. */
   forget(stored: StoreFile): void {
     this.#files[stored.number] = undefined;
-    this.onNumber(stored.number);
+    this.onNumberChange(stored.number);
     stored.file.closeSync();
   }
 
@@ -266,9 +266,13 @@ export class FileTable {
   async #remove(files: readonly StoreFile[]): Promise<void> {
     for (const { file } of files) {
       try {
-        for (let left = file.sizeSync() - CUT_BYTES; left > 0; left -= CUT_BYTES) {
+        for (
+          let left = file.sizeSync() - TRUNCATE_STEP_BYTES;
+          left > 0;
+          left -= TRUNCATE_STEP_BYTES
+        ) {
           file.truncateSync(left);
-          await file.read(PAUSE, 0, 1, 0);
+          await file.read(YIELD_READ_BUFFER, 0, 1, 0);
         }
         file.closeSync();
         this.#options.fileSystem.removeSync(file.path);

@@ -16,38 +16,38 @@
 import { hashKey } from "../storage/record.ts";
 import { isUnchanged } from "../storage/seqlock.ts";
 import { HotRecords } from "./hot-records.ts";
-import type { TableNews } from "./hot-table.ts";
-import { type HotNews, ValuePool } from "./hot-values.ts";
+import type { HotTableUpdate } from "./hot-table.ts";
+import { type HotUpdate, ValuePool } from "./hot-values.ts";
 
-const TRIES = 4;
+const ATTEMPTS_MAX = 4;
 
 export class HotReader {
   readonly #records: HotRecords;
   readonly #pool = new ValuePool();
   #shift = 31;
-  #directory: (TableNews | undefined)[] = [undefined, undefined];
+  #directory: (HotTableUpdate | undefined)[] = [undefined, undefined];
 
   /** @param budgetBytes the owner's memory budget, which determines the page size */
   constructor(budgetBytes: number) {
     this.#records = new HotRecords(budgetBytes);
   }
 
-  follow(news: HotNews): void {
-    if (news.kind === "hotPage") {
-      this.#records.pages.follow(news);
+  applyUpdate(update: HotUpdate): void {
+    if (update.kind === "hotPage") {
+      this.#records.pages.applyUpdate(update);
       return;
     }
-    for (; 32 - this.#shift < news.depth; this.#shift--) {
+    for (; 32 - this.#shift < update.depth; this.#shift--) {
       this.#directory = this.#directory.flatMap((table) => [table, table]);
     }
-    this.#directory.fill(news, news.first, news.first + news.cells);
+    this.#directory.fill(update, update.first, update.first + update.cells);
   }
 
   /** Returns a copy of the key's value if it is in memory. */
   read(key: Uint8Array): Uint8Array | undefined {
     const hash = hashKey(key, 0, key.length);
     const { slots, version } = this.#directory[hash >>> this.#shift]!;
-    for (let tries = 0; tries < TRIES; tries++) {
+    for (let tries = 0; tries < ATTEMPTS_MAX; tries++) {
       const before = Atomics.load(version, 0);
       if ((before & 1) === 1) continue;
       const value = this.#find(slots, hash, key);
@@ -62,13 +62,13 @@ export class HotReader {
     let at = (hash << 1) & mask;
     // Bound the probe sequence, because concurrent slot moves could otherwise make it endless.
     for (let left = slots.length; left > 0; left -= 2, at = (at + 2) & mask) {
-      const place = slots[at + 1]!;
-      if (place === 0) return undefined;
+      const address = slots[at + 1]!;
+      if (address === 0) return undefined;
       if (slots[at] !== hash) continue;
-      const words = records.pageWords(place);
-      if (words === undefined || !records.keyEquals(place, key, 0, key.length)) continue;
-      const start = records.valueStart(place) >>> 2;
-      const length = records.valueLength(place);
+      const words = records.pageWords(address);
+      if (words === undefined || !records.keyEquals(address, key, 0, key.length)) continue;
+      const start = records.valueStart(address) >>> 2;
+      const length = records.valueLength(address);
       return start * 4 + length <= words.byteLength
         ? this.#pool.copy(words, start, length)
         : undefined;

@@ -21,16 +21,16 @@ import { toShared } from "../storage/record.ts";
 
 const HEADER_BYTES = 12;
 const KEY_MASK = 0xffff;
-const FREQUENCY_AT = 16;
+const FREQUENCY_SHIFT = 16;
 const DEAD = 1 << 18;
-const SLACK_AT = 19;
+const SLACK_SHIFT = 19;
 const SLACK_UNITS_MAX = 0x1fff;
 
 /** The maximum value of a record's two-bit access frequency counter. */
 export const FREQUENCY_MAX = 3;
 
 /** Returns the size of a record without slack. */
-export function hotRecordBytes(keyLength: number, valueLength: number): number {
+export function computeHotRecordBytes(keyLength: number, valueLength: number): number {
   const length = ((HEADER_BYTES + keyLength + 3) & ~3) + valueLength;
   return length + (-length & (UNIT_BYTES - 1));
 }
@@ -60,128 +60,128 @@ export class HotRecords {
     keyLength: number,
     value: Uint8Array,
   ): number {
-    const place = this.pages.take(queue, hotRecordBytes(keyLength, value.length));
-    const words = this.#words[place >>> this.#bits]!;
-    const bytes = this.#bytes[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    words[word] = hash;
-    words[word + 1] = keyLength | (frequency << FREQUENCY_AT);
-    words[word + 2] = value.length;
-    const to = word * 4 + HEADER_BYTES;
+    const address = this.pages.allocate(queue, computeHotRecordBytes(keyLength, value.length));
+    const words = this.#words[address >>> this.#bits]!;
+    const bytes = this.#bytes[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    words[wordIndex] = hash;
+    words[wordIndex + 1] = keyLength | (frequency << FREQUENCY_SHIFT);
+    words[wordIndex + 2] = value.length;
+    const to = wordIndex * 4 + HEADER_BYTES;
     for (let i = 0; i < keyLength; i++) bytes[to + i] = keyBytes[keyStart + i]!;
     bytes.set(value, (to + keyLength + 3) & ~3);
-    return place;
+    return address;
   }
 
   /** Appends a copy of a record to a queue, without slack; returns its new address. */
   copy(from: number, queue: Queue, frequency: number): number {
     const fromWords = this.#words[from >>> this.#bits]!;
-    const fromWord = (from & this.#mask) * 2;
-    const keyLength = fromWords[fromWord + 1]! & KEY_MASK;
-    const length = hotRecordBytes(keyLength, fromWords[fromWord + 2]!);
-    const place = this.pages.take(queue, length);
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    words.set(fromWords.subarray(fromWord, fromWord + length / 4), word);
-    words[word + 1] = keyLength | (frequency << FREQUENCY_AT);
-    return place;
+    const fromWordIndex = (from & this.#mask) * 2;
+    const keyLength = fromWords[fromWordIndex + 1]! & KEY_MASK;
+    const length = computeHotRecordBytes(keyLength, fromWords[fromWordIndex + 2]!);
+    const address = this.pages.allocate(queue, length);
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    words.set(fromWords.subarray(fromWordIndex, fromWordIndex + length / 4), wordIndex);
+    words[wordIndex + 1] = keyLength | (frequency << FREQUENCY_SHIFT);
+    return address;
   }
 
   /** Overwrites a value in place. Returns false if it does not fit or would waste over 1/8. */
-  overwrite(place: number, value: Uint8Array): boolean {
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    const lengths = words[word + 1]!;
-    const capacity = this.extentBytes(place) / UNIT_BYTES;
-    const slack = capacity - hotRecordBytes(lengths & KEY_MASK, value.length) / UNIT_BYTES;
+  overwrite(address: number, value: Uint8Array): boolean {
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    const lengths = words[wordIndex + 1]!;
+    const capacity = this.extentBytes(address) / UNIT_BYTES;
+    const slack = capacity - computeHotRecordBytes(lengths & KEY_MASK, value.length) / UNIT_BYTES;
     if (slack < 0 || slack > SLACK_UNITS_MAX || slack * 8 > capacity) return false;
-    words[word + 1] = (lengths & ((1 << SLACK_AT) - 1)) | (slack << SLACK_AT);
-    words[word + 2] = value.length;
-    this.#bytes[place >>> this.#bits]!.set(value, this.valueStart(place));
+    words[wordIndex + 1] = (lengths & ((1 << SLACK_SHIFT) - 1)) | (slack << SLACK_SHIFT);
+    words[wordIndex + 2] = value.length;
+    this.#bytes[address >>> this.#bits]!.set(value, this.valueStart(address));
     return true;
   }
 
-  kill(place: number): void {
-    const words = this.#words[place >>> this.#bits]!;
-    const at = (place & this.#mask) * 2 + 1;
+  markDead(address: number): void {
+    const words = this.#words[address >>> this.#bits]!;
+    const at = (address & this.#mask) * 2 + 1;
     assert((words[at]! & DEAD) === 0, "I2: a record must not be marked dead twice");
     words[at] = words[at]! | DEAD;
-    this.pages.kill(this.pages.pageOf(place), this.extentBytes(place));
+    this.pages.markDead(this.pages.getPage(address), this.extentBytes(address));
   }
 
   /** Returns the address of the first record of the page, live or dead. */
   first(page: Page): number {
-    return this.pages.placeAt(page, 0);
+    return this.pages.toAddress(page, 0);
   }
 
   /** Returns the address of the next record of the page, or 0 after the last record. */
-  next(page: Page, place: number): number {
-    const offset = (place & this.#mask) * UNIT_BYTES + this.extentBytes(place);
+  next(page: Page, address: number): number {
+    const offset = (address & this.#mask) * UNIT_BYTES + this.extentBytes(address);
     assert(offset <= page.usedBytes, "I1: a record must not extend past the used part of its page");
-    return offset < page.usedBytes ? this.pages.placeAt(page, offset) : 0;
+    return offset < page.usedBytes ? this.pages.toAddress(page, offset) : 0;
   }
 
   /** The number of bytes from this record to the next, including slack. */
-  extentBytes(place: number): number {
-    const words = this.#words[place >>> this.#bits]!;
-    const word = (place & this.#mask) * 2;
-    const lengths = words[word + 1]!;
-    const slackBytes = (lengths >>> SLACK_AT) * UNIT_BYTES;
-    return hotRecordBytes(lengths & KEY_MASK, words[word + 2]!) + slackBytes;
+  extentBytes(address: number): number {
+    const words = this.#words[address >>> this.#bits]!;
+    const wordIndex = (address & this.#mask) * 2;
+    const lengths = words[wordIndex + 1]!;
+    const slackBytes = (lengths >>> SLACK_SHIFT) * UNIT_BYTES;
+    return computeHotRecordBytes(lengths & KEY_MASK, words[wordIndex + 2]!) + slackBytes;
   }
 
-  isDead(place: number): boolean {
-    return (this.#lengths(place) & DEAD) !== 0;
+  isDead(address: number): boolean {
+    return (this.#lengths(address) & DEAD) !== 0;
   }
 
-  frequency(place: number): number {
-    return (this.#lengths(place) >>> FREQUENCY_AT) & FREQUENCY_MAX;
+  frequency(address: number): number {
+    return (this.#lengths(address) >>> FREQUENCY_SHIFT) & FREQUENCY_MAX;
   }
 
-  setFrequency(place: number, frequency: number): void {
-    const words = this.#words[place >>> this.#bits]!;
-    const at = (place & this.#mask) * 2 + 1;
-    words[at] = (words[at]! & ~(FREQUENCY_MAX << FREQUENCY_AT)) | (frequency << FREQUENCY_AT);
+  setFrequency(address: number, frequency: number): void {
+    const words = this.#words[address >>> this.#bits]!;
+    const at = (address & this.#mask) * 2 + 1;
+    words[at] = (words[at]! & ~(FREQUENCY_MAX << FREQUENCY_SHIFT)) | (frequency << FREQUENCY_SHIFT);
   }
 
-  hash(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2]!;
+  hash(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2]!;
   }
 
-  valueLength(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2 + 2]!;
+  valueLength(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2 + 2]!;
   }
 
   /** The offset of the value in its page, a multiple of 4. */
-  valueStart(place: number): number {
-    const keyEnd = (place & this.#mask) * UNIT_BYTES + HEADER_BYTES + this.keyLength(place);
+  valueStart(address: number): number {
+    const keyEnd = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES + this.keyLength(address);
     return (keyEnd + 3) & ~3;
   }
 
-  keyLength(place: number): number {
-    return this.#lengths(place) & KEY_MASK;
+  keyLength(address: number): number {
+    return this.#lengths(address) & KEY_MASK;
   }
 
   /** The memory of the record's page. */
-  pageBytes(place: number): Uint8Array {
-    return this.#bytes[place >>> this.#bits]!;
+  pageBytes(address: number): Uint8Array {
+    return this.#bytes[address >>> this.#bits]!;
   }
 
-  pageWords(place: number): Uint32Array {
-    return this.#words[place >>> this.#bits]!;
+  pageWords(address: number): Uint32Array {
+    return this.#words[address >>> this.#bits]!;
   }
 
   /** Whether the record's key is bytes[start .. start + length). */
-  keyEquals(place: number, key: Uint8Array, start: number, length: number): boolean {
-    if (this.keyLength(place) !== length) return false;
-    const bytes = this.#bytes[place >>> this.#bits]!;
-    const at = (place & this.#mask) * UNIT_BYTES + HEADER_BYTES;
+  keyEquals(address: number, key: Uint8Array, start: number, length: number): boolean {
+    if (this.keyLength(address) !== length) return false;
+    const bytes = this.#bytes[address >>> this.#bits]!;
+    const at = (address & this.#mask) * UNIT_BYTES + HEADER_BYTES;
     for (let i = 0; i < length; i++) if (bytes[at + i] !== key[start + i]) return false;
     return true;
   }
 
-  #lengths(place: number): number {
-    return this.#words[place >>> this.#bits]![(place & this.#mask) * 2 + 1]!;
+  #lengths(address: number): number {
+    return this.#words[address >>> this.#bits]![(address & this.#mask) * 2 + 1]!;
   }
 }
 
@@ -208,7 +208,7 @@ export interface Page {
 }
 
 /** Sends a page's memory to reader threads. `words` is absent if the page has been freed. */
-export interface PageNews {
+export interface HotPageUpdate {
   readonly kind: "hotPage";
   readonly number: number;
   readonly words?: Uint32Array;
@@ -240,36 +240,36 @@ export class HotPages {
   readonly #freeNumbers: number[] = [];
   /** The numbers of free regular-sized pages whose memory is kept for reuse. */
   readonly #spare: number[] = [];
-  readonly #lists: readonly PageList[] = [newList(), newList()];
+  readonly #lists: readonly PageList[] = [createPageList(), createPageList()];
   #memoryBytes = 0;
   #liveBytes = 0;
-  #tell: ((news: PageNews) => void) | undefined;
+  #sendUpdate: ((update: HotPageUpdate) => void) | undefined;
 
   /** Chooses the page size so that the budget holds about 32 pages, within the page size limits. */
   constructor(budgetBytes: number) {
-    const wanted = 2 ** Math.floor(Math.log2(budgetBytes / 32));
-    this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, wanted));
+    const preferredBytes = 2 ** Math.floor(Math.log2(budgetBytes / 32));
+    this.pageBytes = Math.min(PAGE_BYTES_MAX, Math.max(PAGE_BYTES_MIN, preferredBytes));
     this.unitBits = Math.log2(this.pageBytes / UNIT_BYTES);
     this.unitMask = this.pageBytes / UNIT_BYTES - 1;
   }
 
   /** Moves all pages to shared memory, and from then on reports each page allocated or freed. */
-  share(tell: (news: PageNews) => void): void {
+  share(sendUpdate: (update: HotPageUpdate) => void): void {
     for (const [number, words] of this.words.entries()) {
-      if (words.length > 0) this.follow({ kind: "hotPage", number, words: toShared(words) });
+      if (words.length > 0) this.applyUpdate({ kind: "hotPage", number, words: toShared(words) });
     }
-    this.#tell = tell;
+    this.#sendUpdate = sendUpdate;
   }
 
   /** Sends all current pages to a newly attached reader thread. */
-  describe(tell: (news: PageNews) => void): void {
+  sendState(sendUpdate: (update: HotPageUpdate) => void): void {
     for (const [number, words] of this.words.entries()) {
-      if (words.length > 0) tell({ kind: "hotPage", number, words });
+      if (words.length > 0) sendUpdate({ kind: "hotPage", number, words });
     }
   }
 
   /** Sets or clears the memory of a page as the update specifies. */
-  follow({ number, words = NO_WORDS }: PageNews): void {
+  applyUpdate({ number, words = NO_WORDS }: HotPageUpdate): void {
     this.words[number] = words;
     this.bytes[number] = words.length === 0 ? NO_BYTES : new Uint8Array(words.buffer);
   }
@@ -293,49 +293,49 @@ export class HotPages {
     return this.#lists[queue]!.oldest;
   }
 
-  pageOf(place: number): Page {
-    return this.#pages[place >>> this.unitBits]!;
+  getPage(address: number): Page {
+    return this.#pages[address >>> this.unitBits]!;
   }
 
-  placeAt(page: Page, offset: number): number {
+  toAddress(page: Page, offset: number): number {
     return ((page.number << this.unitBits) | (offset / UNIT_BYTES)) >>> 0;
   }
 
   /** Whether a record of this size fits in the queue's open page. */
-  hasRoom(queue: Queue, lengthBytes: number): boolean {
+  fitsInOpenPage(queue: Queue, lengthBytes: number): boolean {
     const { open } = this.#lists[queue]!;
-    if (open === undefined || this.#isOwn(lengthBytes)) return false;
+    if (open === undefined || this.#needsDedicatedPage(lengthBytes)) return false;
     return open.usedBytes + lengthBytes <= open.sizeBytes;
   }
 
   /** Returns the memory that must be allocated for a new page to hold a record of this size. */
-  missingBytes(lengthBytes: number): number {
-    if (this.#isOwn(lengthBytes)) return lengthBytes;
+  computeAllocationBytes(lengthBytes: number): number {
+    if (this.#needsDedicatedPage(lengthBytes)) return lengthBytes;
     return this.#spare.length > 0 ? 0 : this.pageBytes;
   }
 
   /** Reserves `lengthBytes`, a multiple of 8, at the end of the queue; returns the address. */
-  take(queue: Queue, lengthBytes: number): number {
+  allocate(queue: Queue, lengthBytes: number): number {
     const list = this.#lists[queue]!;
     let page: Page | undefined;
-    if (this.#isOwn(lengthBytes)) {
-      page = this.#newPage(queue, lengthBytes);
+    if (this.#needsDedicatedPage(lengthBytes)) {
+      page = this.#createPage(queue, lengthBytes);
     } else {
       page = list.open;
       if (page === undefined || page.usedBytes + lengthBytes > page.sizeBytes) {
-        page = this.#newPage(queue, this.pageBytes);
+        page = this.#createPage(queue, this.pageBytes);
         list.open = page;
       }
     }
-    const place = this.placeAt(page, page.usedBytes);
+    const address = this.toAddress(page, page.usedBytes);
     page.usedBytes += lengthBytes;
     page.liveBytes += lengthBytes;
     this.#liveBytes += lengthBytes;
-    return place;
+    return address;
   }
 
   /** Counts bytes of the page as dead. The caller must release a page that has no live bytes. */
-  kill(page: Page, lengthBytes: number): void {
+  markDead(page: Page, lengthBytes: number): void {
     page.liveBytes -= lengthBytes;
     this.#liveBytes -= lengthBytes;
     assert(page.liveBytes >= 0, "I4: the live bytes of a page must not be negative");
@@ -347,14 +347,14 @@ export class HotPages {
   }
 
   /** Returns the closed regular-sized page with the most dead bytes; undefined if none has any. */
-  deadest(): Page | undefined {
+  findPageWithMostGarbage(): Page | undefined {
     let found: Page | undefined;
-    let most = 0;
+    let maxDeadBytes = 0;
     for (const page of this.#pages) {
       if (page === undefined || page.sizeBytes !== this.pageBytes || !this.isClosed(page)) continue;
       const dead = page.usedBytes - page.liveBytes;
-      if (dead <= most) continue;
-      most = dead;
+      if (dead <= maxDeadBytes) continue;
+      maxDeadBytes = dead;
       found = page;
     }
     return found;
@@ -406,15 +406,15 @@ export class HotPages {
     this.bytes[number] = NO_BYTES;
     this.words[number] = NO_WORDS;
     this.#freeNumbers.push(number);
-    this.#tell?.({ kind: "hotPage", number });
+    this.#sendUpdate?.({ kind: "hotPage", number });
   }
 
   /** A record larger than an eighth of a page gets a dedicated page, to limit wasted space. */
-  #isOwn(lengthBytes: number): boolean {
+  #needsDedicatedPage(lengthBytes: number): boolean {
     return lengthBytes > this.pageBytes / 8;
   }
 
-  #newPage(queue: Queue, sizeBytes: number): Page {
+  #createPage(queue: Queue, sizeBytes: number): Page {
     let number = sizeBytes === this.pageBytes ? this.#spare.pop() : undefined;
     if (number === undefined) {
       number = this.#freeNumbers.pop() ?? this.#pages.length;
@@ -422,13 +422,13 @@ export class HotPages {
         number > 0 && number < 2 ** (32 - this.unitBits),
         "I5: a page number must be positive and fit in an address",
       );
-      const isShared = this.#tell !== undefined;
+      const isShared = this.#sendUpdate !== undefined;
       const buffer = isShared ? new SharedArrayBuffer(sizeBytes) : new ArrayBuffer(sizeBytes);
       const words = new Uint32Array(buffer);
       this.words[number] = words;
       this.bytes[number] = new Uint8Array(buffer);
       this.#memoryBytes += sizeBytes;
-      this.#tell?.({ kind: "hotPage", number, words });
+      this.#sendUpdate?.({ kind: "hotPage", number, words });
     }
     const none = undefined;
     const page = {
@@ -446,6 +446,6 @@ export class HotPages {
   }
 }
 
-function newList(): PageList {
+function createPageList(): PageList {
   return { oldest: undefined, youngest: undefined, open: undefined, bytes: 0 };
 }

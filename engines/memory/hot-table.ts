@@ -37,7 +37,7 @@ interface Table {
  * Notifies reader threads that `cells` directory cells, starting at `first`, now refer to a new
  * table. The directory has 2^depth cells.
  */
-export interface TableNews {
+export interface HotTableUpdate {
   readonly kind: "hotTable";
   readonly depth: number;
   readonly first: number;
@@ -46,18 +46,18 @@ export interface TableNews {
   readonly version: Int32Array;
 }
 
-type TellTable = (news: TableNews) => void;
+type SendTableUpdate = (update: HotTableUpdate) => void;
 
 /** Begins a modification that other threads must not observe while it is in progress (I4). */
-function begin(table: Table): void {
+function beginWrite(table: Table): void {
   if (table.version !== undefined && table.changes++ === 0) Atomics.add(table.version, 0, 1);
 }
 
-function end(table: Table): void {
+function endWrite(table: Table): void {
   if (table.version !== undefined && --table.changes === 0) Atomics.add(table.version, 0, 1);
 }
 
-function newTable(depth: number): Table {
+function createTable(depth: number): Table {
   return { slots: new Uint32Array(TABLE_SLOTS * 2), depth, count: 0, changes: 0 };
 }
 
@@ -68,11 +68,11 @@ export class HotTable {
   #directory: Table[] = [];
   #count = 0;
   #memoryBytes = 0;
-  #tell: TellTable | undefined;
+  #sendUpdate: SendTableUpdate | undefined;
 
   constructor(records: HotRecords) {
     this.#records = records;
-    const table = newTable(0);
+    const table = createTable(0);
     this.#directory = [table, table];
     this.#depth = 1;
     this.#memoryBytes = table.slots.byteLength;
@@ -83,33 +83,33 @@ export class HotTable {
   }
 
   /** Moves all tables to shared memory, and from then on reports each new table. */
-  share(tell: TellTable): void {
-    this.#tell = tell;
+  share(sendUpdate: SendTableUpdate): void {
+    this.#sendUpdate = sendUpdate;
     for (const table of new Set(this.#directory)) moveToShared(table);
   }
 
   /** Sends all current tables to a newly attached reader thread. */
-  describe(tell: TellTable): void {
+  sendState(sendUpdate: SendTableUpdate): void {
     for (let first = 0; first < this.#directory.length; ) {
-      first += this.#describeAt(first, tell);
+      first += this.#sendTableAt(first, sendUpdate);
     }
   }
 
   /** Sends the table that starts at directory cell `first`; returns the number of its cells. */
-  #describeAt(first: number, tell: TellTable): number {
+  #sendTableAt(first: number, sendUpdate: SendTableUpdate): number {
     const { depth, slots, version } = this.#directory[first]!;
     const cells = 1 << (this.#depth - depth);
-    tell({ kind: "hotTable", depth: this.#depth, first, cells, slots, version: version! });
+    sendUpdate({ kind: "hotTable", depth: this.#depth, first, cells, slots, version: version! });
     return cells;
   }
 
   /**
    * Makes other threads discard reads of this hash's table until the returned function is called.
    */
-  hold(hash: number): () => void {
+  lockForWrite(hash: number): () => void {
     const table = this.#directory[hash >>> this.#shift]!;
-    begin(table);
-    return () => end(table);
+    beginWrite(table);
+    return () => endWrite(table);
   }
 
   get memoryBytes(): number {
@@ -121,57 +121,58 @@ export class HotTable {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
-      const place = slots[at + 1]!;
-      if (place === 0) return 0;
-      if (slots[at] === hash && this.#records.keyEquals(place, key, start, length)) return place;
+      const address = slots[at + 1]!;
+      if (address === 0) return 0;
+      if (slots[at] === hash && this.#records.keyEquals(address, key, start, length))
+        return address;
     }
   }
 
   /** Returns the first address with this hash, which very likely belongs to the key, or 0. */
-  candidate(hash: number): number {
+  findCandidate(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     const mask = slots.length - 1;
     for (let at = (hash << 1) & mask; ; at = (at + 2) & mask) {
-      const place = slots[at + 1]!;
-      if (place === 0 || slots[at] === hash) return place;
+      const address = slots[at + 1]!;
+      if (address === 0 || slots[at] === hash) return address;
     }
   }
 
   /** Returns the address stored in the slot where probing for this hash begins. */
-  firstSlot(hash: number): number {
+  readHomeSlot(hash: number): number {
     const slots = this.#directory[hash >>> this.#shift]!.slots;
     return slots[((hash << 1) & (slots.length - 1)) + 1]!;
   }
 
   /** Adds the address of a key that is not yet in the table. */
-  add(hash: number, place: number): void {
-    assert(place !== 0, "I1: address 0 is reserved for free slots");
+  add(hash: number, address: number): void {
+    assert(address !== 0, "I1: address 0 is reserved for free slots");
     const table = this.#directory[hash >>> this.#shift]!;
     if ((table.count + 1) * 8 > table.slots.length * 3) {
-      this.#makeRoom(table, hash);
-      this.add(hash, place);
+      this.#grow(table, hash);
+      this.add(hash, address);
       return;
     }
-    begin(table);
-    insert(table, hash, place);
-    end(table);
+    beginWrite(table);
+    insert(table, hash, address);
+    endWrite(table);
     this.#count++;
   }
 
   /** Updates the address of a moved record. */
   move(hash: number, from: number, to: number): void {
     const table = this.#directory[hash >>> this.#shift]!;
-    begin(table);
-    table.slots[slotOf(table.slots, hash, from) + 1] = to;
-    end(table);
+    beginWrite(table);
+    table.slots[findSlot(table.slots, hash, from) + 1] = to;
+    endWrite(table);
   }
 
-  remove(hash: number, place: number): void {
+  remove(hash: number, address: number): void {
     const table = this.#directory[hash >>> this.#shift]!;
     const { slots } = table;
     const mask = slots.length - 1;
-    let free = slotOf(slots, hash, place);
-    begin(table);
+    let free = findSlot(slots, hash, address);
+    beginWrite(table);
     for (let at = (free + 2) & mask; slots[at + 1] !== 0; at = (at + 2) & mask) {
       const home = (slots[at]! << 1) & mask;
       // The entry at `at` may move back to `free` unless its home is after `free`.
@@ -181,12 +182,12 @@ export class HotTable {
       free = at;
     }
     slots[free + 1] = 0;
-    end(table);
+    endWrite(table);
     table.count--;
     this.#count--;
   }
 
-  #makeRoom(table: Table, hash: number): void {
+  #grow(table: Table, hash: number): void {
     if (table.depth >= DEPTH_MAX) {
       const old = table.slots;
       table.slots = new Uint32Array(old.length * 2);
@@ -195,9 +196,9 @@ export class HotTable {
       for (let at = 0; at < old.length; at += 2) {
         if (old[at + 1] !== 0) insert(table, old[at]!, old[at + 1]!);
       }
-      if (this.#tell === undefined) return;
+      if (this.#sendUpdate === undefined) return;
       table.slots = toShared(table.slots);
-      this.#describeAt(hash >>> this.#shift, this.#tell);
+      this.#sendTableAt(hash >>> this.#shift, this.#sendUpdate);
       return;
     }
     if (table.depth === this.#depth) this.#doubleDirectory();
@@ -214,8 +215,8 @@ export class HotTable {
 
   #split(table: Table, hash: number): void {
     const depth = table.depth + 1;
-    const low = newTable(depth);
-    const high = newTable(depth);
+    const low = createTable(depth);
+    const high = createTable(depth);
     for (let at = 0; at < table.slots.length; at += 2) {
       if (table.slots[at + 1] === 0) continue;
       const other = table.slots[at]!;
@@ -232,10 +233,10 @@ export class HotTable {
       this.#directory[first + span + i] = high;
     }
     this.#memoryBytes += low.slots.byteLength;
-    if (this.#tell !== undefined) {
-      for (const [at, each] of [low, high].entries()) {
-        moveToShared(each);
-        this.#describeAt(first + at * span, this.#tell);
+    if (this.#sendUpdate !== undefined) {
+      for (const [at, half] of [low, high].entries()) {
+        moveToShared(half);
+        this.#sendTableAt(first + at * span, this.#sendUpdate);
       }
     }
     assert(
@@ -250,20 +251,20 @@ function moveToShared(table: Table): void {
   table.version = new Int32Array(new SharedArrayBuffer(4));
 }
 
-function insert(table: Table, hash: number, place: number): void {
+function insert(table: Table, hash: number, address: number): void {
   const { slots } = table;
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
   while (slots[at + 1] !== 0) at = (at + 2) & mask;
   slots[at] = hash;
-  slots[at + 1] = place;
+  slots[at + 1] = address;
   table.count++;
 }
 
-function slotOf(slots: Uint32Array, hash: number, place: number): number {
+function findSlot(slots: Uint32Array, hash: number, address: number): number {
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
-  while (slots[at + 1] !== place) {
+  while (slots[at + 1] !== address) {
     assert(slots[at + 1] !== 0, "I1: every record in memory must have a slot");
     at = (at + 2) & mask;
   }

@@ -23,37 +23,37 @@
 //  I2. The page memory exceeds the budget by at most one page, and only during an eviction.
 
 import assert from "node:assert";
-import { FETCHED_KEYS_MAX } from "../storage/key-index.ts";
+import { PREFETCH_KEYS_MAX } from "../storage/key-index.ts";
 import { hashKey } from "../storage/record.ts";
 import {
+  computeHotRecordBytes,
   FREQUENCY_MAX,
+  type HotPageUpdate,
   HotRecords,
-  hotRecordBytes,
   type Page,
-  type PageNews,
   Queue,
 } from "./hot-records.ts";
-import { HotTable, type TableNews } from "./hot-table.ts";
+import { HotTable, type HotTableUpdate } from "./hot-table.ts";
 
 /** The fraction of the budget for the small queue. */
-const SMALL_SHARE = 0.1;
+const SMALL_QUEUE_FRACTION = 0.1;
 /**
  * A record above this fraction of the budget is never cached, as it would evict too many others.
  */
-const RECORD_SHARE_MAX = 1 / 8;
+const RECORD_FRACTION_MAX = 1 / 8;
 /** The minimum frequency at which a value is kept, for the small and the main queue. */
 const KEPT_FREQUENCY: readonly number[] = [2, 1];
 const CREDIT_PAGES_MAX = 8;
 /** The maximum number of pages cleaned per new page: twice the rate at which dead bytes arise. */
 const CLEANED_PAGES_MAX = 2;
 
-export type HotNews = PageNews | TableNews;
+export type HotUpdate = HotPageUpdate | HotTableUpdate;
 
 export class HotValues {
   readonly records: HotRecords;
   readonly #table: HotTable;
   readonly #ghosts = new GhostTable();
-  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #fetched = new Uint32Array(PREFETCH_KEYS_MAX);
   readonly #pool = new ValuePool();
   readonly #budgetBytes: number;
   /** The number of bytes that may be kept from the next evicted pages. */
@@ -69,20 +69,20 @@ export class HotValues {
   }
 
   /** Moves all values to shared memory that other threads can read (hot-reader.ts). */
-  share(tell: (news: HotNews) => void): void {
-    this.records.pages.share(tell);
-    this.#table.share(tell);
+  share(sendUpdate: (update: HotUpdate) => void): void {
+    this.records.pages.share(sendUpdate);
+    this.#table.share(sendUpdate);
   }
 
   /** Sends all current pages and tables to a newly attached reader thread. */
-  describe(tell: (news: HotNews) => void): void {
-    this.records.pages.describe(tell);
-    this.#table.describe(tell);
+  sendState(sendUpdate: (update: HotUpdate) => void): void {
+    this.records.pages.sendState(sendUpdate);
+    this.#table.sendState(sendUpdate);
   }
 
   /** Makes other threads discard reads of the key's value until the returned function is called. */
-  hold(bytes: Uint8Array, start: number, length: number): () => void {
-    return this.#table.hold(hashKey(bytes, start, length));
+  lockForWrite(bytes: Uint8Array, start: number, length: number): () => void {
+    return this.#table.lockForWrite(hashKey(bytes, start, length));
   }
 
   /** The number of values in memory. */
@@ -114,28 +114,28 @@ export class HotValues {
   }
 
   /** Returns an address with this hash, which very likely belongs to the key, or 0. */
-  candidate(hash: number): number {
-    return this.#table.candidate(hash);
+  findCandidate(hash: number): number {
+    return this.#table.findCandidate(hash);
   }
 
   /** Prefetches the slots and records of keys about to be written, like `KeyIndex.fetch`. */
   fetch(hashes: Uint32Array, count: number): void {
-    const places = this.#fetched;
-    for (let i = 0; i < count; i++) places[i] = this.#table.firstSlot(hashes[i]!);
+    const addresses = this.#fetched;
+    for (let i = 0; i < count; i++) addresses[i] = this.#table.readHomeSlot(hashes[i]!);
     for (let i = 0; i < count; i++) {
-      if (places[i] !== 0) places[i] = this.records.keyLength(places[i]!);
+      if (addresses[i] !== 0) addresses[i] = this.records.keyLength(addresses[i]!);
     }
   }
 
   /** Returns a copy of the value at the address, owned by the caller. Counts as a use. */
-  read(place: number): Uint8Array {
+  read(address: number): Uint8Array {
     const { records } = this;
-    const frequency = records.frequency(place);
-    if (frequency < FREQUENCY_MAX) records.setFrequency(place, frequency + 1);
+    const frequency = records.frequency(address);
+    if (frequency < FREQUENCY_MAX) records.setFrequency(address, frequency + 1);
     return this.#pool.copy(
-      records.pageWords(place),
-      records.valueStart(place) >>> 2,
-      records.valueLength(place),
+      records.pageWords(address),
+      records.valueStart(address) >>> 2,
+      records.valueLength(address),
     );
   }
 
@@ -150,14 +150,14 @@ export class HotValues {
       frequency = Math.min(FREQUENCY_MAX, records.frequency(found) + 1);
       records.setFrequency(found, frequency);
       if (records.overwrite(found, value)) return;
-      queue = records.pages.pageOf(found).queue;
+      queue = records.pages.getPage(found).queue;
       this.#drop(hash, found);
     } else if (this.#ghosts.take(hash)) {
       queue = Queue.main;
     }
-    const recordBytes = hotRecordBytes(length, value.length);
-    if (recordBytes > this.#budgetBytes * RECORD_SHARE_MAX) return;
-    this.#makeRoom(queue, recordBytes);
+    const recordBytes = computeHotRecordBytes(length, value.length);
+    if (recordBytes > this.#budgetBytes * RECORD_FRACTION_MAX) return;
+    this.#ensureCapacity(queue, recordBytes);
     this.#table.add(hash, records.add(queue, hash, frequency, bytes, start, length, value));
   }
 
@@ -168,21 +168,21 @@ export class HotValues {
     if (found !== 0) this.#drop(hash, found);
   }
 
-  #drop(hash: number, place: number): void {
+  #drop(hash: number, address: number): void {
     const { pages } = this.records;
-    const page = pages.pageOf(place);
-    this.#table.remove(hash, place);
-    this.records.kill(place);
+    const page = pages.getPage(address);
+    this.#table.remove(hash, address);
+    this.records.markDead(address);
     if (page.liveBytes > 0 || !pages.isClosed(page)) return;
     pages.unlink(page);
     pages.release(page);
   }
 
-  #makeRoom(queue: Queue, recordBytes: number): void {
+  #ensureCapacity(queue: Queue, recordBytes: number): void {
     const { pages } = this.records;
-    if (pages.hasRoom(queue, recordBytes)) return;
-    for (let i = 0; i < CLEANED_PAGES_MAX && this.#hasDebris(); i++) this.#clean();
-    while (pages.memoryBytes + pages.missingBytes(recordBytes) > this.#budgetBytes) {
+    if (pages.fitsInOpenPage(queue, recordBytes)) return;
+    for (let i = 0; i < CLEANED_PAGES_MAX && this.#needsCleaning(); i++) this.#clean();
+    while (pages.memoryBytes + pages.computeAllocationBytes(recordBytes) > this.#budgetBytes) {
       this.#evictPage();
       assert(
         pages.memoryBytes <= this.#budgetBytes + pages.pageBytes,
@@ -193,29 +193,29 @@ export class HotValues {
   }
 
   /** Step 1: whether a quarter of the memory is dead, and some page is at least a quarter dead. */
-  #hasDebris(): boolean {
+  #needsCleaning(): boolean {
     const { pages } = this.records;
     const dead = pages.memoryBytes - pages.liveBytes;
-    return dead * 4 > pages.memoryBytes && this.#debrisPage() !== undefined;
+    return dead * 4 > pages.memoryBytes && this.#findPageToClean() !== undefined;
   }
 
-  #debrisPage(): Page | undefined {
-    const page = this.records.pages.deadest();
+  #findPageToClean(): Page | undefined {
+    const page = this.records.pages.findPageWithMostGarbage();
     if (page === undefined) return undefined;
     return (page.usedBytes - page.liveBytes) * 4 >= page.sizeBytes ? page : undefined;
   }
 
   #clean(): void {
-    const page = this.#debrisPage();
+    const page = this.#findPageToClean();
     assert(page !== undefined, "cleaning requires a page with dead records");
     const { pages } = this.records;
     pages.unlink(page);
-    for (let place = this.records.first(page); place !== 0; ) {
-      const next = this.records.next(page, place);
-      if (!this.records.isDead(place)) {
-        this.#keep(place, page.queue, this.records.frequency(place));
+    for (let address = this.records.first(page); address !== 0; ) {
+      const next = this.records.next(page, address);
+      if (!this.records.isDead(address)) {
+        this.#moveRecord(address, page.queue, this.records.frequency(address));
       }
-      place = next;
+      address = next;
     }
     pages.release(page);
   }
@@ -223,16 +223,16 @@ export class HotValues {
   /** Steps 2 to 4 for one page. */
   #evictPage(): void {
     const { pages } = this.records;
-    const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_SHARE;
+    const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_QUEUE_FRACTION;
     const queue = smallIsFull || pages.oldest(Queue.main) === undefined ? Queue.small : Queue.main;
     const page = pages.oldest(queue);
     assert(page !== undefined, "a queue must have a page to evict when the budget is exceeded");
     pages.unlink(page);
-    const keptFrequency = this.#keptFrequency(page, KEPT_FREQUENCY[queue]!);
-    for (let place = this.records.first(page); place !== 0; ) {
-      const next = this.records.next(page, place);
-      if (!this.records.isDead(place)) this.#judge(page, place, keptFrequency);
-      place = next;
+    const keptFrequency = this.#computeKeptFrequency(page, KEPT_FREQUENCY[queue]!);
+    for (let address = this.records.first(page); address !== 0; ) {
+      const next = this.records.next(page, address);
+      if (!this.records.isDead(address)) this.#keepOrEvict(page, address, keptFrequency);
+      address = next;
     }
     this.#ghosts.resize(this.#table.count);
     if (page.liveBytes > 0) pages.link(page, Queue.main);
@@ -244,15 +244,15 @@ export class HotValues {
    * of the page with that frequency or higher. The remaining credit is spent on some of the values
    * with the next lower frequency.
    */
-  #keptFrequency(page: Page, lowest: number): number {
+  #computeKeptFrequency(page: Page, lowest: number): number {
     const { records } = this;
     const limit = CREDIT_PAGES_MAX * records.pages.pageBytes;
     this.#creditBytes = Math.min(limit, this.#creditBytes + page.sizeBytes / 2);
     const byFrequency = this.#bytesByFrequency.fill(0);
-    for (let place = records.first(page); place !== 0; place = records.next(page, place)) {
-      if (records.isDead(place)) continue;
-      const frequency = records.frequency(place);
-      byFrequency[frequency] = byFrequency[frequency]! + records.extentBytes(place);
+    for (let address = records.first(page); address !== 0; address = records.next(page, address)) {
+      if (records.isDead(address)) continue;
+      const frequency = records.frequency(address);
+      byFrequency[frequency] = byFrequency[frequency]! + records.extentBytes(address);
     }
     let kept = FREQUENCY_MAX + 1;
     let bytes = 0;
@@ -264,34 +264,34 @@ export class HotValues {
   }
 
   /** Keeps or drops one live record of an evicted page. */
-  #judge(page: Page, place: number, keptFrequency: number): void {
+  #keepOrEvict(page: Page, address: number, keptFrequency: number): void {
     const { records } = this;
     const { queue } = page;
-    const frequency = records.frequency(place);
-    let stays = frequency >= keptFrequency;
-    if (!stays && frequency === keptFrequency - 1 && frequency >= KEPT_FREQUENCY[queue]!) {
-      const length = records.extentBytes(place);
-      stays = length <= this.#creditBytes;
-      if (stays) this.#creditBytes -= length;
+    const frequency = records.frequency(address);
+    let isKept = frequency >= keptFrequency;
+    if (!isKept && frequency === keptFrequency - 1 && frequency >= KEPT_FREQUENCY[queue]!) {
+      const length = records.extentBytes(address);
+      isKept = length <= this.#creditBytes;
+      if (isKept) this.#creditBytes -= length;
     }
-    if (stays) {
+    if (isKept) {
       const next = queue === Queue.small ? 0 : frequency - 1;
       // A dedicated page is not copied; `#evictPage` relinks the entire page instead.
-      if (page.sizeBytes !== records.pages.pageBytes) records.setFrequency(place, next);
-      else this.#keep(place, Queue.main, next);
+      if (page.sizeBytes !== records.pages.pageBytes) records.setFrequency(address, next);
+      else this.#moveRecord(address, Queue.main, next);
       return;
     }
-    const hash = records.hash(place);
+    const hash = records.hash(address);
     if (queue === Queue.small) this.#ghosts.add(hash);
-    this.#table.remove(hash, place);
-    records.kill(place);
+    this.#table.remove(hash, address);
+    records.markDead(address);
     this.#evictions++;
   }
 
-  #keep(place: number, queue: Queue, frequency: number): void {
-    const copy = this.records.copy(place, queue, frequency);
-    this.#table.move(this.records.hash(place), place, copy);
-    this.records.kill(place);
+  #moveRecord(address: number, queue: Queue, frequency: number): void {
+    const copy = this.records.copy(address, queue, frequency);
+    this.#table.move(this.records.hash(address), address, copy);
+    this.records.markDead(address);
     assert(!this.records.isDead(copy), "I1: a moved record must be live");
   }
 }

@@ -2,12 +2,12 @@
 // from the owner's shared memory, and all other values from files.
 
 import type { Engine, EngineHandle } from "../engine.ts";
-import { type LogNews, LogReader } from "../storage/log-reader.ts";
+import { LogReader, type LogUpdate } from "../storage/log-reader.ts";
 import type { OwnerLink } from "../threads/attached-engine.ts";
 import { FollowingReader } from "../threads/following-reader.ts";
 import { OFFSET_UNIT_BYTES } from "./files.ts";
 import { HotReader } from "./hot-reader.ts";
-import type { HotNews } from "./hot-values.ts";
+import type { HotUpdate } from "./hot-values.ts";
 
 class MemoryReader extends LogReader {
   readonly #hot: HotReader;
@@ -17,12 +17,12 @@ class MemoryReader extends LogReader {
     this.#hot = new HotReader(memoryBytes);
   }
 
-  protected override follow(news: LogNews | HotNews): void {
-    if (news.kind === "hotPage" || news.kind === "hotTable") this.#hot.follow(news);
-    else super.follow(news);
+  protected override applyUpdate(update: LogUpdate | HotUpdate): void {
+    if (update.kind === "hotPage" || update.kind === "hotTable") this.#hot.applyUpdate(update);
+    else super.applyUpdate(update);
   }
 
-  protected override read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.again {
+  protected override read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.retry {
     return this.#hot.read(key) ?? super.read(key);
   }
 }

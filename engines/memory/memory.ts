@@ -28,17 +28,17 @@ import type { FolderLock } from "../storage/filesystem.ts";
 import { claimFolder, type FolderIdentity } from "../storage/folder.ts";
 import type { BatchReader, ReadRecord } from "../storage/index-cursor.ts";
 import { LOG_HEADER_BYTES, verifyLogFiles } from "../storage/log-file.ts";
-import type { FileNews } from "../storage/log-reader.ts";
+import type { FileSlotUpdate } from "../storage/log-reader.ts";
 import { LoggedEngine } from "../storage/logged-engine.ts";
 import { LOGGED_CAPABILITIES, RECORD_HEADER_BYTES, recordBytes } from "../storage/record.ts";
 import { PACKAGE_VERSION } from "../version.ts";
 import { FileList, FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import type { HotNews } from "./hot-values.ts";
+import type { HotUpdate } from "./hot-values.ts";
 import { attachToMemory } from "./memory-reader.ts";
 import { recoverMemory } from "./recovery.ts";
 import { MEMORY_PROFILES, MEMORY_SETTINGS } from "./settings.ts";
-import { copySnapshot, replaceBySnapshot, type SnapshotParts } from "./snapshot.ts";
-import { ColdReader, TieredValues, TierReader } from "./tiered-values.ts";
+import { copySnapshot, replaceWithSnapshot, type SnapshotFileDeps } from "./snapshot.ts";
+import { ColdReader, TieredBatchReader, TieredValues } from "./tiered-values.ts";
 
 export const MEMORY_IDENTITY: FolderIdentity = { engine: "memory", format: 1 };
 
@@ -83,7 +83,7 @@ interface MemorySettings {
   readonly fileSizeBytes: number;
 }
 
-const PAUSE = new Uint8Array(1);
+const YIELD_READ_BUFFER = new Uint8Array(1);
 
 class MemoryEngine extends LoggedEngine {
   readonly name = "memory";
@@ -100,23 +100,23 @@ class MemoryEngine extends LoggedEngine {
   #liveBytes = 0;
   #liveRecordBytes = 0;
   /** The size of the logs when the last snapshot attempt failed; 0 after a success. */
-  #triedLogBytes = 0;
+  #failedSnapshotLogBytes = 0;
 
   constructor(options: EngineOptions, settings: MemorySettings, lock: FolderLock) {
     super(options, lock);
     this.#settings = settings;
     const { versions } = this;
     this.#table = new FileTable(options);
-    this.#table.onNumber = this.tellFile;
+    this.#table.onNumberChange = this.publishFile;
     const cold = new ColdReader(this.#table, this.writer);
     this.#values = new TieredValues(versions, cold, options.clock, settings.memoryBytes);
     versions.onNoSnapshots = () => this.#table.dropRetired();
-    const found = recoverMemory(options, versions.index, this.#values.hot(), this.#table);
+    const found = recoverMemory(options, versions.index, this.#values.getHotValues(), this.#table);
     this.sequence = found.sequence;
     this.keyCount = found.keys;
     this.#liveBytes = found.liveBytes;
     this.#liveRecordBytes = found.liveRecordBytes;
-    this.#recovery = found.facts;
+    this.#recovery = found.recoveryStats;
     this.#files = new FileList(options, this.#table, this.writer, found.files);
     try {
       this.#files.begin(found.openLogDurability === options.durability);
@@ -143,24 +143,24 @@ class MemoryEngine extends LoggedEngine {
       return value;
     }
     // When all values are in memory, a key that was not found there is absent.
-    const areAllHot = this.#values.hot().count === this.keyCount;
+    const areAllHot = this.#values.getHotValues().count === this.keyCount;
     return areAllHot && key.length <= KEY_BYTES_MAX ? undefined : super.get(key);
   }
 
-  protected describeFiles(tell: (news: FileNews | HotNews) => void): void {
+  protected publishFiles(sendUpdate: (update: FileSlotUpdate | HotUpdate) => void): void {
     for (const { number, id, name } of this.#table.all) {
-      tell({ kind: "file", slot: number, file: { id, name } });
+      sendUpdate({ kind: "file", slot: number, file: { id, name } });
     }
-    this.#values.hot().describe(tell);
+    this.#values.getHotValues().sendState(sendUpdate);
   }
 
-  protected override shareTail(tell: (news: HotNews) => void): void {
-    this.#values.share(tell);
+  protected override shareTail(sendUpdate: (update: HotUpdate) => void): void {
+    this.#values.share(sendUpdate);
   }
 
   protected override indexDelete(): void {
     // Apply pending cache updates now; until then, other threads read nearby values from files.
-    this.#values.hot();
+    this.#values.getHotValues();
   }
 
   protected roll(length: number): void {
@@ -173,13 +173,13 @@ class MemoryEngine extends LoggedEngine {
     this.#writeSnapshot().catch((error: unknown) => {
       // The logs still have all records; retry when they have doubled in size.
       this.#snapshotFailure = String(error);
-      this.#triedLogBytes = this.#files.logBytes;
+      this.#failedSnapshotLogBytes = this.#files.logBytes;
     });
   }
 
-  protected override fetch(hashes: Uint32Array, count: number): void {
-    super.fetch(hashes, count);
-    this.#values.hot().fetch(hashes, count);
+  protected override prefetch(hashes: Uint32Array, count: number): void {
+    super.prefetch(hashes, count);
+    this.#values.getHotValues().fetch(hashes, count);
   }
 
   protected indexValue(id: number, offset: number, value: Uint8Array): void {
@@ -188,12 +188,12 @@ class MemoryEngine extends LoggedEngine {
     this.#countLive(id, value.length, 1);
   }
 
-  protected forget(id: number, _a: number, _b: number, c: number): void {
+  protected releaseValue(id: number, _a: number, _b: number, c: number): void {
     this.#values.supersede(id);
     this.#countLive(id, c, -1);
   }
 
-  protected remember(id: number, _a: number, _b: number, c: number): void {
+  protected restoreValue(id: number, _a: number, _b: number, c: number): void {
     this.#countLive(id, c, 1);
   }
 
@@ -206,8 +206,8 @@ class MemoryEngine extends LoggedEngine {
     this.userBytesRead += this.versions.index.entries.keyLength(id) + (keysOnly ? 0 : c);
   };
 
-  protected override newBatchReader(): BatchReader {
-    return new TierReader(this.versions, this.#values, (bytes) => {
+  protected override createBatchReader(): BatchReader {
+    return new TieredBatchReader(this.versions, this.#values, (bytes) => {
       this.userBytesRead += bytes;
     });
   }
@@ -219,7 +219,7 @@ class MemoryEngine extends LoggedEngine {
     while (this.#snapshotting !== undefined) await this.#snapshotting.catch(() => {});
     this.assertOpen();
     await this.#writeSnapshot();
-    this.#values.hot();
+    this.#values.getHotValues();
     if (this.#snapshotting === undefined) this.maybeRebuildIndex();
   }
 
@@ -239,10 +239,10 @@ class MemoryEngine extends LoggedEngine {
     const snapshot = this.versions.snapshot();
     const { sequence } = this;
     let id = 0;
-    const parts = { ...this.#snapshotParts(), nextId: () => ++id };
+    const deps = { ...this.#createSnapshotDeps(), nextId: () => ++id };
     try {
       await writeCheckpoint(this.options.fileSystem, dir, MEMORY_IDENTITY, () =>
-        copySnapshot(parts, dir, snapshot, sequence),
+        copySnapshot(deps, dir, snapshot, sequence),
       );
     } finally {
       snapshot.close();
@@ -272,8 +272,8 @@ class MemoryEngine extends LoggedEngine {
       diskBytes,
       memoryBytes: {
         index: this.indexMemoryBytes(),
-        values: values.hot().valueBytes,
-        places: values.hot().tableBytes,
+        values: values.getHotValues().valueBytes,
+        places: values.getHotValues().tableBytes,
         tail: this.writer.memoryBytes,
       },
       syncs: this.writer.syncCount,
@@ -286,20 +286,20 @@ class MemoryEngine extends LoggedEngine {
   protected async closeFiles(): Promise<void> {
     await this.#snapshotting?.catch(() => {});
     try {
-      if (this.writer.failure === undefined) ignoreIoErrors(() => this.#files.listClosed());
+      if (this.writer.failure === undefined) ignoreIoErrors(() => this.#files.writeFinalManifest());
     } finally {
       await this.#table.close();
     }
   }
 
-  #snapshotParts(): SnapshotParts {
+  #createSnapshotDeps(): SnapshotFileDeps {
     return {
       options: this.options,
       versions: this.versions,
       readValue: this.#values.view,
       fileSizeBytes: this.#settings.fileSizeBytes,
       nextId: () => this.#files.nextId(),
-      pause: () => this.#files.open.file.read(PAUSE, 0, 1, 0),
+      pause: () => this.#files.open.file.read(YIELD_READ_BUFFER, 0, 1, 0),
       assertOpen: () => this.assertOpen(),
     };
   }
@@ -308,8 +308,8 @@ class MemoryEngine extends LoggedEngine {
     const event = { kind: "snapshot", id: ++this.#snapshots } as const;
     this.options.onEvent({ ...event, phase: "begin" });
     let bytes = 0;
-    const done = replaceBySnapshot({
-      ...this.#snapshotParts(),
+    const done = replaceWithSnapshot({
+      ...this.#createSnapshotDeps(),
       writer: this.writer,
       startLog: () => this.#startLog(),
       sequence: () => this.sequence,
@@ -320,7 +320,7 @@ class MemoryEngine extends LoggedEngine {
         bytes = written;
         this.#snapshotBytesWritten += written;
         this.#snapshotFailure = undefined;
-        this.#triedLogBytes = 0;
+        this.#failedSnapshotLogBytes = 0;
       })
       .finally(() => {
         this.#snapshotting = undefined;
@@ -343,8 +343,8 @@ class MemoryEngine extends LoggedEngine {
 
   /** Whether the logs are twice the size of the live records, and have doubled since a failure. */
   #isSnapshotDue(): boolean {
-    const twice = 2 * Math.max(this.#liveRecordBytes, this.#triedLogBytes);
-    return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, twice);
+    const thresholdBytes = 2 * Math.max(this.#liveRecordBytes, this.#failedSnapshotLogBytes);
+    return this.#files.logBytes >= Math.max(this.#settings.snapshotLogBytes, thresholdBytes);
   }
 
   /** `sign` is 1 for a value that becomes live, and -1 for a value that stops being live. */

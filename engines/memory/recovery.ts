@@ -16,12 +16,18 @@ import { corruption } from "../errors.ts";
 import { openCached } from "../storage/file-cache.ts";
 import { SequenceTable } from "../storage/id-table.ts";
 import type { KeyIndex } from "../storage/key-index.ts";
-import { bootOf, cutLog, LOG_HEADER_BYTES, readLogHeader, scanLog } from "../storage/log-file.ts";
+import {
+  getBootId,
+  LOG_HEADER_BYTES,
+  readLogHeader,
+  scanLog,
+  truncateLog,
+} from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import {
@@ -38,8 +44,8 @@ import {
   type FileTable,
   isLogName,
   OFFSET_UNIT_BYTES,
+  parseStoreFileId,
   type StoreFile,
-  storeFileId,
 } from "./files.ts";
 import type { HotValues } from "./hot-values.ts";
 
@@ -53,7 +59,7 @@ export interface RecoveredMemory {
   /** The size of the live keys and values; `liveRecordBytes` is the size of their records. */
   readonly liveBytes: number;
   readonly liveRecordBytes: number;
-  readonly facts: Record<string, number | string | boolean>;
+  readonly recoveryStats: Record<string, number | string | boolean>;
 }
 
 interface Recovery {
@@ -79,9 +85,16 @@ export function recoverMemory(
   hot: HotValues,
   table: FileTable,
 ): RecoveredMemory {
-  const listed = listedFiles(options, (name) => storeFileId(name) > 0);
+  const listed = readListedFiles(options, (name) => parseStoreFileId(name) > 0);
   const sequences = new SequenceTable();
-  const none = { sequence: 0, keys: 0, liveBytes: 0, liveRecordBytes: 0, records: 0, tornBytes: 0 };
+  const zeroCounters = {
+    sequence: 0,
+    keys: 0,
+    liveBytes: 0,
+    liveRecordBytes: 0,
+    records: 0,
+    tornBytes: 0,
+  };
   const files: StoreFile[] = [];
   const recovery: Recovery = {
     options,
@@ -91,13 +104,13 @@ export function recoverMemory(
     files,
     sequences,
     durability: undefined,
-    ...none,
+    ...zeroCounters,
   };
   try {
     for (const [i, entry] of listed.entries()) {
       readFile(recovery, entry, i === listed.length - 1);
     }
-    makeSafe(files);
+    truncateAndSyncLogs(files);
   } catch (error) {
     for (const file of files) table.forget(file);
     throw error;
@@ -105,11 +118,11 @@ export function recoverMemory(
   const last = files.at(-1);
   const { tornBytes, durability } = recovery;
   const names = new Set(listed.map((entry) => entry.name));
-  removeOrphans(options, (name) => storeFileId(name) > 0 && !names.has(name));
+  removeOrphans(options, (name) => parseStoreFileId(name) > 0 && !names.has(name));
   return {
     ...recovery,
     openLogDurability: last !== undefined && isLogName(last.name) ? durability : undefined,
-    facts: { files: files.length, recordsScanned: recovery.records, tornBytes },
+    recoveryStats: { files: files.length, recordsScanned: recovery.records, tornBytes },
   };
 }
 
@@ -118,16 +131,16 @@ export function recoverMemory(
  * but may not be on the device. They must be synced now, because the manifest will list them and a
  * flush will report them as durable.
  */
-function makeSafe(files: readonly StoreFile[]): void {
+function truncateAndSyncLogs(files: readonly StoreFile[]): void {
   const last = files.at(-1);
-  if (last !== undefined) cutLog(last.file, last.sizeBytes);
+  if (last !== undefined) truncateLog(last.file, last.sizeBytes);
   for (const { name, file } of files) if (isLogName(name)) file.syncSync();
 }
 
 /** Step 2 for one file. */
 function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): void {
   const { fileSystem, dir } = recovery.options;
-  const id = storeFileId(entry.name);
+  const id = parseStoreFileId(entry.name);
   if (id === 0)
     throw corruption(
       path.join(dir, MANIFEST_NAME),
@@ -147,10 +160,10 @@ function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): vo
     durability,
     isLast,
     provenBytes,
-    bootId: bootOf(fileSystem),
+    bootId: getBootId(fileSystem),
   };
   const { end, tornBytes } = scanLog(scan, (buffer, at, offset) =>
-    apply(recovery, stored, buffer, at, offset),
+    applyRecord(recovery, stored, buffer, at, offset),
   );
   stored.sizeBytes = end;
   recovery.durability = durability;
@@ -158,7 +171,7 @@ function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): vo
 }
 
 /** Steps 2 and 3 for one record. */
-function apply(
+function applyRecord(
   recovery: Recovery,
   { number }: StoreFile,
   buffer: RecordBuffer,
@@ -176,8 +189,8 @@ function apply(
   const keyLength = keyLengthAt(buffer, at);
   const keyEnd = keyStart + keyLength;
   const id = index.insert(buffer.bytes.subarray(keyStart, keyEnd));
-  if (!recovery.sequences.isNewest(id, sequence)) return;
-  if (entries.a(id) !== 0) count(recovery, keyLength, entries.c(id), -1);
+  if (!recovery.sequences.recordIfNewest(id, sequence)) return;
+  if (entries.a(id) !== 0) countLiveRecord(recovery, keyLength, entries.c(id), -1);
   if (kind === RecordKind.delete) {
     entries.set(id, 0, 0, 0);
     hot.remove(buffer.bytes, keyStart, keyLength);
@@ -187,10 +200,15 @@ function apply(
   const value = buffer.bytes.subarray(keyEnd, keyEnd + valueLength);
   entries.set(id, number, offset / OFFSET_UNIT_BYTES, valueLength);
   hot.put(buffer.bytes, keyStart, keyLength, value);
-  count(recovery, keyLength, valueLength, 1);
+  countLiveRecord(recovery, keyLength, valueLength, 1);
 }
 
-function count(recovery: Recovery, keyLength: number, valueLength: number, sign: number): void {
+function countLiveRecord(
+  recovery: Recovery,
+  keyLength: number,
+  valueLength: number,
+  sign: number,
+): void {
   recovery.keys += sign;
   recovery.liveBytes += sign * (keyLength + valueLength);
   recovery.liveRecordBytes += sign * recordBytes(keyLength, valueLength);

@@ -24,9 +24,14 @@ import type { EntryArena } from "../storage/entry-arena.ts";
 import type { File } from "../storage/filesystem.ts";
 import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import type { LogWriter } from "../storage/log-writer.ts";
-import { encodeRecord, newRecordBuffer, RecordKind, recordBytes } from "../storage/record.ts";
+import { createRecordBuffer, encodeRecord, RecordKind, recordBytes } from "../storage/record.ts";
 import type { IndexSnapshot, VersionedIndex } from "../storage/versioned-index.ts";
-import { OFFSET_UNIT_BYTES, type SnapshotFile, type StoreFile, snapshotName } from "./files.ts";
+import {
+  formatSnapshotName,
+  OFFSET_UNIT_BYTES,
+  type SnapshotFile,
+  type StoreFile,
+} from "./files.ts";
 
 /** The maximum number of entries examined per step, copied or not. */
 const STEP_ENTRIES = 512;
@@ -37,7 +42,7 @@ const STEP_ENTRIES = 512;
  */
 type ValueSource = (id: number, a: number, b: number, c: number) => Uint8Array;
 
-export interface SnapshotParts {
+export interface SnapshotFileDeps {
   readonly options: EngineOptions;
   readonly versions: VersionedIndex;
   readonly readValue: ValueSource;
@@ -49,7 +54,7 @@ export interface SnapshotParts {
   readonly assertOpen: () => void;
 }
 
-interface ReplaceParts extends SnapshotParts {
+interface ReplaceDeps extends SnapshotFileDeps {
   readonly writer: LogWriter;
   /** Step 1: starts a new log; returns the previous files. */
   readonly startLog: () => readonly StoreFile[];
@@ -64,47 +69,51 @@ interface ReplaceParts extends SnapshotParts {
  * Returns the number of bytes written. Throws EngineError and leaves the store unchanged on
  * failure.
  */
-export async function replaceBySnapshot(parts: ReplaceParts): Promise<number> {
-  const { options, writer, versions, fileSizeBytes, nextId } = parts;
+export async function replaceWithSnapshot(deps: ReplaceDeps): Promise<number> {
+  const { options, writer, versions, fileSizeBytes, nextId } = deps;
   const { dir } = options;
   await writer.flush();
-  parts.assertOpen();
-  const replaced = parts.startLog();
-  const sequence = parts.sequence();
+  deps.assertOpen();
+  const replaced = deps.startLog();
+  const sequence = deps.sequence();
   const isReplaced = new Uint8Array(1 + Math.max(0, ...replaced.map((file) => file.number)));
   for (const { number } of replaced) isReplaced[number] = 1;
   const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
   const moves = new MoveList();
   let numbers: number[];
   try {
-    await copyRecords(parts, output, undefined, () => writer.writeAll(), isReplaced, moves);
+    await copyRecords(deps, output, undefined, () => writer.writeAll(), isReplaced, moves);
     await writer.flush();
-    parts.assertOpen();
-    numbers = parts.replace(replaced, output.files);
+    deps.assertOpen();
+    numbers = deps.replace(replaced, output.files);
   } catch (cause) {
     const error = ioError(cause, "cannot replace the logs with a snapshot file");
     // After ENGINE_READ_ONLY the manifest may list the new files, so they must be kept.
     if (error.code !== "ENGINE_READ_ONLY") output.discard();
     throw error;
   }
-  for (settle(writer); moves.step(versions.index.entries, numbers); settle(writer)) {
-    await parts.pause();
+  for (
+    completePendingWrites(writer);
+    moves.step(versions.index.entries, numbers);
+    completePendingWrites(writer)
+  ) {
+    await deps.pause();
   }
-  parts.retire(replaced);
+  deps.retire(replaced);
   return output.bytesWritten;
 }
 
 /** Writes the state of a snapshot to another directory, and returns the files. */
 export async function copySnapshot(
-  parts: SnapshotParts,
+  deps: SnapshotFileDeps,
   dir: string,
   snapshot: IndexSnapshot,
   sequence: number,
 ): Promise<readonly SnapshotFile[]> {
-  const { options, fileSizeBytes, nextId } = parts;
+  const { options, fileSizeBytes, nextId } = deps;
   const output = new SnapshotWriter({ options, dir, sequence, fileSizeBytes, nextId });
   try {
-    await copyRecords(parts, output, snapshot, () => {}, undefined, undefined);
+    await copyRecords(deps, output, snapshot, () => {}, undefined, undefined);
     return output.files;
   } catch (cause) {
     output.discard();
@@ -114,23 +123,23 @@ export async function copySnapshot(
 
 /** Step 2. `isReplaced` is indexed by the number of a file; undefined selects all files. */
 async function copyRecords(
-  parts: SnapshotParts,
+  deps: SnapshotFileDeps,
   output: SnapshotWriter,
   snapshot: IndexSnapshot | undefined,
   beforeStep: () => void,
   isReplaced: Uint8Array | undefined,
   moves: MoveList | undefined,
 ): Promise<void> {
-  const { versions, readValue } = parts;
+  const { versions, readValue } = deps;
   const { entries } = versions.index;
   beforeStep();
-  let looked = 0;
+  let examined = 0;
   for (const id of entries.ids()) {
-    if (++looked >= STEP_ENTRIES || output.isFull) {
-      looked = 0;
+    if (++examined >= STEP_ENTRIES || output.isFull) {
+      examined = 0;
       await output.step();
-      await parts.pause();
-      parts.assertOpen();
+      await deps.pause();
+      deps.assertOpen();
       beforeStep();
     }
     versions.read(id, snapshot);
@@ -143,7 +152,7 @@ async function copyRecords(
 }
 
 /** Completes pending writes, so that none can be undone (I1). */
-function settle(writer: LogWriter): void {
+function completePendingWrites(writer: LogWriter): void {
   try {
     writer.writeAll();
   } catch {
@@ -178,7 +187,7 @@ class SnapshotWriter {
   readonly files: SnapshotFile[] = [];
   #file: File | undefined;
   #id = 0;
-  #buffer = newRecordBuffer(BUFFER_BYTES);
+  #buffer = createRecordBuffer(BUFFER_BYTES);
   #used = 0;
   /** The offset in the file of the first byte of the buffer. */
   #offset = 0;
@@ -206,7 +215,7 @@ class SnapshotWriter {
     const needed = recordBytes(entries.keyLength(id), value.length);
     if (this.#used + needed > this.#buffer.bytes.length) {
       this.#write();
-      if (needed > this.#buffer.bytes.length) this.#buffer = newRecordBuffer(needed);
+      if (needed > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(needed);
     }
     const offset = this.#offset + this.#used;
     const { sequence } = this.#options;
@@ -237,7 +246,7 @@ class SnapshotWriter {
   discard(): void {
     const { fileSystem } = this.#options.options;
     const names = this.files.map((file) => file.name);
-    if (this.#file !== undefined) names.push(snapshotName(this.#id));
+    if (this.#file !== undefined) names.push(formatSnapshotName(this.#id));
     this.#file?.closeSync();
     this.#file = undefined;
     for (const name of names) {
@@ -249,7 +258,7 @@ class SnapshotWriter {
     const { options, dir, nextId } = this.#options;
     this.#id = nextId();
     this.#offset = LOG_HEADER_BYTES;
-    const filePath = path.join(dir, snapshotName(this.#id));
+    const filePath = path.join(dir, formatSnapshotName(this.#id));
     return createLogFile(options.fileSystem, filePath, this.#id, "sync");
   }
 
@@ -278,7 +287,7 @@ class SnapshotWriter {
     file.closeSync();
     this.#file = undefined;
     this.#unsynced = 0;
-    this.files.push({ id: this.#id, name: snapshotName(this.#id), sizeBytes: this.#offset });
+    this.files.push({ id: this.#id, name: formatSnapshotName(this.#id), sizeBytes: this.#offset });
   }
 }
 
@@ -297,7 +306,7 @@ class MoveList {
   #last = BLOCK_MOVES;
   #done = 0;
 
-  add(id: number, number: number, unit: number, fileIndex: number, newUnit: number): void {
+  add(id: number, number: number, position: number, fileIndex: number, newPosition: number): void {
     if (this.#last === BLOCK_MOVES) {
       this.#blocks.push(new Uint32Array(MOVE_WORDS * BLOCK_MOVES));
       this.#last = 0;
@@ -306,8 +315,8 @@ class MoveList {
     const at = this.#last++ * MOVE_WORDS;
     block[at] = id;
     block[at + 1] = number | (fileIndex << 16);
-    block[at + 2] = unit;
-    block[at + 3] = newUnit;
+    block[at + 2] = position;
+    block[at + 3] = newPosition;
   }
 
   /**

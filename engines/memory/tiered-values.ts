@@ -28,7 +28,7 @@ import {
 } from "../storage/record.ts";
 import type { VersionedIndex } from "../storage/versioned-index.ts";
 import { type FileTable, OFFSET_UNIT_BYTES, type StoreFile } from "./files.ts";
-import { type HotNews, HotValues } from "./hot-values.ts";
+import { type HotUpdate, HotValues } from "./hot-values.ts";
 
 /** One in this many gets is timed. Must be a power of two. */
 const SAMPLE_EVERY = 64;
@@ -60,39 +60,39 @@ export class TieredValues {
   }
 
   /** Moves the hot values to shared memory that other threads can read (hot-reader.ts). */
-  share(tell: (news: HotNews) => void): void {
-    this.hot().share(tell);
+  share(sendUpdate: (update: HotUpdate) => void): void {
+    this.getHotValues().share(sendUpdate);
     this.#isShared = true;
   }
 
   /** Returns the cache of hot values, after dropping any superseded value (I1). */
-  hot(): HotValues {
+  getHotValues(): HotValues {
     if (this.#superseded !== 0) {
       const id = this.#superseded;
       this.#superseded = 0;
       const { entries } = this.#versions.index;
       this.#hot.remove(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
-      this.#letSee();
+      this.#unlockSuperseded();
     }
     return this.#hot;
   }
 
   /** Returns the value of the key if it is in memory. */
   getHot(key: Uint8Array): Uint8Array | undefined {
-    const hot = this.hot();
-    const place = hot.find(key, 0, key.length);
-    if (place === 0) return undefined;
+    const hot = this.getHotValues();
+    const address = hot.find(key, 0, key.length);
+    if (address === 0) return undefined;
     this.#hits++;
-    return hot.read(place);
+    return hot.read(address);
   }
 
   /** Returns the value of an index entry for a get. The entry may be current or from a snapshot. */
   get(id: number, a: number, b: number, c: number): Uint8Array {
     const { entries } = this.#versions.index;
-    const place = this.#placeOf(id, a, b);
-    if (place !== 0) {
+    const address = this.#findAddress(id, a, b);
+    if (address !== 0) {
       this.#hits++;
-      return this.#hot.read(place);
+      return this.#hot.read(address);
     }
     this.#misses++;
     const value = this.#readCold(id, a, b, c, "get");
@@ -108,11 +108,16 @@ export class TieredValues {
     // The outdated value is overwritten by this one.
     if (this.#superseded === id) this.#superseded = 0;
     const { entries } = this.#versions.index;
-    this.hot().put(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id), value);
-    this.#letSee();
+    this.getHotValues().put(
+      entries.keyPage(id),
+      entries.keyStart(id),
+      entries.keyLength(id),
+      value,
+    );
+    this.#unlockSuperseded();
   }
 
-  #letSee(): void {
+  #unlockSuperseded(): void {
     if (this.#release === undefined) return;
     this.#release();
     this.#release = undefined;
@@ -120,12 +125,12 @@ export class TieredValues {
 
   /** Marks the value in memory, if any, as outdated. */
   supersede(id: number): void {
-    this.hot();
+    this.getHotValues();
     this.#superseded = id;
     if (!this.#isShared) return;
     const { entries } = this.#versions.index;
     const keyLength = entries.keyLength(id);
-    this.#release = this.#hot.hold(entries.keyPage(id), entries.keyStart(id), keyLength);
+    this.#release = this.#hot.lockForWrite(entries.keyPage(id), entries.keyStart(id), keyLength);
   }
 
   /** Adds a record to a scan's chunk: the key and, unless `keysOnly` is set, the value. */
@@ -143,8 +148,8 @@ export class TieredValues {
       );
   }
 
-  /** Adds a record with its value. `place` is the record's probable address in memory, or 0. */
-  pushFrom(chunk: FlatChunk, place: number, id: number, a: number, b: number, c: number): void {
+  /** Adds a record with its value. `address` is the record's probable address in memory, or 0. */
+  pushFrom(chunk: FlatChunk, address: number, id: number, a: number, b: number, c: number): void {
     const { entries } = this.#versions.index;
     const { records } = this.#hot;
     const keyLength = entries.keyLength(id);
@@ -153,8 +158,8 @@ export class TieredValues {
     const isNewest = entries.a(id) === a && entries.b(id) === b;
     let found = 0;
     if (isNewest) {
-      const isGuessed = place !== 0 && records.keyEquals(place, keyPage, keyStart, keyLength);
-      found = isGuessed ? place : this.hot().find(keyPage, keyStart, keyLength);
+      const isGuessed = address !== 0 && records.keyEquals(address, keyPage, keyStart, keyLength);
+      found = isGuessed ? address : this.getHotValues().find(keyPage, keyStart, keyLength);
     }
     if (found === 0) {
       const value = this.#readCold(id, a, b, c, "scan");
@@ -167,11 +172,11 @@ export class TieredValues {
 
   /** Returns a view of the value for writing a snapshot file, valid until the next call. */
   readonly view = (id: number, a: number, b: number, c: number): Uint8Array => {
-    const place = this.#placeOf(id, a, b);
-    if (place === 0) return this.#readCold(id, a, b, c, "snapshot");
+    const address = this.#findAddress(id, a, b);
+    if (address === 0) return this.#readCold(id, a, b, c, "snapshot");
     const { records } = this.#hot;
-    const start = records.valueStart(place);
-    return records.pageBytes(place).subarray(start, start + c);
+    const start = records.valueStart(address);
+    return records.pageBytes(address).subarray(start, start + c);
   };
 
   /** Counts a get. Returns its start time if it is sampled, else -1. */
@@ -209,10 +214,14 @@ export class TieredValues {
   }
 
   /** Returns the memory address of an index entry's value, or 0 if it is not in memory. */
-  #placeOf(id: number, a: number, b: number): number {
+  #findAddress(id: number, a: number, b: number): number {
     const { entries } = this.#versions.index;
     if (entries.a(id) !== a || entries.b(id) !== b) return 0;
-    return this.hot().find(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
+    return this.getHotValues().find(
+      entries.keyPage(id),
+      entries.keyStart(id),
+      entries.keyLength(id),
+    );
   }
 
   #readCold(
@@ -220,11 +229,11 @@ export class TieredValues {
     a: number,
     b: number,
     c: number,
-    by: "get" | "scan" | "snapshot",
+    purpose: "get" | "scan" | "snapshot",
   ): Uint8Array {
     const before = this.#cold.bytesRead;
     const value = this.#cold.read(this.#versions.index.entries, id, a, b, c);
-    this.#bytesRead[by] += this.#cold.bytesRead - before;
+    this.#bytesRead[purpose] += this.#cold.bytesRead - before;
     return value;
   }
 }
@@ -305,7 +314,7 @@ function hasKey(buffer: RecordBuffer, at: number, entries: EntryArena, id: numbe
 }
 
 /** Each entry selected by a scan takes four 32-bit words: its id, and its `a`, `b` and `c`. */
-const PICK_WORDS = 4;
+const WORDS_PER_SELECTED_ENTRY = 4;
 
 // Reads a chunk of a scan from memory and files.
 //
@@ -319,12 +328,12 @@ const PICK_WORDS = 4;
 //  3. Read the first word at each address, to prefetch the record.
 //  4. Compare the keys and copy the values; values that are not in memory are read from files.
 
-export class TierReader implements BatchReader {
+export class TieredBatchReader implements BatchReader {
   readonly #versions: VersionedIndex;
   readonly #values: TieredValues;
   readonly #count: (bytes: number) => void;
   readonly #chunk = new FlatChunk();
-  #places = new Uint32Array(64);
+  #addresses = new Uint32Array(64);
   /** Stores the result of step 3, so that its reads are not optimized away. */
   touched = 0;
 
@@ -335,19 +344,19 @@ export class TierReader implements BatchReader {
     this.#count = count;
   }
 
-  read(picks: Uint32Array, count: number): ScanChunk {
-    this.#prepare(picks, count);
+  read(selected: Uint32Array, count: number): ScanChunk {
+    this.#prepare(selected, count);
     const chunk = this.#chunk;
     chunk.clear();
     for (let i = 0; i < count; i++) {
-      const at = i * PICK_WORDS;
+      const at = i * WORDS_PER_SELECTED_ENTRY;
       this.#values.pushFrom(
         chunk,
-        this.#places[i]!,
-        picks[at]!,
-        picks[at + 1]!,
-        picks[at + 2]!,
-        picks[at + 3]!,
+        this.#addresses[i]!,
+        selected[at]!,
+        selected[at + 1]!,
+        selected[at + 2]!,
+        selected[at + 3]!,
       );
     }
     this.#count(chunk.byteLength);
@@ -355,18 +364,18 @@ export class TierReader implements BatchReader {
   }
 
   /** Steps 1 to 3. */
-  #prepare(picks: Uint32Array, count: number): void {
-    if (count > this.#places.length) this.#places = new Uint32Array(count);
-    const places = this.#places;
+  #prepare(selected: Uint32Array, count: number): void {
+    if (count > this.#addresses.length) this.#addresses = new Uint32Array(count);
+    const addresses = this.#addresses;
     const { entries } = this.#versions.index;
-    const hot = this.#values.hot();
+    const hot = this.#values.getHotValues();
     for (let i = 0; i < count; i++) {
-      const id = picks[i * PICK_WORDS]!;
-      places[i] = hashKey(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
+      const id = selected[i * WORDS_PER_SELECTED_ENTRY]!;
+      addresses[i] = hashKey(entries.keyPage(id), entries.keyStart(id), entries.keyLength(id));
     }
-    for (let i = 0; i < count; i++) places[i] = hot.candidate(places[i]!);
+    for (let i = 0; i < count; i++) addresses[i] = hot.findCandidate(addresses[i]!);
     let sum = 0;
-    for (let i = 0; i < count; i++) if (places[i] !== 0) sum += hot.records.hash(places[i]!);
+    for (let i = 0; i < count; i++) if (addresses[i] !== 0) sum += hot.records.hash(addresses[i]!);
     this.touched = sum;
   }
 }

@@ -4,15 +4,15 @@
 import { WriteBatch } from "../batch.ts";
 import type { Batch, EngineModule, EngineOptions, MaybePromise, Snapshot } from "../engine.ts";
 import {
-  guardsFromStart,
+  MicrotaskGroupCommit,
+  mustGuardFromStart,
   NativeEngine,
   type NativeFolder,
   sharesCommits,
-  Turn,
 } from "./native-engine.ts";
 
 export abstract class GatheringEngine extends NativeEngine {
-  readonly #turn: Turn | undefined;
+  readonly #groupCommit: MicrotaskGroupCommit | undefined;
   readonly #gathered = new WriteBatch();
   readonly #isScratch: boolean;
   /** Whether commits at `os` durability must keep flushed data safe from a power loss. */
@@ -24,9 +24,11 @@ export abstract class GatheringEngine extends NativeEngine {
     folder: NativeFolder,
   ) {
     super(module, options, folder);
-    this.#turn = sharesCommits(options) ? new Turn(() => this.#commitTurn()) : undefined;
+    this.#groupCommit = sharesCommits(options)
+      ? new MicrotaskGroupCommit(() => this.#commitGathered())
+      : undefined;
     this.#isScratch = options.scratch === true;
-    this.isGuarded = guardsFromStart(options, folder);
+    this.isGuarded = mustGuardFromStart(options, folder);
     // These stores sync their files, but not the directory.
     this.fileSystem.syncDirSync(this.dataDir);
   }
@@ -50,76 +52,76 @@ export abstract class GatheringEngine extends NativeEngine {
   protected abstract read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined;
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
+    this.checkKey(key);
     let value: Uint8Array | undefined;
     try {
       value = this.read(key, snapshot);
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value !== undefined) this.userBytesRead += key.length + value.length;
     return value;
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
+    this.assertOpen();
     return keys.map((key) => this.get(key, snapshot));
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
-    this.admitWrite(key, value);
-    if (this.#turn !== undefined) {
+    this.checkAndCountWrite(key, value);
+    if (this.#groupCommit !== undefined) {
       this.#gathered.put(key, value);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     try {
       this.commitPut(key, value);
     } catch (error) {
-      throw this.failure(error, "put");
+      throw this.toEngineError(error, "put");
     }
     return undefined;
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
-    if (this.#turn !== undefined) {
+    if (this.#groupCommit !== undefined) {
       this.#gathered.delete(key);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     try {
       this.commitDelete(key);
     } catch (error) {
-      throw this.failure(error, "delete");
+      throw this.toEngineError(error, "delete");
     }
     return undefined;
   }
 
   batch(batch: Batch): MaybePromise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     if (batch.count === 0) return undefined;
-    if (this.#turn !== undefined) {
+    if (this.#groupCommit !== undefined) {
       batch.forEach(this.#gather);
-      return this.#turn.join();
+      return this.#groupCommit.join();
     }
     this.#commit(batch);
     return undefined;
   }
 
   /** Commits the pending writes of this tick, so that a scan or a snapshot sees them. */
-  protected settleTurn(): void {
-    this.#turn?.settle();
+  protected commitPending(): void {
+    this.#groupCommit?.settle();
   }
 
   #commit(batch: Batch): void {
     try {
       this.commitBatch(batch);
     } catch (error) {
-      throw this.failure(error, "batch");
+      throw this.toEngineError(error, "batch");
     }
   }
 
-  #commitTurn(): void {
+  #commitGathered(): void {
     try {
       this.#commit(this.#gathered);
     } finally {

@@ -42,24 +42,24 @@ import {
   type ScanOptions,
   type Snapshot,
 } from "../engine.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
-  levelBounds,
+  getAttachedFolder,
+  handleOpenFailure,
   NATIVE_VALUE_BYTES_MAX,
   NativeEngine,
   type NativeFolder,
-  openFailure,
   PairsChunk,
   sharesCommits,
+  toAbstractLevelBounds,
 } from "./native-engine.ts";
-import { installedVersion, loadPackage } from "./package.ts";
+import { loadPackage, readInstalledVersion } from "./package.ts";
 
 const PACKAGE = "classic-level";
 const MIB = 1024 * 1024;
@@ -104,7 +104,7 @@ type ClassicLevelConstructor = new (location: string, options: object) => Classi
 export const leveldbModule: EngineModule = {
   name: "leveldb",
   description: "LevelDB 1.20 through the package classic-level",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
@@ -123,8 +123,8 @@ export const leveldbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
-  settings: settingSpecs,
-  profiles,
+  settings: createSettingSpecs,
+  profiles: listProfiles,
   defaults: (cacheBytes) => readLeveldbSettings({ cacheBytes, settings: {} }),
   async open(options) {
     readLeveldbSettings(options);
@@ -135,7 +135,7 @@ export const leveldbModule: EngineModule = {
     const { ClassicLevel } = await loadClassicLevel();
     return attachTo(handle, async () => {
       const options = completeOptions(handle.options);
-      const local = await openLeveldb(ClassicLevel, options, attachedFolder(handle));
+      const local = await openLeveldb(ClassicLevel, options, getAttachedFolder(handle));
       return { local, writer: local, readsManyBySnapshot: true };
     });
   },
@@ -146,7 +146,7 @@ async function loadClassicLevel(): Promise<{ readonly ClassicLevel: ClassicLevel
   return (await loadPackage("leveldb", PACKAGE, load)) as { ClassicLevel: ClassicLevelConstructor };
 }
 
-function settingSpecs(cacheBytes: number) {
+function createSettingSpecs(cacheBytes: number) {
   const quarterBytes = Math.max(64 * 1024, Math.floor(cacheBytes / 4));
   return {
     compression: { kind: "boolean", default: true, meaning: "compress blocks with Snappy" },
@@ -162,16 +162,16 @@ function settingSpecs(cacheBytes: number) {
   } as const;
 }
 
-function profiles(cacheBytes: number): EngineProfile[] {
+function listProfiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-compression",
       why: "reads and merges use less CPU time, but compressible data takes more disk space",
       settings: { compression: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "writeBufferBytes",
-      range: settingSpecs(cacheBytes).writeBufferBytes,
+      range: createSettingSpecs(cacheBytes).writeBufferBytes,
       largeBytes: (cacheBytes * 3) / 8,
       smallBytes: cacheBytes / 16,
     }),
@@ -179,7 +179,7 @@ function profiles(cacheBytes: number): EngineProfile[] {
 }
 
 function readLeveldbSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("leveldb", options.settings, settingSpecs(options.cacheBytes));
+  return readSettings("leveldb", options.settings, createSettingSpecs(options.cacheBytes));
 }
 
 async function openLeveldb(
@@ -205,7 +205,7 @@ async function openLeveldb(
     if (folder.isNew) options.fileSystem.syncDirSync(folder.dataDir);
     return engine;
   } catch (error) {
-    throw openFailure(error, options, folder);
+    throw handleOpenFailure(error, options, folder);
   }
 }
 
@@ -219,14 +219,14 @@ class LeveldbEngine extends NativeEngine implements Engine {
     super(leveldbModule, options, folder);
     this.#store = store;
     const sync = options.durability !== "os";
-    const fail = (error: unknown): Error => this.failure(error, "write");
+    const toError = (error: unknown): Error => this.toEngineError(error, "write");
     this.#commits = sharesCommits(options)
-      ? new GroupedCommits(store, sync, fail)
-      : new SingleCommits(store, sync, fail);
+      ? new GroupedCommits(store, sync, toError)
+      : new SingleCommits(store, sync, toError);
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
+    this.checkKey(key);
     let value: Uint8Array | undefined;
     try {
       value =
@@ -234,39 +234,39 @@ class LeveldbEngine extends NativeEngine implements Engine {
           ? this.#store.getSync(key)
           : this.#store.getSync(key, { snapshot: (snapshot as LeveldbSnapshot).native });
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value !== undefined) this.userBytesRead += key.length + value.length;
     return value;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.admitWrite(key, value);
+    this.checkAndCountWrite(key, value);
     return this.#commits.put(key, value);
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
     return this.#commits.delete(key);
   }
 
   batch(batch: Batch): Promise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     return this.#commits.batch(batch);
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
+    this.assertOpen();
     return keys.map((key) => this.get(key, snapshot));
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    const range: ScanBounds = scanBounds(options);
+    this.checkScan(options);
+    const range: ScanBounds = toScanBounds(options);
     const snapshot = options.snapshot as LeveldbSnapshot | undefined;
     const iterator = this.#store.iterator({
-      ...levelBounds(range),
+      ...toAbstractLevelBounds(range),
       reverse: range.reverse,
       limit: range.limit,
       values: !range.keysOnly,
@@ -277,25 +277,25 @@ class LeveldbEngine extends NativeEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    this.admitOpen();
+    this.assertOpen();
     return new LeveldbSnapshot(this.#store.snapshot());
   }
 
   override async compact(): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     await this.#commits.settled();
     try {
       await this.#store.compactRange(new Uint8Array(0), LAST_KEY);
     } catch (error) {
-      throw this.failure(error, "compact");
+      throw this.toEngineError(error, "compact");
     }
   }
 
   stats(): EngineStats {
-    if (this.closed) return this.commonStats();
+    if (this.closed) return this.getCommonStats();
     const bytes = Number(this.#store.getProperty("leveldb.approximate-memory-usage"));
     return {
-      ...this.commonStats(),
+      ...this.getCommonStats(),
       ...(Number.isFinite(bytes) ? { memoryBytes: { cacheAndMemtables: bytes } } : {}),
     };
   }
@@ -336,13 +336,13 @@ class LeveldbCursor implements Cursor {
   }
 
   async next(): Promise<ScanChunk | undefined> {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#ended) return undefined;
     let rows: [Uint8Array, Uint8Array | undefined][];
     try {
       rows = await this.#iterator.nextv(CHUNK_RECORDS);
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     if (rows.length === 0) {
       this.#ended = true;
@@ -378,19 +378,19 @@ export interface CommitQueue {
   settled(): Promise<void>;
 }
 
-type Fail = (error: unknown) => Error;
+type ErrorConverter = (error: unknown) => Error;
 
 /** Commits each write separately. */
 export class SingleCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #fail: Fail;
+  readonly #toError: ErrorConverter;
   #last: Promise<void> | undefined;
 
-  constructor(store: ClassicLevelStore, sync: boolean, fail: Fail) {
+  constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#fail = fail;
+    this.#toError = toError;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -429,7 +429,7 @@ export class SingleCommits implements CommitQueue {
       },
       (error) => {
         if (this.#last === done) this.#last = undefined;
-        throw this.#fail(error);
+        throw this.#toError(error);
       },
     );
     this.#last = done;
@@ -448,14 +448,14 @@ interface Group {
 export class GroupedCommits implements CommitQueue {
   readonly #store: ClassicLevelStore;
   readonly #options: { readonly sync: boolean };
-  readonly #fail: Fail;
+  readonly #toError: ErrorConverter;
   #gathering: Group | undefined;
   #committing: Promise<void> | undefined;
 
-  constructor(store: ClassicLevelStore, sync: boolean, fail: Fail) {
+  constructor(store: ClassicLevelStore, sync: boolean, toError: ErrorConverter) {
     this.#store = store;
     this.#options = { sync };
-    this.#fail = fail;
+    this.#toError = toError;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -511,7 +511,7 @@ export class GroupedCommits implements CommitQueue {
       },
       (error) => {
         this.#committing = undefined;
-        group.reject(this.#fail(error));
+        group.reject(this.#toError(error));
         queueMicrotask(this.#start);
       },
     );

@@ -44,28 +44,28 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
+  createReaderOptions,
   FlatRowsChunk,
+  getAttachedFolder,
+  handleOpenFailure,
   NATIVE_VALUE_BYTES_MAX,
   type NativeEngine,
   type NativeFolder,
-  openFailure,
-  readerOptions,
 } from "./native-engine.ts";
-import { installedVersion, loadPackage } from "./package.ts";
+import { loadPackage, readInstalledVersion } from "./package.ts";
 
 const PACKAGE = "lmdb";
 /** The transaction flags for a synced commit (2); an unsynced commit adds MDB_NOSYNC (0x10000). */
 const SYNCED_COMMIT = 2;
 const UNSYNCED_COMMIT = 0x1_0002;
-const GUARDED_LEVEL: Durability = "group";
+const DURABILITY_AFTER_FLUSH: Durability = "group";
 
 /** The maximum key length in bytes that the package allows with its page size of 4 KiB. */
 const LMDB_KEY_BYTES_MAX = 1978;
@@ -108,11 +108,11 @@ interface LmdbPackage {
 export const lmdbModule: EngineModule = {
   name: "lmdb",
   description: "LMDB through the package lmdb",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
-    osOnceFlushed: GUARDED_LEVEL,
+    osOnceFlushed: DURABILITY_AFTER_FLUSH,
     scan: true,
     snapshot: true,
     scanIsolation: true,
@@ -146,15 +146,15 @@ export const lmdbModule: EngineModule = {
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
       return new LmdbEngine(options, folder, lmdbPackage, store);
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
-    const options = readerOptions(handle);
+    const options = createReaderOptions(handle);
     const { readAhead } = readSettings("lmdb", options.settings, SETTINGS);
     const lmdbPackage = (await loadPackage("lmdb", PACKAGE, () => import("lmdb"))) as LmdbPackage;
     return attachTo(handle, (owner) => {
-      const folder = attachedFolder(handle);
+      const folder = getAttachedFolder(handle);
       const store = openLmdbStore(lmdbPackage, folder.dataDir, { readAhead });
       return { local: new LmdbReader(options, folder, lmdbPackage, store), writer: owner };
     });
@@ -178,27 +178,29 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    this.settleTurn();
-    const range = scanBounds(options);
+    this.checkScan(options);
+    this.commitPending();
+    const range = toScanBounds(options);
     const { transaction } = (options.snapshot as LmdbSnapshot | undefined) ?? {};
-    const records = isEmptyRange(range) ? [] : this.#store.getRange(lmdbRange(range, transaction));
+    const records = isEmptyRange(range)
+      ? []
+      : this.#store.getRange(toLmdbRange(range, transaction));
     return new LmdbCursor(this, records[Symbol.iterator](), range.keysOnly, this.#open);
   }
 
   snapshot(): Snapshot {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       return new LmdbSnapshot(this.#store.useReadTransaction(), this.#open);
     } catch (error) {
-      throw this.failure(error, "snapshot");
+      throw this.toEngineError(error, "snapshot");
     }
   }
 
   /** Copies the state at the time of the call, in key order, from a read transaction. */
   override async checkpoint(dir: string): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     const snapshot = this.snapshot();
     try {
       await this.writeCheckpoint(dir, async (dataDir) => {
@@ -232,13 +234,13 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   stats(): EngineStats {
-    const common = this.commonStats();
+    const common = this.getCommonStats();
     if (this.closed) return common;
     const { entryCount } = this.#store.getStats();
     return {
       ...common,
       ...(entryCount === undefined ? {} : { keys: entryCount }),
-      ...(this.isGuarded ? { durability: GUARDED_LEVEL } : {}),
+      ...(this.isGuarded ? { durability: DURABILITY_AFTER_FLUSH } : {}),
       recovery: { cache: "the kernel's page cache; cacheBytes does not apply" },
     };
   }
@@ -259,18 +261,18 @@ class LmdbEngine extends GatheringEngine implements Engine {
   }
 
   protected commitPut(key: Uint8Array, value: Uint8Array): void {
-    this.#store.transactionSync(() => this.#apply(key, value), this.#commitFlags());
+    this.#store.transactionSync(() => this.#apply(key, value), this.#getCommitFlags());
   }
 
   protected commitDelete(key: Uint8Array): void {
-    this.#store.transactionSync(() => this.#apply(key, undefined), this.#commitFlags());
+    this.#store.transactionSync(() => this.#apply(key, undefined), this.#getCommitFlags());
   }
 
   protected commitBatch(batch: Batch): void {
-    this.#store.transactionSync(() => batch.forEach(this.#apply), this.#commitFlags());
+    this.#store.transactionSync(() => batch.forEach(this.#apply), this.#getCommitFlags());
   }
 
-  #commitFlags(): number {
+  #getCommitFlags(): number {
     const isSynced = this.durability !== "os" || this.isGuarded;
     return isSynced ? SYNCED_COMMIT : UNSYNCED_COMMIT;
   }
@@ -282,14 +284,14 @@ class LmdbEngine extends GatheringEngine implements Engine {
   };
 
   protected async syncStore(): Promise<void> {
-    this.settleTurn();
+    this.commitPending();
     if (this.durability !== "os") return;
     this.guardFlushed();
     await syncLmdbStore(this.#store);
   }
 
   protected async closeStore(): Promise<void> {
-    for (const one of [...this.#open]) one.close();
+    for (const reader of [...this.#open]) reader.close();
     await this.#store.close();
   }
 }
@@ -301,7 +303,7 @@ class LmdbEngine extends GatheringEngine implements Engine {
 class LmdbReader extends LmdbEngine {
   readonly #store: LmdbStore;
   #isFresh = false;
-  readonly #age = (): void => {
+  readonly #markStale = (): void => {
     this.#isFresh = false;
   };
 
@@ -337,7 +339,7 @@ class LmdbReader extends LmdbEngine {
     if (this.#isFresh) return;
     this.#isFresh = true;
     this.#store.resetReadTxn();
-    queueMicrotask(this.#age);
+    queueMicrotask(this.#markStale);
   }
 }
 
@@ -396,16 +398,16 @@ function isEmptyRange(range: ScanBounds): boolean {
  * Converts the range to the package's options: `start` is where the iteration starts, which is the
  * upper bound in reverse.
  */
-function lmdbRange(range: ScanBounds, transaction: LmdbTransaction | undefined): object {
+function toLmdbRange(range: ScanBounds, transaction: LmdbTransaction | undefined): object {
   // LMDB rejects a bound that is longer than the maximum key length. The truncated bound partitions
   // the keys in the same way, provided that a key equal to it is treated as below the bound.
-  const isLowerCut = range.lower !== undefined && range.lower.length > LMDB_KEY_BYTES_MAX;
-  const isUpperCut = range.upper !== undefined && range.upper.length > LMDB_KEY_BYTES_MAX;
+  const isLowerTruncated = range.lower !== undefined && range.lower.length > LMDB_KEY_BYTES_MAX;
+  const isUpperTruncated = range.upper !== undefined && range.upper.length > LMDB_KEY_BYTES_MAX;
   const lowerBytes = range.lower?.subarray(0, LMDB_KEY_BYTES_MAX);
   const lower = lowerBytes?.length === 0 ? undefined : lowerBytes;
   const upper = range.upper?.subarray(0, LMDB_KEY_BYTES_MAX);
-  const lowerInclusive = lower === undefined || (range.lowerInclusive && !isLowerCut);
-  const upperInclusive = upper === undefined || range.upperInclusive || isUpperCut;
+  const lowerInclusive = lower === undefined || (range.lowerInclusive && !isLowerTruncated);
+  const upperInclusive = upper === undefined || range.upperInclusive || isUpperTruncated;
   const { reverse } = range;
   return {
     start: reverse ? upper : lower,
@@ -465,7 +467,7 @@ class LmdbCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     const chunk = this.#ready ?? this.#read();
     this.#ready = undefined;
     return chunk;
@@ -499,7 +501,7 @@ class LmdbCursor implements Cursor {
         }
       }
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     this.#engine.countRead(bytes);
     return rows.length === 0 ? undefined : new FlatRowsChunk(rows);

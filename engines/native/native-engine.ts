@@ -60,36 +60,40 @@ export function claimNativeFolder(
     );
   }
   const { fileSystem, dir } = options;
-  const lock = claimFolder(fileSystem, dir, identityOf(name), options.errorIfMissing);
+  const lock = claimFolder(fileSystem, dir, createIdentity(name), options.errorIfMissing);
   const dataDir = path.join(dir, "data");
   const isNew = !fileSystem.existsSync(dataDir);
   try {
     makeFolder(fileSystem, dataDir);
   } catch (error) {
     lock.release();
-    throw nativeError(error, `cannot open ${dir}`, dir);
+    throw convertNativeError(error, `cannot open ${dir}`, dir);
   }
   return { lock, dataDir, isNew };
 }
 
 /** Returns the folder of a store that another thread of this process has opened and locked. */
-export function attachedFolder({ options }: EngineHandle): NativeFolder {
+export function getAttachedFolder({ options }: EngineHandle): NativeFolder {
   return { lock: { release() {} }, dataDir: path.join(options.dir, "data"), isNew: false };
 }
 
 /** Returns the options for an attached read-only thread, chosen so that `close` syncs nothing. */
-export function readerOptions({ options }: EngineHandle): EngineOptions {
+export function createReaderOptions({ options }: EngineHandle): EngineOptions {
   return completeOptions({ ...options, durability: "sync", scratch: true });
 }
 
-function identityOf(engine: string): FolderIdentity {
+function createIdentity(engine: string): FolderIdentity {
   return { engine, format: 1 };
 }
 
 /** Releases the folder after a native store failed to open, and returns the error to throw. */
-export function openFailure(error: unknown, options: EngineOptions, folder: NativeFolder): Error {
+export function handleOpenFailure(
+  error: unknown,
+  options: EngineOptions,
+  folder: NativeFolder,
+): Error {
   folder.lock.release();
-  return nativeError(error, `cannot open ${options.dir}`, folder.dataDir);
+  return convertNativeError(error, `cannot open ${options.dir}`, folder.dataDir);
 }
 
 /**
@@ -97,7 +101,7 @@ export function openFailure(error: unknown, options: EngineOptions, folder: Nati
  * opens an existing store at `os` durability; at the other levels, writes never endanger durable
  * data.
  */
-export function guardsFromStart(options: EngineOptions, folder: NativeFolder): boolean {
+export function mustGuardFromStart(options: EngineOptions, folder: NativeFolder): boolean {
   return options.durability === "os" && options.scratch !== true && !folder.isNew;
 }
 
@@ -143,22 +147,22 @@ export abstract class NativeEngine {
   }
 
   share(): EngineHandle {
-    this.admitOpen();
+    this.assertOpen();
     // Every subclass implements `Engine`, so the cast is safe.
     this.#owned ??= new OwnedEngine(this as unknown as Engine, this.#options, {
-      native: this.nativeHandle(),
-      onThreads: (threads) => this.onThreads(threads),
+      native: this.getNativeHandle(),
+      onThreads: (threads) => this.onThreadCountChange(threads),
     });
     return this.#owned.handle;
   }
 
   /** Called with the number of threads that use the store, when it changes. */
-  protected onThreads(_threads: number): void {}
+  protected onThreadCountChange(_threads: number): void {}
 
   /**
    * Returns any handle that other threads need, besides the folder, to attach to the native store.
    */
-  protected nativeHandle(): unknown {
+  protected getNativeHandle(): unknown {
     return undefined;
   }
 
@@ -172,18 +176,18 @@ export abstract class NativeEngine {
         await this.closeStore();
       }
     } catch (error) {
-      throw nativeError(error, `engine ${this.name}: close`, this.dataDir);
+      throw convertNativeError(error, `engine ${this.name}: close`, this.dataDir);
     } finally {
       this.#lock.release();
     }
   }
 
   async flush(): Promise<void> {
-    this.admitOpen();
+    this.assertOpen();
     try {
       await this.syncStore();
     } catch (error) {
-      throw this.failure(error, "flush");
+      throw this.toEngineError(error, "flush");
     }
   }
 
@@ -227,7 +231,7 @@ export abstract class NativeEngine {
     if (fileSystem.listSync(dir).length > 0) {
       throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not empty`, { file: dir });
     }
-    const lock = claimFolder(fileSystem, dir, identityOf(this.name), false);
+    const lock = claimFolder(fileSystem, dir, createIdentity(this.name), false);
     try {
       const dataDir = path.join(dir, "data");
       fileSystem.makeDirSync(dataDir);
@@ -235,27 +239,27 @@ export abstract class NativeEngine {
       fileSystem.syncDirSync(dataDir);
       fileSystem.syncDirSync(dir);
     } catch (error) {
-      throw nativeError(error, `engine ${this.name}: checkpoint`, dir);
+      throw convertNativeError(error, `engine ${this.name}: checkpoint`, dir);
     } finally {
       lock.release();
     }
   }
 
   async compact(): Promise<void> {
-    throw this.unsupported("compact");
+    throw this.createUnsupportedError("compact");
   }
 
   async verify(): Promise<VerifyReport> {
-    throw this.unsupported("verify");
+    throw this.createUnsupportedError("verify");
   }
 
   async checkpoint(_dir: string): Promise<void> {
-    throw this.unsupported("checkpoint");
+    throw this.createUnsupportedError("checkpoint");
   }
 
   /** Validates a key at the start of a call. Throws ENGINE_CLOSED, ENGINE_TYPE or ENGINE_LIMIT. */
-  protected admitKey(key: Uint8Array): void {
-    if (this.closed) throw this.closedError();
+  protected checkKey(key: Uint8Array): void {
+    if (this.closed) throw this.createClosedError();
     checkBytes("key", key);
     if (key.length > this.#maxKeyBytes || key.length < this.#minKeyBytes) {
       throw new EngineError(
@@ -266,8 +270,8 @@ export abstract class NativeEngine {
     }
   }
 
-  protected admitWrite(key: Uint8Array, value: Uint8Array): void {
-    this.admitKey(key);
+  protected checkAndCountWrite(key: Uint8Array, value: Uint8Array): void {
+    this.checkKey(key);
     checkBytes("value", value);
     if (value.length > this.supports.maxValueBytes) {
       throw new EngineError(
@@ -279,29 +283,29 @@ export abstract class NativeEngine {
     this.userBytesWritten += key.length + value.length;
   }
 
-  protected admitScan(options: ScanOptions): void {
-    this.admitOpen();
+  protected checkScan(options: ScanOptions): void {
+    this.assertOpen();
     checkBounds(options);
   }
 
   /** Validates the entire batch up front, so that a rejected batch changes nothing. */
-  protected admitBatch(batch: Batch): void {
-    this.admitOpen();
+  protected checkAndCountBatch(batch: Batch): void {
+    this.assertOpen();
     checkBatch(batch);
-    batch.forEach(this.#admitOperation);
+    batch.forEach(this.#checkOperation);
     this.userBytesWritten += batch.byteLength;
   }
 
-  readonly #admitOperation = (key: Uint8Array, value: Uint8Array | undefined): void => {
+  readonly #checkOperation = (key: Uint8Array, value: Uint8Array | undefined): void => {
     const before = this.userBytesWritten;
-    if (value === undefined) this.admitKey(key);
-    else this.admitWrite(key, value);
+    if (value === undefined) this.checkKey(key);
+    else this.checkAndCountWrite(key, value);
     this.userBytesWritten = before;
   };
 
   /** Throws ENGINE_CLOSED if the engine is closed. Also used by cursors. */
-  admitOpen(): void {
-    if (this.closed) throw this.closedError();
+  assertOpen(): void {
+    if (this.closed) throw this.createClosedError();
   }
 
   /** Counts the bytes of keys and values that a cursor returned. */
@@ -309,23 +313,23 @@ export abstract class NativeEngine {
     this.userBytesRead += bytes;
   }
 
-  protected closedError(): EngineError {
+  protected createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine ${this.name} is closed`);
   }
 
-  protected unsupported(what: string): EngineError {
-    if (this.closed) return this.closedError();
+  protected createUnsupportedError(what: string): EngineError {
+    if (this.closed) return this.createClosedError();
     return new EngineError("ENGINE_UNSUPPORTED", `engine ${this.name} does not support ${what}`);
   }
 
   /** Converts a cursor's error; the result is ENGINE_CLOSED if the engine has since been closed. */
-  scanFailure(error: unknown): EngineError {
-    return this.closed ? this.closedError() : this.failure(error, "scan");
+  toScanError(error: unknown): EngineError {
+    return this.closed ? this.createClosedError() : this.toEngineError(error, "scan");
   }
 
   /** Converts a native error to an EngineError. */
-  protected failure(error: unknown, what: string): EngineError {
-    return nativeError(error, `engine ${this.name}: ${what}`, this.dataDir);
+  protected toEngineError(error: unknown, what: string): EngineError {
+    return convertNativeError(error, `engine ${this.name}: ${what}`, this.dataDir);
   }
 
   /**
@@ -333,7 +337,7 @@ export abstract class NativeEngine {
    * except for files that the stores lock with fcntl: closing any descriptor of such a file would
    * release the process's lock.
    */
-  protected commonStats(): EngineStats {
+  protected getCommonStats(): EngineStats {
     let diskBytes = 0;
     let files = 0;
     for (const name of this.fileSystem.listSync(this.dataDir)) {
@@ -368,7 +372,7 @@ export function sharesCommits(options: EngineOptions): boolean {
 // ahead of it add their writes and get the same promise. The commit then runs and resumes all of
 // them.
 
-export class Turn {
+export class MicrotaskGroupCommit {
   readonly #commit: () => void;
   #promise: Promise<void> | undefined;
   #resolve: () => void = () => {};
@@ -413,7 +417,7 @@ export class Turn {
 }
 
 /** Converts the bounds to the options of abstract-level stores. */
-export function levelBounds(range: ScanBounds): Record<string, Uint8Array> {
+export function toAbstractLevelBounds(range: ScanBounds): Record<string, Uint8Array> {
   const bounds: Record<string, Uint8Array> = {};
   if (range.lower !== undefined) bounds[range.lowerInclusive ? "gte" : "gt"] = range.lower;
   if (range.upper !== undefined) bounds[range.upperInclusive ? "lte" : "lt"] = range.upper;
@@ -493,18 +497,18 @@ const CORRUPTION = /corrupt|checksum mismatch|MDB_INVALID|MDB_PAGE_NOTFOUND|malf
  * the data folder or file to report, unless the message names a file itself. An offset in the
  * message is reported too.
  */
-export function nativeError(cause: unknown, what: string, file: string): EngineError {
+export function convertNativeError(cause: unknown, what: string, file: string): EngineError {
   if (cause instanceof EngineError) return cause;
   const { code, errcode } = (cause ?? {}) as { code?: unknown; errcode?: unknown };
   // abstract-level wraps the store's error when opening fails.
   const inner = (cause as { cause?: unknown } | undefined)?.cause;
   if (code === "LEVEL_DATABASE_NOT_OPEN" && inner instanceof Error) {
-    return nativeError(inner, what, file);
+    return convertNativeError(inner, what, file);
   }
   const message = cause instanceof Error ? cause.message : String(cause);
   if (message.includes("MDB_READERS_FULL")) {
-    const cure = "close snapshots, cursors or iterators that are no longer needed";
-    return new EngineError("ENGINE_LIMIT", `${what}: too many open readers; ${cure}`, { cause });
+    const advice = "close snapshots, cursors or iterators that are no longer needed";
+    return new EngineError("ENGINE_LIMIT", `${what}: too many open readers; ${advice}`, { cause });
   }
   let mapped: EngineErrorCode | undefined;
   if (NO_SPACE.test(message)) mapped = "ENGINE_NO_SPACE";

@@ -23,7 +23,7 @@ export async function loadPackage(
     const [reason] = String(cause instanceof Error ? cause.message : cause).split("\n");
     throw new EngineError(
       "ENGINE_UNAVAILABLE",
-      code === "ERR_MODULE_NOT_FOUND" && installedVersion(packageName) === NOT_INSTALLED
+      code === "ERR_MODULE_NOT_FOUND" && readInstalledVersion(packageName) === NOT_INSTALLED
         ? `engine ${engine} requires the package ${packageName}: npm install ${packageName}`
         : `engine ${engine}: cannot load the package ${packageName}: ${reason}`,
       { cause },
@@ -44,7 +44,7 @@ export function checkPrebuilt(
   platforms: readonly string[],
   platform = `${process.platform}-${process.arch}`,
 ): void {
-  if (platforms.includes(platform) || installedVersion(packageName) !== NOT_INSTALLED) return;
+  if (platforms.includes(platform) || readInstalledVersion(packageName) !== NOT_INSTALLED) return;
   throw new EngineError(
     "ENGINE_UNAVAILABLE",
     `engine ${engine}: the package ${packageName} has no binary for ${platform}, ` +
@@ -57,7 +57,7 @@ export function checkPrebuilt(
  * requires, because the process would otherwise crash with SIGILL. `cpuInfo` is the text of
  * /proc/cpuinfo; the check is skipped if it lists no flags.
  */
-export function needInstructions(
+export function checkCpuInstructions(
   engine: string,
   packageName: string,
   needed: readonly string[],
@@ -86,7 +86,7 @@ function readCpuInfo(): string {
 const NOT_INSTALLED = "not installed";
 
 /** Returns the version in the package's package.json, or "not installed". */
-export function installedVersion(packageName: string): string {
+export function readInstalledVersion(packageName: string): string {
   try {
     const main = require.resolve(packageName);
     const marker = path.join("node_modules", ...packageName.split("/"));

@@ -41,25 +41,30 @@ import {
   type Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { memtableProfiles } from "../memtable-profiles.ts";
+import { createMemtableProfiles } from "../memtable-profiles.ts";
 import { completeOptions, readSettings } from "../options.ts";
-import { scanBounds } from "../scan.ts";
+import { toScanBounds } from "../scan.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
   FlatRowsChunk,
-  levelBounds,
+  getAttachedFolder,
+  handleOpenFailure,
+  MicrotaskGroupCommit,
   NATIVE_VALUE_BYTES_MAX,
   NativeEngine,
   type NativeFolder,
-  openFailure,
   sharesCommits,
-  Turn,
+  toAbstractLevelBounds,
 } from "./native-engine.ts";
-import { checkPrebuilt, installedVersion, loadPackage, needInstructions } from "./package.ts";
+import {
+  checkCpuInstructions,
+  checkPrebuilt,
+  loadPackage,
+  readInstalledVersion,
+} from "./package.ts";
 
 const PACKAGE = "@nxtedition/rocksdb";
 /** The package's x86 binaries are compiled with `-march=znver1`. */
@@ -106,7 +111,7 @@ export interface RocksStore {
 export const rocksdbModule: EngineModule = {
   name: "rocksdb",
   description: "RocksDB through the package @nxtedition/rocksdb",
-  version: () => `${PACKAGE} ${installedVersion(PACKAGE)}`,
+  version: () => `${PACKAGE} ${readInstalledVersion(PACKAGE)}`,
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
@@ -125,11 +130,11 @@ export const rocksdbModule: EngineModule = {
     maxKeyBytes: KEY_BYTES_MAX,
     maxValueBytes: NATIVE_VALUE_BYTES_MAX,
   },
-  settings: settingSpecs,
-  profiles,
+  settings: createSettingSpecs,
+  profiles: listProfiles,
   defaults: (cacheBytes) => readRocksSettings({ cacheBytes, settings: {} }),
   async open(options) {
-    const native = rocksOptions(options);
+    const native = createRocksOptions(options);
     const RocksLevel = await loadRocksLevel();
     const folder = claimNativeFolder(rocksdbModule, options);
     try {
@@ -137,16 +142,16 @@ export const rocksdbModule: EngineModule = {
       await store.open();
       return new RocksdbEngine(options, folder, store);
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
     const options = completeOptions(handle.options);
     const RocksLevel = await loadRocksLevel();
     return attachTo(handle, async () => {
-      const store = new RocksLevel(handle.native as bigint, rocksOptions(options));
+      const store = new RocksLevel(handle.native as bigint, createRocksOptions(options));
       await store.open();
-      const local = new AttachedRocksdb(options, attachedFolder(handle), store);
+      const local = new AttachedRocksdb(options, getAttachedFolder(handle), store);
       return { local, writer: local };
     });
   },
@@ -159,7 +164,7 @@ type RocksLevelConstructor = new (location: string | bigint, options: object) =>
 
 async function loadRocksLevel(): Promise<RocksLevelConstructor> {
   checkPrebuilt("rocksdb", PACKAGE, ROCKSDB_PLATFORMS);
-  needInstructions("rocksdb", PACKAGE, INSTRUCTIONS);
+  checkCpuInstructions("rocksdb", PACKAGE, INSTRUCTIONS);
   // @ts-expect-error The package has no types.
   const load = () => import("@nxtedition/rocksdb");
   const loaded = (await loadPackage("rocksdb", PACKAGE, load)) as {
@@ -174,7 +179,7 @@ const SIZE_BYTES_MAX = 0xffff_ffff;
 /** The package gives each memtable a quarter of its budget, and allows six. */
 const MEMTABLES_PER_BUDGET = 6 / 4;
 
-function settingSpecs(cacheBytes: number) {
+function createSettingSpecs(cacheBytes: number) {
   return {
     compression: {
       kind: "boolean",
@@ -196,16 +201,16 @@ function settingSpecs(cacheBytes: number) {
 }
 
 /** No profile turns `compression` off, because the memtables would then ignore the budget. */
-function profiles(cacheBytes: number): EngineProfile[] {
+function listProfiles(cacheBytes: number): EngineProfile[] {
   return [
     {
       name: "no-wal-compression",
       why: "writes use less CPU time, but compressible data makes the log larger",
       settings: { walCompression: false },
     },
-    ...memtableProfiles({
+    ...createMemtableProfiles({
       setting: "memtableBytes",
-      range: { ...settingSpecs(cacheBytes).memtableBytes, min: MIB },
+      range: { ...createSettingSpecs(cacheBytes).memtableBytes, min: MIB },
       largeBytes: (cacheBytes * 3) / 4,
       smallBytes: cacheBytes / 8,
     }),
@@ -213,11 +218,11 @@ function profiles(cacheBytes: number): EngineProfile[] {
 }
 
 function readRocksSettings(options: Pick<EngineOptions, "cacheBytes" | "settings">) {
-  return readSettings("rocksdb", options.settings, settingSpecs(options.cacheBytes));
+  return readSettings("rocksdb", options.settings, createSettingSpecs(options.cacheBytes));
 }
 
 /** Divides the budget as described at the top of this file. */
-function rocksOptions(options: EngineOptions): object {
+function createRocksOptions(options: EngineOptions): object {
   const settings = readRocksSettings(options);
   const { memtableBytes } = settings;
   if (!settings.compression && memtableBytes > 0) {
@@ -227,7 +232,7 @@ function rocksOptions(options: EngineOptions): object {
         "package always compresses level 2 and deeper when memtableBytes is set",
     );
   }
-  const sized = {
+  const memtableOptions = {
     compaction: "level",
     memtableMemoryBudget: Math.floor(memtableBytes / MEMTABLES_PER_BUDGET),
   };
@@ -237,14 +242,14 @@ function rocksOptions(options: EngineOptions): object {
     compression: settings.compression,
     walCompression: settings.walCompression,
     cacheSize: Math.min(SIZE_BYTES_MAX, Math.max(0, options.cacheBytes - memtableBytes)),
-    ...(memtableBytes > 0 ? sized : {}),
+    ...(memtableBytes > 0 ? memtableOptions : {}),
   };
 }
 
 class RocksdbEngine extends NativeEngine implements Engine {
   readonly #store: RocksStore;
   readonly #batch: RocksBatch;
-  readonly #turn: Turn | undefined;
+  readonly #groupCommit: MicrotaskGroupCommit | undefined;
   readonly #writeOptions: { readonly sync: boolean };
   // Reused for all single reads, as the native call copies the key before it returns.
   readonly #oneKey: [Uint8Array] = [EMPTY_KEY];
@@ -254,18 +259,20 @@ class RocksdbEngine extends NativeEngine implements Engine {
     this.#store = store;
     this.#batch = store._chainedBatch();
     this.#writeOptions = { sync: options.durability !== "os" };
-    this.#turn = sharesCommits(options) ? new Turn(() => this.#commit()) : undefined;
+    this.#groupCommit = sharesCommits(options)
+      ? new MicrotaskGroupCommit(() => this.#commit())
+      : undefined;
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.admitKey(key);
-    if (snapshot !== undefined) throw this.unsupported("snapshot");
+    this.checkKey(key);
+    if (snapshot !== undefined) throw this.createUnsupportedError("snapshot");
     this.#oneKey[0] = key.length === 0 ? EMPTY_KEY : key;
     let value: Uint8Array | undefined;
     try {
       value = readMany(this.#store, this.#oneKey)[0];
     } catch (error) {
-      throw this.failure(error, "get");
+      throw this.toEngineError(error, "get");
     }
     if (value === undefined) return undefined;
     this.userBytesRead += key.length + value.length;
@@ -273,51 +280,51 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.admitOpen();
-    if (snapshot !== undefined) throw this.unsupported("snapshot");
-    for (const key of keys) this.admitKey(key);
+    this.assertOpen();
+    if (snapshot !== undefined) throw this.createUnsupportedError("snapshot");
+    for (const key of keys) this.checkKey(key);
     if (keys.length === 0) return [];
-    const solid = keys.map((key) => (key.length === 0 ? EMPTY_KEY : key));
+    const backedKeys = keys.map((key) => (key.length === 0 ? EMPTY_KEY : key));
     try {
-      const values = readMany(this.#store, solid);
+      const values = readMany(this.#store, backedKeys);
       for (const [i, value] of values.entries()) {
         if (value !== undefined) this.userBytesRead += keys[i]!.length + value.length;
       }
       return values;
     } catch (error) {
-      throw this.failure(error, "getMany");
+      throw this.toEngineError(error, "getMany");
     }
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
-    this.admitWrite(key, value);
+    this.checkAndCountWrite(key, value);
     this.#batch._put(key, value);
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.admitKey(key);
+    this.checkKey(key);
     this.userBytesWritten += key.length;
     this.#batch._del(key);
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   batch(batch: Batch): MaybePromise<void> {
-    this.admitBatch(batch);
+    this.checkAndCountBatch(batch);
     batch.forEach((key, value) => {
       if (value === undefined) this.#batch._del(key);
       else this.#batch._put(key, value);
     });
-    return this.#written();
+    return this.#commitOrJoin();
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    if (options.snapshot !== undefined) throw this.unsupported("snapshot");
-    this.#turn?.settle();
-    const range = scanBounds(options);
+    this.checkScan(options);
+    if (options.snapshot !== undefined) throw this.createUnsupportedError("snapshot");
+    this.#groupCommit?.settle();
+    const range = toScanBounds(options);
     const iterator = this.#store.iterator({
-      ...levelBounds(range),
+      ...toAbstractLevelBounds(range),
       reverse: range.reverse,
       limit: range.limit,
       values: !range.keysOnly,
@@ -327,14 +334,14 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    throw this.unsupported("snapshot");
+    throw this.createUnsupportedError("snapshot");
   }
 
   stats(): EngineStats {
-    if (this.closed) return this.commonStats();
+    if (this.closed) return this.getCommonStats();
     const property = (name: string): number => Number(this.#store.getProperty(`rocksdb.${name}`));
     return {
-      ...this.commonStats(),
+      ...this.getCommonStats(),
       compactionDebtBytes: property("estimate-pending-compaction-bytes"),
       memoryBytes: {
         memtables: property("cur-size-all-mem-tables"),
@@ -345,11 +352,11 @@ class RocksdbEngine extends NativeEngine implements Engine {
   }
 
   protected async syncStore(): Promise<void> {
-    this.#turn?.settle();
+    this.#groupCommit?.settle();
     if (this.durability === "os") await this.syncLogs();
   }
 
-  protected override nativeHandle(): bigint {
+  protected override getNativeHandle(): bigint {
     return this.#store.handle;
   }
 
@@ -357,8 +364,8 @@ class RocksdbEngine extends NativeEngine implements Engine {
     await this.#store.close();
   }
 
-  #written(): MaybePromise<void> {
-    if (this.#turn !== undefined) return this.#turn.join();
+  #commitOrJoin(): MaybePromise<void> {
+    if (this.#groupCommit !== undefined) return this.#groupCommit.join();
     this.#commit();
     return undefined;
   }
@@ -367,7 +374,7 @@ class RocksdbEngine extends NativeEngine implements Engine {
     try {
       this.#batch._writeSync(this.#writeOptions);
     } catch (error) {
-      throw this.failure(error, "write");
+      throw this.toEngineError(error, "write");
     } finally {
       this.#batch._clear();
     }
@@ -392,13 +399,13 @@ class RocksdbCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#ended) return undefined;
     let result: ReturnType<RocksIterator["_nextvSync"]>;
     try {
       result = this.#iterator._nextvSync(CHUNK_RECORDS);
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     const { rows, finished } = result;
     this.#ended = finished;
@@ -425,10 +432,10 @@ export function readMany(
   const values = store._getManySync(keys, options);
   // Each read returns at least one value, so the loop ends.
   while (values.includes(null)) {
-    const left = [...values.keys()].filter((i) => values[i] === null);
-    const wanted = left.map((i) => keys[i] as Uint8Array);
-    for (const [i, value] of store._getManySync(wanted, options).entries()) {
-      values[left[i] as number] = value;
+    const unreadIndexes = [...values.keys()].filter((i) => values[i] === null);
+    const unreadKeys = unreadIndexes.map((i) => keys[i] as Uint8Array);
+    for (const [i, value] of store._getManySync(unreadKeys, options).entries()) {
+      values[unreadIndexes[i] as number] = value;
     }
   }
   return values as (Uint8Array | undefined)[];

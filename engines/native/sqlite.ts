@@ -41,33 +41,33 @@ import {
   type Snapshot,
 } from "../engine.ts";
 import { readSettings } from "../options.ts";
-import { type ScanBounds, scanBounds } from "../scan.ts";
+import { type ScanBounds, toScanBounds } from "../scan.ts";
 import type { File } from "../storage/filesystem.ts";
 import { attachTo } from "../threads/attached-engine.ts";
 import { GatheringEngine } from "./gathering-engine.ts";
 import {
-  attachedFolder,
   CHUNK_BYTES,
   CHUNK_RECORDS,
   claimNativeFolder,
-  guardsFromStart,
+  createReaderOptions,
+  getAttachedFolder,
+  handleOpenFailure,
+  mustGuardFromStart,
   NATIVE_VALUE_BYTES_MAX,
   type NativeEngine,
   type NativeFolder,
-  openFailure,
   PairsChunk,
-  readerOptions,
 } from "./native-engine.ts";
 import { loadPackage } from "./package.ts";
 
 const FILE_NAME = "store.sqlite";
-const LOG_NAME = `${FILE_NAME}-wal`;
+const WAL_FILE_NAME = `${FILE_NAME}-wal`;
 const IDLE_READERS_MAX = 4;
 /** A scan of up to this many records is read in full during the `scan` call. */
 const SHORT_SCAN_RECORDS = 128;
 /** Each other thread gets 1/8 of the cache: half of that for `get`, half for its idle readers. */
-const THREAD_PARTS = 8;
-const BUSY_MS_MAX = 5000;
+const THREAD_CACHE_DIVISOR = 8;
+const BUSY_TIMEOUT_MS = 5000;
 const KIB = 1024;
 /** Commits sync nothing; a checkpoint syncs the log, and the file before the log is reused. */
 const SYNCED_CHECKPOINTS = "PRAGMA synchronous = NORMAL";
@@ -107,21 +107,21 @@ export const sqliteModule: EngineModule = {
       const file = openFile(options, folder);
       return new SqliteEngine({ options, folder, sqlitePackage, database, file });
     } catch (error) {
-      throw openFailure(error, options, folder);
+      throw handleOpenFailure(error, options, folder);
     }
   },
   async attach(handle) {
-    const options = readerOptions(handle);
+    const options = createReaderOptions(handle);
     const load = () => import("node:sqlite");
     const sqlitePackage = (await loadPackage("sqlite", "node:sqlite", load)) as SqlitePackage;
     return attachTo(handle, (owner) => {
-      const folder = attachedFolder(handle);
+      const folder = getAttachedFolder(handle);
       const file = path.join(folder.dataDir, FILE_NAME);
       const database = new sqlitePackage.DatabaseSync(file, { readOnly: true });
-      const cacheBytes = options.cacheBytes / THREAD_PARTS;
+      const cacheBytes = options.cacheBytes / THREAD_CACHE_DIVISOR;
       tuneConnection(database, cacheBytes / 2);
-      const own = { ...options, cacheBytes: cacheBytes * 2 };
-      const local = new SqliteEngine({ options: own, folder, sqlitePackage, database });
+      const threadOptions = { ...options, cacheBytes: cacheBytes * 2 };
+      const local = new SqliteEngine({ options: threadOptions, folder, sqlitePackage, database });
       return { local, writer: owner, readsManyBySnapshot: true };
     });
   },
@@ -138,7 +138,7 @@ function openFile({ fileSystem, scratch }: EngineOptions, folder: NativeFolder):
   return file;
 }
 
-interface SqliteParts {
+interface SqliteDeps {
   readonly options: EngineOptions;
   readonly folder: NativeFolder;
   readonly sqlitePackage: SqlitePackage;
@@ -159,7 +159,7 @@ function openDatabase(
     // Makes syncs on macOS reach the disk itself; has no effect elsewhere.
     database.exec("PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON");
     if (options.durability !== "os") database.exec("PRAGMA synchronous = FULL");
-    else if (guardsFromStart(options, folder)) database.exec(SYNCED_CHECKPOINTS);
+    else if (mustGuardFromStart(options, folder)) database.exec(SYNCED_CHECKPOINTS);
     else database.exec("PRAGMA synchronous = OFF");
     database.exec(
       "CREATE TABLE IF NOT EXISTS records " +
@@ -180,7 +180,7 @@ function openDatabase(
 function tuneConnection(database: DatabaseSync, cacheBytes: number): void {
   // SQLite interprets a negative cache size as KiB.
   const cacheSize = -Math.max(64, Math.floor(cacheBytes / KIB));
-  database.exec(`PRAGMA busy_timeout = ${BUSY_MS_MAX}; PRAGMA cache_size = ${cacheSize}`);
+  database.exec(`PRAGMA busy_timeout = ${BUSY_TIMEOUT_MS}; PRAGMA cache_size = ${cacheSize}`);
 }
 
 class SqliteEngine extends GatheringEngine implements Engine {
@@ -198,7 +198,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   readonly #readers = new Set<SqliteReader>();
   readonly #idleReaders: SqliteReader[] = [];
 
-  constructor({ options, folder, sqlitePackage, database, file }: SqliteParts) {
+  constructor({ options, folder, sqlitePackage, database, file }: SqliteDeps) {
     super(sqliteModule, options, folder);
     this.#package = sqlitePackage;
     this.#database = database;
@@ -213,15 +213,15 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.admitScan(options);
-    const range = scanBounds(options);
+    this.checkScan(options);
+    const range = toScanBounds(options);
     const given = options.snapshot as SqliteSnapshot | undefined;
     if (range.limit >= 0 && range.limit <= SHORT_SCAN_RECORDS && given === undefined) {
-      this.settleTurn();
+      this.commitPending();
       try {
-        return new SqliteShortCursor(this, this.#main.allRows(range));
+        return new SqliteShortCursor(this, this.#main.readAllRows(range));
       } catch (error) {
-        throw this.failure(error, "scan");
+        throw this.toEngineError(error, "scan");
       }
     }
     const snapshot = given ?? this.snapshot();
@@ -230,32 +230,32 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   snapshot(): SqliteSnapshot {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       const reader = this.#idleReaders.pop() ?? this.#openReader();
       reader.begin();
       return new SqliteSnapshot(reader, this.#release);
     } catch (error) {
-      throw this.failure(error, "snapshot");
+      throw this.toEngineError(error, "snapshot");
     }
   }
 
   /** Runs VACUUM on the calling thread, which rebuilds the file in key order without free pages. */
   override async compact(): Promise<void> {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     try {
       this.#database.exec("VACUUM; PRAGMA wal_checkpoint(TRUNCATE)");
     } catch (error) {
-      throw this.failure(error, "compact");
+      throw this.toEngineError(error, "compact");
     }
   }
 
   /** Runs VACUUM INTO synchronously, so the copy has the state at the call, and syncs the copy. */
   override async checkpoint(dir: string): Promise<void> {
-    this.admitOpen();
-    this.settleTurn();
+    this.assertOpen();
+    this.commitPending();
     await this.writeCheckpoint(dir, (dataDir) => {
       const target = path.join(dataDir, FILE_NAME);
       this.#database.prepare("VACUUM INTO ?").run(target);
@@ -266,7 +266,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   stats(): EngineStats {
-    const common = this.commonStats();
+    const common = this.getCommonStats();
     if (this.closed || this.#file === undefined) return common;
     return {
       ...common,
@@ -276,10 +276,13 @@ class SqliteEngine extends GatheringEngine implements Engine {
   }
 
   /** Shrinks the writer's cache by the amount that the other threads use. */
-  protected override onThreads(threads: number): void {
+  protected override onThreadCountChange(threads: number): void {
     if (this.closed) return;
-    const parts = Math.max(1 / THREAD_PARTS, 3 / 4 - (threads - 1) / THREAD_PARTS);
-    tuneConnection(this.#database, this.#cacheBytes * parts);
+    const cacheFraction = Math.max(
+      1 / THREAD_CACHE_DIVISOR,
+      3 / 4 - (threads - 1) / THREAD_CACHE_DIVISOR,
+    );
+    tuneConnection(this.#database, this.#cacheBytes * cacheFraction);
   }
 
   protected read(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
@@ -314,10 +317,10 @@ class SqliteEngine extends GatheringEngine implements Engine {
   /** Syncs the log, and also the file, to which a checkpoint may have moved unsynced pages. */
   protected async syncStore(): Promise<void> {
     if (this.#file === undefined) return;
-    this.settleTurn();
+    this.commitPending();
     if (this.durability !== "os") return;
     this.guardFlushed();
-    const log = this.fileSystem.openSync(path.join(this.dataDir, LOG_NAME), "write");
+    const log = this.fileSystem.openSync(path.join(this.dataDir, WAL_FILE_NAME), "write");
     try {
       log.syncSync();
     } finally {
@@ -410,10 +413,10 @@ class SqliteReader {
 
   /** Returns the rows of the range in order: `[key, value]`, or `[key]` with `keysOnly`. */
   rows(range: ScanBounds): SqliteRows {
-    const sql = scanSql(range);
+    const sql = buildScanSql(range);
     const statement = this.#idle.get(sql) ?? this.#prepare(sql);
     this.#idle.delete(sql);
-    const bounds = boundsOf(range);
+    const bounds = listBoundParameters(range);
     const rows = statement.iterate(...bounds, range.limit) as unknown as Iterator<SqliteRow>;
     return {
       next: () => {
@@ -428,14 +431,14 @@ class SqliteReader {
   }
 
   /** Returns all rows at once; for short ranges. */
-  allRows(range: ScanBounds): SqliteRow[] {
-    const sql = scanSql(range);
+  readAllRows(range: ScanBounds): SqliteRow[] {
+    const sql = buildScanSql(range);
     let statement = this.#idle.get(sql);
     if (statement === undefined) {
       statement = this.#prepare(sql);
       this.#idle.set(sql, statement);
     }
-    return statement.all(...boundsOf(range), range.limit) as unknown as SqliteRow[];
+    return statement.all(...listBoundParameters(range), range.limit) as unknown as SqliteRow[];
   }
 
   close(): void {
@@ -450,14 +453,14 @@ class SqliteReader {
 }
 
 /** Returns the bounds in the order of the statement's parameters. */
-function boundsOf(range: ScanBounds): Uint8Array[] {
+function listBoundParameters(range: ScanBounds): Uint8Array[] {
   const bounds: Uint8Array[] = [];
   if (range.lower !== undefined) bounds.push(range.lower);
   if (range.upper !== undefined) bounds.push(range.upper);
   return bounds;
 }
 
-function scanSql(range: ScanBounds): string {
+function buildScanSql(range: ScanBounds): string {
   const conditions: string[] = [];
   if (range.lower !== undefined) conditions.push(range.lowerInclusive ? "key >= ?" : "key > ?");
   if (range.upper !== undefined) conditions.push(range.upperInclusive ? "key <= ?" : "key < ?");
@@ -488,17 +491,17 @@ class SqliteCursor implements Cursor {
   readonly #engine: NativeEngine;
   readonly #rows: SqliteRows;
   /** A snapshot that only this cursor uses. */
-  readonly #own: Snapshot | undefined;
+  readonly #ownedSnapshot: Snapshot | undefined;
   #finished = false;
 
-  constructor(engine: NativeEngine, rows: SqliteRows, own: Snapshot | undefined) {
+  constructor(engine: NativeEngine, rows: SqliteRows, ownedSnapshot: Snapshot | undefined) {
     this.#engine = engine;
     this.#rows = rows;
-    this.#own = own;
+    this.#ownedSnapshot = ownedSnapshot;
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     if (this.#finished) return undefined;
     const rows: SqliteRow[] = [];
     let bytes = 0;
@@ -513,7 +516,7 @@ class SqliteCursor implements Cursor {
         bytes += row[0]!.length + (row[1]?.length ?? 0);
       }
     } catch (error) {
-      throw this.#engine.scanFailure(error);
+      throw this.#engine.toScanError(error);
     }
     this.#engine.countRead(bytes);
     return rows.length === 0 ? undefined : new PairsChunk(rows);
@@ -528,7 +531,7 @@ class SqliteCursor implements Cursor {
     if (this.#finished) return;
     this.#finished = true;
     this.#rows.finish();
-    this.#own?.close();
+    this.#ownedSnapshot?.close();
   }
 }
 
@@ -543,7 +546,7 @@ class SqliteShortCursor implements Cursor {
   }
 
   next(): ScanChunk | undefined {
-    this.#engine.admitOpen();
+    this.#engine.assertOpen();
     const rows = this.#rows;
     this.#rows = [];
     let bytes = 0;

@@ -111,24 +111,24 @@ class NullEngine implements Engine {
   }
 
   get(key: Uint8Array): Uint8Array {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
     return this.#value;
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
     checkBytes("value", value);
   }
 
   delete(key: Uint8Array): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBytes("key", key);
   }
 
   batch(batch: Batch): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     // The harness passes a WriteBatch, which has already validated its operations.
     if (batch instanceof WriteBatch) return;
     checkBatch(batch);
@@ -136,13 +136,13 @@ class NullEngine implements Engine {
   }
 
   getMany(keys: readonly Uint8Array[]): Uint8Array[] {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     return keys.map((key) => this.get(key));
   }
 
   /** Returns `limit` or `scanRecords` records, with the lower bound as key and a constant value. */
   scan(options: ScanOptions = {}): Cursor {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     checkBounds(options);
     const limit = options.limit ?? -1;
     let left = limit < 0 ? this.#scanRecords : limit;
@@ -150,7 +150,7 @@ class NullEngine implements Engine {
     const chunk = new ConstantChunk(key, options.keysOnly === true ? EMPTY : this.#value);
     return {
       next: () => {
-        if (this.#closed) throw closedError();
+        if (this.#closed) throw createClosedError();
         if (left === 0) return undefined;
         chunk.count = Math.min(left, CHUNK_RECORDS_MAX);
         left -= chunk.count;
@@ -163,24 +163,24 @@ class NullEngine implements Engine {
   }
 
   snapshot(): Snapshot {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     return { close: () => {} };
   }
 
   flush(): void {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
   }
 
   async compact(): Promise<void> {
-    throw unsupported("compact");
+    throw createUnsupportedError("compact");
   }
 
   async verify(): Promise<VerifyReport> {
-    throw unsupported("verify");
+    throw createUnsupportedError("verify");
   }
 
   async checkpoint(_dir: string): Promise<void> {
-    throw unsupported("checkpoint");
+    throw createUnsupportedError("checkpoint");
   }
 
   stats(): EngineStats {
@@ -188,7 +188,7 @@ class NullEngine implements Engine {
   }
 
   share(): EngineHandle {
-    if (this.#closed) throw closedError();
+    if (this.#closed) throw createClosedError();
     this.#owned ??= new OwnedEngine(this, this.#options);
     return this.#owned.handle;
   }
@@ -204,11 +204,11 @@ function checkOperation(key: Uint8Array, value: Uint8Array | undefined): void {
   if (value !== undefined) checkBytes("value", value);
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", `engine ${NAME} is closed`);
 }
 
-function unsupported(what: string): EngineError {
+function createUnsupportedError(what: string): EngineError {
   return new EngineError("ENGINE_UNSUPPORTED", `engine ${NAME} does not support ${what}`);
 }
 

@@ -50,7 +50,7 @@ class RecordedDisk {
         break;
       case "sync-begin":
         this.#syncs.set(event.sync, {
-          changes: file === undefined ? this.#changesIn(event.file) : 0,
+          changes: file === undefined ? this.#countChangesThrough(event.file) : 0,
           version: file?.beginSync() ?? 0,
         });
         break;
@@ -63,15 +63,15 @@ class RecordedDisk {
   }
 
   losePower(random: RandomLike): Map<string, Uint8Array> {
-    const unsure = this.#changes.length - this.#durableChanges;
-    const kept = this.#durableChanges + random.nextBelow(unsure + 1);
-    const left = new Map<string, MemoryFile>();
+    const unsyncedCount = this.#changes.length - this.#durableChanges;
+    const kept = this.#durableChanges + random.nextBelow(unsyncedCount + 1);
+    const surviving = new Map<string, MemoryFile>();
     for (const { from, to, file } of this.#changes.slice(0, kept)) {
-      if (from !== undefined) left.delete(from);
-      if (to !== undefined) left.set(to, file);
+      if (from !== undefined) surviving.delete(from);
+      if (to !== undefined) surviving.set(to, file);
     }
     const files = new Map<string, Uint8Array>();
-    for (const [name, file] of left) {
+    for (const [name, file] of surviving) {
       file.losePower(random);
       files.set(name, file.share());
     }
@@ -84,7 +84,7 @@ class RecordedDisk {
   }
 
   /** Returns the number of directory operations up to and including the last one in `dir`. */
-  #changesIn(dir: string): number {
+  #countChangesThrough(dir: string): number {
     const isIn = (name: string | undefined) =>
       name !== undefined && path.join(dir, path.basename(name)) === path.normalize(name);
     return this.#changes.findLastIndex(({ from, to }) => isIn(from) || isIn(to)) + 1;
@@ -101,7 +101,7 @@ class RecordedDisk {
  * Returns the files, by path, that remain if power is lost after these events. The directory is
  * assumed to start empty. The same random stream produces the same files.
  */
-export function filesAfterPowerLoss(
+export function computeFilesAfterPowerLoss(
   events: Iterable<DiskEvent>,
   random: RandomLike,
 ): Map<string, Uint8Array> {
@@ -111,7 +111,7 @@ export function filesAfterPowerLoss(
 }
 
 /** Returns the files, by path, that remain if the process is killed after these events. */
-export function filesAfterKill(events: Iterable<DiskEvent>): Map<string, Uint8Array> {
+export function computeFilesAfterKill(events: Iterable<DiskEvent>): Map<string, Uint8Array> {
   const disk = new RecordedDisk();
   for (const event of events) disk.apply(event);
   return disk.files();

@@ -16,7 +16,7 @@
 import { PRIME_1, PRIME_2, PRIME_3, PRIME_4, PRIME_5 } from "./record.ts";
 
 /** Returns the multiplicative inverse of an odd number, modulo 2^32. */
-function inverseOf(prime: number): number {
+function invertModulo32(prime: number): number {
   let inverse = prime;
   // Newton's method: each round doubles the number of correct bits, starting from 3.
   for (let round = 0; round < 4; round++) {
@@ -25,14 +25,14 @@ function inverseOf(prime: number): number {
   return inverse;
 }
 
-const UNDO_1 = inverseOf(PRIME_1);
-const UNDO_2 = inverseOf(PRIME_2);
-const UNDO_3 = inverseOf(PRIME_3);
-const UNDO_4 = inverseOf(PRIME_4);
-const UNDO_5 = inverseOf(PRIME_5);
+const INVERSE_1 = invertModulo32(PRIME_1);
+const INVERSE_2 = invertModulo32(PRIME_2);
+const INVERSE_3 = invertModulo32(PRIME_3);
+const INVERSE_4 = invertModulo32(PRIME_4);
+const INVERSE_5 = invertModulo32(PRIME_5);
 
 /** The left rotation, in bits, that is applied to each lane before the lanes are summed. */
-const LANE_TURNS = [1, 7, 12, 18] as const;
+const LANE_ROTATIONS = [1, 7, 12, 18] as const;
 
 /**
  * Returns whether one changed byte, in the data or in the checksum, explains the mismatch.
@@ -44,24 +44,24 @@ export function isOneByteOff(
   start: number,
   count: number,
   seed: number,
-  wanted: number,
+  expected: number,
 ): boolean {
   const hashed = hashWords(words, start, count, seed, count * 4);
-  if (isOneByte(mix(hashed.states.at(-1)!) ^ wanted)) return true;
-  return !fittingWords(hashed, unmix(wanted)).next().done;
+  if (isOneByte(mix(hashed.states.at(-1)!) ^ expected)) return true;
+  return !findWordCorrections(hashed, unmix(expected)).next().done;
 }
 
-export interface OtherByte {
+export interface ByteCorrection {
   readonly at: number;
   readonly byte: number;
 }
 
 /** Yields every single-byte replacement that would give `bytes` the expected checksum. */
-export function* fittingBytes(
+export function* findByteCorrections(
   bytes: Uint8Array,
   seed: number,
-  wanted: number,
-): Generator<OtherByte> {
+  expected: number,
+): Generator<ByteCorrection> {
   const count = bytes.length >>> 2;
   const words = new Uint32Array(count);
   new Uint8Array(words.buffer).set(bytes.subarray(0, count * 4));
@@ -69,16 +69,18 @@ export function* fittingBytes(
   const rest = bytes.subarray(count * 4);
   const states = [hashed.states.at(-1)!];
   for (const byte of rest) {
-    states.push(Math.imul(turnLeft((states.at(-1)! + Math.imul(byte, PRIME_5)) | 0, 11), PRIME_1));
+    states.push(
+      Math.imul(rotateLeft((states.at(-1)! + Math.imul(byte, PRIME_5)) | 0, 11), PRIME_1),
+    );
   }
-  let goal = unmix(wanted);
+  let goal = unmix(expected);
   for (let i = rest.length - 1; i >= 0; i--) {
-    const sum = turnLeft(Math.imul(goal, UNDO_1), 21);
-    const byte = Math.imul(sum - states[i]!, UNDO_5) >>> 0;
+    const sum = rotateLeft(Math.imul(goal, INVERSE_1), 21);
+    const byte = Math.imul(sum - states[i]!, INVERSE_5) >>> 0;
     if (byte < 256) yield { at: count * 4 + i, byte };
     goal = (sum - Math.imul(rest[i]!, PRIME_5)) | 0;
   }
-  for (const { at, word } of fittingWords(hashed, goal)) {
+  for (const { at, word } of findWordCorrections(hashed, goal)) {
     const shift = [0, 8, 16, 24].find((bits) => ((word ^ words[at]!) >>> bits) & 0xff)!;
     yield { at: at * 4 + shift / 8, byte: (word >>> shift) & 0xff };
   }
@@ -102,54 +104,54 @@ function hashWords(
   sizeBytes: number,
 ): HashedWords {
   const stripes = count >>> 2;
-  const lanes = lanesAfter(words, start, stripes, seed);
-  const sum = lanes.reduce((all, lane, i) => (all + turnLeft(lane, LANE_TURNS[i]!)) | 0, 0);
+  const lanes = computeLanes(words, start, stripes, seed);
+  const sum = lanes.reduce((all, lane, i) => (all + rotateLeft(lane, LANE_ROTATIONS[i]!)) | 0, 0);
   const states = [((stripes === 0 ? seed + PRIME_5 : sum) + sizeBytes) | 0];
   for (let at = start + stripes * 4; at < start + count; at++) {
     const state = (states.at(-1)! + Math.imul(words[at]!, PRIME_3)) | 0;
-    states.push(Math.imul(turnLeft(state, 17), PRIME_4));
+    states.push(Math.imul(rotateLeft(state, 17), PRIME_4));
   }
   return { words, start, stripes, lanes, states };
 }
 
-interface OtherWord {
+interface WordCorrection {
   readonly at: number;
   readonly word: number;
 }
 
 /** Yields each word in which changing one byte would make the final hash state equal `expected`. */
-function* fittingWords(hashed: HashedWords, wanted: number): Generator<OtherWord> {
+function* findWordCorrections(hashed: HashedWords, expected: number): Generator<WordCorrection> {
   const { words, start, stripes, lanes, states } = hashed;
   const tail = start + stripes * 4;
-  let goal = wanted;
+  let goal = expected;
   for (let at = tail + states.length - 2; at >= tail; at--) {
-    const sumBefore = turnLeft(Math.imul(goal, UNDO_4), 15);
-    const word = Math.imul(sumBefore - states[at - tail]!, UNDO_3);
+    const sumBefore = rotateLeft(Math.imul(goal, INVERSE_4), 15);
+    const word = Math.imul(sumBefore - states[at - tail]!, INVERSE_3);
     if (isOneByte(word ^ words[at]!)) yield { at, word };
     goal = (sumBefore - Math.imul(words[at]!, PRIME_3)) | 0;
   }
   if (stripes === 0) return;
   const missing = (goal - states[0]!) | 0;
-  for (const [i, turn] of LANE_TURNS.entries()) {
-    const lane = turnLeft((turnLeft(lanes[i]!, turn) + missing) | 0, 32 - turn);
-    yield* fittingInLane(words, start + i, stripes, lanes[i]!, lane);
+  for (const [i, rotation] of LANE_ROTATIONS.entries()) {
+    const lane = rotateLeft((rotateLeft(lanes[i]!, rotation) + missing) | 0, 32 - rotation);
+    yield* findCorrectionsInLane(words, start + i, stripes, lanes[i]!, lane);
   }
 }
 
 /** Does the same for one lane, which consists of every fourth word starting at `first`. */
-function* fittingInLane(
+function* findCorrectionsInLane(
   words: Uint32Array,
   first: number,
   stripes: number,
   lane: number,
-  wanted: number,
-): Generator<OtherWord> {
+  expected: number,
+): Generator<WordCorrection> {
   let state = lane;
-  let goal = wanted;
+  let goal = expected;
   for (let at = first + (stripes - 1) * 4; at >= first; at -= 4) {
-    state = turnLeft(Math.imul(state, UNDO_1), 19);
-    goal = turnLeft(Math.imul(goal, UNDO_1), 19);
-    const word = words[at]! + Math.imul(goal - state, UNDO_2);
+    state = rotateLeft(Math.imul(state, INVERSE_1), 19);
+    goal = rotateLeft(Math.imul(goal, INVERSE_1), 19);
+    const word = words[at]! + Math.imul(goal - state, INVERSE_2);
     if (isOneByte(word ^ words[at]!)) yield { at, word };
     const input = Math.imul(words[at]!, PRIME_2);
     state = (state - input) | 0;
@@ -158,11 +160,11 @@ function* fittingInLane(
 }
 
 /** Returns the states of the four lanes after all complete stripes. */
-function lanesAfter(words: Uint32Array, start: number, stripes: number, seed: number): number[] {
+function computeLanes(words: Uint32Array, start: number, stripes: number, seed: number): number[] {
   const lanes = [seed + PRIME_1 + PRIME_2, seed + PRIME_2, seed, seed - PRIME_1];
   for (let i = 0; i < stripes * 4; i++) {
     const sum = (lanes[i & 3]! + Math.imul(words[start + i]!, PRIME_2)) | 0;
-    lanes[i & 3] = Math.imul(turnLeft(sum, 13), PRIME_1);
+    lanes[i & 3] = Math.imul(rotateLeft(sum, 13), PRIME_1);
   }
   return lanes;
 }
@@ -174,12 +176,12 @@ function mix(state: number): number {
 }
 
 function unmix(checksum: number): number {
-  let hash = Math.imul(checksum ^ (checksum >>> 16), UNDO_3);
-  hash = Math.imul(hash ^ (hash >>> 13) ^ (hash >>> 26), UNDO_2);
+  let hash = Math.imul(checksum ^ (checksum >>> 16), INVERSE_3);
+  hash = Math.imul(hash ^ (hash >>> 13) ^ (hash >>> 26), INVERSE_2);
   return hash ^ (hash >>> 15) ^ (hash >>> 30);
 }
 
-function turnLeft(word: number, bits: number): number {
+function rotateLeft(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }
 

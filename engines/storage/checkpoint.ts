@@ -31,25 +31,29 @@ export async function writeCheckpoint(
   writeFiles: () => Promise<readonly ManifestEntry[]>,
 ): Promise<void> {
   if (fileSystem.listSync(dir).length > 0) {
-    const what = `${dir} is not empty; a checkpoint requires a new or empty folder`;
-    throw new EngineError("ENGINE_WRONG_FOLDER", what);
+    const message = `${dir} is not empty; a checkpoint requires a new or empty folder`;
+    throw new EngineError("ENGINE_WRONG_FOLDER", message);
   }
-  const lock = claim(fileSystem, dir, identity);
-  let isWhole = false;
+  const lock = claimCheckpointFolder(fileSystem, dir, identity);
+  let isComplete = false;
   try {
     const entries = await writeFiles();
     fileSystem.syncDirSync(dir);
     writeManifest(fileSystem, dir, entries);
-    isWhole = true;
+    isComplete = true;
   } catch (error) {
     throw ioError(error, `cannot create a checkpoint in ${dir}`, dir);
   } finally {
-    if (!isWhole) removeAll(fileSystem, dir);
+    if (!isComplete) removeAll(fileSystem, dir);
     lock.release();
   }
 }
 
-function claim(fileSystem: FileSystem, dir: string, identity: FolderIdentity): FolderLock {
+function claimCheckpointFolder(
+  fileSystem: FileSystem,
+  dir: string,
+  identity: FolderIdentity,
+): FolderLock {
   try {
     return claimFolder(fileSystem, dir, identity, false);
   } catch (error) {
@@ -86,8 +90,8 @@ export async function copyFiles(
     try {
       const buffer = new Uint8Array(COPY_BYTES);
       for (let offset = 0; offset < entry.sizeBytes; ) {
-        const wanted = Math.min(COPY_BYTES, entry.sizeBytes - offset);
-        const length = await file.read(buffer, 0, wanted, offset);
+        const readBytes = Math.min(COPY_BYTES, entry.sizeBytes - offset);
+        const length = await file.read(buffer, 0, readBytes, offset);
         if (length === 0) throw corruption(file.path, offset, "the file is truncated");
         target.writeSync(buffer, 0, length, offset);
         offset += length;

@@ -34,7 +34,7 @@ export interface NewPage {
   readonly versions: Int32Array;
 }
 
-type TellPage = (page: NewPage) => void;
+type PublishPage = (page: NewPage) => void;
 
 const PAGE_BITS = 18; // in units of 4 bytes: pages of 1 MiB
 const PAGE_UNITS = 1 << PAGE_BITS;
@@ -56,7 +56,7 @@ const HEAD_UNITS = 3;
  * Returns the slot of an entry's version. Ids are hashed because equal-length keys have evenly
  * spaced ids, which would otherwise collide.
  */
-function versionIndex(id: number): number {
+function getVersionIndex(id: number): number {
   return Math.imul(id, 0x9e3779b1) >>> (32 - VERSION_BITS);
 }
 
@@ -68,12 +68,12 @@ export class EntryArena implements KeySource {
   #lastUnits = 0;
   /** The first unused unit of each page but the last. */
   readonly #pageEnds: number[] = [];
-  #tell: TellPage | undefined;
+  #publish: PublishPage | undefined;
   #versions: Int32Array = NO_VERSIONS;
 
   /** Moves all pages to shared memory. */
-  share(tell: TellPage): void {
-    this.#tell = tell;
+  share(publish: PublishPage): void {
+    this.#publish = publish;
     this.#versions = new Int32Array(new SharedArrayBuffer(4 << VERSION_BITS));
     for (const [number, words] of this.#words.entries()) {
       const isLast = number === this.#words.length - 1;
@@ -86,8 +86,8 @@ export class EntryArena implements KeySource {
   }
 
   /** Publishes all existing pages, for a thread that has just attached. */
-  describe(tell: TellPage): void {
-    for (const number of this.#words.keys()) tell(this.#describePage(number));
+  publishAll(publish: PublishPage): void {
+    for (const number of this.#words.keys()) publish(this.#describePage(number));
   }
 
   #describePage(number: number): NewPage {
@@ -95,7 +95,7 @@ export class EntryArena implements KeySource {
   }
 
   /** Maps a page that the writer thread has published. */
-  follow({ number, words, versions }: NewPage): void {
+  mapSharedPage({ number, words, versions }: NewPage): void {
     this.#versions = versions;
     this.#words[number] = words;
     this.#bytes[number] = new Uint8Array(words.buffer);
@@ -108,7 +108,7 @@ export class EntryArena implements KeySource {
   readShared(id: number, into: Uint32Array): boolean {
     const words = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
-    const stripe = versionIndex(id);
+    const stripe = getVersionIndex(id);
     const before = Atomics.load(this.#versions, stripe);
     if ((before & 1) === 1) return false;
     into[0] = words[at]! >>> 8;
@@ -127,7 +127,7 @@ export class EntryArena implements KeySource {
     const isLong = length >= LONG_KEY;
     const keyUnit = isLong ? HEAD_UNITS + 1 : HEAD_UNITS;
     const units = keyUnit + ((length + 3) >>> 2);
-    if (this.#nextUnit + units > this.#lastUnits) this.#makeRoom(units);
+    if (this.#nextUnit + units > this.#lastUnits) this.#ensureCapacity(units);
     const pageNumber = this.#bytes.length - 1;
     const page = this.#bytes[pageNumber]!;
     const words = this.#words[pageNumber]!;
@@ -157,12 +157,12 @@ export class EntryArena implements KeySource {
     assert(a <= WORD_A_MAX, "I3: word a has 24 bits");
     const page = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
-    const isShared = this.#tell !== undefined;
-    if (isShared) Atomics.add(this.#versions, versionIndex(id), 1);
+    const isShared = this.#publish !== undefined;
+    if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
     page[at] = (page[at]! & 0xff) | (a << 8);
     page[at + 1] = b;
     page[at + 2] = c;
-    if (isShared) Atomics.add(this.#versions, versionIndex(id), 1);
+    if (isShared) Atomics.add(this.#versions, getVersionIndex(id), 1);
   }
 
   /** Returns whether the entry's key is `bytes[start..start + length)`. */
@@ -249,7 +249,7 @@ export class EntryArena implements KeySource {
   }
 
   /** Returns all ids as an array. `count` must be the number of entries. */
-  allIds(count: number): Uint32Array {
+  listIds(count: number): Uint32Array {
     const ids = new Uint32Array(count);
     let filled = 0;
     for (const id of this.ids()) ids[filled++] = id;
@@ -258,9 +258,9 @@ export class EntryArena implements KeySource {
   }
 
   /** Grows the first page or adds a page, so that an entry of `units` units fits at `#nextUnit`. */
-  #makeRoom(units: number): void {
+  #ensureCapacity(units: number): void {
     if (this.#bytes.length === 0) this.#nextUnit = 1;
-    const mayGrow = this.#bytes.length <= 1 && this.#tell === undefined;
+    const mayGrow = this.#bytes.length <= 1 && this.#publish === undefined;
     if (mayGrow && this.#nextUnit + units <= PAGE_UNITS) {
       let size = Math.max(this.#lastUnits, FIRST_PAGE_UNITS);
       while (size < this.#nextUnit + units) size *= 2;
@@ -273,9 +273,9 @@ export class EntryArena implements KeySource {
     if (this.#bytes.length > 0) this.#pageEnds.push(this.#nextUnit);
     const number = this.#bytes.length;
     const words = new Uint32Array(PAGE_UNITS);
-    this.#setPage(number, this.#tell === undefined ? words : toShared(words));
+    this.#setPage(number, this.#publish === undefined ? words : toShared(words));
     this.#nextUnit = number === 0 ? 1 : 0;
-    this.#tell?.(this.#describePage(number));
+    this.#publish?.(this.#describePage(number));
   }
 
   #setPage(pageNumber: number, words: Uint32Array): void {

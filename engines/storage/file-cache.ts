@@ -150,7 +150,7 @@ class CachedFile implements File {
   }
 
   read(buffer: Uint8Array, offset: number, length: number, position: number): Promise<number> {
-    return this.#pinned((file) => file.read(buffer, offset, length, position));
+    return this.#runPinned((file) => file.read(buffer, offset, length, position));
   }
 
   writeSync(buffer: Uint8Array, offset: number, length: number, position: number): void {
@@ -180,7 +180,7 @@ class CachedFile implements File {
   async sync(): Promise<void> {
     if (!this.#needsSync()) return;
     try {
-      await this.#pinned((file) => {
+      await this.#runPinned((file) => {
         // Set before the sync starts, because the sync does not cover writes made while it runs.
         this.#state = "synced";
         return file.sync();
@@ -210,7 +210,7 @@ class CachedFile implements File {
     return this.#file !== undefined || this.#state !== "synced" || this.#isClosed;
   }
 
-  async #pinned<T>(call: (file: File) => Promise<T>): Promise<T> {
+  async #runPinned<T>(call: (file: File) => Promise<T>): Promise<T> {
     const file = this.#use();
     this.#runningCalls++;
     try {
@@ -237,8 +237,8 @@ class CachedFile implements File {
     }
     const cache = this.#cache;
     // I3: mode `write` would create a missing file, whereas `read` fails with ENOENT.
-    const writes = this.#mode === "write" && cache.fileSystem.existsSync(this.#realPath);
-    const file = cache.open(this.#realPath, writes ? "write" : "read");
+    const isWritable = this.#mode === "write" && cache.fileSystem.existsSync(this.#realPath);
+    const file = cache.open(this.#realPath, isWritable ? "write" : "read");
     try {
       this.#checkIdentity(file);
     } catch (error) {

@@ -7,12 +7,12 @@ import type { FileSystem } from "./filesystem.ts";
 const LOCK_NAMES = /^LOCK/;
 
 /** Returns the paths of all data files in `dir` and below, in order of name. */
-export function dataFiles(fileSystem: FileSystem, dir: string): string[] {
+export function listDataFiles(fileSystem: FileSystem, dir: string): string[] {
   const found: string[] = [];
   for (const name of fileSystem.listSync(dir)) {
     if (LOCK_NAMES.test(name)) continue;
     const file = path.join(dir, name);
-    if (isFolder(fileSystem, file)) found.push(...dataFiles(fileSystem, file));
+    if (isFolder(fileSystem, file)) found.push(...listDataFiles(fileSystem, file));
     else found.push(file);
   }
   return found;

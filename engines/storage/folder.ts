@@ -15,13 +15,13 @@ import { corruption, EngineError, ioError } from "../errors.ts";
 import { type FileSystem, type FolderLock, LOCK_NAME } from "./filesystem.ts";
 import { checksumBytes } from "./record.ts";
 
-export const MARK_NAME = "ENGINE";
-const MARK = /^(ringbench-engine (\S+) (\d+)\n)(?:checksum ([0-9a-f]{8})\n)?$/;
+export const MARKER_NAME = "ENGINE";
+const MARKER_PATTERN = /^(ringbench-engine (\S+) (\d+)\n)(?:checksum ([0-9a-f]{8})\n)?$/;
 /** Files left by the lock or the operating system. A folder with only these counts as empty. */
-const HARMLESS_NAMES = new Set([LOCK_NAME, `${LOCK_NAME}-journal`, "lost+found"]);
+const IGNORED_NAMES = new Set([LOCK_NAME, `${LOCK_NAME}-journal`, "lost+found"]);
 
 /** If syncing a folder fails with one of these codes, we cannot have created anything in it. */
-const FOREIGN_CODES = new Set(["EACCES", "EPERM", "EROFS"]);
+const NOT_WRITABLE_CODES = new Set(["EACCES", "EPERM", "EROFS"]);
 
 export interface FolderIdentity {
   readonly engine: string;
@@ -45,15 +45,15 @@ export function claimFolder(
   errorIfMissing: boolean,
 ): FolderLock {
   try {
-    const marked = checkMark(fileSystem, dir, identity);
-    if (!marked && errorIfMissing) {
+    const hasMarker = checkMarker(fileSystem, dir, identity);
+    if (!hasMarker && errorIfMissing) {
       throw new EngineError("ENGINE_NOT_FOUND", `${dir} holds no ${identity.engine} data`);
     }
-    if (!marked) makeFolder(fileSystem, dir);
+    if (!hasMarker) makeFolder(fileSystem, dir);
     const lock = fileSystem.lockSync(dir);
     // Another process may have claimed the folder between the first check and the lock.
     try {
-      if (!checkMark(fileSystem, dir, identity)) writeMark(fileSystem, dir, identity);
+      if (!checkMarker(fileSystem, dir, identity)) writeMarker(fileSystem, dir, identity);
     } catch (error) {
       lock.release();
       throw error;
@@ -84,7 +84,7 @@ export function makeFolder(fileSystem: FileSystem, dir: string): void {
   try {
     fileSystem.syncDirSync(path.dirname(found));
   } catch (error) {
-    if (!FOREIGN_CODES.has((error as { code?: string }).code ?? "")) throw error;
+    if (!NOT_WRITABLE_CODES.has((error as { code?: string }).code ?? "")) throw error;
   }
   for (const folder of missing.reverse()) {
     fileSystem.makeDirSync(folder);
@@ -102,64 +102,65 @@ export function isEmptyFolder(fileSystem: FileSystem, dir: string): boolean {
 }
 
 function isContent(name: string): boolean {
-  return !HARMLESS_NAMES.has(name) && !name.endsWith(".tmp");
+  return !IGNORED_NAMES.has(name) && !name.endsWith(".tmp");
 }
 
 /**
  * Returns true if the folder belongs to this engine, and false if it is absent or empty. Throws if
  * it holds anything else.
  */
-function checkMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity): boolean {
-  const markPath = path.join(dir, MARK_NAME);
-  if (!fileSystem.existsSync(markPath)) {
-    const stranger = fileSystem.listSync(dir).find(isContent);
-    if (stranger === undefined) return false;
+function checkMarker(fileSystem: FileSystem, dir: string, identity: FolderIdentity): boolean {
+  const markerPath = path.join(dir, MARKER_NAME);
+  if (!fileSystem.existsSync(markerPath)) {
+    const foreignFile = fileSystem.listSync(dir).find(isContent);
+    if (foreignFile === undefined) return false;
     throw new EngineError(
       "ENGINE_WRONG_FOLDER",
-      `${dir} is not a ringbench data folder (it contains ${stranger}); choose an empty folder`,
-      { file: path.join(dir, stranger) },
+      `${dir} is not a ringbench data folder (it contains ${foreignFile}); choose an empty folder`,
+      { file: path.join(dir, foreignFile) },
     );
   }
-  const found = readIdentity(fileSystem.readFileSync(markPath));
+  const found = readIdentity(fileSystem.readFileSync(markerPath));
   if (found === undefined)
-    throw corruption(markPath, 0, "the marker file that identifies the engine is invalid");
+    throw corruption(markerPath, 0, "the marker file that identifies the engine is invalid");
   const { engine, format } = found;
   const { formatMax = identity.format } = identity;
   const isKnown = format >= identity.format && format <= formatMax;
   if (engine === identity.engine && isKnown) return true;
-  const cure =
+  const advice =
     engine === identity.engine
       ? "open it with the version of ringbench that wrote it"
       : `open it with engine ${engine}, or choose another folder`;
   throw new EngineError(
     "ENGINE_WRONG_FOLDER",
     `${dir} holds data of engine ${engine} (format ${format}), not of ${identity.engine} ` +
-      `(format ${formatMax}); ${cure}`,
-    { file: markPath, offset: 0 },
+      `(format ${formatMax}); ${advice}`,
+    { file: markerPath, offset: 0 },
   );
 }
 
 /** Durably raises the format version in the marker file to `identity.format`, if it is older. */
 export function raiseFormat(fileSystem: FileSystem, dir: string, identity: FolderIdentity): void {
-  const found = readIdentity(fileSystem.readFileSync(path.join(dir, MARK_NAME)));
-  if (found === undefined || found.format < identity.format) writeMark(fileSystem, dir, identity);
+  const found = readIdentity(fileSystem.readFileSync(path.join(dir, MARKER_NAME)));
+  if (found === undefined || found.format < identity.format) writeMarker(fileSystem, dir, identity);
 }
 
-function writeMark(fileSystem: FileSystem, dir: string, identity: FolderIdentity): void {
+function writeMarker(fileSystem: FileSystem, dir: string, identity: FolderIdentity): void {
   const line = `ringbench-engine ${identity.engine} ${identity.format}\n`;
-  const text = `${line}checksum ${checksumOf(line)}\n`;
-  replaceFile(fileSystem, dir, MARK_NAME, new TextEncoder().encode(text));
+  const text = `${line}checksum ${formatChecksum(line)}\n`;
+  replaceFile(fileSystem, dir, MARKER_NAME, new TextEncoder().encode(text));
 }
 
 /** Decodes a marker file. Returns undefined if it is damaged. */
-export function readIdentity(mark: Uint8Array): FolderIdentity | undefined {
+export function readIdentity(marker: Uint8Array): FolderIdentity | undefined {
   const [, line = "", engine = "", format, checksum] =
-    MARK.exec(new TextDecoder().decode(mark)) ?? [];
-  if (line === "" || (checksum !== undefined && checksum !== checksumOf(line))) return undefined;
+    MARKER_PATTERN.exec(new TextDecoder().decode(marker)) ?? [];
+  if (line === "" || (checksum !== undefined && checksum !== formatChecksum(line)))
+    return undefined;
   return { engine, format: Number(format) };
 }
 
-function checksumOf(line: string): string {
+function formatChecksum(line: string): string {
   return checksumBytes(new TextEncoder().encode(line), 0).toString(16).padStart(8, "0");
 }
 
@@ -208,7 +209,7 @@ export function replaceFile(
   try {
     fileSystem.syncDirSync(dir);
   } catch (cause) {
-    const what = `${target} was replaced, but its folder could not be synced; reopen the store`;
-    throw new EngineError("ENGINE_READ_ONLY", what, { file: target, cause });
+    const message = `${target} was replaced, but its folder could not be synced; reopen the store`;
+    throw new EngineError("ENGINE_READ_ONLY", message, { file: target, cause });
   }
 }

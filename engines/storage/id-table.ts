@@ -16,7 +16,7 @@ export class IdTable {
   /** Returns the number stored for the id, or -1. */
   get(id: number): number {
     const mask = this.#slots.length - 1;
-    for (let at = start(id, mask); ; at = (at + 2) & mask) {
+    for (let at = findFirstSlot(id, mask); ; at = (at + 2) & mask) {
       const found = this.#slots[at]!;
       if (found === id) return this.#slots[at + 1]!;
       if (found === 0) return -1;
@@ -27,7 +27,7 @@ export class IdTable {
     assert(id > 0, "I1: id 0 is not a key");
     if (this.#count * 8 >= this.#slots.length * 3) this.#grow();
     const mask = this.#slots.length - 1;
-    let at = start(id, mask);
+    let at = findFirstSlot(id, mask);
     while (this.#slots[at] !== 0 && this.#slots[at] !== id) at = (at + 2) & mask;
     if (this.#slots[at] === 0) this.#count++;
     this.#slots[at] = id;
@@ -42,7 +42,7 @@ export class IdTable {
   }
 }
 
-function start(id: number, mask: number): number {
+function findFirstSlot(id: number, mask: number): number {
   return ((Math.imul(id, 0x9e3779b1) >>> 8) << 1) & mask;
 }
 
@@ -50,16 +50,16 @@ function start(id: number, mask: number): number {
 // higher sequence number wins, regardless of the order of the files.
 
 export class SequenceTable {
-  readonly #places = new IdTable();
+  readonly #indexes = new IdTable();
   #sequences = new Float64Array(1024);
   #count = 0;
 
   /** Records the sequence number, and returns whether it is the highest so far for this id. */
-  isNewest(id: number, sequence: number): boolean {
-    const place = this.#places.get(id);
-    if (place >= 0) {
-      if (this.#sequences[place]! >= sequence) return false;
-      this.#sequences[place] = sequence;
+  recordIfNewest(id: number, sequence: number): boolean {
+    const index = this.#indexes.get(id);
+    if (index >= 0) {
+      if (this.#sequences[index]! >= sequence) return false;
+      this.#sequences[index] = sequence;
       return true;
     }
     if (this.#count === this.#sequences.length) {
@@ -67,7 +67,7 @@ export class SequenceTable {
       larger.set(this.#sequences);
       this.#sequences = larger;
     }
-    this.#places.set(id, this.#count);
+    this.#indexes.set(id, this.#count);
     this.#sequences[this.#count++] = sequence;
     return true;
   }

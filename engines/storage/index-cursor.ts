@@ -8,7 +8,7 @@
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
-import { FlatChunk, scanBounds } from "../scan.ts";
+import { FlatChunk, toScanBounds } from "../scan.ts";
 import type { OrderedIndex, OrderedPosition } from "./ordered-index.ts";
 import type { IndexSnapshot, VersionedIndex } from "./versioned-index.ts";
 
@@ -17,8 +17,8 @@ const CHUNK_RECORDS = 512;
 /** The number of records in the first batch. Each later batch is twice as large. */
 const FIRST_RECORDS = 32;
 /** The number of 32-bit words that locate one record of a batch: id, a, b, c (entry-arena.ts). */
-const PICK_WORDS = 4;
-const NO_PICKS = new Uint32Array(0);
+const LOCATION_WORDS = 4;
+const NO_LOCATIONS = new Uint32Array(0);
 
 /** Copies an entry's key and value into the chunk. Its words `a`, `b` and `c` locate the value. */
 export type ReadRecord = (
@@ -35,10 +35,10 @@ export interface BatchReader {
   /**
    * `locations` has four words per record: id, a, b, c. The result is valid until the next call.
    */
-  read(picks: Uint32Array, count: number): ScanChunk;
+  read(locations: Uint32Array, count: number): ScanChunk;
 }
 
-export interface IndexCursorParts {
+export interface IndexCursorDeps {
   readonly versions: VersionedIndex;
   readonly order: OrderedIndex;
   readonly snapshot: IndexSnapshot;
@@ -52,7 +52,7 @@ export interface IndexCursorParts {
 }
 
 export class IndexCursor implements Cursor {
-  readonly #parts: IndexCursorParts;
+  readonly #deps: IndexCursorDeps;
   readonly #reverse: boolean;
   readonly #keysOnly: boolean;
   readonly #lower: Uint8Array | undefined;
@@ -61,17 +61,17 @@ export class IndexCursor implements Cursor {
   readonly #upperInclusive: boolean;
   readonly #chunk = new FlatChunk();
   /** The record locations of a batch; grows as needed. Undefined if records are read one by one. */
-  #picks: Uint32Array | undefined;
+  #locations: Uint32Array | undefined;
   #batchRecords = FIRST_RECORDS;
   #remaining: number;
-  #place: OrderedPosition;
+  #position: OrderedPosition;
   #lastId = 0;
   #changesSeen: number;
   #done = false;
 
-  constructor(parts: IndexCursorParts, options: ScanOptions) {
-    this.#parts = parts;
-    const range = scanBounds(options);
+  constructor(deps: IndexCursorDeps, options: ScanOptions) {
+    this.#deps = deps;
+    const range = toScanBounds(options);
     this.#reverse = range.reverse;
     this.#keysOnly = range.keysOnly;
     this.#lower = range.lower;
@@ -79,18 +79,19 @@ export class IndexCursor implements Cursor {
     this.#upper = range.upper;
     this.#upperInclusive = range.upperInclusive;
     this.#remaining = range.limit < 0 ? Number.POSITIVE_INFINITY : range.limit;
-    const isBatched = parts.batchReader !== undefined && !this.#keysOnly;
-    this.#picks = isBatched ? NO_PICKS : undefined;
-    this.#place = this.#startPlace();
-    this.#changesSeen = parts.order.changes;
+    const isBatched = deps.batchReader !== undefined && !this.#keysOnly;
+    this.#locations = isBatched ? NO_LOCATIONS : undefined;
+    this.#position = this.#seekToStart();
+    this.#changesSeen = deps.order.changes;
   }
 
   next(): ScanChunk | undefined {
     if (this.#done) return undefined;
-    this.#parts.assertOpen();
-    this.#findPlaceAgain();
-    if (this.#picks !== undefined) return this.#nextBatch(this.#picks, this.#parts.batchReader!);
-    const { versions, snapshot, readRecord } = this.#parts;
+    this.#deps.assertOpen();
+    this.#reseekIfChanged();
+    if (this.#locations !== undefined)
+      return this.#nextBatch(this.#locations, this.#deps.batchReader!);
+    const { versions, snapshot, readRecord } = this.#deps;
     this.#chunk.clear();
     while (
       this.#remaining > 0 &&
@@ -112,11 +113,12 @@ export class IndexCursor implements Cursor {
     return this.#chunk.count > 0 ? this.#chunk : undefined;
   }
 
-  #nextBatch(given: Uint32Array, reader: BatchReader): ScanChunk | undefined {
-    const { versions, snapshot } = this.#parts;
-    let picks = given;
-    const wanted = Math.min(this.#batchRecords, this.#remaining) * PICK_WORDS;
-    if (picks.length < wanted) this.#picks = picks = new Uint32Array(wanted);
+  #nextBatch(buffer: Uint32Array, reader: BatchReader): ScanChunk | undefined {
+    const { versions, snapshot } = this.#deps;
+    let locations = buffer;
+    const neededLength = Math.min(this.#batchRecords, this.#remaining) * LOCATION_WORDS;
+    if (locations.length < neededLength)
+      this.#locations = locations = new Uint32Array(neededLength);
     let count = 0;
     let bytes = 0;
     while (this.#remaining > 0 && count < this.#batchRecords && bytes < CHUNK_BYTES) {
@@ -128,17 +130,17 @@ export class IndexCursor implements Cursor {
       this.#lastId = id;
       versions.read(id, snapshot);
       if (versions.a === 0) continue;
-      const at = count++ * PICK_WORDS;
-      picks[at] = id;
-      picks[at + 1] = versions.a;
-      picks[at + 2] = versions.b;
-      picks[at + 3] = versions.c;
+      const at = count++ * LOCATION_WORDS;
+      locations[at] = id;
+      locations[at + 1] = versions.a;
+      locations[at + 2] = versions.b;
+      locations[at + 3] = versions.c;
       bytes += versions.index.entries.keyLength(id) + versions.c;
       this.#remaining--;
     }
     this.#batchRecords = Math.min(CHUNK_RECORDS, this.#batchRecords * 2);
     // Read the records before closing the snapshot, which keeps them from being reclaimed.
-    const chunk = count > 0 ? reader.read(picks, count) : undefined;
+    const chunk = count > 0 ? reader.read(locations, count) : undefined;
     if (this.#remaining === 0) this.close();
     return chunk;
   }
@@ -146,11 +148,11 @@ export class IndexCursor implements Cursor {
   close(): void {
     if (this.#done) return;
     this.#done = true;
-    if (this.#parts.ownsSnapshot) this.#parts.snapshot.close();
+    if (this.#deps.ownsSnapshot) this.#deps.snapshot.close();
   }
 
-  #startPlace(): OrderedPosition {
-    const { order } = this.#parts;
+  #seekToStart(): OrderedPosition {
+    const { order } = this.#deps;
     if (this.#reverse) {
       return this.#upper === undefined
         ? order.end()
@@ -161,26 +163,26 @@ export class IndexCursor implements Cursor {
       : order.seek(this.#lower, !this.#lowerInclusive);
   }
 
-  #findPlaceAgain(): void {
-    const { order, versions } = this.#parts;
+  #reseekIfChanged(): void {
+    const { order, versions } = this.#deps;
     if (order.changes === this.#changesSeen) return;
     this.#changesSeen = order.changes;
-    if (this.#lastId === 0) this.#place = this.#startPlace();
-    else this.#place = order.seek(versions.index.entries.keyView(this.#lastId), !this.#reverse);
-    assert(this.#parts.snapshot.open, "I1: a cursor's snapshot is open while it is read");
+    if (this.#lastId === 0) this.#position = this.#seekToStart();
+    else this.#position = order.seek(versions.index.entries.keyView(this.#lastId), !this.#reverse);
+    assert(this.#deps.snapshot.open, "I1: a cursor's snapshot is open while it is read");
   }
 
   /** Returns the next id within the bounds, or 0. */
   #step(): number {
-    const { order, versions } = this.#parts;
+    const { order, versions } = this.#deps;
     const entries = versions.index.entries;
     assert(order.changes === this.#changesSeen, "I2: the order does not change within a chunk");
-    const id = this.#reverse ? order.backward(this.#place) : order.forward(this.#place);
+    const id = this.#reverse ? order.backward(this.#position) : order.forward(this.#position);
     if (id === 0) return 0;
     const bound = this.#reverse ? this.#lower : this.#upper;
     if (bound === undefined) return id;
-    const side = entries.compareKey(id, bound);
-    if (this.#reverse) return side > 0 || (side === 0 && this.#lowerInclusive) ? id : 0;
-    return side < 0 || (side === 0 && this.#upperInclusive) ? id : 0;
+    const comparison = entries.compareKey(id, bound);
+    if (this.#reverse) return comparison > 0 || (comparison === 0 && this.#lowerInclusive) ? id : 0;
+    return comparison < 0 || (comparison === 0 && this.#upperInclusive) ? id : 0;
   }
 }

@@ -38,7 +38,7 @@ const NO_SLOTS = new Uint32Array(0);
 const DEPTH_MAX = 16;
 
 /** The maximum number of keys to prefetch at once, small enough to stay in the CPU cache. */
-export const FETCHED_KEYS_MAX = 128;
+export const PREFETCH_KEYS_MAX = 128;
 
 /** A structural change to a shared index. Reader threads must apply the changes in order. */
 export type IndexChange =
@@ -54,7 +54,7 @@ export type IndexChange =
     }
   | NewPage;
 
-export type TellChange = (change: IndexChange) => void;
+export type PublishIndexChange = (change: IndexChange) => void;
 
 interface Table {
   /** (hash, id) pairs; id 0 marks a free slot. */
@@ -71,13 +71,13 @@ export class KeyIndex {
   readonly entries = new EntryArena();
   #depth = 1;
   #shift = 31;
-  #directory: Table[] = [newTable(1, 0), newTable(1, 0)];
+  #directory: Table[] = [createTable(1, 0), createTable(1, 0)];
   #size = 0;
   #isLoading = false;
   /** Receives the results of prefetching, so that the compiler cannot eliminate the reads. */
-  readonly #fetched = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #prefetched = new Uint32Array(PREFETCH_KEYS_MAX);
   /** Publishes changes to the reader threads. Undefined unless the index is shared. */
-  #tell: TellChange | undefined;
+  #publish: PublishIndexChange | undefined;
 
   /** The number of keys ever inserted, even if they are absent now. */
   get size(): number {
@@ -96,34 +96,34 @@ export class KeyIndex {
   }
 
   /** Moves the index to shared memory, and publishes its entire state. Ids do not change. */
-  share(tell: TellChange): void {
-    this.#tell = tell;
-    this.entries.share(tell);
+  share(publish: PublishIndexChange): void {
+    this.#publish = publish;
+    this.entries.share(publish);
     for (const table of new Set(this.#directory)) table.slots = toShared(table.slots);
-    this.describe(tell);
+    this.publishAll(publish);
   }
 
   /** Publishes the entire state of a shared index, for a thread that has just attached. */
-  describe(tell: TellChange): void {
-    tell({ kind: "reset" });
-    this.entries.describe(tell);
-    for (let depth = 1; depth < this.#depth; depth++) tell({ kind: "double" });
+  publishAll(publish: PublishIndexChange): void {
+    publish({ kind: "reset" });
+    this.entries.publishAll(publish);
+    for (let depth = 1; depth < this.#depth; depth++) publish({ kind: "double" });
     for (let first = 0; first < this.#directory.length; ) {
       const { slots, depth } = this.#directory[first]!;
       const cells = 1 << (this.#depth - depth);
-      tell({ kind: "table", first, cells, slots });
+      publish({ kind: "table", first, cells, slots });
       first += cells;
     }
   }
 
   /** Applies a change that the writer thread has published. */
-  follow(change: IndexChange): void {
-    if (change.kind === "page") this.entries.follow(change);
+  applyChange(change: IndexChange): void {
+    if (change.kind === "page") this.entries.mapSharedPage(change);
     else if (change.kind === "double") this.#doubleDirectory();
     else if (change.kind === "reset") {
       this.#depth = 1;
       this.#shift = 31;
-      this.#directory = [newTable(1, 0), newTable(1, 0)];
+      this.#directory = [createTable(1, 0), createTable(1, 0)];
     } else {
       const { first, cells, slots } = change;
       const table = { slots, capacity: slots.length / 2, depth: 0, count: 0, limit: 0 };
@@ -132,15 +132,17 @@ export class KeyIndex {
   }
 
   /** Starts a bulk load of about `count` keys. Lookups do not work until `finishLoad` is called. */
-  reserve(count: number): void {
+  startLoad(count: number): void {
     assert(this.#size === 0, "I4: keys are loaded into an empty index");
     this.#isLoading = true;
     while (count / 2 ** this.#depth > SPLIT_COUNT * 0.95 && this.#depth < DEPTH_MAX) this.#depth++;
     this.#shift = 32 - this.#depth;
     const tables = 2 ** this.#depth;
     // Size each table for three standard deviations above the mean key count.
-    const each = Math.ceil(count / tables + 3 * Math.sqrt(count / tables));
-    this.#directory = Array.from({ length: tables }, () => newTable(this.#depth, each / GROWTH));
+    const keysPerTable = Math.ceil(count / tables + 3 * Math.sqrt(count / tables));
+    this.#directory = Array.from({ length: tables }, () =>
+      createTable(this.#depth, keysPerTable / GROWTH),
+    );
   }
 
   /** Adds a new key during a bulk load, and returns its id. */
@@ -150,7 +152,7 @@ export class KeyIndex {
     const table = this.#directory[hash >>> this.#shift]!;
     const id = this.entries.add(bytes, start, length);
     if (table.count === table.capacity) {
-      const slots = new Uint32Array(capacityFor(table.count) * 2);
+      const slots = new Uint32Array(computeCapacity(table.count) * 2);
       slots.set(table.slots);
       table.slots = slots;
       table.capacity = slots.length / 2;
@@ -163,13 +165,13 @@ export class KeyIndex {
   }
 
   /** Ends a bulk load, which makes the keys visible to lookups. */
-  settle(): void {
+  finishLoad(): void {
     this.#isLoading = false;
     for (const table of this.#directory) {
       const pairs = table.slots.slice(0, table.count * 2);
-      if (table.count > table.capacity * LOAD_MAX) resize(table, capacityFor(table.count));
+      if (table.count > table.capacity * LOAD_MAX) resize(table, computeCapacity(table.count));
       else table.slots.fill(0, 0, table.count * 2);
-      for (let at = 0; at < pairs.length; at += 2) place(table, pairs[at]!, pairs[at + 1]!);
+      for (let at = 0; at < pairs.length; at += 2) insertPair(table, pairs[at]!, pairs[at + 1]!);
     }
   }
 
@@ -212,14 +214,14 @@ export class KeyIndex {
    * Prefetches the slots and entries of keys that are about to be written, given their hashes. They
    * are scattered in memory, and a tight loop lets the CPU overlap the cache misses.
    */
-  fetch(hashes: Uint32Array, count: number): void {
-    const ids = this.#fetched;
-    for (let i = 0; i < count; i++) ids[i] = this.#firstSlot(hashes[i]!);
+  prefetch(hashes: Uint32Array, count: number): void {
+    const ids = this.#prefetched;
+    for (let i = 0; i < count; i++) ids[i] = this.#readFirstSlot(hashes[i]!);
     for (let i = 0; i < count; i++) if (ids[i] !== 0) ids[i] = this.entries.a(ids[i]!);
   }
 
   /** The id in the slot where a probe begins. */
-  #firstSlot(hash: number): number {
+  #readFirstSlot(hash: number): number {
     const { slots, capacity } = this.#directory[hash >>> this.#shift]!;
     return slots[((((hash & 0xffff) * capacity) >>> 16) << 1) + 1]!;
   }
@@ -245,9 +247,9 @@ export class KeyIndex {
     const id = this.entries.add(bytes, start, length);
     slots[at] = hash;
     // A thread that finds the id must also see the key.
-    if (this.#tell === undefined) slots[at + 1] = id;
+    if (this.#publish === undefined) slots[at + 1] = id;
     else Atomics.store(slots, at + 1, id);
-    this.#added(table, hash);
+    this.#countInsertion(table, hash);
     return id;
   }
 
@@ -257,7 +259,7 @@ export class KeyIndex {
     const { entries } = this;
     let count = 0;
     for (const id of entries.ids()) if (entries.a(id) !== 0) count++;
-    fresh.reserve(count);
+    fresh.startLoad(count);
     for (const id of entries.ids()) {
       const a = entries.a(id);
       if (a === 0) continue;
@@ -265,41 +267,41 @@ export class KeyIndex {
       const freshId = fresh.load(page, entries.keyStart(id), entries.keyLength(id));
       fresh.entries.set(freshId, a, entries.b(id), entries.c(id));
     }
-    fresh.settle();
+    fresh.finishLoad();
     return fresh;
   }
 
-  #added(table: Table, hash: number): void {
+  #countInsertion(table: Table, hash: number): void {
     table.count++;
     this.#size++;
-    if (table.count > table.limit) this.#makeRoom(table, hash);
+    if (table.count > table.limit) this.#growOrSplit(table, hash);
     assert(table.count < table.capacity, "I2: a table has a free slot");
   }
 
-  #makeRoom(table: Table, hash: number): void {
+  #growOrSplit(table: Table, hash: number): void {
     if (table.count >= SPLIT_COUNT && table.depth < DEPTH_MAX) {
       if (table.depth === this.#depth) this.#doubleDirectory();
       this.#split(table, hash);
       return;
     }
     const { slots } = table;
-    resize(table, capacityFor(table.count));
+    resize(table, computeCapacity(table.count));
     for (let at = 0; at < slots.length; at += 2) {
-      if (slots[at + 1] !== 0) place(table, slots[at]!, slots[at + 1]!);
+      if (slots[at + 1] !== 0) insertPair(table, slots[at]!, slots[at + 1]!);
     }
-    this.#tellTable(table, hash);
+    this.#publishTable(table, hash);
   }
 
   /**
    * If the index is shared, moves a new table to shared memory and publishes it. `hash` is any hash
    * that maps to the table.
    */
-  #tellTable(table: Table, hash: number): void {
-    if (this.#tell === undefined) return;
+  #publishTable(table: Table, hash: number): void {
+    if (this.#publish === undefined) return;
     table.slots = toShared(table.slots);
     const cells = 1 << (this.#depth - table.depth);
     const first = (hash >>> (32 - table.depth)) * cells;
-    this.#tell({ kind: "table", first, cells, slots: table.slots });
+    this.#publish({ kind: "table", first, cells, slots: table.slots });
   }
 
   #doubleDirectory(): void {
@@ -308,7 +310,7 @@ export class KeyIndex {
     this.#directory = directory;
     this.#depth++;
     this.#shift--;
-    this.#tell?.({ kind: "double" });
+    this.#publish?.({ kind: "double" });
   }
 
   #split(table: Table, hash: number): void {
@@ -319,11 +321,11 @@ export class KeyIndex {
     for (let at = 0; at < slots.length; at += 2) {
       if (slots[at + 1] !== 0) ones += (slots[at]! >>> bit) & 1;
     }
-    const low = newTable(depth, table.count - ones);
-    const high = newTable(depth, ones);
+    const low = createTable(depth, table.count - ones);
+    const high = createTable(depth, ones);
     for (let at = 0; at < slots.length; at += 2) {
       const id = slots[at + 1]!;
-      if (id !== 0) place(((slots[at]! >>> bit) & 1) === 1 ? high : low, slots[at]!, id);
+      if (id !== 0) insertPair(((slots[at]! >>> bit) & 1) === 1 ? high : low, slots[at]!, id);
     }
     low.count = table.count - ones;
     high.count = ones;
@@ -335,19 +337,19 @@ export class KeyIndex {
       this.#directory[first + span + i] = high;
     }
     const lowest = (hash >>> bit) & ~1;
-    this.#tellTable(low, lowest << bit);
-    this.#tellTable(high, (lowest | 1) << bit);
+    this.#publishTable(low, lowest << bit);
+    this.#publishTable(high, (lowest | 1) << bit);
   }
 }
 
 /** Creates a table with capacity for slightly more than `count` keys. */
-function newTable(depth: number, count: number): Table {
+function createTable(depth: number, count: number): Table {
   const table = { slots: NO_SLOTS, capacity: 0, depth, count: 0, limit: 0 };
-  resize(table, capacityFor(count));
+  resize(table, computeCapacity(count));
   return table;
 }
 
-function capacityFor(count: number): number {
+function computeCapacity(count: number): number {
   return Math.max(CAPACITY_MIN, Math.ceil((count * GROWTH) / LOAD_MAX));
 }
 
@@ -359,7 +361,7 @@ function resize(table: Table, capacity: number): void {
 }
 
 /** Stores the pair in the first free slot of its probe sequence. The caller updates `count`. */
-function place({ slots, capacity }: Table, hash: number, id: number): void {
+function insertPair({ slots, capacity }: Table, hash: number, id: number): void {
   let at = (((hash & 0xffff) * capacity) >>> 16) << 1;
   while (slots[at + 1] !== 0) {
     at += 2;

@@ -36,7 +36,7 @@ export function compareKeys(left: Uint8Array, right: Uint8Array): number {
 }
 
 /** Returns the length of the common prefix of two ranges, up to `lengthMax`. */
-export function commonLength(
+export function countCommonPrefix(
   left: Uint8Array,
   leftStart: number,
   right: Uint8Array,
@@ -53,7 +53,7 @@ export function commonLength(
  * sorts before another, its number is less or equal. V8 stores such a number, and the difference of
  * two, as a small integer.
  */
-export function orderedWord(bytes: Uint8Array, from: number, end: number): number {
+export function readSortPrefix(bytes: Uint8Array, from: number, end: number): number {
   if (from + 4 <= end) {
     const high = (bytes[from]! << 22) | (bytes[from + 1]! << 14);
     return high | (bytes[from + 2]! << 6) | (bytes[from + 3]! >> 2);

@@ -29,17 +29,23 @@
 
 import path from "node:path";
 import { DURABILITIES, type Durability, type VerifyProblem, type VerifyReport } from "../engine.ts";
-import { corruption, EngineError, ignoreIoErrors, ioError, unknownFormat } from "../errors.ts";
+import {
+  corruption,
+  createUnknownFormatError,
+  EngineError,
+  ignoreIoErrors,
+  ioError,
+} from "../errors.ts";
 import { isOneByteOff } from "./changed-byte.ts";
 import type { File, FileSystem } from "./filesystem.ts";
 import {
   checksumWords,
+  computeLocationSeed,
+  createRecordBuffer,
   FLAG_BATCH_CONTINUES,
   flagsAt,
   keyLengthAt,
   kindAt,
-  newRecordBuffer,
-  placeSeed,
   RECORD_HEADER_BYTES,
   type RecordBuffer,
   RecordKind,
@@ -52,8 +58,8 @@ import {
 export const LOG_HEADER_BYTES = 24;
 const MAGIC = 0x474c4252; // "RBLG" in little-endian
 const FORMAT = 1;
-const CHECKED_WORDS = LOG_HEADER_BYTES / 4 - 1;
-const BOOT_WORD = 4;
+const CHECKSUMMED_WORDS = LOG_HEADER_BYTES / 4 - 1;
+const BOOT_ID_WORD = 4;
 
 /** Creates a log file with its header, durably. If it throws, no file is left open. */
 export function createLogFile(
@@ -66,7 +72,7 @@ export function createLogFile(
   try {
     fileSystem.removeSync(filePath);
     file = fileSystem.openSync(filePath, "create");
-    writeLogHeader(file, fileId, durability, bootOf(fileSystem));
+    writeLogHeader(file, fileId, durability, getBootId(fileSystem));
     file.syncSync();
     fileSystem.syncDirSync(path.dirname(filePath));
     return file;
@@ -79,7 +85,7 @@ export function createLogFile(
 }
 
 /** Returns the machine's boot id, or 0 if it is unknown. */
-export function bootOf(fileSystem: FileSystem): number {
+export function getBootId(fileSystem: FileSystem): number {
   return fileSystem.bootId?.() ?? 0;
 }
 
@@ -89,26 +95,26 @@ export function writeLogHeader(
   durability: Durability,
   bootId: number,
 ): void {
-  const { words, bytes } = newRecordBuffer(LOG_HEADER_BYTES);
+  const { words, bytes } = createRecordBuffer(LOG_HEADER_BYTES);
   words[0] = MAGIC;
   words[1] = FORMAT;
   words[2] = fileId;
   words[3] = DURABILITIES.indexOf(durability);
-  words[BOOT_WORD] = bootId;
-  words[CHECKED_WORDS] = checksumWords(words, 0, CHECKED_WORDS, fileId);
+  words[BOOT_ID_WORD] = bootId;
+  words[CHECKSUMMED_WORDS] = checksumWords(words, 0, CHECKSUMMED_WORDS, fileId);
   file.writeSync(bytes, 0, LOG_HEADER_BYTES, 0);
 }
 
 /** Returns the file's durability level. Throws ENGINE_CORRUPTION or ENGINE_WRONG_FOLDER. */
 export function readLogHeader(file: File, fileId: number): Durability {
-  const { words, bytes } = newRecordBuffer(LOG_HEADER_BYTES);
+  const { words, bytes } = createRecordBuffer(LOG_HEADER_BYTES);
   const length = file.readSync(bytes, 0, LOG_HEADER_BYTES, 0);
   if (length < LOG_HEADER_BYTES) throw corruption(file.path, length, "the header is truncated");
-  const checksum = checksumWords(words, 0, CHECKED_WORDS, fileId);
-  if (words[0] !== MAGIC || words[2] !== fileId || words[CHECKED_WORDS] !== checksum) {
+  const checksum = checksumWords(words, 0, CHECKSUMMED_WORDS, fileId);
+  if (words[0] !== MAGIC || words[2] !== fileId || words[CHECKSUMMED_WORDS] !== checksum) {
     throw corruption(file.path, 0, "the header fails verification");
   }
-  if (words[1] !== FORMAT) throw unknownFormat(file.path, 4, words[1]!);
+  if (words[1] !== FORMAT) throw createUnknownFormatError(file.path, 4, words[1]!);
   const durability = DURABILITIES[words[3]!];
   if (durability === undefined)
     throw corruption(file.path, 12, "the header has an unknown durability level");
@@ -163,7 +169,7 @@ export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanR
   let offset = options.from;
   let records = 0;
   while (offset < window.sizeBytes) {
-    const end = unitEnd(window, fileId, offset);
+    const end = findBatchEnd(window, fileId, offset);
     if (end === 0) {
       if (!isLast) throw corruption(file.path, offset, "a record fails verification");
       if (offset < provenBytes)
@@ -176,7 +182,7 @@ export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanR
       break;
     }
     while (offset < end) {
-      const length = recordLength(window, fileId, offset);
+      const length = readRecordLength(window, fileId, offset);
       visit(window.buffer, window.locate(offset, length), offset, length);
       offset += length;
       records++;
@@ -190,17 +196,17 @@ export function scanLog(options: LogScanOptions, visit: RecordVisitor): LogScanR
 /** Implements step 3: throws unless a crash can explain the bytes from `offset` on. */
 function assertTorn(window: LogWindow, options: LogScanOptions, offset: number): void {
   const { file, fileId, durability, bootId = 0 } = options;
-  const isSameStart = bootId !== 0 && bootId === wordOf(window, BOOT_WORD);
-  const ordered = isSameStart || durability === "memory" || durability === "os";
-  let isPowerLost = false;
+  const isSameBoot = bootId !== 0 && bootId === readHeaderWord(window, BOOT_ID_WORD);
+  const expectsPrefix = isSameBoot || durability === "memory" || durability === "os";
+  let isPowerLoss = false;
   // Skip the valid records of an incomplete batch: they prove nothing about corruption.
   let from = offset;
-  for (let length = recordLength(window, fileId, from); length > 0; ) {
+  for (let length = readRecordLength(window, fileId, from); length > 0; ) {
     from += length;
-    length = recordLength(window, fileId, from);
+    length = readRecordLength(window, fileId, from);
   }
   for (let at = from + 4; at + RECORD_HEADER_BYTES <= window.sizeBytes; at += 4) {
-    if (recordLength(window, fileId, at) === 0) continue;
+    if (readRecordLength(window, fileId, at) === 0) continue;
     const found = window.locate(at, RECORD_HEADER_BYTES);
     const kind = kindAt(window.buffer, found);
     if (kind === RecordKind.syncMark && sequenceAt(window.buffer, found) > from) {
@@ -210,9 +216,9 @@ function assertTorn(window: LogWindow, options: LogScanOptions, offset: number):
         `a record fails verification although it had been synced (sync mark at offset ${at})`,
       );
     }
-    if (!ordered || isPowerLost) continue;
-    isPowerLost = !isSameStart && isLostWithPower(window, fileId, from, at);
-    if (!isPowerLost) {
+    if (!expectsPrefix || isPowerLoss) continue;
+    isPowerLoss = !isSameBoot && isPowerLossGap(window, fileId, from, at);
+    if (!isPowerLoss) {
       throw corruption(
         file.path,
         from,
@@ -222,23 +228,29 @@ function assertTorn(window: LogWindow, options: LogScanOptions, offset: number):
   }
 }
 
-function wordOf(window: LogWindow, word: number): number {
-  return window.buffer.words[(window.locate(0, LOG_HEADER_BYTES) >>> 2) + word]!;
+function readHeaderWord(window: LogWindow, wordIndex: number): number {
+  return window.buffer.words[(window.locate(0, LOG_HEADER_BYTES) >>> 2) + wordIndex]!;
 }
 
 /** A longer gap could match a single changed byte by chance, so that test is skipped. */
-const HOLE_BYTES_MAX = 64 * 1024;
+const GAP_BYTES_MAX = 64 * 1024;
 
 /** Returns whether a power failure explains the gap from `start` to the valid record at `end`. */
-function isLostWithPower(window: LogWindow, fileId: number, start: number, end: number): boolean {
+function isPowerLossGap(window: LogWindow, fileId: number, start: number, end: number): boolean {
   const isEmpty = hasEmptySector(window, start, end);
-  if (end - start > HOLE_BYTES_MAX) return isEmpty;
+  if (end - start > GAP_BYTES_MAX) return isEmpty;
   const sector = Math.ceil(start / SECTOR_BYTES) * SECTOR_BYTES;
   if (!isEmpty && sector + SECTOR_BYTES > end) return false;
-  const word = window.locate(start, end - start) >>> 2;
+  const wordIndex = window.locate(start, end - start) >>> 2;
   const { words } = window.buffer;
   const count = (end - start) / 4 - 1;
-  return !isOneByteOff(words, word + 1, count, placeSeed(fileId, start), words[word]!);
+  return !isOneByteOff(
+    words,
+    wordIndex + 1,
+    count,
+    computeLocationSeed(fileId, start),
+    words[wordIndex]!,
+  );
 }
 
 /** Returns whether the range contains an all-zero sector. A partial first sector counts too. */
@@ -255,9 +267,9 @@ function hasEmptySector(window: LogWindow, start: number, end: number): boolean 
 /**
  * Returns the end of the batch or single record at `offset`, or 0 if it is incomplete or invalid.
  */
-function unitEnd(window: LogWindow, fileId: number, offset: number): number {
+function findBatchEnd(window: LogWindow, fileId: number, offset: number): number {
   for (let next = offset; ; ) {
-    const length = recordLength(window, fileId, next);
+    const length = readRecordLength(window, fileId, next);
     if (length === 0) return 0;
     const flags = flagsAt(window.buffer, window.locate(next, length));
     next += length;
@@ -266,7 +278,7 @@ function unitEnd(window: LogWindow, fileId: number, offset: number): number {
 }
 
 /** Returns the length of the verified record at `offset`, or 0. The window then holds it. */
-export function recordLength(window: LogWindow, fileId: number, offset: number): number {
+export function readRecordLength(window: LogWindow, fileId: number, offset: number): number {
   const headAt = window.locate(offset, RECORD_HEADER_BYTES);
   if (headAt < 0) return 0;
   const kind = kindAt(window.buffer, headAt);
@@ -291,10 +303,10 @@ const SECTOR_BYTES = 512;
  * The buffer of the previous scan, reused by the next one. Without reuse, scanning hundreds of
  * files would leave hundreds of large buffers for the garbage collector.
  */
-let spare: RecordBuffer | undefined;
+let spareBuffer: RecordBuffer | undefined;
 
 /** Truncates the log at `end`, the end of its last complete record. */
-export function cutLog(file: File, end: number): void {
+export function truncateLog(file: File, end: number): void {
   if (file.sizeSync() > end) file.truncateSync(end);
 }
 
@@ -312,9 +324,10 @@ export class LogWindow {
     this.sizeBytes = endOffset;
     // Small files get a small window, since opening a store reads many of them.
     const wantedBytes = Math.min(windowBytes, this.sizeBytes);
-    const isFitting = windowBytes === WINDOW_BYTES && (spare?.bytes.length ?? -1) >= wantedBytes;
-    this.buffer = isFitting ? spare! : newRecordBuffer(wantedBytes);
-    if (isFitting) spare = undefined;
+    const canReuseSpare =
+      windowBytes === WINDOW_BYTES && (spareBuffer?.bytes.length ?? -1) >= wantedBytes;
+    this.buffer = canReuseSpare ? spareBuffer! : createRecordBuffer(wantedBytes);
+    if (canReuseSpare) spareBuffer = undefined;
   }
 
   /**
@@ -336,8 +349,9 @@ export class LogWindow {
   /** Releases the buffer for reuse by the next scan. The window must not be used afterwards. */
   release(): void {
     const { length } = this.buffer.bytes;
-    if (length <= WINDOW_BYTES && length > (spare?.bytes.length ?? 0)) spare = this.buffer;
-    this.buffer = newRecordBuffer(0);
+    if (length <= WINDOW_BYTES && length > (spareBuffer?.bytes.length ?? 0))
+      spareBuffer = this.buffer;
+    this.buffer = createRecordBuffer(0);
   }
 
   /**
@@ -348,7 +362,7 @@ export class LogWindow {
     if (offset + length > this.sizeBytes) return -1;
     if (offset >= this.#start && offset + length <= this.#end) return offset - this.#start;
     if (length > this.buffer.bytes.length) {
-      this.buffer = newRecordBuffer(length + Math.min(length, GROWTH_BYTES_MAX));
+      this.buffer = createRecordBuffer(length + Math.min(length, GROWTH_BYTES_MAX));
     }
     const wanted = Math.min(this.buffer.bytes.length, this.sizeBytes - offset);
     this.#start = offset;
@@ -372,9 +386,9 @@ export async function verifyLogFiles(
   let recordsChecked = 0;
   let bytesChecked = 0;
   /** An asynchronous one-byte read per file lets the event loop run between files. */
-  const pause = new Uint8Array(1);
+  const scratchByte = new Uint8Array(1);
   for (const { file, id, sizeBytes } of files) {
-    await file.read(pause, 0, 1, 0);
+    await file.read(scratchByte, 0, 1, 0);
     try {
       readLogHeader(file, id);
       const scan = { file, fileId: id, from: LOG_HEADER_BYTES, durability };

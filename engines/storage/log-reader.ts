@@ -26,25 +26,25 @@ import {
   valueLengthAt,
   verifyRecord,
 } from "./record.ts";
-import { type TailNews, TailParts } from "./tail-parts.ts";
+import { TailParts, type TailUpdate } from "./tail-parts.ts";
 
 /**
  * Assigns a file to a slot (word `a` of an index entry), or clears the slot if `file` is omitted.
  */
-export interface FileNews {
+export interface FileSlotUpdate {
   readonly kind: "file";
   readonly slot: number;
   readonly file?: { readonly id: number; readonly name: string };
 }
 
-export type LogNews = IndexChange | FileNews | TailNews;
+export type LogUpdate = IndexChange | FileSlotUpdate | TailUpdate;
 
 interface OpenFile {
   readonly id: number;
   readonly file: File;
 }
 
-export class LogReader extends FollowingReader<LogNews> {
+export class LogReader extends FollowingReader<LogUpdate> {
   readonly #dir: string;
   readonly #offsetUnitBytes: number;
   readonly #index = new KeyIndex();
@@ -60,59 +60,60 @@ export class LogReader extends FollowingReader<LogNews> {
     this.#offsetUnitBytes = offsetUnitBytes;
   }
 
-  protected follow(news: LogNews): void {
-    if (news.kind === "file") this.#followFile(news);
-    else if (news.kind === "tail") this.#tails.add(news.part);
-    else if (news.kind === "tailEnd") this.#tails.removeFirst(news.fileId);
-    else this.#index.follow(news);
+  protected applyUpdate(update: LogUpdate): void {
+    if (update.kind === "file") this.#applyFileUpdate(update);
+    else if (update.kind === "tail") this.#tails.add(update.part);
+    else if (update.kind === "tailEnd") this.#tails.removeFirst(update.fileId);
+    else this.#index.applyChange(update);
   }
 
-  #followFile(news: FileNews): void {
-    this.#files[news.slot]?.file.closeSync();
-    this.#files[news.slot] = undefined;
-    if (news.file === undefined) return;
-    const { id, name } = news.file;
+  #applyFileUpdate(update: FileSlotUpdate): void {
+    this.#files[update.slot]?.file.closeSync();
+    this.#files[update.slot] = undefined;
+    if (update.file === undefined) return;
+    const { id, name } = update.file;
     try {
       const file = openCached(nodeFileSystem, path.join(this.#dir, name), "read");
-      this.#files[news.slot] = { id, file };
+      this.#files[update.slot] = { id, file };
     } catch {
       // The file has been removed in the meantime; a later update will clear its slot.
     }
   }
 
-  protected read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.again {
+  protected read(key: Uint8Array): Uint8Array | undefined | typeof FollowingReader.retry {
     const id = this.#index.findShared(key);
     if (id === 0) return undefined;
     const { entries } = this.#index;
     const words = this.#words;
-    if (!entries.readShared(id, words)) return FollowingReader.again;
+    if (!entries.readShared(id, words)) return FollowingReader.retry;
     const slot = words[0]!;
     if (slot === 0) return undefined;
     const open = this.#files[slot];
-    if (open === undefined) return FollowingReader.again;
+    if (open === undefined) return FollowingReader.retry;
     const offset = words[1]! * this.#offsetUnitBytes;
     const valueLength = words[2]!;
     const keyLength = entries.keyLength(id);
     const length = recordBytes(keyLength, valueLength);
     const tails = this.#tails;
     if (tails.find(open.id, offset, offset + length)) {
-      if (!this.#isRecord(tails.buffer, tails.at, id, valueLength)) return FollowingReader.again;
+      if (!this.#isMatchingRecord(tails.buffer, tails.at, id, valueLength))
+        return FollowingReader.retry;
       const valueAt = RECORD_HEADER_BYTES + keyLength;
       return this.#pool.copyValue(tails.buffer, tails.at, length, valueAt, valueLength);
     }
     const at = this.#pool.take(length);
     const { buffer } = this.#pool;
     const keyAt = at + RECORD_HEADER_BYTES;
-    const isThere =
+    const isValid =
       open.file.readSync(buffer.bytes, at, length, offset) === length &&
       verifyRecord(buffer, at, length, open.id, offset) &&
-      this.#isRecord(buffer, at, id, valueLength);
-    if (!isThere) return FollowingReader.again;
+      this.#isMatchingRecord(buffer, at, id, valueLength);
+    if (!isValid) return FollowingReader.retry;
     return buffer.bytes.subarray(keyAt + keyLength, keyAt + keyLength + valueLength);
   }
 
   /** Returns whether the record at `at` is a put of the id's key with a value of this length. */
-  #isRecord(buffer: RecordBuffer, at: number, id: number, valueLength: number): boolean {
+  #isMatchingRecord(buffer: RecordBuffer, at: number, id: number, valueLength: number): boolean {
     const keyAt = at + RECORD_HEADER_BYTES;
     return (
       kindAt(buffer, at) === RecordKind.put &&

@@ -33,14 +33,14 @@
 import assert from "node:assert";
 import type { WriteBatch } from "../batch.ts";
 import type { MaybePromise } from "../engine.ts";
-import { type EngineError, ioError, readOnlyError } from "../errors.ts";
+import { createReadOnlyError, type EngineError, ioError } from "../errors.ts";
 import type { File } from "./filesystem.ts";
 import type { LogBufferOptions, LogWriterOptions, OtherWriters } from "./log-options.ts";
 import {
+  createRecordBuffer,
   encodePacked,
   encodeUnsealed,
   FLAG_BATCH_CONTINUES,
-  newRecordBuffer,
   type RecordBuffer,
   RecordKind,
   recordBytes,
@@ -127,9 +127,9 @@ export class LogWriter {
     if (this.#failure !== undefined) return;
     this.#failure = error;
     // Records that were not written are undone, and their writers get the error.
-    this.#buffer.cut(Math.max(this.#groupStart, this.#buffer.start + this.#buffer.written));
+    this.#buffer.truncate(Math.max(this.#groupStart, this.#buffer.start + this.#buffer.written));
     this.#options.onRollback();
-    this.#groups.refuseOpen(readOnlyError(error));
+    this.#groups.rejectOpen(createReadOnlyError(error));
   }
 
   /**
@@ -139,13 +139,13 @@ export class LogWriter {
    * failure.
    */
   seal(): boolean {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
     const { scratch, durability } = this.#options;
     this.#expectAppends(false);
     const isSynced = scratch !== true || durability === "group" || durability === "sync";
     if (isSynced) this.#syncNow();
-    else this.#noteUnsynced();
+    else this.#markUnsynced();
     return isSynced;
   }
 
@@ -155,7 +155,7 @@ export class LogWriter {
    * stays in memory for as long as it fits.
    */
   switchTo(fileId: number, file: File, offset: number, image?: RecordBuffer): void {
-    this.#buffer.enter(fileId, offset, image);
+    this.#buffer.switchFile(fileId, offset, image);
     this.#file = file;
     this.#groupStart = offset;
     this.#markOffset = 0;
@@ -179,10 +179,10 @@ export class LogWriter {
    * Reserves buffer space for a batch of `length` bytes, so that it is written or undone as a unit.
    */
   reserve(length: number): void {
-    const needed = LogBuffer.roomFor(length);
-    if (this.#buffer.hasRoom(needed)) return;
+    const needed = LogBuffer.computeSpaceNeeded(length);
+    if (this.#buffer.hasSpace(needed)) return;
     this.#closeGroup();
-    this.#buffer.turn(needed);
+    this.#buffer.restart(needed);
   }
 
   /** Appends a record, and returns its offset. If it throws, nothing changes. */
@@ -193,18 +193,18 @@ export class LogWriter {
     key: Uint8Array,
     value: Uint8Array,
   ): number {
-    this.#makeRoom(recordBytes(key.length, value.length));
+    this.#prepareAppend(recordBytes(key.length, value.length));
     return this.#buffer.append(kind, flags, sequence, key, value);
   }
 
   /** Like `append`, for operation `i` of a batch. */
   appendPacked(batch: WriteBatch, i: number, sequence: number): number {
-    this.#makeRoom(recordBytes(batch.keyLength(i), batch.valueLength(i)));
+    this.#prepareAppend(recordBytes(batch.keyLength(i), batch.valueLength(i)));
     return this.#buffer.appendPacked(batch, i, sequence);
   }
 
-  #makeRoom(length: number): void {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+  #prepareAppend(length: number): void {
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.reserve(length);
     if (this.#markOffset === 0) return;
     this.#buffer.appendSyncMark(this.#markOffset);
@@ -221,7 +221,7 @@ export class LogWriter {
   /** Makes all appended records as durable as the level requires. */
   commit(): MaybePromise<void> {
     // A write that appends no record, such as deleting an absent key, has not been checked yet.
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     switch (this.#options.durability) {
       case "memory":
         this.#groupStart = this.endOffset;
@@ -242,10 +242,10 @@ export class LogWriter {
 
   /** Writes and syncs everything appended so far, at any level. */
   async flush(): Promise<void> {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
-    this.#noteUnsynced();
-    if (this.#options.durability !== "group") this.#groups.settle();
+    this.#markUnsynced();
+    if (this.#options.durability !== "group") this.#groups.acknowledgeWritten();
     while (this.#syncing !== undefined || this.#unsynced.length > 0) {
       await (this.#syncing ?? this.#startSync());
       if (this.#failure !== undefined) throw this.#failure;
@@ -256,7 +256,7 @@ export class LogWriter {
    * Performs the final flush, and trims the file to the exact length that the manifest will record.
    */
   async end(): Promise<void> {
-    if (this.#failure !== undefined) throw readOnlyError(this.#failure);
+    if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
     this.#expectAppends(false);
     await this.flush();
@@ -268,19 +268,19 @@ export class LogWriter {
   }
 
   #joinGroup(): Promise<void> {
-    return this.#groups.join(() => queueMicrotask(this.#endOfTick));
+    return this.#groups.join(() => queueMicrotask(this.#onTickEnd));
   }
 
-  readonly #endOfTick = (): void => {
-    const { others } = this;
-    others?.collect();
-    if (others === undefined || this.#options.durability !== "group") {
+  readonly #onTickEnd = (): void => {
+    const { others: otherWriters } = this;
+    otherWriters?.collect();
+    if (otherWriters === undefined || this.#options.durability !== "group") {
       this.#endGroup();
       return;
     }
     if (this.#isGathering || this.#syncing !== undefined || this.#groups.isEmpty) return;
     this.#isGathering = true;
-    void others.gather().then(() => {
+    void otherWriters.gather().then(() => {
       this.#isGathering = false;
       this.#endGroup();
     });
@@ -295,7 +295,7 @@ export class LogWriter {
       return; // The group has already been rejected with this error.
     }
     if (this.#options.durability === "group") this.#startSync();
-    else this.#groups.settle();
+    else this.#groups.acknowledgeWritten();
   };
 
   /** Writes the open group, which then waits for a sync, if the level requires one. */
@@ -320,7 +320,7 @@ export class LogWriter {
     this.writeCount++;
     if (file.wasWriteMapped === true) this.mappedWriteCount++;
     this.bytesWritten += length;
-    buffer.noteWritten();
+    buffer.markWritten();
     this.#groupStart = buffer.endOffset;
     this.#options.onCommit();
   }
@@ -334,13 +334,13 @@ export class LogWriter {
     } catch (cause) {
       this.#failure = ioError(cause, `cannot undo a failed write to ${file.path}`, file.path);
     }
-    this.#buffer.cut(this.#groupStart);
+    this.#buffer.truncate(this.#groupStart);
     this.#options.onRollback();
-    this.#groups.refuseOpen(error);
+    this.#groups.rejectOpen(error);
     return error;
   }
 
-  #noteUnsynced(): void {
+  #markUnsynced(): void {
     const file = this.#file;
     if (file !== undefined && !this.#unsynced.includes(file)) this.#unsynced.push(file);
   }
@@ -360,7 +360,7 @@ export class LogWriter {
   /** Starts one sync for all written groups. It never rejects: the groups get the error. */
   #startSync(): Promise<void> {
     assert(this.#syncing === undefined, "I2: one sync at a time");
-    this.#noteUnsynced();
+    this.#markUnsynced();
     this.#syncing = this.#sync(this.#groups.takeWritten());
     return this.#syncing;
   }
@@ -384,14 +384,14 @@ export class LogWriter {
     if (fileId === this.#buffer.fileId) this.#markOffset = start + written;
     for (const group of groups) group.resolve();
     if (this.#groups.hasWritten) this.#startSync();
-    else this.#endOfTick();
+    else this.#onTickEnd();
   }
 
   /** Stops all writes, because the state of the device is unknown after a failed sync (I1). */
   #failSync(error: EngineError): EngineError {
     this.#failure = error;
     this.#hasSyncFailed = true;
-    this.#groups.refuseAll(error);
+    this.#groups.rejectAll(error);
     return error;
   }
 }
@@ -401,7 +401,7 @@ export class LogWriter {
 
 class LogBuffer {
   readonly #options: LogBufferOptions;
-  readonly #updates: boolean;
+  readonly #updatesInPlace: boolean;
   records: RecordBuffer;
   fileId = 0;
   /** The file offset of the first byte of the buffer. */
@@ -413,8 +413,8 @@ class LogBuffer {
 
   constructor(options: LogBufferOptions) {
     this.#options = options;
-    this.#updates = options.updatesInPlace ?? false;
-    this.records = newRecordBuffer(options.bufferBytes);
+    this.#updatesInPlace = options.updatesInPlace ?? false;
+    this.records = createRecordBuffer(options.bufferBytes);
   }
 
   /** The file offset of the next record. */
@@ -422,17 +422,17 @@ class LogBuffer {
     return this.start + this.used;
   }
 
-  hasRoom(length: number): boolean {
+  hasSpace(length: number): boolean {
     return this.used + length <= this.records.bytes.length;
   }
 
   /** Switches to another file at `offset`. If given, `image` holds that file's content so far. */
-  enter(fileId: number, offset: number, image: RecordBuffer | undefined): void {
+  switchFile(fileId: number, offset: number, image: RecordBuffer | undefined): void {
     assert(
       this.written === this.used,
       "I4: the buffer is fully written before the log switches files",
     );
-    this.#handOver();
+    this.#releaseBuffer();
     this.fileId = fileId;
     this.records = image ?? this.records;
     this.start = image === undefined ? offset : 0;
@@ -443,16 +443,16 @@ class LogBuffer {
   /**
    * Starts over with an empty buffer of at least `neededBytes`. All records must have been written.
    */
-  turn(neededBytes: number): void {
+  restart(neededBytes: number): void {
     assert(this.written === this.used, "I4: the buffer is fully written before it is reused");
     const { bufferBytes } = this.#options;
-    this.#handOver();
+    this.#releaseBuffer();
     this.start += this.used;
     this.used = 0;
     this.written = 0;
     const size = this.records.bytes.length;
     const wanted = Math.max(neededBytes, bufferBytes);
-    if (neededBytes > size || size > bufferBytes) this.records = newRecordBuffer(wanted);
+    if (neededBytes > size || size > bufferBytes) this.records = createRecordBuffer(wanted);
   }
 
   /** Appends a record, which must fit in the buffer, and returns its file offset. */
@@ -467,7 +467,7 @@ class LogBuffer {
     const at = this.used;
     assert((offset & 3) === 0, "I3: records start at multiples of 4");
     const length = encodeUnsealed(this.records, at, kind, flags, sequence, key, value);
-    if (!this.#updates) sealRecord(this.records, at, length, this.fileId, offset);
+    if (!this.#updatesInPlace) sealRecord(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
@@ -487,7 +487,7 @@ class LogBuffer {
       batch.keyLength(i),
       batch.valueLength(i),
     );
-    if (!this.#updates) sealRecord(this.records, at, length, this.fileId, offset);
+    if (!this.#updatesInPlace) sealRecord(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
@@ -502,7 +502,10 @@ class LogBuffer {
    */
   update(offset: number, sequence: number, value: Uint8Array): boolean {
     if (offset < this.start + this.written) return false;
-    assert(this.#updates, "I5: updating a record requires updatesInPlace, which defers checksums");
+    assert(
+      this.#updatesInPlace,
+      "I5: updating a record requires updatesInPlace, which defers checksums",
+    );
     const at = offset - this.start;
     replaceUnsealed(this.records, at, sequence, value);
     if (at < this.#updatedFrom) this.#updatedFrom = at;
@@ -511,19 +514,19 @@ class LogBuffer {
 
   /** Computes the checksums of the records that are about to be written (I5). */
   seal(): void {
-    if (!this.#updates) return;
+    if (!this.#updatesInPlace) return;
     const { records, written, used, fileId, start } = this;
     sealRecords(records, written, used, this.#updatedFrom, fileId, start);
   }
 
   /** Marks the entire buffer as written. */
-  noteWritten(): void {
+  markWritten(): void {
     this.written = this.used;
     this.#updatedFrom = Number.POSITIVE_INFINITY;
   }
 
   /** Drops the records from this file offset on. */
-  cut(offset: number): void {
+  truncate(offset: number): void {
     this.used = Math.max(offset, this.start) - this.start;
     assert(this.written <= this.used, "I4: written records are never truncated");
     if (this.#updatedFrom >= this.used) this.#updatedFrom = Number.POSITIVE_INFINITY;
@@ -532,11 +535,11 @@ class LogBuffer {
   /**
    * Returns the space needed for `length` bytes of records, plus a sync mark that may precede them.
    */
-  static roomFor(length: number): number {
+  static computeSpaceNeeded(length: number): number {
     return length + recordBytes(0, 0);
   }
 
-  #handOver(): void {
+  #releaseBuffer(): void {
     const { onBufferFull } = this.#options;
     if (onBufferFull === undefined || this.used === 0) return;
     this.records = onBufferFull(this.fileId, this.start, this.used, this.records);
@@ -579,7 +582,7 @@ class CommitGroups {
   }
 
   /** Rejects the writers of the open group, whose records could not be written. */
-  refuseOpen(error: EngineError): void {
+  rejectOpen(error: EngineError): void {
     this.#open?.reject(error);
     this.#open = undefined;
   }
@@ -592,13 +595,13 @@ class CommitGroups {
   }
 
   /** Acknowledges every closed group, in order. */
-  settle(): void {
+  acknowledgeWritten(): void {
     for (const group of this.takeWritten()) group.resolve();
   }
 
   /** Rejects all waiting writers, because writes have stopped permanently. */
-  refuseAll(error: EngineError): void {
+  rejectAll(error: EngineError): void {
     for (const group of this.takeWritten()) group.reject(error);
-    this.refuseOpen(error);
+    this.rejectOpen(error);
   }
 }

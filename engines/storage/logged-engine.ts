@@ -36,16 +36,16 @@ import { EngineError } from "../errors.ts";
 import { OwnedEngine, writeEach } from "../threads/owner.ts";
 import type { FolderLock } from "./filesystem.ts";
 import { type BatchReader, IndexCursor, type ReadRecord } from "./index-cursor.ts";
-import { FETCHED_KEYS_MAX } from "./key-index.ts";
+import { PREFETCH_KEYS_MAX } from "./key-index.ts";
 import type { LogTailOptions } from "./log-options.ts";
-import type { FileNews } from "./log-reader.ts";
+import type { FileSlotUpdate } from "./log-reader.ts";
 import { LogWriter } from "./log-writer.ts";
 import { OrderedIndex } from "./ordered-index.ts";
 import {
   checkLimits,
+  computeLogBufferBytes,
   FLAG_BATCH_CONTINUES,
   LOGGED_CAPABILITIES,
-  logBufferBytes,
   RecordKind,
   recordBytes,
 } from "./record.ts";
@@ -62,8 +62,8 @@ export abstract class LoggedEngine implements Engine {
   protected readonly versions = new VersionedIndex();
   protected readonly writer: LogWriter;
   readonly #lock: FolderLock;
-  readonly #replaces: boolean;
-  readonly #hashes = new Uint32Array(FETCHED_KEYS_MAX);
+  readonly #updatesInPlace: boolean;
+  readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
   #order: OrderedIndex | undefined;
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
@@ -78,15 +78,15 @@ export abstract class LoggedEngine implements Engine {
     this.options = options;
     this.durability = options.durability;
     this.#lock = lock;
-    this.#replaces = tail.updatesInPlace ?? false;
+    this.#updatesInPlace = tail.updatesInPlace ?? false;
     this.writer = new LogWriter({
       durability: options.durability,
       writeGrouping: options.writeGrouping,
       scratch: options.scratch,
-      bufferBytes: logBufferBytes(options.cacheBytes),
+      bufferBytes: computeLogBufferBytes(options.cacheBytes),
       onCommit: () => {
         this.versions.commit();
-        this.committed();
+        this.onCommitted();
       },
       onRollback: () => this.#rollback(),
       ...tail,
@@ -94,7 +94,7 @@ export abstract class LoggedEngine implements Engine {
   }
 
   /** Called when the writes so far can no longer be undone. */
-  protected committed(): void {}
+  protected onCommitted(): void {}
 
   /**
    * Overwrites the entry's latest value if it is still only in the log's buffer. Returns whether it
@@ -111,16 +111,16 @@ export abstract class LoggedEngine implements Engine {
    */
   protected abstract indexValue(id: number, offset: number, value: Uint8Array): void;
   /** Called when the value at this location is superseded. Not called for absent keys. */
-  protected abstract forget(id: number, a: number, b: number, c: number): void;
+  protected abstract releaseValue(id: number, a: number, b: number, c: number): void;
   /** Called when a superseded value is current again, because a newer one was undone. */
-  protected abstract remember(id: number, a: number, b: number, c: number): void;
+  protected abstract restoreValue(id: number, a: number, b: number, c: number): void;
   /** Implements step 3 of the read path. The caller owns the returned value. */
   protected abstract readValue(id: number, a: number, b: number, c: number): Uint8Array;
   protected abstract readonly readRecord: ReadRecord;
   /**
    * Creates a reader for batches of scan records. Undefined if `readRecord` reads them one by one.
    */
-  protected newBatchReader(): BatchReader | undefined {
+  protected createBatchReader(): BatchReader | undefined {
     return undefined;
   }
   /** Called when a delete record of the id was appended at `offset`. */
@@ -136,7 +136,7 @@ export abstract class LoggedEngine implements Engine {
     checkLimits(key, EMPTY);
     const id = this.versions.index.find(key);
     if (id === 0) return undefined;
-    this.versions.read(id, this.#asOf(snapshot));
+    this.versions.read(id, this.#resolveSnapshot(snapshot));
     const { a, b, c } = this.versions;
     if (a === 0) return undefined;
     const value = this.readValue(id, a, b, c);
@@ -148,8 +148,8 @@ export abstract class LoggedEngine implements Engine {
     if (this.#closing !== undefined) this.assertOpen();
     checkLimits(key, value);
     this.roll(recordBytes(key.length, value.length));
-    const id = this.#idFor(key);
-    if (this.#replaces && this.replaceValue(id, value)) {
+    const id = this.#findOrInsertId(key);
+    if (this.#updatesInPlace && this.replaceValue(id, value)) {
       this.sequence++;
       this.userBytesWritten += key.length + value.length;
     } else this.#appendPut(key, id, value, 0);
@@ -168,9 +168,9 @@ export abstract class LoggedEngine implements Engine {
     return this.writer.commit();
   }
 
-  batch(given: Batch): MaybePromise<void> {
+  batch(input: Batch): MaybePromise<void> {
     this.assertOpen();
-    const batch = WriteBatch.of(given);
+    const batch = WriteBatch.of(input);
     let remaining = batch.count;
     if (remaining === 0) return this.writer.commit();
     const length = batch.recordBytes();
@@ -179,10 +179,10 @@ export abstract class LoggedEngine implements Engine {
     const append = (): void =>
       batch.forEach((key, value) => {
         const done = batch.count - remaining;
-        if (done % FETCHED_KEYS_MAX === 0) this.#prefetchBatch(batch, done);
+        if (done % PREFETCH_KEYS_MAX === 0) this.#prefetchBatch(batch, done);
         const flags = --remaining > 0 ? FLAG_BATCH_CONTINUES : 0;
-        if (value !== undefined) this.#appendPut(key, this.#idFor(key), value, flags);
-        else this.#appendDelete(key, this.#idFor(key), flags);
+        if (value !== undefined) this.#appendPut(key, this.#findOrInsertId(key), value, flags);
+        else this.#appendDelete(key, this.#findOrInsertId(key), flags);
       });
     if (this.#owned === undefined) append();
     else this.#owned.atomically(append);
@@ -196,15 +196,15 @@ export abstract class LoggedEngine implements Engine {
   scan(options: ScanOptions = {}): Cursor {
     this.assertOpen();
     checkBounds(options);
-    const given = this.#asOf(options.snapshot);
+    const callerSnapshot = this.#resolveSnapshot(options.snapshot);
     return new IndexCursor(
       {
         versions: this.versions,
-        order: this.ordered(),
-        snapshot: given ?? this.versions.snapshot(),
-        ownsSnapshot: given === undefined,
+        order: this.getOrderedIndex(),
+        snapshot: callerSnapshot ?? this.versions.snapshot(),
+        ownsSnapshot: callerSnapshot === undefined,
         readRecord: this.readRecord,
-        batchReader: options.keysOnly === true ? undefined : this.newBatchReader(),
+        batchReader: options.keysOnly === true ? undefined : this.createBatchReader(),
         assertOpen: () => this.assertOpen(),
       },
       options,
@@ -222,13 +222,13 @@ export abstract class LoggedEngine implements Engine {
   share(): EngineHandle {
     this.assertOpen();
     if (this.#owned === undefined) {
-      const describe = (tell: (news: unknown) => void): void => {
-        this.versions.index.describe(tell);
-        this.describeFiles(tell);
+      const describe = (publish: (update: unknown) => void): void => {
+        this.versions.index.publishAll(publish);
+        this.publishFiles(publish);
       };
       this.#owned = new OwnedEngine(this, this.options, { describe, writeEach: this.#writeEach });
-      this.versions.share(this.#owned.tell);
-      this.shareTail(this.#owned.tell);
+      this.versions.share(this.#owned.publish);
+      this.shareTail(this.#owned.publish);
       this.writer.others = this.#owned;
     }
     return this.#owned.handle;
@@ -243,25 +243,25 @@ export abstract class LoggedEngine implements Engine {
     const hashes = this.#hashes;
     const count = Math.min(hashes.length, batch.count - from);
     for (let i = 0; i < count; i++) hashes[i] = batch.keyHash(from + i);
-    this.fetch(hashes, count);
+    this.prefetch(hashes, count);
   }
 
   /** Prefetches into the CPU cache the data that writes of keys with these hashes will read. */
-  protected fetch(hashes: Uint32Array, count: number): void {
-    this.versions.index.fetch(hashes, count);
+  protected prefetch(hashes: Uint32Array, count: number): void {
+    this.versions.index.prefetch(hashes, count);
   }
 
   /** Publishes the files that index entries refer to, and the parts of them in shared memory. */
-  protected abstract describeFiles(tell: (news: unknown) => void): void;
+  protected abstract publishFiles(publish: (update: unknown) => void): void;
 
   /** Moves in-memory values to shared memory, so that other threads can read them. */
-  protected shareTail(_tell: (news: unknown) => void): void {}
+  protected shareTail(_publish: (update: unknown) => void): void {}
 
   /**
    * Must be called when a file is assigned a slot, and when no entry refers to the file any more.
    */
-  protected readonly tellFile = (slot: number, file?: FileNews["file"]): void => {
-    this.#owned?.tell({ kind: "file", slot, ...(file === undefined ? {} : { file }) });
+  protected readonly publishFile = (slot: number, file?: FileSlotUpdate["file"]): void => {
+    this.#owned?.publish({ kind: "file", slot, ...(file === undefined ? {} : { file }) });
   };
 
   flush(): MaybePromise<void> {
@@ -288,8 +288,8 @@ export abstract class LoggedEngine implements Engine {
 
   protected assertOpen(): void {
     if (this.#closing === undefined) return;
-    const what = `engine ${this.name} on ${this.options.dir} is closed`;
-    throw new EngineError("ENGINE_CLOSED", what);
+    const message = `engine ${this.name} on ${this.options.dir} is closed`;
+    throw new EngineError("ENGINE_CLOSED", message);
   }
 
   /** Applies a change to the manifest. If its outcome is unknown, stops all further writes. */
@@ -323,7 +323,7 @@ export abstract class LoggedEngine implements Engine {
     this.versions.read(id, undefined);
     const { a, b, c } = this.versions;
     if (a === 0) this.keyCount++;
-    else this.forget(id, a, b, c);
+    else this.releaseValue(id, a, b, c);
     this.indexValue(id, offset, value);
     this.userBytesWritten += key.length + value.length;
   }
@@ -334,14 +334,14 @@ export abstract class LoggedEngine implements Engine {
     const { a, b, c } = this.versions;
     if (a !== 0) {
       this.keyCount--;
-      this.forget(id, a, b, c);
+      this.releaseValue(id, a, b, c);
     }
     this.versions.set(id, 0, 0, 0);
     this.indexDelete(id, offset);
     this.userBytesWritten += key.length;
   }
 
-  #idFor(key: Uint8Array): number {
+  #findOrInsertId(key: Uint8Array): number {
     const { index } = this.versions;
     const size = index.size;
     const id = index.insert(key);
@@ -358,26 +358,26 @@ export abstract class LoggedEngine implements Engine {
     this.versions.rollback((id, a, b, c, oldA, oldB, oldC) => {
       if (a !== 0) {
         this.keyCount--;
-        this.forget(id, a, b, c);
+        this.releaseValue(id, a, b, c);
       }
       if (oldA !== 0) {
         this.keyCount++;
-        this.remember(id, oldA, oldB, oldC);
+        this.restoreValue(id, oldA, oldB, oldC);
       }
     });
   }
 
   /** Returns the ordered index over all ids. It is built on the first call. */
-  protected ordered(): OrderedIndex {
+  protected getOrderedIndex(): OrderedIndex {
     const { entries, size } = this.versions.index;
-    this.#order ??= new OrderedIndex(entries, entries.allIds(size));
+    this.#order ??= new OrderedIndex(entries, entries.listIds(size));
     return this.#order;
   }
 
-  #asOf(snapshot: Snapshot | undefined): IndexSnapshot | undefined {
+  #resolveSnapshot(snapshot: Snapshot | undefined): IndexSnapshot | undefined {
     if (snapshot === undefined) return undefined;
-    const ours = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
-    if (ours && snapshot.open) return snapshot;
+    const isOwnSnapshot = snapshot instanceof IndexSnapshot && snapshot.owner === this.versions;
+    if (isOwnSnapshot && snapshot.open) return snapshot;
     throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 }

@@ -16,9 +16,10 @@ import {
   AND,
   AT_LEAST,
   AT_MOST,
+  addToLocal,
   BELOW,
   type Code,
-  during,
+  doWhileLoop,
   EQUAL,
   EQUAL_64,
   FILL,
@@ -33,8 +34,6 @@ import {
   LOAD_128,
   OR,
   RETURN,
-  raise,
-  repeat,
   SELECT,
   SHIFT_LEFT,
   SHIFT_RIGHT,
@@ -46,6 +45,7 @@ import {
   TIMES,
   tryWasm,
   when,
+  whileLoop,
 } from "./wasm.ts";
 
 interface Lz4 {
@@ -61,35 +61,35 @@ const [FROM, FROM_END, TO] = [0, 1, 2];
 const [LENGTH, SOURCE, STOP] = [4, 5, 6];
 
 const copy = (load: Code, store: Code, bytes: number): Code =>
-  repeat(
-    [get(TO), get(SOURCE), load, store, raise(TO, int(bytes)), raise(SOURCE, int(bytes))],
+  doWhileLoop(
+    [get(TO), get(SOURCE), load, store, addToLocal(TO, int(bytes)), addToLocal(SOURCE, int(bytes))],
     [get(TO), get(STOP), BELOW],
   );
 
-function decoder(): Code {
+function buildDecoder(): Code {
   const TO_END = 3;
   const [START, TOKEN, BYTE, DISTANCE] = [7, 8, 9, 10];
   const INVALID: Code = [int(0), RETURN];
   /** A length of 15 continues in the following bytes, up to the first byte that is not 255. */
   const readLength: Code = when(
     [get(LENGTH), int(15), EQUAL],
-    repeat(
-      [set(BYTE, get(FROM), LOAD_8), raise(FROM, int(1)), raise(LENGTH, get(BYTE))],
+    doWhileLoop(
+      [set(BYTE, get(FROM), LOAD_8), addToLocal(FROM, int(1)), addToLocal(LENGTH, get(BYTE))],
       [get(BYTE), int(255), EQUAL, get(FROM), get(FROM_END), BELOW, AND],
     ),
   );
   return [
     set(START, get(TO)),
-    repeat(
+    doWhileLoop(
       [
         set(TOKEN, get(FROM), LOAD_8),
-        raise(FROM, int(1)),
+        addToLocal(FROM, int(1)),
         // Literals.
         set(LENGTH, get(TOKEN), int(4), SHIFT_RIGHT),
         readLength,
         set(STOP, get(TO), get(LENGTH), ADD),
         set(SOURCE, get(FROM)),
-        raise(FROM, get(LENGTH)),
+        addToLocal(FROM, get(LENGTH)),
         when([get(STOP), get(TO_END), ABOVE, get(FROM), get(FROM_END), ABOVE, OR], INVALID),
         copy(LOAD_128, STORE_128, 16),
         set(TO, get(STOP)),
@@ -97,7 +97,7 @@ function decoder(): Code {
         when([get(FROM), get(FROM_END), EQUAL], get(TO), RETURN),
         // A match repeats earlier output. Its source may overlap the bytes that it writes.
         set(DISTANCE, get(FROM), LOAD_16),
-        raise(FROM, int(2)),
+        addToLocal(FROM, int(2)),
         set(SOURCE, get(TO), get(DISTANCE), SUBTRACT),
         set(LENGTH, get(TOKEN), int(15), AND),
         readLength,
@@ -138,29 +138,29 @@ const [TOKEN_AT, TOKEN, LAST_START, LAST_END] = [14, 15, 16, 17];
 /** Writes the extra bytes of a length of 15 or more. The token holds the first 15. */
 const writeLength: Code = when(
   [get(LENGTH), int(15), AT_LEAST],
-  raise(LENGTH, int(-15)),
-  during(
+  addToLocal(LENGTH, int(-15)),
+  whileLoop(
     [get(LENGTH), int(255), AT_LEAST],
-    ...[get(TO), int(255), STORE_8, raise(TO, int(1)), raise(LENGTH, int(-255))],
+    ...[get(TO), int(255), STORE_8, addToLocal(TO, int(1)), addToLocal(LENGTH, int(-255))],
   ),
-  ...[get(TO), get(LENGTH), STORE_8, raise(TO, int(1))],
+  ...[get(TO), get(LENGTH), STORE_8, addToLocal(TO, int(1))],
 );
 /** The part of the length that fits in the token: min(length, 15). */
 const shortLength: Code = [...[get(LENGTH), int(15), get(LENGTH), int(15), BELOW], SELECT];
 const writeLiterals: Code = [
   set(TOKEN_AT, get(TO)),
-  raise(TO, int(1)),
+  addToLocal(TO, int(1)),
   set(TOKEN, shortLength, int(4), SHIFT_LEFT),
   set(SOURCE, get(ANCHOR)),
   set(STOP, get(LENGTH)),
   writeLength,
-  raise(STOP, get(TO)),
+  addToLocal(STOP, get(TO)),
   copy(LOAD_128, STORE_128, 16),
   set(TO, get(STOP)),
 ];
 const findMatch: Code = [
   set(TRIES, int(1 << SKIP_BITS)),
-  repeat(
+  doWhileLoop(
     [
       set(WORD, get(AT), LOAD_32),
       set(SLOT, get(WORD), int(HASH_FACTOR), TIMES, int(32 - TABLE_BITS), SHIFT_RIGHT),
@@ -170,31 +170,31 @@ const findMatch: Code = [
       set(FOUND, get(MATCH), LOAD_32, get(WORD), EQUAL),
       when(
         [get(FOUND), IS_ZERO],
-        raise(AT, get(TRIES), int(SKIP_BITS), SHIFT_RIGHT),
-        raise(TRIES, int(1)),
+        addToLocal(AT, get(TRIES), int(SKIP_BITS), SHIFT_RIGHT),
+        addToLocal(TRIES, int(1)),
       ),
     ],
     [get(FOUND), IS_ZERO, get(AT), get(LAST_START), AT_MOST, AND],
   ),
 ];
-const before = (place: number): Code => [get(place), int(1), SUBTRACT, LOAD_8];
-const extendBack: Code = during(
+const loadPreviousByte = (local: number): Code => [get(local), int(1), SUBTRACT, LOAD_8];
+const extendBack: Code = whileLoop(
   [
     ...[get(AT), get(ANCHOR), ABOVE, get(MATCH), get(FROM), ABOVE, AND],
-    ...[before(AT), before(MATCH), EQUAL, AND],
+    ...[loadPreviousByte(AT), loadPreviousByte(MATCH), EQUAL, AND],
   ],
-  ...[raise(AT, int(-1)), raise(MATCH, int(-1))],
+  ...[addToLocal(AT, int(-1)), addToLocal(MATCH, int(-1))],
 );
 const extend = (load: Code, equal: number, bytes: number): Code =>
-  during(
+  whileLoop(
     [
       ...[get(STOP), get(LAST_END), int(bytes), SUBTRACT, AT_MOST],
       ...[get(STOP), load, get(SOURCE), load, equal, AND],
     ],
-    ...[raise(STOP, int(bytes)), raise(SOURCE, int(bytes))],
+    ...[addToLocal(STOP, int(bytes)), addToLocal(SOURCE, int(bytes))],
   );
 const writeMatch: Code = [
-  ...[get(TO), get(AT), get(MATCH), SUBTRACT, STORE_16, raise(TO, int(2))],
+  ...[get(TO), get(AT), get(MATCH), SUBTRACT, STORE_16, addToLocal(TO, int(2))],
   set(SOURCE, get(MATCH), int(4), ADD),
   set(STOP, get(AT), int(4), ADD),
   extend(LOAD_64, EQUAL_64, 8),
@@ -210,14 +210,14 @@ const writeMatch: Code = [
  * A greedy encoder, like LZ4's fast mode: a hash table holds the last position of each four-byte
  * sequence, and the first match found is used.
  */
-function encoder(): Code {
+function buildEncoder(): Code {
   return [
     ...[get(TABLE), int(0), int(TABLE_BYTES), FILL],
     set(ANCHOR, get(FROM)),
     set(AT, get(FROM), int(1), ADD),
     set(LAST_START, get(FROM_END), int(MATCH_START_MIN), SUBTRACT),
     set(LAST_END, get(FROM_END), int(LITERALS_MIN), SUBTRACT),
-    during(
+    whileLoop(
       [get(AT), get(LAST_START), AT_MOST],
       findMatch,
       when(
@@ -239,21 +239,21 @@ const PAGES = 4;
 const PAGE_BYTES = 65_536;
 const wasm = tryWasm(() => {
   const functions = [
-    { name: "decode", parameters: 4, variables: 7, code: decoder() },
-    { name: "encode", parameters: 4, variables: 14, code: encoder() },
+    { name: "decode", parameters: 4, variables: 7, code: buildDecoder() },
+    { name: "encode", parameters: 4, variables: 14, code: buildEncoder() },
   ];
   return instantiate(functions, PAGES) as Lz4;
 });
 let bytes = new Uint8Array(wasm?.memory.buffer ?? new ArrayBuffer(0));
 
 /** The maximum number of bytes that the codec writes past the end of its output. */
-const SPARE_BYTES = 16;
+const OVERRUN_BYTES = 16;
 /** WebAssembly memory never shrinks, so longer blocks are decoded in JavaScript. */
-const BYTES_MAX = 1024 * 1024;
+const DECODE_BYTES_MAX = 1024 * 1024;
 /** The longest block for the WebAssembly encoder, whose hash table stores 16-bit positions. */
-const ENCODED_MAX = 65_536;
+const ENCODE_BYTES_MAX = 65_536;
 /** The shortest block that can contain a match. */
-const ENCODED_MIN = MATCH_START_MIN + 1;
+const ENCODE_BYTES_MIN = MATCH_START_MIN + 1;
 
 /**
  * Returns the LZ4-compressed block, prefixed with its uncompressed length (u32, little-endian). The
@@ -261,12 +261,12 @@ const ENCODED_MIN = MATCH_START_MIN + 1;
  */
 export function compressBlock(block: Uint8Array): Uint8Array {
   const { length } = block;
-  if (wasm === undefined || length > ENCODED_MAX || length < ENCODED_MIN) {
+  if (wasm === undefined || length > ENCODE_BYTES_MAX || length < ENCODE_BYTES_MIN) {
     return compressSync(block as Buffer);
   }
   bytes.set(block, TABLE_BYTES);
   const end = TABLE_BYTES + length;
-  const start = end + SPARE_BYTES;
+  const start = end + OVERRUN_BYTES;
   bytes[start] = length;
   bytes[start + 1] = length >>> 8;
   bytes[start + 2] = length >>> 16;
@@ -283,15 +283,15 @@ export function uncompressBlock(packed: Uint8Array, target?: Uint8Array): Uint8A
   const length = packed[0]! + packed[1]! * 256 + packed[2]! * 65_536 + packed[3]! * 16_777_216;
   // One input byte never expands to more than 255 output bytes.
   if (!(length <= 255 * packed.length)) return undefined;
-  if (wasm === undefined || length + packed.length > BYTES_MAX) {
+  if (wasm === undefined || length + packed.length > DECODE_BYTES_MAX) {
     const fits = target !== undefined && target.length >= length;
     const block = fits ? target.subarray(0, length) : new Uint8Array(length);
     return decodeLz4(packed, 4, block) ? block : undefined;
   }
-  const to = packed.length + SPARE_BYTES;
-  const lacking = to + length + SPARE_BYTES - bytes.length;
-  if (lacking > 0) {
-    wasm.memory.grow(Math.ceil(lacking / PAGE_BYTES));
+  const to = packed.length + OVERRUN_BYTES;
+  const missingBytes = to + length + OVERRUN_BYTES - bytes.length;
+  if (missingBytes > 0) {
+    wasm.memory.grow(Math.ceil(missingBytes / PAGE_BYTES));
     bytes = new Uint8Array(wasm.memory.buffer);
   }
   bytes.set(packed);

@@ -15,7 +15,7 @@ import {
   type OpenMode,
 } from "./filesystem.ts";
 import { MappedTail } from "./mapped-tail.ts";
-import { needsNode } from "./node-version.ts";
+import { describeNodeRequirement } from "./node-version.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
 
@@ -56,7 +56,7 @@ export function wallClockMs(): number {
 // starved, and native buffers are not freed.
 
 /** Resolves after the event loop has processed pending I/O events. */
-export function turn(): Promise<void> {
+export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
@@ -190,45 +190,45 @@ class ZeroedTail {
   /** The end offset of the written data. */
   end: number;
   /** The length of the file, including the preallocated zeros. */
-  #roomEnd: number;
-  #isRefused = false;
+  #allocatedEnd: number;
+  #isDisabled = false;
 
   /** @param end the length of the file */
   constructor(fd: number, end: number) {
     this.#fd = fd;
     this.end = end;
-    this.#roomEnd = end;
+    this.#allocatedEnd = end;
   }
 
   /** Preallocates space for a write. Always returns false: the caller performs the write. */
   write(_buffer: Uint8Array, _offset: number, length: number, position: number): false {
-    if (position + length > this.#roomEnd && !this.#isRefused) this.#makeRoom();
+    if (position + length > this.#allocatedEnd && !this.#isDisabled) this.#preallocate();
     return false;
   }
 
   /** Records that the caller has written the file up to `end`. */
   noteWritten(end: number): void {
     this.end = Math.max(this.end, end);
-    this.#roomEnd = Math.max(this.#roomEnd, end);
+    this.#allocatedEnd = Math.max(this.#allocatedEnd, end);
   }
 
   trim(): void {
-    if (this.#roomEnd > this.end) this.truncate(this.end);
+    if (this.#allocatedEnd > this.end) this.truncate(this.end);
   }
 
   truncate(end: number): void {
     fs.ftruncateSync(this.#fd, end);
     this.end = end;
-    this.#roomEnd = end;
+    this.#allocatedEnd = end;
   }
 
-  #makeRoom(): void {
+  #preallocate(): void {
     try {
       // A short write is harmless: it preallocates less space.
-      this.#roomEnd += fs.writeSync(this.#fd, ZEROS, 0, ZEROS.length, this.#roomEnd);
+      this.#allocatedEnd += fs.writeSync(this.#fd, ZEROS, 0, ZEROS.length, this.#allocatedEnd);
     } catch {
       // On a nearly full disk, the record itself may still fit.
-      this.#isRefused = true;
+      this.#isDisabled = true;
       this.truncate(this.end);
     }
   }
@@ -359,9 +359,9 @@ function lockFolder(dir: string): FolderLock {
 /** Returns undefined if the kernel does not support open file description locks. */
 function lockOpenFile(dir: string, file: string, tryOpen: TryLock): FolderLock | undefined {
   const fd = fs.openSync(file, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o644);
-  let isOurs = false;
+  let isAcquired = false;
   try {
-    isOurs = tryOpen(fd);
+    isAcquired = tryOpen(fd);
   } catch {
     // Never try this lock again: closing its descriptor would release the POSIX locks that this
     // process holds through the SQLite fallback.
@@ -369,9 +369,9 @@ function lockOpenFile(dir: string, file: string, tryOpen: TryLock): FolderLock |
     fs.closeSync(fd);
     return undefined;
   }
-  if (!isOurs) {
+  if (!isAcquired) {
     fs.closeSync(fd);
-    throw locked(dir, file);
+    throw createLockedError(dir, file);
   }
   let isHeld = true;
   return {
@@ -396,7 +396,7 @@ function lockByTransaction(dir: string, file: string): FolderLock {
   } catch (cause) {
     database.close();
     const isBusy = (cause as { errcode?: number }).errcode === SQLITE_BUSY;
-    throw isBusy ? locked(dir, file, cause) : cause;
+    throw isBusy ? createLockedError(dir, file, cause) : cause;
   }
   heldTransactions.add(database);
   return {
@@ -406,7 +406,7 @@ function lockByTransaction(dir: string, file: string): FolderLock {
   };
 }
 
-function locked(dir: string, file: string, cause?: unknown): EngineError {
+function createLockedError(dir: string, file: string, cause?: unknown): EngineError {
   return new EngineError(
     "ENGINE_LOCKED",
     `${dir} is in use by another process, or is already open in this one; close it first`,
@@ -416,5 +416,8 @@ function locked(dir: string, file: string, cause?: unknown): EngineError {
 
 // A Node version without node:sqlite is too old, and would fail later with a confusing error.
 if (!isBuiltin("node:sqlite")) {
-  throw new EngineError("ENGINE_UNAVAILABLE", `ringbench ${needsNode(process.versions.node)}`);
+  throw new EngineError(
+    "ENGINE_UNAVAILABLE",
+    `ringbench ${describeNodeRequirement(process.versions.node)}`,
+  );
 }

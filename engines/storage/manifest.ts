@@ -39,7 +39,12 @@ export function writeManifest(
     [name, sizeBytes ?? "open", ...(level === undefined ? [] : [level])].join(" "),
   );
   const body = [FIRST_LINE, ...lines, ""].join("\n");
-  replaceFile(fileSystem, dir, MANIFEST_NAME, new TextEncoder().encode(body + checksumLine(body)));
+  replaceFile(
+    fileSystem,
+    dir,
+    MANIFEST_NAME,
+    new TextEncoder().encode(body + formatChecksumLine(body)),
+  );
 }
 
 /** Returns the entries in their order; undefined if there is no manifest yet. */
@@ -49,7 +54,7 @@ export function readManifest(fileSystem: FileSystem, dir: string): ManifestEntry
   const text = new TextDecoder().decode(fileSystem.readFileSync(file));
   const bodyEnd = text.lastIndexOf("checksum ");
   const body = text.slice(0, Math.max(0, bodyEnd));
-  if (!body.startsWith(`${FIRST_LINE}\n`) || text.slice(bodyEnd) !== checksumLine(body)) {
+  if (!body.startsWith(`${FIRST_LINE}\n`) || text.slice(bodyEnd) !== formatChecksumLine(body)) {
     throw corruption(file, Math.max(0, bodyEnd), "the manifest fails verification");
   }
   return body
@@ -63,7 +68,7 @@ export function readManifest(fileSystem: FileSystem, dir: string): ManifestEntry
 }
 
 /** Returns the last line of a manifest: the checksum of all preceding lines. */
-export function checksumLine(body: string): string {
+export function formatChecksumLine(body: string): string {
   const checksum = checksumBytes(new TextEncoder().encode(body), 0);
   return `checksum ${checksum.toString(16).padStart(8, "0")}\n`;
 }
@@ -72,13 +77,13 @@ export function checksumLine(body: string): string {
  * Returns the entries of the manifest, or an empty list for a new store. Throws ENGINE_CORRUPTION
  * if the manifest is missing although a file accepted by `isDataFile` contains data.
  */
-export function listedFiles(
+export function readListedFiles(
   { fileSystem, dir }: EngineOptions,
-  isOurs: (name: string) => boolean,
+  isDataFile: (name: string) => boolean,
 ): ManifestEntry[] {
   const entries = readManifest(fileSystem, dir);
   if (entries !== undefined) return entries;
-  for (const name of fileSystem.listSync(dir).filter(isOurs)) {
+  for (const name of fileSystem.listSync(dir).filter(isDataFile)) {
     const file = fileSystem.openSync(path.join(dir, name), "read");
     const sizeBytes = file.sizeSync();
     file.closeSync();

@@ -47,7 +47,7 @@ const WRITE_BYTES_MAX = 4096;
  * (`reserved_clusters` in the kernel's admin-guide/ext4.rst). ext2, ext3 and a 9p mount of an ext4
  * host report the same magic number, but do not support fallocate(2). overlayfs has its own number.
  */
-const RESERVING = new Set([0xef53, 0x0102_1994]);
+const MAPPABLE_FILE_SYSTEMS = new Set([0xef53, 0x0102_1994]);
 
 const NO_WORDS = new Int32Array(0);
 
@@ -78,7 +78,7 @@ export function findMappingObstacle(path: string): "platform" | "ffi" | "file sy
   if (!isPlatformSupported()) return "platform";
   if (native === null) native = loadNative();
   if (native === undefined) return "ffi";
-  return RESERVING.has(fs.statfsSync(path).type) ? undefined : "file system";
+  return MAPPABLE_FILE_SYSTEMS.has(fs.statfsSync(path).type) ? undefined : "file system";
 }
 
 // The kernel counts the bytes that a process writes (`wchar` in /proc/PID/io). External tools and
@@ -88,12 +88,12 @@ export function findMappingObstacle(path: string): "platform" | "ffi" | "file sy
 // drivers/char/mem.c).
 
 /** This thread's tails that currently have a mapping. */
-const mapped = new Set<MappedTail>();
+const mappedTails = new Set<MappedTail>();
 
 /** The descriptor of /dev/null: undefined before its first use, null if it is unavailable. */
-let sink: number | null | undefined;
+let devNullFd: number | null | undefined;
 
-function openSink(): number | null {
+function openDevNull(): number | null {
   try {
     // On a system without device nodes, /dev/null may be a regular file, which would grow.
     if (!fs.statSync("/dev/null").isCharacterDevice()) return null;
@@ -108,7 +108,7 @@ function openSink(): number | null {
  * counter lags by up to one window (at most 1 MiB) per log.
  */
 export function countMappedWrites(): void {
-  for (const tail of mapped) tail.count();
+  for (const tail of mappedTails) tail.countWrites();
 }
 
 export class MappedTail {
@@ -124,15 +124,15 @@ export class MappedTail {
   /** A cached 32-bit view of the source buffer of the last write. */
   #source: Int32Array = NO_WORDS;
   /** The file length including the space reserved for the window; 0 if no space is reserved. */
-  #roomEnd = 0;
-  #isRefused = false;
+  #allocatedEnd = 0;
+  #isDisabled = false;
 
   /** `end` is the length of the file. */
   constructor(fd: number, path: string, end: number) {
     this.#fd = fd;
     this.#end = end;
     this.#countedTo = end;
-    this.#isRefused = findMappingObstacle(path) !== undefined;
+    this.#isDisabled = findMappingObstacle(path) !== undefined;
   }
 
   get end(): number {
@@ -142,7 +142,7 @@ export class MappedTail {
   /** Returns false if the caller must use write(2) instead, and then call `noteWritten`. */
   write(buffer: Uint8Array, offset: number, length: number, position: number): boolean {
     const from = buffer.byteOffset + offset;
-    if (this.#isRefused || length > WRITE_BYTES_MAX) return false;
+    if (this.#isDisabled || length > WRITE_BYTES_MAX) return false;
     if (((from | length | position) & 3) !== 0) return false;
     const isInWindow =
       position >= this.#start && position + length <= this.#start + this.#sizeBytes;
@@ -166,17 +166,17 @@ export class MappedTail {
   }
 
   /** Adds the bytes written through the mapping since the last call to the kernel's counter. */
-  count(): void {
+  countWrites(): void {
     const bytes = this.#end - this.#countedTo;
     if (bytes === 0) return;
     this.#countedTo = this.#end;
-    if (sink === undefined) sink = openSink();
-    if (sink !== null) fs.writeSync(sink, this.#words, 0, bytes);
+    if (devNullFd === undefined) devNullFd = openDevNull();
+    if (devNullFd !== null) fs.writeSync(devNullFd, this.#words, 0, bytes);
   }
 
   /** Truncates the zeros after the last written byte. */
   trim(): void {
-    if (this.#roomEnd > this.#end) this.truncate(this.#end);
+    if (this.#allocatedEnd > this.#end) this.truncate(this.#end);
     else this.#unmap();
   }
 
@@ -185,13 +185,13 @@ export class MappedTail {
     fs.ftruncateSync(this.#fd, end);
     this.#end = end;
     this.#countedTo = end;
-    this.#roomEnd = 0;
+    this.#allocatedEnd = 0;
   }
 
   #unmap(): void {
     if (this.#sizeBytes === 0) return;
-    this.count();
-    mapped.delete(this);
+    this.countWrites();
+    mappedTails.delete(this);
     // Detach the buffer, so that no later access can reach unmapped memory.
     this.#words.buffer.transfer(0);
     assert(this.#words.length === 0);
@@ -208,21 +208,21 @@ export class MappedTail {
     const start = position - (position % PAGE_BYTES);
     const [from, size] = [BigInt(start), BigInt(sizeBytes)];
     const { fallocate, mmap, toArrayBuffer } = native!;
-    this.#isRefused = true;
+    this.#isDisabled = true;
     // Set this first, because even a failed fallocate may have extended the file.
-    this.#roomEnd = start + sizeBytes;
+    this.#allocatedEnd = start + sizeBytes;
     if (fallocate(this.#fd, 0, from, size) !== 0) {
       this.trim();
       return false;
     }
     const address = mmap(0n, size, PROT_READ_WRITE, MAP_SHARED, this.#fd, from);
     if (address === MAP_FAILED) return false;
-    this.#isRefused = false;
+    this.#isDisabled = false;
     this.#words = new Int32Array(toArrayBuffer(address, sizeBytes, false));
     this.#address = address;
     this.#start = start;
     this.#sizeBytes = sizeBytes;
-    mapped.add(this);
+    mappedTails.add(this);
     return true;
   }
 }

@@ -22,18 +22,18 @@ import path from "node:path";
 import { EngineError } from "../errors.ts";
 import type { File, FileSystem, FolderLock, OpenMode } from "./filesystem.ts";
 import {
+  createSystemError,
   type DiskFault,
   DiskFaults,
   type DiskOperation,
   type FailureOptions,
   type SyncMode,
-  systemError,
 } from "./memory-faults.ts";
 import { MemoryFile, type RandomLike } from "./memory-file.ts";
 import { MemoryNames } from "./memory-names.ts";
 
 /** A flipped bit: bit 0 to 7 of the byte at `offset` of `file`. */
-interface RottenBit {
+interface FlippedBit {
   readonly file: string;
   readonly offset: number;
   readonly bit: number;
@@ -139,36 +139,36 @@ export class MemoryDisk {
     random: RandomLike,
     bits: number,
     inFiles = "",
-    bytesOf = (_file: string, sizeBytes: number): number => sizeBytes,
-  ): RottenBit[] {
+    getLimitBytes = (_file: string, sizeBytes: number): number => sizeBytes,
+  ): FlippedBit[] {
     const files = [...this.#names.entries()]
       .filter(([name]) => name.includes(inFiles))
-      .map(([name, file]) => ({ name, file, bytes: bytesOf(name, file.durableSizeBytes) }));
+      .map(([name, file]) => ({ name, file, bytes: getLimitBytes(name, file.durableSizeBytes) }));
     const total = files.reduce((sum, { bytes }) => sum + bytes, 0);
     const flipped = new Set<number>();
-    const rotten: RottenBit[] = [];
+    const rotten: FlippedBit[] = [];
     while (rotten.length < Math.min(bits, total * 8)) {
-      const draw = random.nextBelow(total * 8);
-      if (flipped.has(draw)) continue;
-      flipped.add(draw);
-      let offset = Math.floor(draw / 8);
-      const holder = files.find(({ bytes }) => {
+      const bitIndex = random.nextBelow(total * 8);
+      if (flipped.has(bitIndex)) continue;
+      flipped.add(bitIndex);
+      let offset = Math.floor(bitIndex / 8);
+      const target = files.find(({ bytes }) => {
         if (offset < bytes) return true;
         offset -= bytes;
         return false;
       });
-      assert(holder !== undefined, "the random offset falls within one of the files");
-      holder.file.flip(offset, draw % 8);
-      rotten.push({ file: holder.name, offset, bit: draw % 8 });
+      assert(target !== undefined, "the random offset falls within one of the files");
+      target.file.flip(offset, bitIndex % 8);
+      rotten.push({ file: target.name, offset, bit: bitIndex % 8 });
     }
     return rotten;
   }
 
   /** Flips one bit of a file. Returns false if the file has no durable data at that offset. */
   flip(file: string, offset: number, bit: number): boolean {
-    const holder = this.#names.entries().get(file);
-    if (holder === undefined || offset >= holder.durableSizeBytes) return false;
-    holder.flip(offset, bit);
+    const target = this.#names.entries().get(file);
+    if (target === undefined || offset >= target.durableSizeBytes) return false;
+    target.flip(offset, bit);
     return true;
   }
 
@@ -185,104 +185,104 @@ export class MemoryDisk {
  * to transfer. The operation completes when `done` is called, immediately or later; only then is
  * synced data durable.
  */
-type Settle = (kind: "sync" | "read", bytes: number, done: () => void) => void;
+type CompletionScheduler = (kind: "sync" | "read", bytes: number, done: () => void) => void;
 
 interface MountOptions {
   /** By default `done` is called in a microtask. */
-  readonly settle?: Settle;
+  readonly settle?: CompletionScheduler;
   /** Called for each write that does not fit on the disk. */
   readonly onFull?: () => void;
 }
 
 /** The state that a mount shares with its disk. */
-interface MountParts {
+interface MountDeps {
   readonly bootId: number;
   readonly names: MemoryNames;
   readonly faults: DiskFaults;
   /** Returns the free space; called for each write that extends a file. */
   readonly freeBytes: () => number;
   readonly onFull: () => void;
-  readonly settle: Settle;
+  readonly settle: CompletionScheduler;
 }
 
 // The FileSystem of one process on the disk, with its open files.
 
 class MemoryMount implements FileSystem {
-  readonly parts: MountParts;
+  readonly parts: MountDeps;
   readonly #locked = new Set<string>();
   state: "on" | "crashed" | "off" = "on";
 
-  constructor(parts: MountParts) {
-    this.parts = parts;
+  constructor(deps: MountDeps) {
+    this.parts = deps;
   }
 
   openSync(filePath: string, mode: OpenMode): File {
     const { names } = this.parts;
     const name = path.resolve(filePath);
-    this.#admit(filePath);
-    if (names.isFolder(name)) throw systemError("EISDIR", filePath);
+    this.#checkUsable(filePath);
+    if (names.isFolder(name)) throw createSystemError("EISDIR", filePath);
     const found = names.file(name);
     if (found !== undefined) {
-      if (mode === "create") throw systemError("EEXIST", filePath);
+      if (mode === "create") throw createSystemError("EEXIST", filePath);
       return new OpenFile(this, filePath, found, mode === "read");
     }
-    const isThere = mode !== "read" && names.isFolder(path.dirname(name));
-    if (!isThere) throw systemError("ENOENT", filePath);
-    this.step("open", filePath);
+    const canCreate = mode !== "read" && names.isFolder(path.dirname(name));
+    if (!canCreate) throw createSystemError("ENOENT", filePath);
+    this.countOperation("open", filePath);
     const file = new MemoryFile();
     names.create(name, file);
     return new OpenFile(this, filePath, file, false);
   }
 
   listSync(dir: string): string[] {
-    this.#admit(dir);
+    this.#checkUsable(dir);
     return this.parts.names.list(path.resolve(dir));
   }
 
   existsSync(filePath: string): boolean {
     const { names } = this.parts;
     const name = path.resolve(filePath);
-    this.#admit(filePath);
+    this.#checkUsable(filePath);
     return names.file(name) !== undefined || names.isFolder(name);
   }
 
   makeDirSync(dir: string): void {
     const { names } = this.parts;
     const name = path.resolve(dir);
-    this.#admit(dir);
+    this.#checkUsable(dir);
     if (names.isFolder(name)) return;
-    this.step("makeDir", dir);
+    this.countOperation("makeDir", dir);
     names.makeFolder(name);
   }
 
   renameSync(from: string, to: string): void {
     const { names } = this.parts;
     const target = path.resolve(to);
-    this.#admit(from);
-    if (names.file(path.resolve(from)) === undefined) throw systemError("ENOENT", from);
-    if (names.isFolder(target)) throw systemError("EISDIR", to);
-    if (!names.isFolder(path.dirname(target))) throw systemError("ENOENT", to);
-    this.step("rename", from);
+    this.#checkUsable(from);
+    if (names.file(path.resolve(from)) === undefined) throw createSystemError("ENOENT", from);
+    if (names.isFolder(target)) throw createSystemError("EISDIR", to);
+    if (!names.isFolder(path.dirname(target))) throw createSystemError("ENOENT", to);
+    this.countOperation("rename", from);
     names.rename(path.resolve(from), target);
   }
 
   removeSync(filePath: string): void {
     const { names } = this.parts;
     const name = path.resolve(filePath);
-    this.#admit(filePath);
-    if (names.isFolder(name)) throw systemError("EISDIR", filePath);
+    this.#checkUsable(filePath);
+    if (names.isFolder(name)) throw createSystemError("EISDIR", filePath);
     if (names.file(name) === undefined) return;
-    this.step("remove", filePath);
+    this.countOperation("remove", filePath);
     names.remove(name);
   }
 
   syncDirSync(dir: string): void {
     const { names, faults } = this.parts;
     const name = path.resolve(dir);
-    this.#admit(dir);
-    if (!names.isFolder(name)) throw systemError("ENOENT", dir);
-    this.step("syncDir", dir);
-    if (faults.syncMode === "failing") throw systemError("EIO", dir);
+    this.#checkUsable(dir);
+    if (!names.isFolder(name)) throw createSystemError("ENOENT", dir);
+    this.countOperation("syncDir", dir);
+    if (faults.syncMode === "failing") throw createSystemError("EIO", dir);
     if (faults.syncMode === "honest") names.sync(name);
   }
 
@@ -299,8 +299,8 @@ class MemoryMount implements FileSystem {
 
   lockSync(dir: string): FolderLock {
     const name = path.resolve(dir);
-    this.#admit(dir);
-    if (!this.parts.names.isFolder(name)) throw systemError("ENOENT", dir);
+    this.#checkUsable(dir);
+    if (!this.parts.names.isFolder(name)) throw createSystemError("ENOENT", dir);
     if (this.#locked.has(name)) {
       throw new EngineError("ENGINE_LOCKED", `${dir} is in use; close it first`, { file: dir });
     }
@@ -315,7 +315,7 @@ class MemoryMount implements FileSystem {
   }
 
   /** Counts an operation, and throws if a fault is scheduled for it. */
-  step(operation: DiskOperation, filePath: string): void {
+  countOperation(operation: DiskOperation, filePath: string): void {
     const fault = this.parts.faults.next(operation);
     if (fault !== undefined) throw this.fail(fault, filePath);
   }
@@ -325,16 +325,18 @@ class MemoryMount implements FileSystem {
    */
   fail(fault: DiskFault, filePath: string): Error {
     if (fault.kind === "crash") this.state = "crashed";
-    return fault.kind === "crash" ? offError(filePath) : systemError(fault.code, filePath);
+    return fault.kind === "crash"
+      ? createPowerOffError(filePath)
+      : createSystemError(fault.code, filePath);
   }
 
-  #admit(filePath: string): void {
-    if (this.state !== "on") throw offError(filePath);
+  #checkUsable(filePath: string): void {
+    if (this.state !== "on") throw createPowerOffError(filePath);
   }
 }
 
 /** The preallocation unit for files that expect appends. */
-const ROOM_BYTES = 4096;
+const PREALLOCATION_BYTES = 4096;
 
 class OpenFile implements File {
   readonly path: string;
@@ -354,8 +356,8 @@ class OpenFile implements File {
   }
 
   readSync(buffer: Uint8Array, offset: number, length: number, position: number): number {
-    this.#admit();
-    this.#mount.step("read", this.path);
+    this.#checkUsable();
+    this.#mount.countOperation("read", this.path);
     return this.#file.read(buffer, offset, length, position);
   }
 
@@ -366,17 +368,17 @@ class OpenFile implements File {
     length: number,
     position: number,
   ): Promise<number> {
-    this.#admit();
-    this.#mount.step("read", this.path);
+    this.#checkUsable();
+    this.#mount.countOperation("read", this.path);
     const bytes = Math.min(length, Math.max(0, this.#file.sizeBytes - position));
-    return this.#settled("read", bytes, () => {
-      this.#admit();
+    return this.#completeLater("read", bytes, () => {
+      this.#checkUsable();
       return this.#file.read(buffer, offset, length, position);
     });
   }
 
   writeSync(buffer: Uint8Array, offset: number, length: number, position: number): void {
-    this.#admitWrite();
+    this.#checkWritable();
     const { faults, freeBytes } = this.#mount.parts;
     const file = this.#file;
     const fault = faults.next("write");
@@ -389,25 +391,25 @@ class OpenFile implements File {
     if (missing > 0) {
       file.write(buffer, offset, Math.max(0, length - missing), position);
       this.#mount.parts.onFull();
-      throw systemError("ENOSPC", this.path);
+      throw createSystemError("ENOSPC", this.path);
     }
-    if (this.#end !== undefined) this.#makeRoom(position + length);
+    if (this.#end !== undefined) this.#preallocate(position + length);
     file.write(buffer, offset, length, position);
   }
 
   /** Preallocates space, so that a crash leaves trailing zeros, as it does in a real file. */
   expectAppends(areExpected: boolean, areSynced = false): void {
-    this.#admitWrite();
+    this.#checkWritable();
     this.#trim();
     this.#areSynced = areSynced;
     this.#end = areExpected ? this.#file.sizeBytes : undefined;
   }
 
-  #makeRoom(end: number): void {
+  #preallocate(end: number): void {
     this.#end = Math.max(this.#end!, end);
-    const roomEnd = Math.ceil(end / ROOM_BYTES) * ROOM_BYTES;
-    const growth = roomEnd - this.#file.sizeBytes;
-    if (growth > 0 && growth <= this.#mount.parts.freeBytes()) this.#file.truncate(roomEnd);
+    const allocatedEnd = Math.ceil(end / PREALLOCATION_BYTES) * PREALLOCATION_BYTES;
+    const growth = allocatedEnd - this.#file.sizeBytes;
+    if (growth > 0 && growth <= this.#mount.parts.freeBytes()) this.#file.truncate(allocatedEnd);
   }
 
   #trim(): void {
@@ -415,7 +417,7 @@ class OpenFile implements File {
   }
 
   syncSync(): void {
-    this.#admit();
+    this.#checkUsable();
     if (!this.#areSynced) this.#trim();
     const { faults } = this.#mount.parts;
     const fault = faults.next("sync");
@@ -425,7 +427,7 @@ class OpenFile implements File {
   }
 
   async sync(): Promise<void> {
-    this.#admit();
+    this.#checkUsable();
     if (!this.#areSynced) this.#trim();
     const { faults } = this.#mount.parts;
     const fault = faults.next("sync");
@@ -433,29 +435,29 @@ class OpenFile implements File {
     const bytes = this.#file.unsyncedBytes;
     if (fault !== undefined || faults.syncMode === "failing") {
       const error = this.#failSync(fault);
-      return this.#settled("sync", bytes, () => {
+      return this.#completeLater("sync", bytes, () => {
         throw error;
       });
     }
     const version = faults.syncMode === "honest" ? this.#file.beginSync() : undefined;
-    return this.#settled("sync", bytes, () => {
+    return this.#completeLater("sync", bytes, () => {
       if (version !== undefined) this.#file.endSync(version);
     });
   }
 
   truncateSync(sizeBytes: number): void {
-    this.#admitWrite();
+    this.#checkWritable();
     const growth = sizeBytes - this.#file.sizeBytes;
     if (growth > 0 && growth > this.#mount.parts.freeBytes()) {
-      throw systemError("ENOSPC", this.path);
+      throw createSystemError("ENOSPC", this.path);
     }
-    this.#mount.step("truncate", this.path);
+    this.#mount.countOperation("truncate", this.path);
     this.#file.truncate(sizeBytes);
     if (this.#end !== undefined) this.#end = sizeBytes;
   }
 
   sizeSync(): number {
-    this.#admit();
+    this.#checkUsable();
     return this.#end ?? this.#file.sizeBytes;
   }
 
@@ -466,19 +468,19 @@ class OpenFile implements File {
 
   #failSync(fault: DiskFault | undefined): Error {
     this.#file.failSync();
-    return systemError(fault?.code ?? "EIO", this.path);
+    return createSystemError(fault?.code ?? "EIO", this.path);
   }
 
   /**
    * Completes when the `settle` hook calls back, or never if the machine is off by then (I2, I3).
    */
-  #settled<T>(kind: "sync" | "read", bytes: number, complete: () => T): Promise<T> {
+  #completeLater<T>(kind: "sync" | "read", bytes: number, complete: () => T): Promise<T> {
     const mount = this.#mount;
     return new Promise((resolve, reject) => {
       mount.parts.settle(kind, bytes, () => {
         if (mount.state === "off") return;
         try {
-          if (mount.state === "crashed") throw offError(this.path);
+          if (mount.state === "crashed") throw createPowerOffError(this.path);
           resolve(complete());
         } catch (error) {
           reject(error);
@@ -487,17 +489,17 @@ class OpenFile implements File {
     });
   }
 
-  #admit(): void {
-    if (this.#mount.state !== "on") throw offError(this.path);
-    if (!this.#isOpen) throw systemError("EBADF", this.path);
+  #checkUsable(): void {
+    if (this.#mount.state !== "on") throw createPowerOffError(this.path);
+    if (!this.#isOpen) throw createSystemError("EBADF", this.path);
   }
 
-  #admitWrite(): void {
-    this.#admit();
-    if (this.#isReadOnly) throw systemError("EBADF", this.path);
+  #checkWritable(): void {
+    this.#checkUsable();
+    if (this.#isReadOnly) throw createSystemError("EBADF", this.path);
   }
 }
 
-function offError(filePath: string): Error {
-  return systemError("EIO", filePath, "the machine is off");
+function createPowerOffError(filePath: string): Error {
+  return createSystemError("EIO", filePath, "the machine is off");
 }

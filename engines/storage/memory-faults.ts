@@ -71,10 +71,10 @@ export class DiskFaults {
   /** Counts an operation; returns its fault, or undefined. */
   next(operation: DiskOperation): DiskFault | undefined {
     if (operation !== "read" && ++this.operations >= this.#crashAt) return this.#crash;
-    return this.#failures.length === 0 ? undefined : this.#failure(operation);
+    return this.#failures.length === 0 ? undefined : this.#takeDueFailure(operation);
   }
 
-  #failure(operation: DiskOperation): DiskFault | undefined {
+  #takeDueFailure(operation: DiskOperation): DiskFault | undefined {
     let found: DiskFault | undefined;
     for (const planned of this.#failures) {
       const counts = planned.only === undefined ? operation !== "read" : planned.only === operation;
@@ -95,7 +95,7 @@ const REASONS: Readonly<Record<string, string>> = {
 };
 
 /** Creates an error in the style of Node's system errors. */
-export function systemError(code: string, filePath: string, reason = REASONS[code]): Error {
+export function createSystemError(code: string, filePath: string, reason = REASONS[code]): Error {
   return Object.assign(new Error(`${code}: ${reason ?? "injected fault"}, '${filePath}'`), {
     code,
   });

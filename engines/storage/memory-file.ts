@@ -28,7 +28,7 @@ const PAGE_BYTES = 4096;
 /** The unit in which the device writes. */
 const SECTOR_BYTES = 512;
 /** One in this many unsynced sectors gets an intermediate version or a removed file's data. */
-const OLDER_ONE_IN = 32;
+const STALE_SECTOR_ONE_IN = 32;
 
 /** A seeded random number generator. */
 export interface RandomLike {
@@ -85,19 +85,19 @@ export class MemoryFile {
   write(buffer: Uint8Array, offset: number, length: number, position: number): void {
     if (length === 0) return;
     const end = position + length;
-    this.#own(end);
-    this.#keepOld(position, end);
-    const isWhole = offset === 0 && length === buffer.length;
-    this.#bytes.set(isWhole ? buffer : buffer.subarray(offset, offset + length), position);
+    this.#ensureWritable(end);
+    this.#saveOldPages(position, end);
+    const isEntireBuffer = offset === 0 && length === buffer.length;
+    this.#bytes.set(isEntireBuffer ? buffer : buffer.subarray(offset, offset + length), position);
     if (end > this.sizeBytes) this.sizeBytes = end;
     this.unsyncedBytes += length;
     this.#isChanged = true;
   }
 
   truncate(sizeBytes: number): void {
-    this.#own(sizeBytes);
+    this.#ensureWritable(sizeBytes);
     if (sizeBytes < this.sizeBytes) {
-      this.#keepOld(sizeBytes, this.sizeBytes);
+      this.#saveOldPages(sizeBytes, this.sizeBytes);
       this.#bytes.fill(0, sizeBytes, this.sizeBytes);
     }
     this.sizeBytes = sizeBytes;
@@ -119,7 +119,7 @@ export class MemoryFile {
     const count = version - this.#firstVersion;
     if (count < 0) return; // A failed sync or a power loss came in between.
     if (this.#lost.size > 0) {
-      for (const page of this.#changedPages(count)) this.#lost.delete(page);
+      for (const page of this.#listChangedPages(count)) this.#lost.delete(page);
     }
     this.#lostSizeBytes = undefined;
     if (count === 0) return;
@@ -136,29 +136,29 @@ export class MemoryFile {
    */
   failSync(): void {
     const sizeBytes = this.durableSizeBytes;
-    for (const page of this.#changedPages(this.#versions.length)) {
-      if (!this.#lost.has(page)) this.#lost.set(page, this.#pageAt(0, page));
+    for (const page of this.#listChangedPages(this.#versions.length)) {
+      if (!this.#lost.has(page)) this.#lost.set(page, this.#copyPage(0, page));
     }
-    this.#restart();
+    this.#resetVersions();
     this.#lostSizeBytes = sizeBytes;
   }
 
   /** Simulates a power failure. Without `random`, only durable data survives. */
   losePower(random?: RandomLike, stale: Uint8Array = NO_BYTES): void {
     const pages = [
-      ...new Set([...this.#changedPages(this.#versions.length), ...this.#lost.keys()]),
+      ...new Set([...this.#listChangedPages(this.#versions.length), ...this.#lost.keys()]),
     ];
     pages.sort((a, b) => a - b);
     const kernelBytes = this.sizeBytes;
     const versions = this.#versions.map((version) => version.sizeBytes);
     const sizes = [this.durableSizeBytes, ...versions.slice(1), kernelBytes];
-    this.#own(Math.max(...sizes));
-    const keptEnd = this.#mix(pages, random, stale);
+    this.#ensureWritable(Math.max(...sizes));
+    const keptEnd = this.#tearSectors(pages, random, stale);
     sizes.push(Math.max(this.durableSizeBytes, Math.min(keptEnd, kernelBytes)));
     this.sizeBytes = sizes[random === undefined ? 0 : random.nextBelow(sizes.length)]!;
     this.#bytes.fill(0, this.sizeBytes);
     this.#lost.clear();
-    this.#restart();
+    this.#resetVersions();
   }
 
   /** The size that is durable. */
@@ -169,16 +169,16 @@ export class MemoryFile {
   /** Flips a bit of durable data; the kernel's copy, if separate, stays intact. */
   flip(position: number, bit: number): void {
     assert(position < this.durableSizeBytes, "only durable data can have a bit flipped");
-    this.#own(position + 1);
+    this.#ensureWritable(position + 1);
     const page = Math.floor(position / PAGE_BYTES);
-    const old = this.#lost.get(page) ?? this.#oldPage(0, page);
+    const old = this.#lost.get(page) ?? this.#findOldPage(0, page);
     const holder = old ?? this.#bytes;
     const at = old === undefined ? position : position - page * PAGE_BYTES;
     holder[at] = holder[at]! ^ (1 << bit);
   }
 
   /** Makes the current state the only version. */
-  #restart(): void {
+  #resetVersions(): void {
     this.#firstVersion += this.#versions.length;
     this.#versions = [{ sizeBytes: this.sizeBytes, pages: undefined }];
     this.#lostSizeBytes = undefined;
@@ -187,7 +187,7 @@ export class MemoryFile {
   }
 
   /** Saves the old bytes from `start` to `end`, which are about to change (I2). */
-  #keepOld(start: number, end: number): void {
+  #saveOldPages(start: number, end: number): void {
     const version = this.#versions[this.#versions.length - 1]!;
     const limit = Math.min(end, version.sizeBytes);
     if (start >= limit) return;
@@ -197,12 +197,12 @@ export class MemoryFile {
       if (version.pages.has(page)) continue;
       const pageStart = page * PAGE_BYTES;
       const pageEnd = Math.min(pageStart + PAGE_BYTES, version.sizeBytes);
-      version.pages.set(page, copyOf(this.#bytes, pageStart, pageEnd));
+      version.pages.set(page, copyRange(this.#bytes, pageStart, pageEnd));
     }
   }
 
   /** Returns the pages written while one of the oldest `count` versions was the newest. */
-  #changedPages(count: number): Set<number> {
+  #listChangedPages(count: number): Set<number> {
     const changed = new Set<number>();
     for (let i = 0; i < count; i++) {
       const { sizeBytes, pages } = this.#versions[i]!;
@@ -216,7 +216,7 @@ export class MemoryFile {
   }
 
   /** Returns the old content of a page in the version at this index (I2), if it has changed. */
-  #oldPage(index: number, page: number): Uint8Array | undefined {
+  #findOldPage(index: number, page: number): Uint8Array | undefined {
     for (let i = index; i < this.#versions.length; i++) {
       const old = this.#versions[i]!.pages?.get(page);
       if (old !== undefined) return old;
@@ -225,43 +225,48 @@ export class MemoryFile {
   }
 
   /** Returns a copy of the page in the version at this index, limited to that version's size. */
-  #pageAt(index: number, page: number): Uint8Array {
+  #copyPage(index: number, page: number): Uint8Array {
     if (index === 0) {
       const lost = this.#lost.get(page);
-      if (lost !== undefined) return copyOf(lost, 0, lost.length);
+      if (lost !== undefined) return copyRange(lost, 0, lost.length);
     }
     const start = page * PAGE_BYTES;
     const sizeBytes = index === 0 ? this.durableSizeBytes : this.#versions[index]!.sizeBytes;
     const length = Math.max(0, Math.min(PAGE_BYTES, sizeBytes - start));
-    const old = this.#oldPage(index, page);
+    const old = this.#findOldPage(index, page);
     return old === undefined
-      ? copyOf(this.#bytes, start, start + length)
-      : copyOf(old, 0, Math.min(length, old.length));
+      ? copyRange(this.#bytes, start, start + length)
+      : copyRange(old, 0, Math.min(length, old.length));
   }
 
   /**
    * Performs step 1 in place. Returns the end of the last sector that keeps the kernel's content.
    */
-  #mix(pages: readonly number[], random: RandomLike | undefined, stale: Uint8Array): number {
+  #tearSectors(
+    pages: readonly number[],
+    random: RandomLike | undefined,
+    stale: Uint8Array,
+  ): number {
     // Vary the severity: a failure may lose little, nearly everything, or all after some point.
-    const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
+    const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const sectors = pages.length * (PAGE_BYTES / SECTOR_BYTES);
-    let left = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;
+    let sectorsLeft = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;
     const kernelBytes = this.sizeBytes;
     const durableBytes = this.durableSizeBytes;
     let keptEnd = 0;
     for (const page of pages) {
-      const durable = this.#pageAt(0, page);
+      const durable = this.#copyPage(0, page);
       const index = random === undefined ? 0 : random.nextBelow(this.#versions.length);
-      const between = index > 0 ? this.#pageAt(index, page) : undefined;
+      const intermediate = index > 0 ? this.#copyPage(index, page) : undefined;
       for (let at = 0; at < PAGE_BYTES; at += SECTOR_BYTES) {
         const position = page * PAGE_BYTES + at;
-        const isReached = left-- > 0;
-        const isKept = isReached && random !== undefined && random.nextBelow(4) < keptOfFour;
-        const isOlder = isReached && random !== undefined && random.nextBelow(OLDER_ONE_IN) === 0;
+        const isReached = sectorsLeft-- > 0;
+        const isKept = isReached && random !== undefined && random.nextBelow(4) < keptQuarters;
+        const isOlder =
+          isReached && random !== undefined && random.nextBelow(STALE_SECTOR_ONE_IN) === 0;
         // A truncated block was not written, so it has its old content if the truncation is lost.
         if (position >= kernelBytes) this.#putSector(durable, at, position);
-        else if (isOlder && between !== undefined) this.#putSector(between, at, position);
+        else if (isOlder && intermediate !== undefined) this.#putSector(intermediate, at, position);
         else if (isOlder && position >= durableBytes) this.#putSector(stale, position, position);
         else if (isKept) keptEnd = position + SECTOR_BYTES;
         else this.#putSector(durable, at, position);
@@ -275,23 +280,23 @@ export class MemoryFile {
     const end = Math.min(position + SECTOR_BYTES, this.#bytes.length);
     if (position >= end) return;
     this.#bytes.fill(0, position, end);
-    const room = Math.min(from + SECTOR_BYTES, from + end - position);
-    this.#bytes.set(source.subarray(from, room), position);
+    const sourceEnd = Math.min(from + SECTOR_BYTES, from + end - position);
+    this.#bytes.set(source.subarray(from, sourceEnd), position);
   }
 
   /** Ensures that the array is not shared (I4), and can hold `sizeBytes`. */
-  #own(sizeBytes: number): void {
+  #ensureWritable(sizeBytes: number): void {
     if (!this.#isShared && sizeBytes <= this.#bytes.length) return;
     const isGrowing = sizeBytes > this.#bytes.length && !this.#isShared;
-    const own = new Uint8Array(Math.max(isGrowing ? sizeBytes * 2 : sizeBytes, this.sizeBytes));
-    own.set(this.#bytes.subarray(0, this.sizeBytes));
-    this.#bytes = own;
+    const copy = new Uint8Array(Math.max(isGrowing ? sizeBytes * 2 : sizeBytes, this.sizeBytes));
+    copy.set(this.#bytes.subarray(0, this.sizeBytes));
+    this.#bytes = copy;
     this.#isShared = false;
   }
 }
 
 /** Copies bytes; `slice` of a Node buffer would be a view. */
-function copyOf(source: Uint8Array, start: number, end: number): Uint8Array {
+function copyRange(source: Uint8Array, start: number, end: number): Uint8Array {
   const copy = new Uint8Array(end - start);
   copy.set(source.subarray(start, end));
   return copy;

@@ -14,7 +14,7 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import { systemError } from "./memory-faults.ts";
+import { createSystemError } from "./memory-faults.ts";
 import type { MemoryFile, RandomLike } from "./memory-file.ts";
 
 /** A creation has no `from`, a removal no `to`, and a new folder no `file` (I2). */
@@ -74,7 +74,7 @@ export class MemoryNames {
   /** Creates the folder and its parents. Returns false if it exists. */
   makeFolder(dir: string): boolean {
     if (this.#folders.has(dir)) return false;
-    if (this.#live.has(dir)) throw systemError("EEXIST", dir);
+    if (this.#live.has(dir)) throw createSystemError("EEXIST", dir);
     this.makeFolder(path.dirname(dir));
     this.#addToFolder(dir);
     this.#folders.set(dir, new Set());
@@ -116,27 +116,27 @@ export class MemoryNames {
       synced.add(change);
       for (const name of [from, to]) if (name !== undefined) needed.add(name);
     }
-    for (const change of this.#pending) if (synced.has(change)) this.#land(change);
+    for (const change of this.#pending) if (synced.has(change)) this.#makeDurable(change);
     this.#pending = this.#pending.filter((change) => !synced.has(change));
   }
 
   /** Simulates a power failure. Without `random`, only durable names survive. */
   losePower(random?: RandomLike): void {
-    const keptOfFour = random === undefined ? 0 : random.nextBelow(5);
+    const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const lost = new Set<string>();
     for (const change of this.#pending) {
       const names = [change.from, change.to].filter((name) => name !== undefined);
-      const restsOnLost = names.some((name) => hasNameOrFolder(lost, name));
-      if (!restsOnLost && random !== undefined && random.nextBelow(4) < keptOfFour) {
-        this.#land(change);
+      const dependsOnLost = names.some((name) => hasPathOrAncestor(lost, name));
+      if (!dependsOnLost && random !== undefined && random.nextBelow(4) < keptQuarters) {
+        this.#makeDurable(change);
       } else for (const name of names) lost.add(name);
     }
     this.#pending = [];
-    this.#restart();
+    this.#reloadFromDevice();
   }
 
   /** Resets the kernel's names to those that can be reached on the device. */
-  #restart(): void {
+  #reloadFromDevice(): void {
     this.#live.clear();
     this.#folders.clear();
     this.#folders.set(ROOT, new Set());
@@ -158,7 +158,7 @@ export class MemoryNames {
   }
 
   /** Makes the change durable. */
-  #land(change: NameChange): void {
+  #makeDurable(change: NameChange): void {
     const { to, file } = change;
     if (file !== undefined) apply(this.#durable, change, file);
     else if (to !== undefined) this.#durableFolders.add(to);
@@ -198,7 +198,7 @@ function apply(names: Map<string, MemoryFile>, { from, to }: NameChange, file: M
 }
 
 /** Returns whether the set has the name, or a folder above it. */
-function hasNameOrFolder(names: ReadonlySet<string>, name: string): boolean {
+function hasPathOrAncestor(names: ReadonlySet<string>, name: string): boolean {
   for (let at = name; at !== ROOT; at = path.dirname(at)) if (names.has(at)) return true;
   return false;
 }

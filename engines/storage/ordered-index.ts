@@ -75,7 +75,7 @@ export class OrderedIndex {
       const isAppend = at === last && entries.compareEntries(leaf.ids[LEAF_MAX - 1]!, id) < 0;
       // Keys that arrive in order fill each leaf completely.
       if (isAppend) this.#leaves.push({ ids: new Uint32Array(LEAF_MAX), count: 0 });
-      else this.#makeRoom(at);
+      else this.#redistributeOrSplit(at);
       if (entries.compareEntries(leaf.ids[leaf.count - 1]!, id) < 0) leaf = this.#leaves[at + 1]!;
     }
     let from = 0;
@@ -92,7 +92,7 @@ export class OrderedIndex {
 
   /** Returns the position of the first id whose key is >= `key`, or > `key` with `after`. */
   seek(key: Uint8Array, after: boolean): OrderedPosition {
-    const low = this.#leafOf(key, after);
+    const low = this.#findLeaf(key, after);
     if (low === this.#leaves.length) return { leaf: low, at: 0 };
     const leaf = this.#leaves[low]!;
     let from = 0;
@@ -109,7 +109,7 @@ export class OrderedIndex {
    * Returns the index of the first leaf whose last key is >= `key` (> `key` with `after`), or the
    * number of leaves if there is none.
    */
-  #leafOf(key: Uint8Array, after: boolean): number {
+  #findLeaf(key: Uint8Array, after: boolean): number {
     let low = 0;
     let high = this.#leaves.length;
     while (low < high) {
@@ -136,26 +136,26 @@ export class OrderedIndex {
   }
 
   /** Returns the id at the position, and advances it; 0 at the end. */
-  forward(place: OrderedPosition): number {
-    const leaf = this.#leaves[place.leaf];
+  forward(position: OrderedPosition): number {
+    const leaf = this.#leaves[position.leaf];
     if (leaf === undefined) return 0;
-    assert(place.at < leaf.count, "I1: a position is inside its leaf");
-    const id = leaf.ids[place.at]!;
-    if (++place.at === leaf.count) {
-      place.leaf++;
-      place.at = 0;
+    assert(position.at < leaf.count, "I1: a position is inside its leaf");
+    const id = leaf.ids[position.at]!;
+    if (++position.at === leaf.count) {
+      position.leaf++;
+      position.at = 0;
     }
     return id;
   }
 
   /** Returns the id before the position, and moves it back; 0 at the start. */
-  backward(place: OrderedPosition): number {
-    if (place.at === 0) {
-      if (place.leaf === 0) return 0;
-      place.leaf--;
-      place.at = this.#leaves[place.leaf]!.count;
+  backward(position: OrderedPosition): number {
+    if (position.at === 0) {
+      if (position.leaf === 0) return 0;
+      position.leaf--;
+      position.at = this.#leaves[position.leaf]!.count;
     }
-    return this.#leaves[place.leaf]!.ids[--place.at]!;
+    return this.#leaves[position.leaf]!.ids[--position.at]!;
   }
 
   /**
@@ -163,7 +163,7 @@ export class OrderedIndex {
    * or by splitting the leaf in two. So most leaves are at least two thirds full (as in a B*-tree;
    * Comer, Computing Surveys 1979).
    */
-  #makeRoom(at: number): void {
+  #redistributeOrSplit(at: number): void {
     const leaf = this.#leaves[at]!;
     const next = this.#leaves[at + 1];
     const spare = next === undefined ? 0 : LEAF_MAX - next.count;

@@ -4,8 +4,8 @@ import fs from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
 /** The fraction of `ulimit -n` for the file cache of the main thread, and of each worker thread. */
-const MAIN_THREAD_SHARE = 1 / 4;
-const WORKER_SHARE = 1 / 16;
+const MAIN_THREAD_FRACTION = 1 / 4;
+const WORKER_FRACTION = 1 / 16;
 /** The open file limit to assume if it cannot be read. */
 const OPEN_FILES_DEFAULT = 1024;
 
@@ -14,17 +14,17 @@ let openFilesMax: number | undefined;
 /** The capacity of this thread's file cache. The rest is for sockets, logs and other threads. */
 export function cachedFilesMax(): number {
   openFilesMax ??= readLimit("Max open files") ?? readReportedOpenFiles() ?? OPEN_FILES_DEFAULT;
-  return Math.floor(openFilesMax * (isMainThread ? MAIN_THREAD_SHARE : WORKER_SHARE));
+  return Math.floor(openFilesMax * (isMainThread ? MAIN_THREAD_FRACTION : WORKER_FRACTION));
 }
 
 /** `ulimit -v` in bytes; Infinity if there is none, or the system is not Linux. */
-export function addressSpaceLimitBytes(): number {
+export function readAddressSpaceLimitBytes(): number {
   return readLimit("Max address space") ?? Number.POSITIVE_INFINITY;
 }
 
 /** Returns the number of bytes that the process may still map under `ulimit -v`. */
-export function freeAddressSpaceBytes(): number {
-  const limitBytes = addressSpaceLimitBytes();
+export function readFreeAddressSpaceBytes(): number {
+  const limitBytes = readAddressSpaceLimitBytes();
   if (limitBytes === Number.POSITIVE_INFINITY) return limitBytes;
   return limitBytes - 1024 * Number(readField("/proc/self/status", "VmSize:") ?? 0);
 }

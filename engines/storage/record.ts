@@ -42,12 +42,12 @@ export interface RecordBuffer {
 }
 
 /** Returns a zeroed buffer of at least `sizeBytes`, rounded up to a multiple of 4. */
-export function newRecordBuffer(sizeBytes: number): RecordBuffer {
+export function createRecordBuffer(sizeBytes: number): RecordBuffer {
   return viewRecordBuffer(new ArrayBuffer((sizeBytes + 3) & ~3));
 }
 
 /** Returns a zeroed buffer in shared memory. */
-export function newSharedRecordBuffer(sizeBytes: number): RecordBuffer {
+export function createSharedRecordBuffer(sizeBytes: number): RecordBuffer {
   return viewRecordBuffer(new SharedArrayBuffer((sizeBytes + 3) & ~3));
 }
 
@@ -65,7 +65,7 @@ export function toShared(words: Uint32Array): Uint32Array {
 /** Returns the buffer itself if it is in shared memory, and otherwise a shared copy. */
 export function toSharedBuffer(buffer: RecordBuffer): RecordBuffer {
   if (buffer.words.buffer instanceof SharedArrayBuffer) return buffer;
-  const shared = newSharedRecordBuffer(buffer.bytes.length);
+  const shared = createSharedRecordBuffer(buffer.bytes.length);
   shared.words.set(buffer.words);
   return shared;
 }
@@ -77,7 +77,7 @@ export function recordBytes(keyLength: number, valueLength: number): number {
 }
 
 /** Returns the checksum seed of a record or block, from its file and its offset there. */
-export function placeSeed(fileId: number, offset: number): number {
+export function computeLocationSeed(fileId: number, offset: number): number {
   return Math.imul(fileId, 0x9e3779b1) ^ offset;
 }
 
@@ -174,7 +174,12 @@ export function sealRecord(
   offset: number,
 ): void {
   const word = at >>> 2;
-  words[word] = checksumWords(words, word + 1, (length >>> 2) - 1, placeSeed(fileId, offset));
+  words[word] = checksumWords(
+    words,
+    word + 1,
+    (length >>> 2) - 1,
+    computeLocationSeed(fileId, offset),
+  );
 }
 
 /** Replaces the value (same length) and sequence number of the unsealed record at `at`. */
@@ -223,7 +228,7 @@ export function verifyRecord(
   offset: number,
 ): boolean {
   const word = at >>> 2;
-  const seed = placeSeed(fileId, offset);
+  const seed = computeLocationSeed(fileId, offset);
   return (
     checksumWords(buffer.words, word + 1, (length >>> 2) - 1, seed) === buffer.words[word]! &&
     recordBytes(keyLengthAt(buffer, at), valueLengthAt(buffer, at)) === length
@@ -277,7 +282,7 @@ export function relocateRecord(
     words.set(from.words.subarray(source, source + count), target);
   }
   words[target + 1] = words[target + 1]! & ~FLAGS_MASK;
-  words[target] = checksumWords(words, target + 1, count - 1, placeSeed(fileId, offset));
+  words[target] = checksumWords(words, target + 1, count - 1, computeLocationSeed(fileId, offset));
 }
 
 // Records are read into chunks of 64 KiB, and values are returned as views of them. So a read
@@ -292,7 +297,7 @@ const POOL_BYTES = 64 * 1024;
 const COPY_BYTES_MAX = 1024;
 
 export class ReadPool {
-  #buffer = newRecordBuffer(POOL_BYTES);
+  #buffer = createRecordBuffer(POOL_BYTES);
   #next = 0;
 
   get buffer(): RecordBuffer {
@@ -373,7 +378,7 @@ const BUFFER_BYTES_MAX = 1024 * 1024;
 const BUFFER_BYTES_MIN = 64 * 1024;
 
 /** Returns the size of the log's buffer, a multiple of 4: a quarter of the cache, within limits. */
-export function logBufferBytes(cacheBytes: number): number {
+export function computeLogBufferBytes(cacheBytes: number): number {
   const quarter = Math.floor(cacheBytes / 4) & ~3;
   return Math.min(BUFFER_BYTES_MAX, Math.max(BUFFER_BYTES_MIN, quarter));
 }
@@ -414,7 +419,7 @@ export const PRIME_5 = 0x165667b1 | 0;
 
 /** From this many words on, WebAssembly is faster despite the cost of the view and the copy. */
 const WASM_WORDS_MIN = 192;
-const PIECE_BYTES = 64 * 1024;
+const READ_CHUNK_BYTES = 64 * 1024;
 
 assert(endianness() === "LE", "the on-disk formats require a little-endian machine");
 
@@ -443,7 +448,7 @@ export function checksumFile(
   seed: number,
 ): number | undefined {
   const hash = new RunningHash32(seed);
-  const piece = new Uint8Array(Math.min(PIECE_BYTES, to - from));
+  const piece = new Uint8Array(Math.min(READ_CHUNK_BYTES, to - from));
   for (let at = from; at < to; ) {
     const count = file.readSync(piece, 0, Math.min(piece.length, to - at), at);
     if (count === 0) return undefined;
@@ -531,8 +536,13 @@ function mix(hash: number, word: number): number {
 const CALL_BYTES_MIN = 40;
 
 /** `Buffer.prototype.copy` accepts any Uint8Array (`copyImpl` in Node's lib/buffer.js). */
-const copyOf: (this: Uint8Array, to: Uint8Array, at: number, start: number, end: number) => number =
-  Buffer.prototype.copy;
+const bufferCopy: (
+  this: Uint8Array,
+  to: Uint8Array,
+  at: number,
+  start: number,
+  end: number,
+) => number = Buffer.prototype.copy;
 
 /** Copies `length` bytes from `from[start]` to `to[at]`. */
 export function copyBytes(
@@ -542,6 +552,6 @@ export function copyBytes(
   to: Uint8Array,
   at: number,
 ): void {
-  if (length >= CALL_BYTES_MIN) copyOf.call(from, to, at, start, start + length);
+  if (length >= CALL_BYTES_MIN) bufferCopy.call(from, to, at, start, start + length);
   else for (let i = 0; i < length; i++) to[at + i] = from[start + i]!;
 }

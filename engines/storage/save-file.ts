@@ -15,10 +15,10 @@ import { replaceFile } from "./folder.ts";
 import { nodeFileSystem } from "./machine.ts";
 
 /** The errors of rename(2) and open(2) that trigger the in-place write (rule 3 above). */
-const IN_PLACE_ONLY = ["EACCES", "EPERM", "EROFS", "EBUSY"];
+const IN_PLACE_ERROR_CODES = ["EACCES", "EPERM", "EROFS", "EBUSY"];
 
 /** Truncating names to this length keeps a temporary name and its suffix within 255 bytes. */
-const NAME_LENGTH = 50;
+const TEMP_NAME_LENGTH_MAX = 50;
 
 /**
  * Writes a file (text as UTF-8), or replaces it durably. A target that is not a regular file, such
@@ -47,28 +47,34 @@ export function saveDerivedFile(file: string, text: string | Buffer): void {
   save(file, text, undefined, false);
 }
 
-function save(file: string, text: string | Buffer, mode: number | undefined, syncs: boolean): void {
+function save(
+  file: string,
+  text: string | Buffer,
+  mode: number | undefined,
+  shouldSync: boolean,
+): void {
   try {
-    const found = fs.statSync(file, { throwIfNoEntry: false });
-    if (found === undefined && !syncs) {
+    const existing = fs.statSync(file, { throwIfNoEntry: false });
+    if (existing === undefined && !shouldSync) {
       writeNew(file, text);
       return;
     }
-    const target = found === undefined || found.isFile() ? targetOf(file) : undefined;
+    const target = existing === undefined || existing.isFile() ? resolveTarget(file) : undefined;
     if (target === undefined) {
       fs.writeFileSync(file, text);
       return;
     }
     const bytes = typeof text === "string" ? Buffer.from(text) : text;
-    if (found !== undefined) {
-      if (found.size === bytes.length && fs.readFileSync(target).equals(bytes)) return;
+    if (existing !== undefined) {
+      if (existing.size === bytes.length && fs.readFileSync(target).equals(bytes)) return;
       // Check write permission first, because a rename would replace even a read-only file.
       fs.closeSync(fs.openSync(target, "r+"));
     }
     try {
-      replace(target, bytes, syncs, found, mode ?? found?.mode);
+      replace(target, bytes, shouldSync, existing, mode ?? existing?.mode);
     } catch (error) {
-      if (found === undefined || !IN_PLACE_ONLY.includes(codeOf(error))) throw error;
+      if (existing === undefined || !IN_PLACE_ERROR_CODES.includes(getErrorCode(error)))
+        throw error;
       fs.writeFileSync(target, bytes);
     }
   } catch (error) {
@@ -87,52 +93,55 @@ function writeNew(file: string, text: string | Buffer): void {
 }
 
 /** Returns the system error code, unwrapping nested causes. */
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   const { code = "", cause } = error as NodeJS.ErrnoException;
-  return cause === undefined ? code : codeOf(cause);
+  return cause === undefined ? code : getErrorCode(cause);
 }
 
 /**
  * Resolves symbolic links to the file, which may not exist yet. Returns undefined if the path
  * refers to an open file descriptor.
  */
-function targetOf(file: string): string | undefined {
-  const named = path.join(fs.realpathSync(path.dirname(file)), path.basename(file));
+function resolveTarget(file: string): string | undefined {
+  const resolved = path.join(fs.realpathSync(path.dirname(file)), path.basename(file));
   // /dev/stdout resolves to such a path. The descriptor's reader would not see a replacement.
-  if (/^\/(?:proc|dev\/fd)\//.test(named)) return undefined;
-  const isLink = fs.lstatSync(named, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-  return isLink ? targetOf(path.resolve(path.dirname(named), fs.readlinkSync(named))) : named;
+  if (/^\/(?:proc|dev\/fd)\//.test(resolved)) return undefined;
+  const isLink = fs.lstatSync(resolved, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  return isLink
+    ? resolveTarget(path.resolve(path.dirname(resolved), fs.readlinkSync(resolved)))
+    : resolved;
 }
 
 function replace(
   target: string,
   bytes: Buffer,
-  syncs: boolean,
-  found?: fs.Stats,
+  shouldSync: boolean,
+  existing?: fs.Stats,
   mode?: number,
 ): void {
   const [dir, name] = [path.dirname(target), path.basename(target)];
-  const temporary = `${name.slice(0, NAME_LENGTH)}.${process.pid}.tmp`;
+  const temporary = `${name.slice(0, TEMP_NAME_LENGTH_MAX)}.${process.pid}.tmp`;
   const fileSystem: FileSystem = {
     ...nodeFileSystem,
-    openSync(filePath, how) {
-      const open = (as: typeof how) => {
+    openSync(filePath, openMode) {
+      const open = (as: typeof openMode) => {
         const opened = nodeFileSystem.openSync(filePath, as);
-        if (!syncs) opened.syncSync = () => {};
+        if (!shouldSync) opened.syncSync = () => {};
         return opened;
       };
-      if (mode === undefined) return open(how);
+      if (mode === undefined) return open(openMode);
       // Create the file as private, so that no other user can open it before its mode is set.
       fs.closeSync(fs.openSync(filePath, "wx", 0o600));
       const opened = open("write");
       // Some file systems support neither owners nor modes, and only root may change the owner.
-      if (found !== undefined) ignoreIoErrors(() => fs.chownSync(filePath, found.uid, found.gid));
+      if (existing !== undefined)
+        ignoreIoErrors(() => fs.chownSync(filePath, existing.uid, existing.gid));
       ignoreIoErrors(() => fs.chmodSync(filePath, mode));
       return opened;
     },
     // Some file systems cannot sync a folder. The file is complete under either name.
     syncDirSync: (folder) => {
-      if (syncs) ignoreIoErrors(() => nodeFileSystem.syncDirSync(folder));
+      if (shouldSync) ignoreIoErrors(() => nodeFileSystem.syncDirSync(folder));
     },
   };
   try {

@@ -15,7 +15,7 @@ import type { KeySource } from "./keys.ts";
 const HIGH = 0;
 const LOW = 1;
 const ID = 2;
-const ROW = 3;
+const ROW_LENGTH = 3;
 /**
  * Many rows take three passes, whose counters fit in the L1 cache. Few rows take four cheaper ones.
  */
@@ -28,15 +28,15 @@ const DEPTH_MAX = 32;
 
 /** Returns the ids in ascending order of their keys, and leaves the argument unchanged. */
 export function sortIdsByKey(entries: KeySource, ids: Uint32Array): Uint32Array {
-  const rows = new Uint32Array(ROW * ids.length);
-  for (let i = 0; i < ids.length; i++) rows[ROW * i + ID] = ids[i]!;
+  const rows = new Uint32Array(ROW_LENGTH * ids.length);
+  for (let i = 0; i < ids.length; i++) rows[ROW_LENGTH * i + ID] = ids[i]!;
   new Sorter(entries, rows).sort(0, rows.length, 0, 0);
-  return idsOf(rows, 0, rows.length);
+  return extractIds(rows, 0, rows.length);
 }
 
-function idsOf(rows: Uint32Array, from: number, end: number): Uint32Array {
-  const ids = new Uint32Array((end - from) / ROW);
-  for (let i = 0; i < ids.length; i++) ids[i] = rows[from + ROW * i + ID]!;
+function extractIds(rows: Uint32Array, from: number, end: number): Uint32Array {
+  const ids = new Uint32Array((end - from) / ROW_LENGTH);
+  for (let i = 0; i < ids.length; i++) ids[i] = rows[from + ROW_LENGTH * i + ID]!;
   return ids;
 }
 
@@ -46,37 +46,37 @@ function idsOf(rows: Uint32Array, from: number, end: number): Uint32Array {
 class Sorter {
   readonly #entries: KeySource;
   readonly #rows: Uint32Array;
-  readonly #spare: Uint32Array;
-  readonly #starts = new Int32Array(2 ** DIGIT_BITS.many + 1);
+  readonly #scratch: Uint32Array;
+  readonly #bucketStarts = new Int32Array(2 ** DIGIT_BITS.many + 1);
 
   constructor(entries: KeySource, rows: Uint32Array) {
     this.#entries = entries;
     this.#rows = rows;
-    this.#spare = new Uint32Array(rows.length);
+    this.#scratch = new Uint32Array(rows.length);
   }
 
   /** Sorts rows whose keys share their first `common` bytes. */
   sort(from: number, end: number, common: number, depth: number): void {
-    const hasWords = end > from && depth < DEPTH_MAX;
-    const start = hasWords ? this.#firstDifference(from, end, common) : undefined;
+    const canRadixSort = end > from && depth < DEPTH_MAX;
+    const start = canRadixSort ? this.#findFirstDifference(from, end, common) : undefined;
     if (start !== undefined) {
       this.#readWords(from, end, start);
       this.#sortBy(HIGH, from, end, start, depth);
       return;
     }
-    const ids = idsOf(this.#rows, from, end);
+    const ids = extractIds(this.#rows, from, end);
     ids.sort((left, right) => this.#entries.compareEntries(left, right));
-    for (let i = 0; i < ids.length; i++) this.#rows[from + ROW * i + ID] = ids[i]!;
+    for (let i = 0; i < ids.length; i++) this.#rows[from + ROW_LENGTH * i + ID] = ids[i]!;
   }
 
   /** Returns the first offset >= `common` at which keys differ; undefined if all may be equal. */
-  #firstDifference(from: number, end: number, common: number): number | undefined {
+  #findFirstDifference(from: number, end: number, common: number): number | undefined {
     const rows = this.#rows;
     const entries = this.#entries;
     const first = rows[from + ID]!;
     const { length } = entries.keyView(first);
     let found = length;
-    for (let row = from + ROW; row < end && found > common; row += ROW) {
+    for (let row = from + ROW_LENGTH; row < end && found > common; row += ROW_LENGTH) {
       for (let at = common; at < found; at += 4) {
         const differences = entries.keyWord(first, at) ^ entries.keyWord(rows[row + ID]!, at);
         if (differences !== 0) found = Math.min(found, at + (Math.clz32(differences) >>> 3));
@@ -87,7 +87,7 @@ class Sorter {
 
   #readWords(from: number, end: number, start: number): void {
     const rows = this.#rows;
-    for (let row = from; row < end; row += ROW) {
+    for (let row = from; row < end; row += ROW_LENGTH) {
       rows[row + HIGH] = this.#entries.keyWord(rows[row + ID]!, start);
       rows[row + LOW] = this.#entries.keyWord(rows[row + ID]!, start + 4);
     }
@@ -95,61 +95,61 @@ class Sorter {
 
   /** Performs steps 3 and 4, sorting by `word`. The rows are equal in all preceding words. */
   #sortBy(word: number, from: number, end: number, start: number, depth: number): void {
-    if (end - from < ROW * RADIX_ROWS_MIN) {
-      this.#insert(from, end);
+    if (end - from < ROW_LENGTH * RADIX_ROWS_MIN) {
+      this.#insertionSort(from, end);
       return;
     }
     const rows = this.#rows;
-    const bits = end - from < ROW * MANY_ROWS ? DIGIT_BITS.few : DIGIT_BITS.many;
-    let [source, target] = [rows, this.#spare];
+    const bits = end - from < ROW_LENGTH * MANY_ROWS ? DIGIT_BITS.few : DIGIT_BITS.many;
+    let [source, target] = [rows, this.#scratch];
     for (let shift = 0; shift < 32; shift += bits) {
       const digit = { word, shift, mask: 2 ** bits - 1 };
-      this.#count(source, from, end, digit);
-      this.#move(source, target, from, end, digit);
+      this.#countBuckets(source, from, end, digit);
+      this.#distribute(source, target, from, end, digit);
       [source, target] = [target, source];
     }
     if (source !== rows) rows.set(source.subarray(from, end), from);
-    for (let first = from, behind = from; first < end; first = behind) {
-      while (behind < end && rows[behind + word] === rows[first + word]) behind += ROW;
-      if (behind - first === ROW) continue;
-      if (word === HIGH || behind - first < ROW * RADIX_ROWS_MIN) {
-        this.#sortBy(LOW, first, behind, start, depth);
-      } else this.sort(first, behind, start + 8, depth + 1);
+    for (let first = from, runEnd = from; first < end; first = runEnd) {
+      while (runEnd < end && rows[runEnd + word] === rows[first + word]) runEnd += ROW_LENGTH;
+      if (runEnd - first === ROW_LENGTH) continue;
+      if (word === HIGH || runEnd - first < ROW_LENGTH * RADIX_ROWS_MIN) {
+        this.#sortBy(LOW, first, runEnd, start, depth);
+      } else this.sort(first, runEnd, start + 8, depth + 1);
     }
   }
 
   /** Computes the offset at which each digit's bucket starts. */
-  #count(rows: Uint32Array, from: number, end: number, { word, shift, mask }: Digit): void {
-    const starts = this.#starts;
-    starts.fill(0, 1, mask + 2);
-    starts[0] = from;
-    for (let at = from + word; at < end; at += ROW)
-      starts[((rows[at]! >>> shift) & mask) + 1]! += ROW;
-    for (let digit = 0; digit < mask; digit++) starts[digit + 1]! += starts[digit]!;
+  #countBuckets(rows: Uint32Array, from: number, end: number, { word, shift, mask }: Digit): void {
+    const bucketStarts = this.#bucketStarts;
+    bucketStarts.fill(0, 1, mask + 2);
+    bucketStarts[0] = from;
+    for (let at = from + word; at < end; at += ROW_LENGTH)
+      bucketStarts[((rows[at]! >>> shift) & mask) + 1]! += ROW_LENGTH;
+    for (let digit = 0; digit < mask; digit++) bucketStarts[digit + 1]! += bucketStarts[digit]!;
   }
 
-  #move(rows: Uint32Array, target: Uint32Array, from: number, end: number, by: Digit): void {
-    const starts = this.#starts;
+  #distribute(rows: Uint32Array, target: Uint32Array, from: number, end: number, by: Digit): void {
+    const bucketStarts = this.#bucketStarts;
     const { word, shift, mask } = by;
-    for (let row = from; row < end; row += ROW) {
+    for (let row = from; row < end; row += ROW_LENGTH) {
       const digit = (rows[row + word]! >>> shift) & mask;
-      const at = starts[digit]!;
-      starts[digit] = at + ROW;
+      const at = bucketStarts[digit]!;
+      bucketStarts[digit] = at + ROW_LENGTH;
       target[at + HIGH] = rows[row + HIGH]!;
       target[at + LOW] = rows[row + LOW]!;
       target[at + ID] = rows[row + ID]!;
     }
   }
 
-  #insert(from: number, end: number): void {
+  #insertionSort(from: number, end: number): void {
     const rows = this.#rows;
-    for (let row = from + ROW; row < end; row += ROW) {
+    for (let row = from + ROW_LENGTH; row < end; row += ROW_LENGTH) {
       const high = rows[row + HIGH]!;
       const low = rows[row + LOW]!;
       const id = rows[row + ID]!;
       let at = row;
-      for (; at > from; at -= ROW) {
-        const before = at - ROW;
+      for (; at > from; at -= ROW_LENGTH) {
+        const before = at - ROW_LENGTH;
         const order = rows[before + HIGH]! - high || rows[before + LOW]! - low;
         if ((order || this.#entries.compareEntries(rows[before + ID]!, id)) <= 0) break;
         rows[at + HIGH] = rows[before + HIGH]!;

@@ -5,7 +5,7 @@
 //  I1. The parts of a file are in ascending order and do not overlap; each has complete records.
 
 import assert from "node:assert";
-import { newRecordBuffer, type RecordBuffer } from "./record.ts";
+import { createRecordBuffer, type RecordBuffer } from "./record.ts";
 
 /** Bytes `start` to `end` of a file. */
 export interface TailPart {
@@ -17,14 +17,14 @@ export interface TailPart {
 }
 
 /** An update for reader threads: `tail` adds a part, and `tailEnd` drops a file's oldest part. */
-export type TailNews =
+export type TailUpdate =
   | { readonly kind: "tail"; readonly part: TailPart }
   | { readonly kind: "tailEnd"; readonly fileId: number };
 
 export class TailParts {
   readonly #byFile = new Map<number, TailPart[]>();
   /** The result of the last successful `find`: the buffer, and the offset `at` within it. */
-  buffer: RecordBuffer = newRecordBuffer(0);
+  buffer: RecordBuffer = createRecordBuffer(0);
   at = 0;
 
   add(part: TailPart): void {

@@ -1,8 +1,8 @@
 // Unsigned integers in groups of seven bits, least significant first. The top bit of a byte
 // indicates that more bytes follow.
 //
-// Block readers on the hot path decode the first two bytes inline, and call `longVarint` only for
-// longer numbers, because a call costs more than decoding a short number.
+// Block readers on the hot path decode the first two bytes inline, and call `readLongVarint` only
+// for longer numbers, because a call costs more than decoding a short number.
 
 /** The maximum encoded size, which 2^53 - 1 needs. */
 export const VARINT_BYTES_MAX = 8;
@@ -30,7 +30,7 @@ export function varintBytes(value: number): number {
 }
 
 /** Finishes decoding a number whose first two groups are `low`, and whose third byte is at `at`. */
-export function longVarint(bytes: Uint8Array, at: number, low: number): number {
+export function readLongVarint(bytes: Uint8Array, at: number, low: number): number {
   let value = low;
   for (let scale = 2 ** 14; ; scale *= 128) {
     const byte = bytes[at++]!;
@@ -55,7 +55,7 @@ export class VarintReader {
     const second = this.bytes[this.at++]!;
     const low = (first & 127) | ((second & 127) << 7);
     if (second < 128) return low;
-    const value = longVarint(this.bytes, this.at, low);
+    const value = readLongVarint(this.bytes, this.at, low);
     this.at += varintBytes(value) - 2;
     return value;
   }

@@ -14,7 +14,7 @@
 import assert from "node:assert";
 import type { Snapshot } from "../engine.ts";
 import { IdTable } from "./id-table.ts";
-import { KeyIndex, type TellChange } from "./key-index.ts";
+import { KeyIndex, type PublishIndexChange } from "./key-index.ts";
 
 /** The number of 32-bit words in an undo entry: id, a, b, c. */
 const UNDO_WORDS = 4;
@@ -61,8 +61,8 @@ export class VersionedIndex {
   #history = new Uint32Array(0);
   #historyVersions = new Float64Array(0);
   #historyCount = 0;
-  #historyOf = new IdTable();
-  #tell: TellChange | undefined;
+  #newestHistoryEntry = new IdTable();
+  #publish: PublishIndexChange | undefined;
   /** Called after the last open snapshot was closed. */
   onNoSnapshots: () => void = () => {};
   /** The words found by the last `read`. */
@@ -94,7 +94,7 @@ export class VersionedIndex {
     this.#undo[at + 2] = entries.b(id);
     this.#undo[at + 3] = entries.c(id);
     this.#version++;
-    if (this.#snapshots.size > 0) this.#remember(id);
+    if (this.#snapshots.size > 0) this.#recordHistory(id);
     entries.set(id, a, b, c);
   }
 
@@ -133,7 +133,7 @@ export class VersionedIndex {
     this.c = entries.c(id);
     if (snapshot === undefined || snapshot.version === this.#version) return;
     assert(snapshot.open, "a snapshot is read only while it is open");
-    let entry = this.#historyOf.get(id);
+    let entry = this.#newestHistoryEntry.get(id);
     while (entry >= 0 && this.#historyVersions[entry]! > snapshot.version) {
       const at = entry * HISTORY_WORDS;
       this.a = this.#history[at + 1]!;
@@ -144,9 +144,9 @@ export class VersionedIndex {
   }
 
   /** Shares the index with reader threads. It is shared again after each rebuild. */
-  share(tell: TellChange): void {
-    this.#tell = tell;
-    this.index.share(tell);
+  share(publish: PublishIndexChange): void {
+    this.#publish = publish;
+    this.index.share(publish);
   }
 
   /** Drops absent keys. Allowed only without snapshots and uncommitted changes. */
@@ -156,20 +156,20 @@ export class VersionedIndex {
       "I2: cannot renumber ids with open snapshots or uncommitted changes",
     );
     this.index = this.index.rebuild();
-    if (this.#tell !== undefined) this.index.share(this.#tell);
+    if (this.#publish !== undefined) this.index.share(this.#publish);
   }
 
-  #remember(id: number): void {
+  #recordHistory(id: number): void {
     const entry = this.#historyCount++;
     if (entry * HISTORY_WORDS >= this.#history.length) this.#growHistory();
     const entries = this.index.entries;
     const at = entry * HISTORY_WORDS;
-    this.#history[at] = this.#historyOf.get(id) + 1;
+    this.#history[at] = this.#newestHistoryEntry.get(id) + 1;
     this.#history[at + 1] = entries.a(id);
     this.#history[at + 2] = entries.b(id);
     this.#history[at + 3] = entries.c(id);
     this.#historyVersions[entry] = this.#version;
-    this.#historyOf.set(id, entry);
+    this.#newestHistoryEntry.set(id, entry);
     assert(this.#version > 0, "I1: every change has a positive version");
   }
 
@@ -178,7 +178,7 @@ export class VersionedIndex {
     if (this.#snapshots.size > 0) return;
     if (this.#historyCount > 0) {
       this.#historyCount = 0;
-      this.#historyOf = new IdTable();
+      this.#newestHistoryEntry = new IdTable();
       this.#history = new Uint32Array(0);
       this.#historyVersions = new Float64Array(0);
     }

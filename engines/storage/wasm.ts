@@ -2,7 +2,7 @@
 // Specification 2.0). All parameters, variables and results are 32-bit integers. Locals are
 // addressed by index, with the parameters first.
 
-import { addressSpaceLimitBytes } from "./process-limits.ts";
+import { readAddressSpaceLimitBytes } from "./process-limits.ts";
 
 /** The subset of the global that is used here. TypeScript only declares it in its DOM types. */
 declare const WebAssembly: {
@@ -37,17 +37,17 @@ export const STORE_8: Code = [0x3a, 0, 0];
 export const STORE_16: Code = [0x3b, 0, 0];
 export const STORE_128: Code = [SIMD, 0x0b, 0, 0];
 
-export const get = (place: number): Code => [0x20, place];
-export const set = (place: number, ...value: Code): Code => [value, 0x21, place];
-export const raise = (place: number, ...by: Code): Code => set(place, get(place), by, ADD);
+export const get = (local: number): Code => [0x20, local];
+export const set = (local: number, ...value: Code): Code => [value, 0x21, local];
+export const addToLocal = (local: number, ...by: Code): Code => set(local, get(local), by, ADD);
 export const when = (condition: Code, ...then: Code): Code => [condition, IF, NO_RESULT, then, END];
 /** A do-while loop: runs the steps, and repeats them while the condition holds. */
-export const repeat = (steps: Code, condition: Code): Code => [
+export const doWhileLoop = (steps: Code, condition: Code): Code => [
   ...[LOOP, NO_RESULT, steps, condition],
   ...[BRANCH_IF, 0, END],
 ];
 /** A while loop: tests the condition before each run of the steps. */
-export const during = (condition: Code, ...steps: Code): Code => [
+export const whileLoop = (condition: Code, ...steps: Code): Code => [
   ...[LOOP, NO_RESULT, when(condition, steps, BRANCH, 1)],
   END,
 ];
@@ -73,7 +73,7 @@ interface WasmFunction {
 const ADDRESS_SPACE_BYTES_MIN = 2 ** 40;
 
 /** Whether `ulimit -v` is so low that this process must conserve address space. */
-export const isAddressSpaceScarce = addressSpaceLimitBytes() < ADDRESS_SPACE_BYTES_MIN;
+export const isAddressSpaceScarce = readAddressSpaceLimitBytes() < ADDRESS_SPACE_BYTES_MIN;
 
 /**
  * Returns the instance that `load` creates; undefined if the caller must fall back to JavaScript.
@@ -95,30 +95,32 @@ export function instantiate(functions: readonly WasmFunction[], pages: number): 
   const types = functions.map(({ parameters }) => {
     return [0x60, parameters, Array.from({ length: parameters }, () => I32), 1, I32];
   });
-  const exported = functions.map(({ name }, at) => [nameOf(name), 0, at]);
-  const bodies = functions.map(({ variables, code }) => sized([1, variables, I32, code, END]));
+  const exported = functions.map(({ name }, at) => [encodeName(name), 0, at]);
+  const bodies = functions.map(({ variables, code }) =>
+    prefixWithSize([1, variables, I32, code, END]),
+  );
   const count = functions.length;
   const binary: Code = [
     ...[0, ...Buffer.from("asm"), 1, 0, 0, 0],
-    ...[1, sized([count, ...types])],
-    ...[3, sized([count, ...functions.keys()])],
-    ...[5, sized([1, 0, pages])],
-    ...[7, sized([count + 1, ...exported, nameOf("memory"), 2, 0])],
-    ...[10, sized([count, ...bodies])],
+    ...[1, prefixWithSize([count, ...types])],
+    ...[3, prefixWithSize([count, ...functions.keys()])],
+    ...[5, prefixWithSize([1, 0, pages])],
+    ...[7, prefixWithSize([count + 1, ...exported, encodeName("memory"), 2, 0])],
+    ...[10, prefixWithSize([count, ...bodies])],
   ];
-  const module = new WebAssembly.Module(Uint8Array.from(flat(binary)));
+  const module = new WebAssembly.Module(Uint8Array.from(flatten(binary)));
   return new WebAssembly.Instance(module).exports;
 }
 
-function flat(code: Code): number[] {
-  return code.flatMap((part) => (typeof part === "number" ? [part] : flat(part)));
+function flatten(code: Code): number[] {
+  return code.flatMap((part) => (typeof part === "number" ? [part] : flatten(part)));
 }
 
-function sized(code: Code): Code {
-  const { length } = flat(code);
+function prefixWithSize(code: Code): Code {
+  const { length } = flatten(code);
   return [(length & 127) | 128, length >> 7, code];
 }
 
-function nameOf(text: string): Code {
+function encodeName(text: string): Code {
   return [text.length, ...Buffer.from(text)];
 }

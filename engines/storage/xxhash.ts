@@ -34,9 +34,9 @@ const { mem, xxh32, xxh64, init32, update32, digest32 } = tryWasm(load) ?? plain
 let memory = new Uint8Array(mem.buffer);
 
 function write(bytes: Uint8Array, at: number): void {
-  const lacking = at + bytes.length - memory.length;
-  if (lacking > 0) {
-    mem.grow(Math.ceil(lacking / PAGE_BYTES));
+  const missingBytes = at + bytes.length - memory.length;
+  if (missingBytes > 0) {
+    mem.grow(Math.ceil(missingBytes / PAGE_BYTES));
     memory = new Uint8Array(mem.buffer);
   }
   memory.set(bytes, at);

@@ -24,7 +24,7 @@ import type {
 } from "../engine.ts";
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import { Mailbox } from "./mailbox.ts";
-import type { AttachRequest, OwnerAnswer, OwnerMessage, OwnerRequest } from "./owner.ts";
+import type { AttachRequest, OwnerMessage, OwnerRequest, OwnerResponse } from "./owner.ts";
 
 const ATTACH_MS_MAX = 10_000;
 
@@ -55,7 +55,7 @@ type LocalEngine = Pick<
   "name" | "supports" | "get" | "getMany" | "scan" | "snapshot" | "stats" | "close"
 >;
 
-interface AttachedParts {
+interface AttachedEngineDeps {
   readonly handle: EngineHandle;
   /** This thread's instance of the engine. */
   readonly local: LocalEngine;
@@ -65,7 +65,7 @@ interface AttachedParts {
   readonly readsManyBySnapshot?: boolean;
 }
 
-type Opened = Omit<AttachedParts, "handle" | "owner">;
+type OpenedEngine = Omit<AttachedEngineDeps, "handle" | "owner">;
 
 /**
  * Attaches to an open engine. The owner does not close the engine while `open` runs, so a native
@@ -73,10 +73,10 @@ type Opened = Omit<AttachedParts, "handle" | "owner">;
  */
 export async function attachTo(
   handle: EngineHandle,
-  open: (owner: OwnerLink) => MaybePromise<Opened>,
+  open: (owner: OwnerLink) => MaybePromise<OpenedEngine>,
 ): Promise<AttachedEngine> {
   checkHandle(handle);
-  const owner = await OwnerLink.to(handle);
+  const owner = await OwnerLink.connect(handle);
   try {
     return new AttachedEngine({ handle, owner, ...(await open(owner)) });
   } catch (error) {
@@ -95,7 +95,7 @@ class AttachedEngine implements Engine {
   readonly #readsManyBySnapshot: boolean;
   #closing: Promise<void> | undefined;
 
-  constructor({ handle, local, owner, writer, ...parts }: AttachedParts) {
+  constructor({ handle, local, owner, writer, ...parts }: AttachedEngineDeps) {
     this.#readsManyBySnapshot = parts.readsManyBySnapshot === true;
     this.name = local.name;
     this.supports = { ...local.supports, compact: false, verify: false, checkpoint: false };
@@ -114,10 +114,10 @@ class AttachedEngine implements Engine {
     if (snapshot !== undefined || !this.#readsManyBySnapshot) {
       return this.#local.getMany(keys, snapshot);
     }
-    const now = this.#local.snapshot();
-    const values = this.#local.getMany(keys, now);
-    if (values instanceof Promise) return values.finally(() => now.close());
-    now.close();
+    const temporarySnapshot = this.#local.snapshot();
+    const values = this.#local.getMany(keys, temporarySnapshot);
+    if (values instanceof Promise) return values.finally(() => temporarySnapshot.close());
+    temporarySnapshot.close();
     return values;
   }
 
@@ -131,12 +131,12 @@ class AttachedEngine implements Engine {
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     checkBytes("value", value);
-    this.#admit(key, value.length);
+    this.#checkWrite(key, value.length);
     return this.#writer.put(key, value);
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    this.#admit(key, 0);
+    this.#checkWrite(key, 0);
     return this.#writer.delete(key);
   }
 
@@ -144,7 +144,7 @@ class AttachedEngine implements Engine {
     checkBatch(batch);
     batch.forEach((key, value) => {
       if (value !== undefined) checkBytes("value", value);
-      this.#admit(key, value?.length ?? 0);
+      this.#checkWrite(key, value?.length ?? 0);
     });
     return this.#writer.batch(batch);
   }
@@ -158,15 +158,15 @@ class AttachedEngine implements Engine {
   }
 
   compact(): Promise<void> {
-    return Promise.reject(this.#ownersTask("compact"));
+    return Promise.reject(this.#createOwnerOnlyError("compact"));
   }
 
   verify(): Promise<never> {
-    return Promise.reject(this.#ownersTask("verify"));
+    return Promise.reject(this.#createOwnerOnlyError("verify"));
   }
 
   checkpoint(): Promise<void> {
-    return Promise.reject(this.#ownersTask("checkpoint"));
+    return Promise.reject(this.#createOwnerOnlyError("checkpoint"));
   }
 
   /** Detaches this thread. The engine stays open for the other threads. */
@@ -184,8 +184,8 @@ class AttachedEngine implements Engine {
     }
   }
 
-  #admit(key: Uint8Array, valueBytes: number): void {
-    if (this.#closing !== undefined) throw closedError();
+  #checkWrite(key: Uint8Array, valueBytes: number): void {
+    if (this.#closing !== undefined) throw createClosedError();
     checkBytes("key", key);
     const { minKeyBytes, maxKeyBytes, maxValueBytes } = this.supports;
     if (key.length >= minKeyBytes && key.length <= maxKeyBytes && valueBytes <= maxValueBytes)
@@ -195,11 +195,11 @@ class AttachedEngine implements Engine {
     throw new EngineError("ENGINE_LIMIT", `engine ${this.name} only accepts ${limits}`);
   }
 
-  #ownersTask(what: string): EngineError {
-    const cure = "call it in the thread that opened the engine";
+  #createOwnerOnlyError(what: string): EngineError {
+    const advice = "call it in the thread that opened the engine";
     return new EngineError(
       "ENGINE_UNSUPPORTED",
-      `${what}() is not supported in an attached thread: ${cure}`,
+      `${what}() is not supported in an attached thread: ${advice}`,
     );
   }
 }
@@ -208,7 +208,7 @@ class AttachedEngine implements Engine {
 // share a commit. They use the mailbox if no other request is pending. While the mailbox is in use,
 // later writes are buffered.
 
-type Waiting = PromiseWithResolvers<OwnerAnswer>;
+type PendingRequest = PromiseWithResolvers<OwnerResponse>;
 
 export class OwnerLink implements Writer {
   /**
@@ -216,12 +216,12 @@ export class OwnerLink implements Writer {
    */
   #onClosing: (() => void) | undefined;
   #isClosing = false;
-  readonly #early: unknown[] = [];
-  #onNews = (news: unknown): void => void this.#early.push(news);
+  readonly #earlyUpdates: unknown[] = [];
+  #onUpdate = (update: unknown): void => void this.#earlyUpdates.push(update);
   readonly #port: MessagePort;
-  readonly #waiting: Waiting[] = [];
-  readonly #gathered = new WriteBatch();
-  #turn: Waiting | undefined;
+  readonly #pending: PendingRequest[] = [];
+  readonly #bufferedWrites = new WriteBatch();
+  #bufferedResponse: PendingRequest | undefined;
   readonly #mailbox = new Mailbox();
   /** Whether the oldest pending request was sent through the mailbox. */
   #isPosted = false;
@@ -229,14 +229,14 @@ export class OwnerLink implements Writer {
 
   private constructor(port: MessagePort) {
     this.#port = port;
-    port.on("message", this.#hear);
+    port.on("message", this.#onMessage);
     port.on("close", () => {
-      this.#hearMailbox();
+      this.#checkMailbox();
       this.#isClosed = true;
       this.#isPosted = false;
       this.#mailbox.close();
-      this.#sendGathered();
-      for (const waiting of this.#waiting.splice(0)) waiting.reject(closedError());
+      this.#sendBufferedWrites();
+      for (const pending of this.#pending.splice(0)) pending.reject(createClosedError());
     });
     port.unref();
   }
@@ -246,32 +246,32 @@ export class OwnerLink implements Writer {
     if (this.#isClosing) close();
   }
 
-  readonly #hear = (message: OwnerMessage): void => {
+  readonly #onMessage = (message: OwnerMessage): void => {
     if (message === "closing") {
       this.#isClosing = true;
       this.#onClosing?.();
-    } else if ("update" in message) this.#onNews(message.update);
+    } else if ("update" in message) this.#onUpdate(message.update);
     else {
-      this.#hearMailbox();
-      this.#answer(message);
+      this.#checkMailbox();
+      this.#completeRequest(message);
     }
   };
 
-  readonly #hearMailbox = (): void => {
-    if (this.#isPosted && this.#mailbox.isAnswered) this.#answer({});
+  readonly #checkMailbox = (): void => {
+    if (this.#isPosted && this.#mailbox.isAcknowledged) this.#completeRequest({});
   };
 
-  #answer(answer: OwnerAnswer): void {
-    const waiting = this.#waiting.shift()!;
-    if (this.#waiting.length === 0) this.#port.unref();
-    const { error } = answer;
-    if (error === undefined) waiting.resolve(answer);
-    else waiting.reject(new EngineError(error.code as EngineErrorCode, error.message));
+  #completeRequest(response: OwnerResponse): void {
+    const pending = this.#pending.shift()!;
+    if (this.#pending.length === 0) this.#port.unref();
+    const { error } = response;
+    if (error === undefined) pending.resolve(response);
+    else pending.reject(new EngineError(error.code as EngineErrorCode, error.message));
     if (!this.#isPosted) return;
     this.#isPosted = false;
     // An error arrives as a message, so the wait on the mailbox must be ended here.
-    if (error !== undefined) this.#mailbox.answer();
-    if (this.#turn !== undefined) queueMicrotask(this.#endTurn);
+    if (error !== undefined) this.#mailbox.acknowledge();
+    if (this.#bufferedResponse !== undefined) queueMicrotask(this.#onTickEnd);
   }
 
   /** Processes all received messages now, instead of in the next event-loop tick. */
@@ -279,12 +279,12 @@ export class OwnerLink implements Writer {
     for (;;) {
       const received = receiveMessageOnPort(this.#port);
       if (received === undefined) return;
-      this.#hear(received.message);
+      this.#onMessage(received.message);
     }
   }
 
   /** Connects to the owner. Throws ENGINE_CLOSED if the owner has exited or closed the engine. */
-  static async to({ thread, number }: EngineHandle): Promise<OwnerLink> {
+  static async connect({ thread, number }: EngineHandle): Promise<OwnerLink> {
     const { port1, port2 } = new MessageChannel();
     const link = new OwnerLink(port1);
     const mailbox = link.#mailbox.memory;
@@ -296,7 +296,8 @@ export class OwnerLink implements Writer {
       await link.send({ kind: "writes", writes: new WriteBatch().pack() });
     } catch (cause) {
       port1.close();
-      if ((cause as { code?: string }).code !== "ERR_WORKER_MESSAGING_TIMEOUT") throw closedError();
+      if ((cause as { code?: string }).code !== "ERR_WORKER_MESSAGING_TIMEOUT")
+        throw createClosedError();
       const what = `the thread that opened the engine did not respond within ${ATTACH_MS_MAX} ms`;
       throw new EngineError("ENGINE_LOCKED", `${what}; it may be busy, so retry the attach`, {
         cause,
@@ -306,9 +307,9 @@ export class OwnerLink implements Writer {
   }
 
   /** Passes the owner's updates to `listener`, starting with those received so far. */
-  follow(hear: (news: unknown) => void): void {
-    for (const news of this.#early.splice(0)) hear(news);
-    this.#onNews = hear;
+  subscribe(listener: (update: unknown) => void): void {
+    for (const update of this.#earlyUpdates.splice(0)) listener(update);
+    this.#onUpdate = listener;
   }
 
   async getMany(
@@ -321,30 +322,30 @@ export class OwnerLink implements Writer {
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.#gathered.put(key, value);
-    return this.#join();
+    this.#bufferedWrites.put(key, value);
+    return this.#joinBufferedWrites();
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.#gathered.delete(key);
-    return this.#join();
+    this.#bufferedWrites.delete(key);
+    return this.#joinBufferedWrites();
   }
 
   async batch(batch: Batch): Promise<void> {
-    const own = new WriteBatch();
+    const copy = new WriteBatch();
     batch.forEach((key, value) => {
-      if (value === undefined) own.delete(key);
-      else own.put(key, value);
+      if (value === undefined) copy.delete(key);
+      else copy.put(key, value);
     });
-    await this.send({ kind: "batch", writes: own.pack() });
+    await this.send({ kind: "batch", writes: copy.pack() });
   }
 
-  send(request: OwnerRequest): Promise<OwnerAnswer> {
+  send(request: OwnerRequest): Promise<OwnerResponse> {
     // Send the buffered writes first, to preserve the order of requests.
-    this.#sendGathered();
-    const waiting = Promise.withResolvers<OwnerAnswer>();
-    this.#post(request, waiting);
-    return waiting.promise;
+    this.#sendBufferedWrites();
+    const pending = Promise.withResolvers<OwnerResponse>();
+    this.#post(request, pending);
+    return pending.promise;
   }
 
   async flush(): Promise<void> {
@@ -353,50 +354,50 @@ export class OwnerLink implements Writer {
 
   /** Resolves when all writes so far have succeeded or failed. */
   async settle(): Promise<void> {
-    this.#sendGathered();
-    await Promise.allSettled(this.#waiting.map(({ promise }) => promise));
+    this.#sendBufferedWrites();
+    await Promise.allSettled(this.#pending.map(({ promise }) => promise));
   }
 
   close(): void {
     this.#port.close();
   }
 
-  #join(): Promise<void> {
-    if (this.#turn === undefined) {
-      this.#turn = Promise.withResolvers<OwnerAnswer>();
-      queueMicrotask(this.#endTurn);
+  #joinBufferedWrites(): Promise<void> {
+    if (this.#bufferedResponse === undefined) {
+      this.#bufferedResponse = Promise.withResolvers<OwnerResponse>();
+      queueMicrotask(this.#onTickEnd);
     }
     // The cast hides the response, which writers do not use.
-    return this.#turn.promise as Promise<unknown> as Promise<void>;
+    return this.#bufferedResponse.promise as Promise<unknown> as Promise<void>;
   }
 
-  readonly #endTurn = (): void => {
-    if (!this.#isPosted) this.#sendGathered();
+  readonly #onTickEnd = (): void => {
+    if (!this.#isPosted) this.#sendBufferedWrites();
   };
 
-  #sendGathered(): void {
-    const turn = this.#turn;
-    if (turn === undefined) return;
-    this.#turn = undefined;
-    this.#post({ kind: "writes", writes: this.#gathered.pack() }, turn);
-    this.#gathered.clear();
+  #sendBufferedWrites(): void {
+    const response = this.#bufferedResponse;
+    if (response === undefined) return;
+    this.#bufferedResponse = undefined;
+    this.#post({ kind: "writes", writes: this.#bufferedWrites.pack() }, response);
+    this.#bufferedWrites.clear();
   }
 
-  #post(request: OwnerRequest, waiting: Waiting): void {
+  #post(request: OwnerRequest, pending: PendingRequest): void {
     if (this.#isClosed) {
-      waiting.reject(closedError());
+      pending.reject(createClosedError());
       return;
     }
-    const isFirst = this.#waiting.push(waiting) === 1;
+    const isFirst = this.#pending.push(pending) === 1;
     // Keep this thread alive while a request is pending.
     this.#port.ref();
     if (isFirst && request.kind === "writes" && this.#mailbox.post(request.writes)) {
       this.#isPosted = true;
-      void this.#mailbox.untilAnswered().then(this.#hearMailbox);
+      void this.#mailbox.waitForAcknowledgement().then(this.#checkMailbox);
     } else this.#port.postMessage(request);
   }
 }
 
-function closedError(): EngineError {
+function createClosedError(): EngineError {
   return new EngineError("ENGINE_CLOSED", "the thread that opened the engine has closed it");
 }

@@ -27,21 +27,21 @@ import { isUnchanged } from "../storage/seqlock.ts";
 import { attachTo, type OwnerLink } from "./attached-engine.ts";
 import { Control } from "./owner.ts";
 
-const TRIES = 8;
+const ATTEMPTS_MAX = 8;
 const EMPTY = new Uint8Array(0);
-const AGAIN = Symbol("again");
+const RETRY = Symbol("again");
 
-export abstract class FollowingReader<News> {
+export abstract class FollowingReader<Update> {
   /** The result of `read` when the read must be retried. */
-  static readonly again: typeof AGAIN = AGAIN;
+  static readonly retry: typeof RETRY = RETRY;
   readonly name: string;
   readonly supports: Capabilities;
   readonly #owner: OwnerLink;
   readonly #control: Int32Array;
-  #newsSeen = -1;
+  #updatesSeen = -1;
   #changesSeen = -1;
   /** The number of cursors and snapshots opened so far, used to assign their ids. */
-  #opened = 0;
+  #lastId = 0;
   #isClosed = false;
 
   constructor(name: string, { control }: EngineHandle, owner: OwnerLink) {
@@ -53,32 +53,32 @@ export abstract class FollowingReader<News> {
   }
 
   /** Attaches to an open engine, through the reader that `make` returns. */
-  static attach<News>(
+  static attach<Update>(
     handle: EngineHandle,
-    make: (owner: OwnerLink) => FollowingReader<News>,
+    make: (owner: OwnerLink) => FollowingReader<Update>,
   ): Promise<Engine> {
     return attachTo(handle, (owner) => {
       const local = make(owner);
-      owner.follow((news) => local.follow(news as News));
+      owner.subscribe((update) => local.applyUpdate(update as Update));
       return { local, writer: owner };
     });
   }
 
-  protected abstract follow(news: News): void;
+  protected abstract applyUpdate(update: Update): void;
   /** Reads the newest value. The caller owns it. */
-  protected abstract read(key: Uint8Array): Uint8Array | undefined | typeof AGAIN;
+  protected abstract read(key: Uint8Array): Uint8Array | undefined | typeof RETRY;
   protected abstract closeFiles(): void;
 
   get(key: Uint8Array, snapshot?: Snapshot): MaybePromise<Uint8Array | undefined> {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     checkLimits(key, EMPTY);
     if (snapshot !== undefined) {
-      return this.#owner.getMany([key], this.#identify(snapshot)).then(([value]) => value);
+      return this.#owner.getMany([key], this.#getSnapshotId(snapshot)).then(([value]) => value);
     }
-    for (let tries = 0; tries < TRIES; tries++) {
-      if (!this.#follows()) continue;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      if (!this.#catchUp()) continue;
       const value = this.#tryRead(key);
-      if (value !== AGAIN && this.#isCurrent()) return value;
+      if (value !== RETRY && this.#isCurrent()) return value;
     }
     return this.#owner.getMany([key]).then(([value]) => value);
   }
@@ -87,27 +87,27 @@ export abstract class FollowingReader<News> {
     keys: readonly Uint8Array[],
     snapshot?: Snapshot,
   ): MaybePromise<(Uint8Array | undefined)[]> {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     for (const key of keys) checkLimits(key, EMPTY);
-    if (snapshot !== undefined) return this.#owner.getMany(keys, this.#identify(snapshot));
-    for (let tries = 0; tries < TRIES; tries++) {
-      if (!this.#follows()) continue;
+    if (snapshot !== undefined) return this.#owner.getMany(keys, this.#getSnapshotId(snapshot));
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      if (!this.#catchUp()) continue;
       const values = keys.map((key) => this.#tryRead(key));
-      if (values.includes(AGAIN) || !this.#isCurrent()) continue;
+      if (values.includes(RETRY) || !this.#isCurrent()) continue;
       return values as (Uint8Array | undefined)[];
     }
     return this.#owner.getMany(keys);
   }
 
   /** Step 1. Reads are consistent if this returns true before them, and `#isCurrent` after them. */
-  #follows(): boolean {
+  #catchUp(): boolean {
     const changes = Atomics.load(this.#control, Control.changes);
     if ((changes & 1) === 1) return false;
     if (changes === this.#changesSeen) return true;
-    const news = Atomics.load(this.#control, Control.updates);
-    if (news !== this.#newsSeen) {
+    const update = Atomics.load(this.#control, Control.updates);
+    if (update !== this.#updatesSeen) {
       this.#owner.receive();
-      this.#newsSeen = news;
+      this.#updatesSeen = update;
     }
     this.#changesSeen = changes;
     return true;
@@ -117,27 +117,27 @@ export abstract class FollowingReader<News> {
     return isUnchanged(this.#control, Control.changes, this.#changesSeen);
   }
 
-  #tryRead(key: Uint8Array): Uint8Array | undefined | typeof AGAIN {
+  #tryRead(key: Uint8Array): Uint8Array | undefined | typeof RETRY {
     try {
       return this.read(key);
     } catch (error) {
       // The read may have hit a change whose update has not been applied yet.
       if (this.#isCurrent()) throw error;
-      return AGAIN;
+      return RETRY;
     }
   }
 
   scan({ snapshot, ...options }: ScanOptions = {}): Cursor {
-    if (this.#isClosed) throw this.#closedError();
+    if (this.#isClosed) throw this.#createClosedError();
     checkBounds(options);
-    const snapshotNumber = snapshot && this.#identify(snapshot);
-    return new OwnersCursor(this.#owner, ++this.#opened, options, snapshotNumber);
+    const snapshotNumber = snapshot && this.#getSnapshotId(snapshot);
+    return new RemoteCursor(this.#owner, ++this.#lastId, options, snapshotNumber);
   }
 
   /** The owner takes the snapshot when it receives the request. */
   snapshot(): Snapshot {
-    if (this.#isClosed) throw this.#closedError();
-    return new OwnersSnapshot(this.#owner, ++this.#opened);
+    if (this.#isClosed) throw this.#createClosedError();
+    return new RemoteSnapshot(this.#owner, ++this.#lastId);
   }
 
   stats(): EngineStats {
@@ -150,18 +150,18 @@ export abstract class FollowingReader<News> {
   }
 
   /** Returns the id under which the owner has registered the snapshot. */
-  #identify(snapshot: Snapshot): number {
-    const isOurs = snapshot instanceof OwnersSnapshot && snapshot.owner === this.#owner;
-    if (isOurs && snapshot.isOpen) return snapshot.number;
+  #getSnapshotId(snapshot: Snapshot): number {
+    const isOwnSnapshot = snapshot instanceof RemoteSnapshot && snapshot.owner === this.#owner;
+    if (isOwnSnapshot && snapshot.isOpen) return snapshot.number;
     throw new EngineError("ENGINE_CLOSED", "the snapshot is closed, or belongs to another engine");
   }
 
-  #closedError(): EngineError {
+  #createClosedError(): EngineError {
     return new EngineError("ENGINE_CLOSED", `engine ${this.name} is closed`);
   }
 }
 
-class OwnersSnapshot implements Snapshot {
+class RemoteSnapshot implements Snapshot {
   readonly number: number;
   readonly owner: OwnerLink;
   isOpen = true;
@@ -180,7 +180,7 @@ class OwnersSnapshot implements Snapshot {
 }
 
 /** A cursor that the owner has opened for this thread. */
-class OwnersCursor implements Cursor {
+class RemoteCursor implements Cursor {
   readonly #owner: OwnerLink;
   readonly #cursor: number;
   readonly #opening: Promise<unknown>;

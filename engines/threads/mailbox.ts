@@ -12,7 +12,7 @@
 
 import type { PackedBatch } from "../batch.ts";
 
-const Place = { posted: 0, answered: 1, endCount: 2, byteCount: 3 } as const;
+const HeaderField = { posted: 0, acknowledged: 1, endCount: 2, byteCount: 3 } as const;
 const HEAD_BYTES = 16;
 /** Capacity for 1,024 writes. For larger batches, the overhead of a message is negligible. */
 const ENDS_MAX = 3 * 1024;
@@ -25,7 +25,7 @@ export class Mailbox {
   readonly #ends: Uint32Array<SharedArrayBuffer>;
   readonly #bytes: Uint8Array<SharedArrayBuffer>;
   /** The sequence number of the last batch that this side has posted or taken. */
-  #number = 0;
+  #sequence = 0;
   #isClosed = false;
 
   constructor(memory = new SharedArrayBuffer(HEAD_BYTES + 4 * ENDS_MAX + BYTES_MAX)) {
@@ -40,10 +40,10 @@ export class Mailbox {
     if (ends.length > ENDS_MAX || bytes.length > BYTES_MAX) return false;
     this.#ends.set(ends);
     this.#bytes.set(bytes);
-    this.#head[Place.endCount] = ends.length;
-    this.#head[Place.byteCount] = bytes.length;
-    this.#number = (this.#number + 1) | 0;
-    this.#tell(Place.posted);
+    this.#head[HeaderField.endCount] = ends.length;
+    this.#head[HeaderField.byteCount] = bytes.length;
+    this.#sequence = (this.#sequence + 1) | 0;
+    this.#signal(HeaderField.posted);
     return true;
   }
 
@@ -51,54 +51,54 @@ export class Mailbox {
    * Returns the batch posted since the last call, if any. It is a view, valid until acknowledged.
    */
   take(): PackedBatch<SharedArrayBuffer> | undefined {
-    const posted = Atomics.load(this.#head, Place.posted);
-    if (posted === this.#number) return undefined;
-    this.#number = posted;
+    const posted = Atomics.load(this.#head, HeaderField.posted);
+    if (posted === this.#sequence) return undefined;
+    this.#sequence = posted;
     return {
-      ends: this.#ends.subarray(0, this.#head[Place.endCount]),
-      bytes: this.#bytes.subarray(0, this.#head[Place.byteCount]),
+      ends: this.#ends.subarray(0, this.#head[HeaderField.endCount]),
+      bytes: this.#bytes.subarray(0, this.#head[HeaderField.byteCount]),
     };
   }
 
   /** Acknowledges the last batch. */
-  answer(): void {
-    this.#tell(Place.answered);
+  acknowledge(): void {
+    this.#signal(HeaderField.acknowledged);
   }
 
-  get isAnswered(): boolean {
-    return Atomics.load(this.#head, Place.answered) === this.#number;
+  get isAcknowledged(): boolean {
+    return Atomics.load(this.#head, HeaderField.acknowledged) === this.#sequence;
   }
 
   /**
    * Calls `poll` whenever a batch may be available, until `close`. Does not keep the thread alive.
    */
-  async watch(look: () => void): Promise<void> {
+  async watch(poll: () => void): Promise<void> {
     while (!this.#isClosed) {
-      look();
-      await Atomics.waitAsync(this.#head, Place.posted, this.#number).value;
+      poll();
+      await Atomics.waitAsync(this.#head, HeaderField.posted, this.#sequence).value;
     }
   }
 
   /** Resolves once the most recently posted batch is acknowledged, or the mailbox is closed. */
-  async untilAnswered(): Promise<void> {
-    const awaited = this.#number;
+  async waitForAcknowledgement(): Promise<void> {
+    const awaited = this.#sequence;
     // Loop, because the wake-up for the previous batch may arrive late if that batch was polled.
-    while (!this.#isClosed && awaited === this.#number) {
-      const answered = Atomics.load(this.#head, Place.answered);
-      if (answered === awaited) return;
-      await Atomics.waitAsync(this.#head, Place.answered, answered).value;
+    while (!this.#isClosed && awaited === this.#sequence) {
+      const acknowledged = Atomics.load(this.#head, HeaderField.acknowledged);
+      if (acknowledged === awaited) return;
+      await Atomics.waitAsync(this.#head, HeaderField.acknowledged, acknowledged).value;
     }
   }
 
   /** Wakes all waiters, and ends their loops. */
   close(): void {
     this.#isClosed = true;
-    Atomics.notify(this.#head, Place.posted);
-    Atomics.notify(this.#head, Place.answered);
+    Atomics.notify(this.#head, HeaderField.posted);
+    Atomics.notify(this.#head, HeaderField.acknowledged);
   }
 
-  #tell(place: number): void {
-    Atomics.store(this.#head, place, this.#number);
-    Atomics.notify(this.#head, place);
+  #signal(field: number): void {
+    Atomics.store(this.#head, field, this.#sequence);
+    Atomics.notify(this.#head, field);
   }
 }

@@ -22,7 +22,7 @@ import type {
   Snapshot,
 } from "../engine.ts";
 import { EngineError } from "../errors.ts";
-import { nodeFileSystem, systemClock, turn } from "../storage/machine.ts";
+import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { Mailbox } from "./mailbox.ts";
 
 /** Requests a channel to the shared engine whose number is `ringbenchEngine`. */
@@ -64,7 +64,7 @@ export type OwnerRequest =
  */
 export const Control = { updates: 0, changes: 1 } as const;
 
-export interface OwnerAnswer {
+export interface OwnerResponse {
   /** Absent if the request succeeded. */
   readonly error?: { readonly code: string | undefined; readonly message: string };
   /** The values for `get` (undefined for a missing key), and the records for `next`. */
@@ -76,13 +76,13 @@ export interface OwnerAnswer {
  * A response (sent in request order), an update for readers, or a notice that the engine is
  * closing.
  */
-export type OwnerMessage = OwnerAnswer | { readonly update: unknown } | "closing";
+export type OwnerMessage = OwnerResponse | { readonly update: unknown } | "closing";
 
-interface OwnedParts {
+interface OwnedEngineOptions {
   /** Engine-specific data, passed to each thread in the handle. */
   readonly native?: unknown;
   /** Publishes the updates that bring a newly attached thread up to date. */
-  readonly describe?: (tell: (update: unknown) => void) => void;
+  readonly describe?: (publish: (update: unknown) => void) => void;
   /**
    * Called when the number of threads that use the engine changes. The count includes the owner.
    */
@@ -96,7 +96,7 @@ interface OwnedParts {
 /** Longer than a message round trip, even if the other thread has to be woken up. */
 const GATHER_NS = 1e6;
 
-const owned = new Map<number, OwnedEngine>();
+const ownedEngines = new Map<number, OwnedEngine>();
 let lastNumber = 0;
 let isListening = false;
 
@@ -104,24 +104,28 @@ let isListening = false;
 export class OwnedEngine {
   readonly handle: EngineHandle;
   readonly #engine: Engine;
-  readonly #describe: OwnedParts["describe"];
-  readonly #onThreads: OwnedParts["onThreads"];
-  readonly #onHot: OwnedParts["onHot"];
+  readonly #describe: OwnedEngineOptions["describe"];
+  readonly #onThreads: OwnedEngineOptions["onThreads"];
+  readonly #onHot: OwnedEngineOptions["onHot"];
   readonly #writeEach: (writes: WriteBatch) => MaybePromise<void>;
   readonly #control = new Int32Array(new SharedArrayBuffer(8));
   #sessions: readonly Session[] = [];
   /** The threads that have written in the current commit group, and in the previous one. */
-  #wrote = new Set<Session>();
-  #expected = new Set<Session>();
+  #currentWriters = new Set<Session>();
+  #previousWriters = new Set<Session>();
   /** The nesting depth of `atomically` calls. */
-  #changes = 0;
+  #atomicDepth = 0;
 
   /** Throws ENGINE_UNSUPPORTED for an engine on a simulated file system. */
-  constructor(engine: Engine, options: EngineOptions, { native, ...parts }: OwnedParts = {}) {
+  constructor(
+    engine: Engine,
+    options: EngineOptions,
+    { native, ...parts }: OwnedEngineOptions = {},
+  ) {
     const { fileSystem, dir, durability, cacheBytes, writeGrouping, settings, scratch } = options;
     if (fileSystem !== nodeFileSystem) {
-      const why = "only engines on the real file system can be shared with other threads";
-      throw new EngineError("ENGINE_UNSUPPORTED", why);
+      const message = "only engines on the real file system can be shared with other threads";
+      throw new EngineError("ENGINE_UNSUPPORTED", message);
     }
     this.#engine = engine;
     this.#describe = parts.describe;
@@ -136,14 +140,14 @@ export class OwnedEngine {
       control: this.#control,
       ...(native === undefined ? {} : { native }),
     };
-    owned.set(lastNumber, this);
+    ownedEngines.set(lastNumber, this);
     if (isListening) return;
     isListening = true;
     process.on("workerMessage", onWorkerMessage);
   }
 
   /** Publishes an update to all attached threads, which apply it before their next read. */
-  readonly tell = (update: unknown): void => {
+  readonly publish = (update: unknown): void => {
     for (const { port } of this.#sessions) port.postMessage({ update } satisfies OwnerMessage);
     Atomics.add(this.#control, Control.updates, 1);
     Atomics.add(this.#control, Control.changes, 2);
@@ -160,31 +164,32 @@ export class OwnedEngine {
    */
   async gather(): Promise<void> {
     const endNs = systemClock.now() + GATHER_NS;
-    const isMissing = (it: Session) => this.#expected.has(it) && !this.#wrote.has(it);
-    while (this.#sessions.some(isMissing) && systemClock.now() < endNs) await turn();
-    this.#expected = this.#wrote;
-    this.#wrote = new Set();
+    const isMissing = (candidate: Session) =>
+      this.#previousWriters.has(candidate) && !this.#currentWriters.has(candidate);
+    while (this.#sessions.some(isMissing) && systemClock.now() < endNs) await yieldToEventLoop();
+    this.#previousWriters = this.#currentWriters;
+    this.#currentWriters = new Set();
   }
 
   /** Runs a change that other threads must see atomically. Calls may be nested. */
   readonly atomically = (change: () => void): void => {
-    if (this.#changes++ === 0) Atomics.add(this.#control, Control.changes, 1);
+    if (this.#atomicDepth++ === 0) Atomics.add(this.#control, Control.changes, 1);
     try {
       change();
     } finally {
-      if (--this.#changes === 0) Atomics.add(this.#control, Control.changes, 1);
+      if (--this.#atomicDepth === 0) Atomics.add(this.#control, Control.changes, 1);
     }
   };
 
   /** Must be called before the engine is closed. Resolves when all other threads have detached. */
   async close(): Promise<void> {
-    owned.delete(this.handle.number);
-    const gone = this.#sessions.map(({ port }) => {
+    ownedEngines.delete(this.handle.number);
+    const detached = this.#sessions.map(({ port }) => {
       port.ref();
       port.postMessage("closing" satisfies OwnerMessage);
       return once(port, "close");
     });
-    await Promise.all(gone);
+    await Promise.all(detached);
   }
 
   serve({ port, mailbox }: AttachRequest): void {
@@ -192,13 +197,13 @@ export class OwnedEngine {
       engine: this.#engine,
       onHot: this.#onHot,
       write: (writes, isAtomic) => {
-        this.#wrote.add(session);
+        this.#currentWriters.add(session);
         return isAtomic ? this.#engine.batch(writes) : this.#writeEach(writes);
       },
     });
     this.#setSessions([...this.#sessions, session]);
     port.on("close", () => {
-      this.#setSessions(this.#sessions.filter((it) => it !== session));
+      this.#setSessions(this.#sessions.filter((candidate) => candidate !== session));
       session.close();
     });
     this.#describe?.((update) => port.postMessage({ update } satisfies OwnerMessage));
@@ -213,9 +218,9 @@ export class OwnedEngine {
   }
 }
 
-interface SessionParts {
+interface SessionDeps {
   readonly engine: Engine;
-  readonly onHot: OwnedParts["onHot"];
+  readonly onHot: OwnedEngineOptions["onHot"];
   readonly write: (writes: WriteBatch, isAtomic?: boolean) => MaybePromise<void>;
 }
 
@@ -224,19 +229,19 @@ class Session {
   readonly port: MessagePort;
   readonly #mailbox: Mailbox;
   readonly #engine: Engine;
-  readonly #parts: SessionParts;
+  readonly #deps: SessionDeps;
   readonly #cursors = new Map<number, Cursor>();
   readonly #snapshots = new Map<number, Snapshot>();
   /** Resolves when the responses to all requests so far have been sent. */
-  #answered: Promise<void> = Promise.resolve();
+  #responded: Promise<void> = Promise.resolve();
   /** Holds the writes from the mailbox until they are acknowledged. */
   readonly #posted = new WriteBatch();
 
-  constructor(port: MessagePort, mailbox: Mailbox, parts: SessionParts) {
+  constructor(port: MessagePort, mailbox: Mailbox, parts: SessionDeps) {
     this.port = port;
     this.#mailbox = mailbox;
     this.#engine = parts.engine;
-    this.#parts = parts;
+    this.#deps = parts;
     // Watch the mailbox too, because an idle owner has no commits at which it would poll.
     void mailbox.watch(() => this.collect());
   }
@@ -244,9 +249,9 @@ class Session {
   /** Starts the request at once, so that writers of all threads share a sync. */
   receive(request: OwnerRequest): void {
     this.collect();
-    const done = this.#do(request).catch(failureOf);
-    const answer = async () => this.port.postMessage((await done) ?? {});
-    this.#answered = this.#answered.then(answer);
+    const done = this.#execute(request).catch(toErrorResponse);
+    const respond = async () => this.port.postMessage((await done) ?? {});
+    this.#responded = this.#responded.then(respond);
   }
 
   /**
@@ -256,16 +261,16 @@ class Session {
     const writes = this.#mailbox.take();
     if (writes === undefined) return;
     try {
-      const done = this.#parts.write(this.#posted.load(writes));
+      const done = this.#deps.write(this.#posted.load(writes));
       if (done === undefined) this.#succeed();
-      else this.#answered = done.then(this.#succeed, this.#fail);
+      else this.#responded = done.then(this.#succeed, this.#fail);
     } catch (error) {
       this.#fail(error);
     }
   }
 
-  readonly #succeed = (): void => this.#mailbox.answer();
-  readonly #fail = (error: unknown): void => this.port.postMessage(failureOf(error));
+  readonly #succeed = (): void => this.#mailbox.acknowledge();
+  readonly #fail = (error: unknown): void => this.port.postMessage(toErrorResponse(error));
 
   close(): void {
     this.#mailbox.close();
@@ -273,21 +278,24 @@ class Session {
     for (const snapshot of this.#snapshots.values()) snapshot.close();
   }
 
-  async #do(request: OwnerRequest): Promise<OwnerAnswer | undefined> {
+  async #execute(request: OwnerRequest): Promise<OwnerResponse | undefined> {
     const cursors = this.#cursors;
     const snapshots = this.#snapshots;
-    const asked = "snapshot" in request ? snapshots.get(request.snapshot ?? 0) : undefined;
+    const requestedSnapshot =
+      "snapshot" in request ? snapshots.get(request.snapshot ?? 0) : undefined;
     switch (request.kind) {
       case "get":
-        return { values: await this.#engine.getMany(request.keys, asked) };
+        return { values: await this.#engine.getMany(request.keys, requestedSnapshot) };
       case "scan": {
         const options =
-          asked === undefined ? request.options : { ...request.options, snapshot: asked };
+          requestedSnapshot === undefined
+            ? request.options
+            : { ...request.options, snapshot: requestedSnapshot };
         cursors.set(request.cursor, this.#engine.scan(options));
         return undefined;
       }
       case "next":
-        return { records: await nextOf(cursors.get(request.cursor)!) };
+        return { records: await readNextChunk(cursors.get(request.cursor)!) };
       case "end":
         await cursors.get(request.cursor)?.close();
         cursors.delete(request.cursor);
@@ -296,17 +304,17 @@ class Session {
         snapshots.set(request.snapshot, this.#engine.snapshot());
         return undefined;
       case "release":
-        asked?.close();
+        requestedSnapshot?.close();
         snapshots.delete(request.snapshot);
         return undefined;
       case "hot":
-        this.#parts.onHot?.(request.part);
+        this.#deps.onHot?.(request.part);
         return undefined;
       case "flush":
         await this.#engine.flush();
         return undefined;
       default:
-        await this.#parts.write(WriteBatch.unpack(request.writes), request.kind === "batch");
+        await this.#deps.write(WriteBatch.unpack(request.writes), request.kind === "batch");
         return undefined;
     }
   }
@@ -328,12 +336,12 @@ export function writeEach(engine: Engine, writes: WriteBatch): MaybePromise<void
   return waiting.length <= 1 ? waiting[0] : Promise.all(waiting).then(() => {});
 }
 
-function failureOf(error: unknown): OwnerAnswer {
+function toErrorResponse(error: unknown): OwnerResponse {
   const { code, message } = error as EngineError;
   return { error: { code, message } };
 }
 
-async function nextOf(cursor: Cursor): Promise<PackedBatch | undefined> {
+async function readNextChunk(cursor: Cursor): Promise<PackedBatch | undefined> {
   const chunk = await cursor.next();
   if (chunk === undefined) return undefined;
   const records = new WriteBatch();
@@ -344,7 +352,7 @@ async function nextOf(cursor: Cursor): Promise<PackedBatch | undefined> {
 function onWorkerMessage(message: unknown): void {
   const { ringbenchEngine: number, port } = (message ?? {}) as Partial<AttachRequest>;
   if (number === undefined || port === undefined) return;
-  const engine = owned.get(number);
+  const engine = ownedEngines.get(number);
   if (engine === undefined) port.close();
   else engine.serve(message as AttachRequest);
 }

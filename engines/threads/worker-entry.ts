@@ -6,7 +6,7 @@
  * A worker reads NODE_OPTIONS again. If that contains `--input-type`, Node rejects a file as the
  * entry point (ERR_INPUT_TYPE_NOT_ALLOWED), but still allows importing it.
  */
-export function workerEntry(file: URL): URL {
+export function createWorkerEntry(file: URL): URL {
   const source = `import ${JSON.stringify(file.href)};`;
   return new URL(`data:text/javascript,${encodeURIComponent(source)}`);
 }
@@ -25,13 +25,15 @@ const SHARED_FLAGS: readonly RegExp[] = [
  * Returns the `execArgv` of a worker. By default it would inherit all flags, and run the program's
  * preloaded modules, such as instrumentation or the hooks of a test runner, once more.
  */
-export function workerExecArgv(given: readonly string[] = process.execArgv): string[] {
+export function getWorkerExecArgv(execArgv: readonly string[] = process.execArgv): string[] {
   const flags: string[][] = [];
-  for (const arg of given) {
+  for (const arg of execArgv) {
     if (arg.startsWith("-")) flags.push([arg]);
     else flags.at(-1)?.push(arg);
   }
-  return flags.filter((flag) => SHARED_FLAGS.some((each) => each.test(flag.join("=")))).flat();
+  return flags
+    .filter((flag) => SHARED_FLAGS.some((pattern) => pattern.test(flag.join("="))))
+    .flat();
 }
 
 /**
@@ -39,7 +41,7 @@ export function workerExecArgv(given: readonly string[] = process.execArgv): str
  * report each import on its `parentPort` (lib/internal/modules/esm/loader.js), which would mix with
  * our own messages.
  */
-export function workerEnvironment(): NodeJS.ProcessEnv {
-  const { WATCH_REPORT_DEPENDENCIES, ...others } = process.env;
-  return WATCH_REPORT_DEPENDENCIES === undefined ? process.env : others;
+export function getWorkerEnvironment(): NodeJS.ProcessEnv {
+  const { WATCH_REPORT_DEPENDENCIES, ...otherVariables } = process.env;
+  return WATCH_REPORT_DEPENDENCIES === undefined ? process.env : otherVariables;
 }

@@ -13,27 +13,27 @@
 import path from "node:path";
 import type { EngineOptions, VerifyProblem, VerifyReport } from "../engine.ts";
 import { corruption, EngineError } from "../errors.ts";
+import { checkHintFiles, readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
 import { LIVE_NAME } from "../hashlog/live-file.ts";
 import { HASHLOG_IDENTITY } from "../hashlog/segments.ts";
-import { checkSideFiles, hintedBytes } from "../hashlog/side-check.ts";
 import { LSM_IDENTITY } from "../lsm/recovery.ts";
-import { ClosedTables } from "../lsm/verify.ts";
+import { OfflineTableVerifier } from "../lsm/verify.ts";
 import { MEMORY_IDENTITY } from "../memory/memory.ts";
 import type { File } from "../storage/filesystem.ts";
 import type { FolderIdentity } from "../storage/folder.ts";
 import {
-  bootOf,
-  cutLog,
+  getBootId,
   LOG_HEADER_BYTES,
   LogWindow,
   readLogHeader,
   scanLog,
+  truncateLog,
 } from "../storage/log-file.ts";
 import {
   checkListed,
-  listedFiles,
   MANIFEST_NAME,
   type ManifestEntry,
+  readListedFiles,
   removeOrphans,
 } from "../storage/manifest.ts";
 import {
@@ -47,7 +47,7 @@ import {
   valueLengthAt,
 } from "../storage/record.ts";
 import { LiveKeys } from "./live-keys.ts";
-import { type KnownEntries, knownEntries } from "./store-files.ts";
+import { type KnownEntries, recoverManifestEntries } from "./store-files.ts";
 
 /** An engine that uses our file formats, and the name pattern of the data files in its manifest. */
 export interface StoreFormat {
@@ -90,7 +90,7 @@ class StoreCheck {
   readonly #format: StoreFormat;
   readonly #options: EngineOptions;
   readonly #keys: LiveKeys;
-  readonly #tables = new ClosedTables();
+  readonly #tables = new OfflineTableVerifier();
   readonly #logs: CheckedLog[] = [];
   readonly #problems: VerifyProblem[] = [];
   #recordsChecked = 0;
@@ -103,23 +103,23 @@ class StoreCheck {
   }
 
   async run(): Promise<StoreReport> {
-    const { entries: listed, manifest } = await this.#list();
+    const { entries: listed, manifest } = await this.#listFiles();
     for (const [i, entry] of listed.entries()) {
       const isLast = manifest.isKnown && i === listed.length - 1;
-      await this.#try(entry.name, () => this.#check(entry, isLast));
+      await this.#catchDamage(entry.name, () => this.#checkFile(entry, isLast));
     }
-    const isSound = this.#problems.length === 0;
+    const isIntact = this.#problems.length === 0;
     const { fileSystem, dir } = this.#options;
     const side = this.#isHashlog
-      ? checkSideFiles(fileSystem, dir, isSound ? listed : undefined)
+      ? checkHintFiles(fileSystem, dir, isIntact ? listed : undefined)
       : { problems: [], keys: undefined };
     let liveRecords: number | undefined;
-    if (isSound) {
-      this.#tidyUp(listed);
+    if (isIntact) {
+      this.#simulateRecovery(listed);
       liveRecords = this.#countLive();
     }
     const sideProblems = [...side.problems];
-    if (isSound && side.keys !== undefined && side.keys !== liveRecords) {
+    if (isIntact && side.keys !== undefined && side.keys !== liveRecords) {
       const message = `the file lists ${side.keys} keys, but the store has ${liveRecords}`;
       sideProblems.push({ file: path.join(dir, LIVE_NAME), offset: 16, message });
     }
@@ -133,20 +133,20 @@ class StoreCheck {
     };
   }
 
-  async #list(): Promise<KnownEntries> {
+  async #listFiles(): Promise<KnownEntries> {
     let listed: KnownEntries | undefined;
-    await this.#try(MANIFEST_NAME, async () => {
-      const entries = listedFiles(this.#options, (name) => this.#idOf(name) > 0);
+    await this.#catchDamage(MANIFEST_NAME, async () => {
+      const entries = readListedFiles(this.#options, (name) => this.#parseFileId(name) > 0);
       listed = { entries, manifest: { isKnown: true } };
     });
-    return listed ?? knownEntries(this.#options.fileSystem, this.#options.dir);
+    return listed ?? recoverManifestEntries(this.#options.fileSystem, this.#options.dir);
   }
 
   get #isHashlog(): boolean {
     return this.#format.identity === HASHLOG_IDENTITY;
   }
 
-  async #try(name: string, check: () => Promise<void>): Promise<void> {
+  async #catchDamage(name: string, check: () => Promise<void>): Promise<void> {
     try {
       await check();
     } catch (error) {
@@ -159,14 +159,14 @@ class StoreCheck {
     }
   }
 
-  #idOf(name: string): number {
+  #parseFileId(name: string): number {
     return Number(this.#format.dataFile.exec(name)?.[1] ?? 0);
   }
 
   /** Steps 1 and 2 for one file. */
-  async #check(entry: ManifestEntry, isLast: boolean): Promise<void> {
+  async #checkFile(entry: ManifestEntry, isLast: boolean): Promise<void> {
     const { fileSystem, dir } = this.#options;
-    const id = this.#idOf(entry.name);
+    const id = this.#parseFileId(entry.name);
     if (id === 0)
       throw corruption(
         path.join(dir, MANIFEST_NAME),
@@ -190,8 +190,9 @@ class StoreCheck {
     const durability = readLogHeader(file, id);
     // A hint file (a segment's key index) is only published after the part that it covers is
     // synced.
-    const hinted = this.#isHashlog && entry.sizeBytes === undefined;
-    const provenBytes = entry.sizeBytes ?? (hinted ? (hintedBytes(fileSystem, dir, id) ?? 0) : 0);
+    const mayHaveHint = this.#isHashlog && entry.sizeBytes === undefined;
+    const provenBytes =
+      entry.sizeBytes ?? (mayHaveHint ? (readHintCoveredBytes(fileSystem, dir, id) ?? 0) : 0);
     const scan = {
       file,
       fileId: id,
@@ -199,30 +200,36 @@ class StoreCheck {
       durability,
       isLast,
       provenBytes,
-      bootId: bootOf(fileSystem),
+      bootId: getBootId(fileSystem),
     };
-    const { records, end } = scanLog(scan, (buffer, at) => this.#note(buffer, at));
+    const { records, end } = scanLog(scan, (buffer, at) => this.#countRecord(buffer, at));
     this.#logs.push({ file, end });
     this.#recordsChecked += records;
     this.#bytesChecked += end;
   }
 
-  #note(buffer: RecordBuffer, at: number): void {
+  #countRecord(buffer: RecordBuffer, at: number): void {
     const kind = kindAt(buffer, at);
     if (kind === RecordKind.syncMark) return;
     const keyStart = at + RECORD_HEADER_BYTES;
     const isPut = kind === RecordKind.put;
-    this.#keys.note(buffer.bytes, keyStart, keyLengthAt(buffer, at), sequenceAt(buffer, at), isPut);
+    this.#keys.addRecord(
+      buffer.bytes,
+      keyStart,
+      keyLengthAt(buffer, at),
+      sequenceAt(buffer, at),
+      isPut,
+    );
   }
 
   /** Step 3: truncates a torn tail and removes orphan files, as opening the store would. */
-  #tidyUp(listed: readonly ManifestEntry[]): void {
+  #simulateRecovery(listed: readonly ManifestEntry[]): void {
     const last = this.#logs.at(-1);
-    if (last !== undefined) cutLog(last.file, last.end);
+    if (last !== undefined) truncateLog(last.file, last.end);
     const names = new Set(listed.map(({ name }) => name));
     removeOrphans(this.#options, (name) => {
       const log = name.replace(/\.hint$/, ".log");
-      return name === LIVE_NAME || (this.#idOf(log) > 0 && !names.has(log));
+      return name === LIVE_NAME || (this.#parseFileId(log) > 0 && !names.has(log));
     });
   }
 
@@ -230,20 +237,20 @@ class StoreCheck {
   #countLive(): number {
     const keys = this.#keys;
     for (;;) {
-      this.#tables.forEachLiveKey((bytes, start, length) => keys.noteOlder(bytes, start, length));
-      if (!keys.nextPart()) return keys.live;
-      for (const log of this.#logs) this.#noteAgain(log);
+      this.#tables.forEachLiveKey((bytes, start, length) => keys.addOlderKey(bytes, start, length));
+      if (!keys.nextPass()) return keys.live;
+      for (const log of this.#logs) this.#recountLog(log);
     }
   }
 
   /** Counts the keys of a verified log again, reading only headers and keys. */
-  #noteAgain({ file, end }: CheckedLog): void {
+  #recountLog({ file, end }: CheckedLog): void {
     const window = new LogWindow(file);
     for (let offset = LOG_HEADER_BYTES; offset < end; ) {
       const head = window.locate(offset, RECORD_HEADER_BYTES);
       const keyLength = keyLengthAt(window.buffer, head);
       const length = recordBytes(keyLength, valueLengthAt(window.buffer, head));
-      this.#note(window.buffer, window.locate(offset, RECORD_HEADER_BYTES + keyLength));
+      this.#countRecord(window.buffer, window.locate(offset, RECORD_HEADER_BYTES + keyLength));
       offset += length;
     }
     window.release();

@@ -18,22 +18,22 @@
 
 import path from "node:path";
 import { corruption, ioError } from "../errors.ts";
+import { readHintCoveredBytes } from "../hashlog/check-hint-files.ts";
 import { readHint } from "../hashlog/hint.ts";
-import { hintedBytes } from "../hashlog/side-check.ts";
 import { EntryKind, EntryRun } from "../lsm/block.ts";
 import { findBlocks, isEntryBlock } from "../lsm/block-search.ts";
 import { openFilter } from "../lsm/filter.ts";
 import { TableIndex } from "../lsm/table.ts";
-import { BlockReader, readFacts, type TableFacts } from "../lsm/table-file.ts";
-import { valueFilePath } from "../lsm/value-file.ts";
+import { BlockReader, readTableMetadata, type TableMetadata } from "../lsm/table-file.ts";
+import { getValueFilePath } from "../lsm/value-file.ts";
 import { ValueReader } from "../lsm/value-reader.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import {
-  bootOf,
+  getBootId,
   LOG_HEADER_BYTES,
   LogWindow,
   readLogHeader,
-  recordLength,
+  readRecordLength,
   scanLog,
 } from "../storage/log-file.ts";
 import {
@@ -49,7 +49,7 @@ import {
 import { type StoreFile, unlessDamaged } from "./store-files.ts";
 
 /** The number of bytes to read before yielding to other work. */
-const PAUSE_BYTES = 64 * 1024;
+const YIELD_BYTES = 64 * 1024;
 
 export interface Entry {
   readonly key: Uint8Array;
@@ -96,7 +96,7 @@ export interface Gap {
 }
 
 /** Consecutive entries, or a gap. */
-export interface Found {
+export interface ScannedRange {
   readonly entries: readonly Entry[];
   readonly gap?: Gap;
 }
@@ -104,20 +104,20 @@ export interface Found {
 const NO_ENTRIES: readonly Entry[] = [];
 
 /** Yields the file's entries and gaps in order. Throws EngineError, but never for damage. */
-export function* foundRecords(fileSystem: FileSystem, file: StoreFile): Generator<Found> {
+export function* scanDamagedFile(fileSystem: FileSystem, file: StoreFile): Generator<ScannedRange> {
   if (!fileSystem.existsSync(file.path)) {
-    yield lostFile(fileSystem, file, "the file is missing");
+    yield describeLostFile(fileSystem, file, "the file is missing");
     return;
   }
   const opened = fileSystem.openSync(file.path, "read");
   try {
     // A file is only listed once its header is durable, so this file has been truncated.
     if (opened.sizeSync() < LOG_HEADER_BYTES) {
-      yield lostFile(fileSystem, file, "the file is shorter than its header");
+      yield describeLostFile(fileSystem, file, "the file is shorter than its header");
       return;
     }
-    if (file.name.endsWith(".sst")) yield* new TableSearch(fileSystem, opened, file).run();
-    else yield* new LogSearch(fileSystem, opened, file).run();
+    if (file.name.endsWith(".sst")) yield* new TableSalvager(fileSystem, opened, file).run();
+    else yield* new LogSalvager(fileSystem, opened, file).run();
   } catch (error) {
     throw ioError(error, `cannot read ${file.path}`, file.path);
   } finally {
@@ -125,8 +125,8 @@ export function* foundRecords(fileSystem: FileSystem, file: StoreFile): Generato
   }
 }
 
-function lostFile(fileSystem: FileSystem, file: StoreFile, message: string): Found {
-  const { records, end } = hintedRecords(fileSystem, file, 0, Number.POSITIVE_INFINITY);
+function describeLostFile(fileSystem: FileSystem, file: StoreFile, message: string): ScannedRange {
+  const { records, end } = readHintedRecords(fileSystem, file, 0, Number.POSITIVE_INFINITY);
   const range = { from: undefined, to: undefined, mayHold: () => true };
   const gap: Gap = {
     offset: 0,
@@ -143,7 +143,7 @@ function lostFile(fileSystem: FileSystem, file: StoreFile, message: string): Fou
 /**
  * Returns the records from `from` to `to` in a segment's hint file, and the end offset it covers.
  */
-function hintedRecords(
+function readHintedRecords(
   fileSystem: FileSystem,
   { path: filePath, id }: StoreFile,
   from: number,
@@ -160,7 +160,7 @@ function hintedRecords(
   return { records, end: hint?.coveredBytes ?? 0 };
 }
 
-class LogSearch {
+class LogSalvager {
   readonly #fileSystem: FileSystem;
   readonly #opened: File;
   readonly #file: StoreFile;
@@ -174,15 +174,15 @@ class LogSearch {
     this.#window = new LogWindow(opened);
   }
 
-  *run(): Generator<Found> {
+  *run(): Generator<ScannedRange> {
     const { id, sizeBytes = 0, isLast } = this.#file;
     if (unlessDamaged(() => readLogHeader(this.#opened, id)) === undefined) {
       const message = "the header fails verification, but holds no records";
-      const place = { offset: 0, bytes: LOG_HEADER_BYTES, message };
-      yield this.#createGap({ ...place, kind: "harmless", records: [], isKnown: true });
+      const location = { offset: 0, bytes: LOG_HEADER_BYTES, message };
+      yield this.#createGap({ ...location, kind: "harmless", records: [], isKnown: true });
     }
     // Step 1.
-    const tornAt = isLast ? this.#tornAt() : undefined;
+    const tornAt = isLast ? this.#findTornTail() : undefined;
     const isSealed = this.#file.sizeBytes !== undefined;
     const fileBytes = isSealed
       ? this.#window.sizeBytes
@@ -191,59 +191,60 @@ class LogSearch {
     const end = tornAt ?? fileBytes;
     let gapAt = -1;
     let found: Entry[] = [];
-    let pauseAt = PAUSE_BYTES;
+    let yieldAt = YIELD_BYTES;
     for (let offset = LOG_HEADER_BYTES; offset < end; ) {
-      const length = recordLength(this.#window, id, offset);
+      const length = readRecordLength(this.#window, id, offset);
       if (length === 0 && gapAt < 0) gapAt = offset;
       const isGapOver = length > 0 && gapAt >= 0;
-      if (isGapOver || offset >= pauseAt) {
+      if (isGapOver || offset >= yieldAt) {
         yield { entries: found };
         found = [];
-        pauseAt = offset + PAUSE_BYTES;
+        yieldAt = offset + YIELD_BYTES;
       }
       if (isGapOver) {
-        yield this.#damage(gapAt, offset);
+        yield this.#describeDamage(gapAt, offset);
         gapAt = -1;
       }
-      if (length > 0) this.#take(offset, length, found);
+      if (length > 0) this.#collectEntry(offset, length, found);
       // Records begin at multiples of 4.
       offset += Math.max(4, length);
     }
     yield { entries: found };
-    const whole = Math.max(end, sizeBytes);
-    if (gapAt >= 0 || end < sizeBytes) yield this.#damage(gapAt < 0 ? end : gapAt, whole);
-    if (end < fileBytes) yield this.#torn(end, fileBytes);
+    const expectedEnd = Math.max(end, sizeBytes);
+    if (gapAt >= 0 || end < sizeBytes)
+      yield this.#describeDamage(gapAt < 0 ? end : gapAt, expectedEnd);
+    if (end < fileBytes) yield this.#describeTornTail(end, fileBytes);
   }
 
   /** Returns the offset of a torn tail, or else the end of the log; undefined if it is damaged. */
-  #tornAt(): number | undefined {
+  #findTornTail(): number | undefined {
     const { path: filePath, id, sizeBytes } = this.#file;
-    const hinted = () => hintedBytes(this.#fileSystem, path.dirname(filePath), id) ?? 0;
+    const hinted = () => readHintCoveredBytes(this.#fileSystem, path.dirname(filePath), id) ?? 0;
     return unlessDamaged(() => {
       const durability = readLogHeader(this.#opened, id);
       const provenBytes = sizeBytes ?? hinted();
       const scan = { file: this.#opened, fileId: id, from: LOG_HEADER_BYTES, durability };
-      const bootId = bootOf(this.#fileSystem);
+      const bootId = getBootId(this.#fileSystem);
       const { end } = scanLog({ ...scan, isLast: true, provenBytes, bootId }, () => {});
-      return this.#hasRecordBehind(end) ? undefined : end;
+      return this.#hasRecordAfter(end) ? undefined : end;
     });
   }
 
   /** Returns whether valid records follow the gap at `end`, as can happen after a power failure. */
-  #hasRecordBehind(end: number): boolean {
+  #hasRecordAfter(end: number): boolean {
     const { id } = this.#file;
     let offset = end;
     // Skip the valid records of an incomplete batch.
     for (let length = -1; length !== 0; offset += length) {
-      length = recordLength(this.#window, id, offset);
+      length = readRecordLength(this.#window, id, offset);
     }
     for (; offset < this.#window.sizeBytes; offset += 4) {
-      if (recordLength(this.#window, id, offset) > 0) return true;
+      if (readRecordLength(this.#window, id, offset) > 0) return true;
     }
     return false;
   }
 
-  #take(offset: number, length: number, found: Entry[]): void {
+  #collectEntry(offset: number, length: number, found: Entry[]): void {
     const at = this.#window.locate(offset, length);
     const { buffer } = this.#window;
     const kind = kindAt(buffer, at);
@@ -261,32 +262,34 @@ class LogSearch {
     });
   }
 
-  #createGap(gap: Gap): Found {
+  #createGap(gap: Gap): ScannedRange {
     return { entries: NO_ENTRIES, gap };
   }
 
   /** Step 3: describes a damaged range, with the keys that it held. */
-  #damage(offset: number, end: number): Found {
-    const hinted = hintedRecords(this.#fileSystem, this.#file, offset, end);
-    const isCut = end > this.#window.sizeBytes;
+  #describeDamage(offset: number, end: number): ScannedRange {
+    const hinted = readHintedRecords(this.#fileSystem, this.#file, offset, end);
+    const isTruncated = end > this.#window.sizeBytes;
     const bytes = end - offset;
-    const place = { offset, bytes };
-    const message = isCut ? "the end of the file is missing" : `${bytes} bytes fail verification`;
+    const location = { offset, bytes };
+    const message = isTruncated
+      ? "the end of the file is missing"
+      : `${bytes} bytes fail verification`;
     if (hinted.end >= end) {
       return this.#createGap({
-        ...place,
+        ...location,
         message,
         kind: "damage",
         records: hinted.records,
         isKnown: true,
       });
     }
-    if (bytes === RECORD_HEADER_BYTES && !isCut && hinted.end <= offset) {
+    if (bytes === RECORD_HEADER_BYTES && !isTruncated && hinted.end <= offset) {
       const at = this.#window.locate(offset, RECORD_HEADER_BYTES);
       if (kindAt(this.#window.buffer, at) === RecordKind.syncMark) {
         const what = "a sync mark fails verification, but holds no data";
         return this.#createGap({
-          ...place,
+          ...location,
           message: what,
           kind: "harmless",
           records: [],
@@ -294,11 +297,11 @@ class LogSearch {
         });
       }
     }
-    const read = this.#readableKeys(Math.max(offset, hinted.end), end);
+    const read = this.#readDamagedKeys(Math.max(offset, hinted.end), end);
     const records = [...hinted.records, ...read.records];
     const recordsMax = hinted.records.length + read.recordsMax;
     return this.#createGap({
-      ...place,
+      ...location,
       message,
       kind: "damage",
       records,
@@ -307,18 +310,18 @@ class LogSearch {
     });
   }
 
-  #torn(offset: number, end: number): Found {
+  #describeTornTail(offset: number, end: number): ScannedRange {
     const message =
       "an incomplete write, probably interrupted by a crash before it was acknowledged";
-    const { records } = this.#readableKeys(offset, end);
-    const place = { offset, bytes: end - offset };
-    return this.#createGap({ ...place, message, kind: "torn", records, isKnown: false });
+    const { records } = this.#readDamagedKeys(offset, end);
+    const location = { offset, bytes: end - offset };
+    return this.#createGap({ ...location, message, kind: "torn", records, isKnown: false });
   }
 
   /**
    * Reads the keys of damaged records by following their length fields while these are plausible.
    */
-  #readableKeys(
+  #readDamagedKeys(
     from: number,
     to: number,
   ): { readonly records: LostRecord[]; readonly recordsMax: number } {
@@ -345,8 +348,8 @@ class LogSearch {
       offset = next;
     }
     // If the lengths do not chain up to the end, assume records of the minimum size.
-    const isFollowed = offset >= to && records.length > 0;
-    return { records, recordsMax: isFollowed ? records.length : (to - from) / RECORD_HEADER_BYTES };
+    const reachedEnd = offset >= to && records.length > 0;
+    return { records, recordsMax: reachedEnd ? records.length : (to - from) / RECORD_HEADER_BYTES };
   }
 }
 
@@ -355,73 +358,73 @@ interface TableBlock {
   readonly storedLength: number;
 }
 
-class TableSearch {
+class TableSalvager {
   readonly #opened: File;
   readonly #file: StoreFile;
   readonly #reader: BlockReader;
-  readonly #facts: TableFacts | undefined;
+  readonly #metadata: TableMetadata | undefined;
   readonly #run = new EntryRun();
-  readonly #values: PointedValues;
+  readonly #values: ValueFileSalvager;
 
   constructor(fileSystem: FileSystem, opened: File, file: StoreFile) {
-    this.#values = new PointedValues(fileSystem, path.dirname(file.path));
+    this.#values = new ValueFileSalvager(fileSystem, path.dirname(file.path));
     this.#opened = opened;
     this.#file = file;
     this.#reader = new BlockReader(opened, file.id);
-    this.#facts = unlessDamaged(() => readFacts(opened, file.id));
+    this.#metadata = unlessDamaged(() => readTableMetadata(opened, file.id));
   }
 
-  *run(): Generator<Found> {
+  *run(): Generator<ScannedRange> {
     try {
-      yield* this.#blocks();
+      yield* this.#readBlocks();
       for (const gap of this.#values.gaps()) yield { entries: NO_ENTRIES, gap };
     } finally {
       this.#values.close();
     }
   }
 
-  *#blocks(): Generator<Found> {
-    const facts = this.#facts;
+  *#readBlocks(): Generator<ScannedRange> {
+    const metadata = this.#metadata;
     const filter = this.#readFilter();
-    const offsets = facts && this.#readOffsets(facts);
-    const filterLength = facts?.filterLength ?? 0;
-    if (facts === undefined)
-      yield this.#harmless(0, "the table's trailing metadata cannot be read");
+    const offsets = metadata && this.#readOffsets(metadata);
+    const filterLength = metadata?.filterLength ?? 0;
+    if (metadata === undefined)
+      yield this.#createHarmlessGap(0, "the table's trailing metadata cannot be read");
     else if (offsets === undefined)
-      yield this.#harmless(facts.indexOffset, "the table's index is damaged");
+      yield this.#createHarmlessGap(metadata.indexOffset, "the table's index is damaged");
     if (filterLength > 0 && filter === undefined) {
-      yield this.#harmless(facts!.filterOffset, "the table's filter is damaged");
+      yield this.#createHarmlessGap(metadata!.filterOffset, "the table's filter is damaged");
     }
-    const asked = filter && openFilter(facts!, filter);
-    const mayHold = (key: Uint8Array): boolean => asked?.mayContain(hashKey(key)) ?? true;
-    const limit = facts?.filterOffset ?? this.#opened.sizeSync();
+    const openedFilter = filter && openFilter(metadata!, filter);
+    const mayHold = (key: Uint8Array): boolean => openedFilter?.mayContain(hashKey(key)) ?? true;
+    const limit = metadata?.filterOffset ?? this.#opened.sizeSync();
     let end = 0;
-    let lastKey = facts?.smallest;
-    let isOver = false;
+    let lastKey = metadata?.smallest;
+    let isPastData = false;
     for (const block of offsets ?? findBlocks(this.#opened, this.#file.id, limit)) {
-      const entries = block && this.#entriesOf(block);
+      const entries = block && this.#readEntries(block);
       if (block === undefined || entries === undefined) {
         yield { entries: NO_ENTRIES };
         continue;
       }
-      isOver = entries.length === 0;
+      isPastData = entries.length === 0;
       if (block.offset > end) {
         yield this.#createGap(end, block.offset, { from: lastKey, to: entries[0]?.key, mayHold });
       }
-      if (isOver) break;
+      if (isPastData) break;
       yield { entries };
       end = block.offset + block.storedLength;
       lastKey = entries.at(-1)!.key;
     }
-    if (isOver || (facts !== undefined && end === limit)) return;
-    const last = Math.max(limit, facts === undefined ? (this.#file.sizeBytes ?? 0) : 0);
-    yield this.#createGap(end, last, { from: lastKey, to: facts?.largest, mayHold });
+    if (isPastData || (metadata !== undefined && end === limit)) return;
+    const last = Math.max(limit, metadata === undefined ? (this.#file.sizeBytes ?? 0) : 0);
+    yield this.#createGap(end, last, { from: lastKey, to: metadata?.largest, mayHold });
   }
 
-  #readOffsets(facts: TableFacts): TableBlock[] | undefined {
+  #readOffsets(metadata: TableMetadata): TableBlock[] | undefined {
     return unlessDamaged(() => {
-      const block = this.#reader.read(facts.indexOffset, facts.indexLength);
-      const { offsets } = new TableIndex(block, facts.smallest, facts.largest);
+      const block = this.#reader.read(metadata.indexOffset, metadata.indexLength);
+      const { offsets } = new TableIndex(block, metadata.smallest, metadata.largest);
       return Array.from(offsets.subarray(0, -1), (offset, i) => ({
         offset,
         storedLength: offsets[i + 1]! - offset,
@@ -430,7 +433,7 @@ class TableSearch {
   }
 
   #readFilter(): Uint8Array | undefined {
-    const { filterOffset = 0, filterLength = 0 } = this.#facts ?? {};
+    const { filterOffset = 0, filterLength = 0 } = this.#metadata ?? {};
     if (filterLength === 0) return undefined;
     return unlessDamaged(() => this.#reader.read(filterOffset, filterLength));
   }
@@ -438,14 +441,14 @@ class TableSearch {
   /**
    * Returns the entries of a block: undefined if it is damaged, empty for the filter or the index.
    */
-  #entriesOf({ offset, storedLength }: TableBlock): readonly Entry[] | undefined {
+  #readEntries({ offset, storedLength }: TableBlock): readonly Entry[] | undefined {
     const block = unlessDamaged(() => this.#reader.read(offset, storedLength));
     if (block === undefined) return undefined;
     if (!isEntryBlock(block)) return NO_ENTRIES;
     const run = this.#run;
     // Sequence numbers are stored relative to a base. If that is lost, any base still orders the
     // versions of a key, which are all in one block.
-    run.decode(block, this.#facts?.baseSequence ?? 1);
+    run.decode(block, this.#metadata?.baseSequence ?? 1);
     // After the first block, only the index block starts with an empty key.
     if (offset > 0 && run.keyLength(0) === 0) return NO_ENTRIES;
     return Array.from({ length: run.count }, (_, at): Entry | undefined => {
@@ -460,7 +463,7 @@ class TableSearch {
     }).filter((entry) => entry !== undefined);
   }
 
-  #harmless(offset: number, what: string): Found {
+  #createHarmlessGap(offset: number, what: string): ScannedRange {
     const message = `${what}; the data blocks can be located without it`;
     const gap = {
       offset,
@@ -473,7 +476,7 @@ class TableSearch {
     return { entries: NO_ENTRIES, gap };
   }
 
-  #createGap(offset: number, end: number, range: KeyRange): Found {
+  #createGap(offset: number, end: number, range: KeyRange): ScannedRange {
     const bytes = end - offset;
     const message = `${bytes} bytes of records fail verification`;
     const gap: Gap = {
@@ -484,14 +487,14 @@ class TableSearch {
       records: [],
       isKnown: false,
       range,
-      ...(this.#facts === undefined ? {} : { newestSequence: this.#facts.maxSequence }),
+      ...(this.#metadata === undefined ? {} : { newestSequence: this.#metadata.maxSequence }),
     };
     return { entries: NO_ENTRIES, gap };
   }
 }
 
 /** Reads the large values that a table's entries point to, which are stored in value files. */
-class PointedValues {
+class ValueFileSalvager {
   readonly #fileSystem: FileSystem;
   readonly #dir: string;
   readonly #opened: File[] = [];
@@ -512,7 +515,7 @@ class PointedValues {
         reader.read(pointer, 0, key.length);
         return reader.bytes.slice(reader.start, reader.start + reader.length);
       } catch (error) {
-        this.#note(key, sequence);
+        this.#recordLoss(key, sequence);
         throw error;
       }
     });
@@ -521,8 +524,8 @@ class PointedValues {
   *gaps(): Generator<Gap> {
     for (const [id, { offset, bytes, records }] of this.#gaps) {
       const message = `${records.length} large values fail verification`;
-      const place = { path: valueFilePath(this.#dir, id), offset, bytes };
-      yield { ...place, message, kind: "damage", records, isKnown: true };
+      const location = { path: getValueFilePath(this.#dir, id), offset, bytes };
+      yield { ...location, message, kind: "damage", records, isKnown: true };
     }
   }
 
@@ -530,7 +533,7 @@ class PointedValues {
     for (const file of this.#opened) file.closeSync();
   }
 
-  #note(key: Uint8Array, sequence: number): void {
+  #recordLoss(key: Uint8Array, sequence: number): void {
     const { fileId, offset, valueLength } = this.#reader.pointer;
     const gap = this.#gaps.get(fileId) ?? { offset, bytes: 0, records: [] };
     this.#gaps.set(fileId, gap);
@@ -540,7 +543,7 @@ class PointedValues {
   }
 
   #open(id: number): File {
-    const file = valueFilePath(this.#dir, id);
+    const file = getValueFilePath(this.#dir, id);
     if (!this.#fileSystem.existsSync(file)) throw corruption(file, 0, "the file is missing");
     const opened = this.#fileSystem.openSync(file, "read");
     this.#opened.push(opened);

@@ -13,12 +13,12 @@
 import { hashKey } from "../storage/record.ts";
 
 const SLOTS_MAX = 2 ** 20;
-const SLOTS_FIRST = 256;
+const SLOTS_INITIAL = 256;
 const GROWTH = 4;
 const FREE = -1;
 
 /** A partition of the keys: those for which `secondHash & mask` equals `value`. */
-interface Part {
+interface Partition {
   readonly mask: number;
   readonly value: number;
 }
@@ -27,23 +27,29 @@ export class LiveKeys {
   readonly #slotsMax: number;
   #slotMask = 0;
   #countMax = 0;
-  #first = new Uint32Array(0);
-  #second = new Uint32Array(0);
+  #firstHashes = new Uint32Array(0);
+  #secondHashes = new Uint32Array(0);
   /** Twice the key's sequence number, plus 1 if it has a value; or FREE. */
   #states = new Float64Array(0);
   #count = 0;
-  #part: Part = { mask: 0, value: 0 };
-  readonly #putOff: Part[] = [];
+  #partition: Partition = { mask: 0, value: 0 };
+  readonly #deferred: Partition[] = [];
   #live = 0;
 
   /** `slotsMax` is a power of two; each slot takes 16 bytes. */
   constructor(slotsMax = SLOTS_MAX) {
     this.#slotsMax = slotsMax;
-    this.#resize(Math.min(SLOTS_FIRST, slotsMax));
+    this.#resize(Math.min(SLOTS_INITIAL, slotsMax));
   }
 
   /** Adds a record of the key `bytes[start..start + length)`. The highest sequence number wins. */
-  note(bytes: Uint8Array, start: number, length: number, sequence: number, isPut: boolean): void {
+  addRecord(
+    bytes: Uint8Array,
+    start: number,
+    length: number,
+    sequence: number,
+    isPut: boolean,
+  ): void {
     const second = secondHash(bytes, start, length);
     if (!this.#covers(second)) return;
     const first = hashKey(bytes, start, length);
@@ -65,7 +71,7 @@ export class LiveKeys {
    * Counts a live key from a source older than all records (a table), unless a record overrides it.
    * Call it once per key, after all records of the pass.
    */
-  noteOlder(bytes: Uint8Array, start: number, length: number): void {
+  addOlderKey(bytes: Uint8Array, start: number, length: number): void {
     const second = secondHash(bytes, start, length);
     if (!this.#covers(second)) return;
     const slot = this.#find(hashKey(bytes, start, length), second);
@@ -73,12 +79,12 @@ export class LiveKeys {
   }
 
   /** Ends a pass. If it returns true, all records must be added again for the next pass. */
-  nextPart(): boolean {
+  nextPass(): boolean {
     for (const state of this.#states) if (state !== FREE && state % 2 === 1) this.#live++;
     this.#states.fill(FREE);
     this.#count = 0;
-    const next = this.#putOff.pop();
-    if (next !== undefined) this.#part = next;
+    const next = this.#deferred.pop();
+    if (next !== undefined) this.#partition = next;
     return next !== undefined;
   }
 
@@ -88,14 +94,14 @@ export class LiveKeys {
   }
 
   #covers(second: number): boolean {
-    return (second & this.#part.mask) === this.#part.value;
+    return (second & this.#partition.mask) === this.#partition.value;
   }
 
   #find(first: number, second: number): number {
     let slot = first & this.#slotMask;
     while (
       this.#states[slot] !== FREE &&
-      (this.#first[slot] !== first || this.#second[slot] !== second)
+      (this.#firstHashes[slot] !== first || this.#secondHashes[slot] !== second)
     ) {
       slot = (slot + 1) & this.#slotMask;
     }
@@ -103,21 +109,21 @@ export class LiveKeys {
   }
 
   #set(slot: number, first: number, second: number, state: number): void {
-    this.#first[slot] = first;
-    this.#second[slot] = second;
+    this.#firstHashes[slot] = first;
+    this.#secondHashes[slot] = second;
     this.#states[slot] = state;
     this.#count++;
   }
 
   /** Moves all entries to a table of this size. */
   #resize(slots: number): void {
-    const first = this.#first;
-    const second = this.#second;
+    const first = this.#firstHashes;
+    const second = this.#secondHashes;
     const states = this.#states;
     this.#slotMask = slots - 1;
     this.#countMax = Math.floor(slots * 0.85);
-    this.#first = new Uint32Array(slots);
-    this.#second = new Uint32Array(slots);
+    this.#firstHashes = new Uint32Array(slots);
+    this.#secondHashes = new Uint32Array(slots);
     this.#states = new Float64Array(slots).fill(FREE);
     this.#count = 0;
     for (let i = 0; i < states.length; i++) {
@@ -128,15 +134,15 @@ export class LiveKeys {
 
   /** Step 2: defers half of the current partition to a later pass. */
   #halve(): void {
-    const { mask, value } = this.#part;
+    const { mask, value } = this.#partition;
     const bit = mask + 1;
-    this.#part = { mask: mask + bit, value };
-    this.#putOff.push({ mask: mask + bit, value: value + bit });
+    this.#partition = { mask: mask + bit, value };
+    this.#deferred.push({ mask: mask + bit, value: value + bit });
     // Start after a free slot, so that no entry is shifted into a slot that was already visited.
     const start = this.#states.indexOf(FREE) + 1;
     for (let i = start; i < start + this.#states.length; ) {
       const slot = i & this.#slotMask;
-      if (this.#states[slot] === FREE || this.#covers(this.#second[slot]!)) i++;
+      if (this.#states[slot] === FREE || this.#covers(this.#secondHashes[slot]!)) i++;
       else this.#remove(slot);
     }
   }
@@ -146,10 +152,10 @@ export class LiveKeys {
     const slotMask = this.#slotMask;
     let free = slot;
     for (let next = (free + 1) & slotMask; this.#states[next] !== FREE; ) {
-      const own = this.#first[next]! & slotMask;
-      if (((next - own) & slotMask) >= ((next - free) & slotMask)) {
-        this.#first[free] = this.#first[next]!;
-        this.#second[free] = this.#second[next]!;
+      const home = this.#firstHashes[next]! & slotMask;
+      if (((next - home) & slotMask) >= ((next - free) & slotMask)) {
+        this.#firstHashes[free] = this.#firstHashes[next]!;
+        this.#secondHashes[free] = this.#secondHashes[next]!;
         this.#states[free] = this.#states[next]!;
         free = next;
       }

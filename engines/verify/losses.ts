@@ -19,7 +19,7 @@ import type { NewestRecord, NewestRecords } from "./newest-records.ts";
 import type { StoreFile } from "./store-files.ts";
 
 /** The limit on the total size of the keys that are listed. Further keys are only counted. */
-const NAMED_BYTES_MAX = 32 * 1024 * 1024;
+const LISTED_KEY_BYTES_MAX = 32 * 1024 * 1024;
 
 /** A count of keys, and as many of the keys themselves as fit within the size limit. */
 export interface KeyList {
@@ -50,40 +50,40 @@ export interface Suspects {
   readonly atMost: number;
 }
 
-export interface PlacedGap {
+export interface LocatedGap {
   readonly file: StoreFile;
   readonly gap: Gap;
   /** Among files of the same rank, records below this sequence number are older than the gap. */
   readonly before: number;
 }
 
-class KeyNames implements KeyList {
-  readonly #room: { bytes: number };
+class BoundedKeyList implements KeyList {
+  readonly #budget: { bytes: number };
   readonly keys: Uint8Array[] = [];
   count = 0;
 
-  constructor(room: { bytes: number }) {
-    this.#room = room;
+  constructor(budget: { bytes: number }) {
+    this.#budget = budget;
   }
 
   add(key: Uint8Array): void {
     this.count++;
-    if (this.#room.bytes < key.length) return;
-    this.#room.bytes -= key.length;
+    if (this.#budget.bytes < key.length) return;
+    this.#budget.bytes -= key.length;
     this.keys.push(key);
   }
 }
 
 export class Losses {
   readonly #newest: NewestRecords;
-  readonly #room = { bytes: NAMED_BYTES_MAX };
-  readonly #ranged = new Map<StoreFile, PlacedGap[]>();
-  #newestUnknown: PlacedGap | undefined;
+  readonly #budget = { bytes: LISTED_KEY_BYTES_MAX };
+  readonly #gapsWithRange = new Map<StoreFile, LocatedGap[]>();
+  #newestUnknownGap: LocatedGap | undefined;
   /** An upper bound on the total number of records in the gaps with unidentified keys. */
-  #unknownMax = 0;
+  #unknownRecordsMax = 0;
   readonly list: Loss[] = [];
   /** Gaps that caused no data loss. */
-  readonly harmless: PlacedGap[] = [];
+  readonly harmless: LocatedGap[] = [];
 
   /** `newest` must already contain the records of all files. */
   constructor(newest: NewestRecords) {
@@ -91,29 +91,29 @@ export class Losses {
   }
 
   /** Records damage to a file, such as the manifest, that leaves the extent of the loss unknown. */
-  addNameless(file: string, message: string): void {
+  addUnidentified(file: string, message: string): void {
     const lost = { count: 0, keys: [] };
     this.list.push({ file, offset: 0, bytes: 0, message, lost, hasNameless: true });
   }
 
   /** Step 1: classifies the known keys of a gap as lost or possibly stale. */
-  add(placed: PlacedGap): void {
-    const { file, gap } = placed;
-    const lost = new KeyNames(this.#room);
-    let isOutdated = false;
-    for (const { key, sequence, isDelete } of newestOf(gap.records)) {
+  add(located: LocatedGap): void {
+    const { file, gap } = located;
+    const lost = new BoundedKeyList(this.#budget);
+    let isStale = false;
+    for (const { key, sequence, isDelete } of keepNewestPerKey(gap.records)) {
       const known = this.#newest.find(key);
-      if (known !== undefined && !isOlder(known, placed, sequence)) continue;
+      if (known !== undefined && !isOlder(known, located, sequence)) continue;
       if (known === undefined || known.isDelete) {
         if (!isDelete || sequence === undefined) lost.add(key);
         continue;
       }
-      this.#newest.doubt(key);
-      isOutdated = true;
+      this.#newest.markMaybeStale(key);
+      isStale = true;
     }
-    const isHarmless = gap.kind === "harmless" || (gap.isKnown && lost.count === 0 && !isOutdated);
+    const isHarmless = gap.kind === "harmless" || (gap.isKnown && lost.count === 0 && !isStale);
     if (isHarmless) {
-      this.harmless.push(placed);
+      this.harmless.push(located);
       return;
     }
     const { path = file.path, offset, bytes, message, range } = gap;
@@ -123,53 +123,53 @@ export class Losses {
     this.list.push({ file: path, offset, bytes, message, lost, hasNameless, ...bounds });
     if (gap.isKnown) return;
     if (from !== undefined || to !== undefined) {
-      this.#ranged.set(file, [...(this.#ranged.get(file) ?? []), placed]);
+      this.#gapsWithRange.set(file, [...(this.#gapsWithRange.get(file) ?? []), located]);
       return;
     }
-    this.#unknownMax += gap.recordsMax ?? Number.POSITIVE_INFINITY;
-    if (this.#newestUnknown === undefined || isNewer(placed, this.#newestUnknown)) {
-      this.#newestUnknown = placed;
+    this.#unknownRecordsMax += gap.recordsMax ?? Number.POSITIVE_INFINITY;
+    if (this.#newestUnknownGap === undefined || isNewer(located, this.#newestUnknownGap)) {
+      this.#newestUnknownGap = located;
     }
   }
 
   /** Step 2: marks a key as possibly stale if a newer table gap may have contained it. */
-  judge(id: number): void {
-    if (this.#ranged.size === 0) return;
-    const record = this.#newest.recordOf(id);
-    if (record.isDelete || record.isDoubtful) return;
-    const key = this.#newest.keyOf(id);
-    for (const gaps of this.#ranged.values()) {
-      const placed = gapAt(gaps, key);
-      if (placed === undefined || !isOlder(record, placed)) continue;
-      if (placed.gap.range!.mayHold(key)) this.#newest.doubt(key);
+  checkKey(id: number): void {
+    if (this.#gapsWithRange.size === 0) return;
+    const record = this.#newest.getRecord(id);
+    if (record.isDelete || record.mayBeStale) return;
+    const key = this.#newest.getKey(id);
+    for (const gaps of this.#gapsWithRange.values()) {
+      const located = findGap(gaps, key);
+      if (located === undefined || !isOlder(record, located)) continue;
+      if (located.gap.range!.mayHold(key)) this.#newest.markMaybeStale(key);
     }
   }
 
   /** Step 3: returns whether a value may be stale only because of a gap with unidentified keys. */
   isSuspect(record: NewestRecord): boolean {
-    const unknown = this.#newestUnknown;
-    return unknown !== undefined && !record.isDoubtful && isOlder(record, unknown);
+    const unknown = this.#newestUnknownGap;
+    return unknown !== undefined && !record.mayBeStale && isOlder(record, unknown);
   }
 
   /** Returns the values that may be stale. Call it after `checkKey` has run for all keys. */
-  outdated(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
-    const older = new KeyNames(this.#room);
+  listStale(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
+    const older = new BoundedKeyList(this.#budget);
     let count = 0;
     for (const id of this.#newest.ids()) {
-      const record = this.#newest.recordOf(id);
+      const record = this.#newest.getRecord(id);
       if (record.isDelete) continue;
-      if (record.isDoubtful) older.add(this.#newest.keyOf(id));
+      if (record.mayBeStale) older.add(this.#newest.getKey(id));
       else if (this.isSuspect(record)) count++;
     }
     if (count === 0) return { older, suspects: undefined };
-    const { file, gap } = this.#newestUnknown!;
-    const atMost = Math.ceil(Math.min(count, this.#unknownMax));
+    const { file, gap } = this.#newestUnknownGap!;
+    const atMost = Math.ceil(Math.min(count, this.#unknownRecordsMax));
     return { older, suspects: { file: file.path, offset: gap.offset, count, atMost } };
   }
 }
 
 /** Keeps one record per key: the one with the highest sequence number, or else the last one. */
-function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
+function keepNewestPerKey(records: readonly LostRecord[]): Iterable<LostRecord> {
   const found = new Map<string, LostRecord>();
   for (const record of records) {
     const name = Buffer.from(record.key).toString("latin1");
@@ -180,18 +180,18 @@ function newestOf(records: readonly LostRecord[]): Iterable<LostRecord> {
 }
 
 /** Returns whether the record is older than the gap, or than `sequence` in it if that is given. */
-function isOlder(record: NewestRecord, { file, before }: PlacedGap, sequence = before): boolean {
+function isOlder(record: NewestRecord, { file, before }: LocatedGap, sequence = before): boolean {
   if (record.rank !== file.rank) return record.rank > file.rank;
   return record.sequence < sequence;
 }
 
-function isNewer(left: PlacedGap, right: PlacedGap): boolean {
+function isNewer(left: LocatedGap, right: LocatedGap): boolean {
   if (left.file.rank !== right.file.rank) return left.file.rank < right.file.rank;
   return left.before > right.before;
 }
 
 /** Returns the gap whose range contains the key. The gaps of a table are in key order. */
-function gapAt(gaps: readonly PlacedGap[], key: Uint8Array): PlacedGap | undefined {
+function findGap(gaps: readonly LocatedGap[], key: Uint8Array): LocatedGap | undefined {
   let low = 0;
   let high = gaps.length;
   while (low < high) {

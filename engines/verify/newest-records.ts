@@ -10,8 +10,8 @@ import assert from "node:assert";
 import { KeyIndex } from "../storage/key-index.ts";
 import type { Entry } from "./found-records.ts";
 
-const WORD = 0x1_0000_0000;
-const DOUBT = 0x8000_0000;
+const TWO_POW_32 = 0x1_0000_0000;
+const STALE_FLAG = 0x8000_0000;
 const RANK_MAX = 2 ** 22 - 2;
 
 const State = { value: 1, delete: 2, taken: 3 } as const;
@@ -21,27 +21,27 @@ export interface NewestRecord {
   readonly sequence: number;
   readonly isDelete: boolean;
   /** Whether a newer record may have been lost. */
-  readonly isDoubtful: boolean;
+  readonly mayBeStale: boolean;
 }
 
 export class NewestRecords {
   readonly #index = new KeyIndex();
 
   /** Adds a record. The lower rank is newer; within a rank, the higher sequence number is. */
-  note({ key, value, sequence }: Entry, rank: number, isDoubtful: boolean): void {
+  add({ key, value, sequence }: Entry, rank: number, mayBeStale: boolean): void {
     assert(rank <= RANK_MAX, "the rank of a file fits in 22 bits");
     const { entries } = this.#index;
     const id = this.#index.insert(key);
     if (entries.a(id) !== 0) {
-      const known = this.recordOf(id);
+      const known = this.getRecord(id);
       const isSame = known.rank === rank && known.sequence === sequence;
       // A duplicate of a record only replaces it if that clears the stale flag.
-      if (isSame && (isDoubtful || !known.isDoubtful)) return;
+      if (isSame && (mayBeStale || !known.mayBeStale)) return;
       if (known.rank < rank || (known.rank === rank && known.sequence > sequence)) return;
     }
     const state = value === undefined ? State.delete : State.value;
-    const high = Math.floor(sequence / WORD) + (isDoubtful ? DOUBT : 0);
-    entries.set(id, rank * 4 + state, sequence % WORD, high);
+    const high = Math.floor(sequence / TWO_POW_32) + (mayBeStale ? STALE_FLAG : 0);
+    entries.set(id, rank * 4 + state, sequence % TWO_POW_32, high);
   }
 
   /**
@@ -54,14 +54,14 @@ export class NewestRecords {
     const id = this.#index.find(key);
     const [low, high] = [entries.b(id), entries.c(id)];
     if (entries.a(id) !== rank * 4 + State.value) return false;
-    if (low + (high % DOUBT) * WORD !== sequence) return false;
+    if (low + (high % STALE_FLAG) * TWO_POW_32 !== sequence) return false;
     entries.set(id, rank * 4 + State.taken, low, high);
     return true;
   }
 
   find(key: Uint8Array): NewestRecord | undefined {
     const id = this.#index.find(key);
-    return id === 0 ? undefined : this.recordOf(id);
+    return id === 0 ? undefined : this.getRecord(id);
   }
 
   ids(): Iterable<number> {
@@ -69,26 +69,26 @@ export class NewestRecords {
   }
 
   /** A view of the key, which never changes. */
-  keyOf(id: number): Uint8Array {
+  getKey(id: number): Uint8Array {
     return this.#index.entries.keyView(id);
   }
 
-  recordOf(id: number): NewestRecord {
+  getRecord(id: number): NewestRecord {
     const { entries } = this.#index;
     const [a, high] = [entries.a(id), entries.c(id)];
     return {
       rank: Math.floor(a / 4),
-      sequence: entries.b(id) + (high % DOUBT) * WORD,
+      sequence: entries.b(id) + (high % STALE_FLAG) * TWO_POW_32,
       isDelete: a % 4 === State.delete,
-      isDoubtful: high >= DOUBT,
+      mayBeStale: high >= STALE_FLAG,
     };
   }
 
   /** Records that a newer record of the key may have been lost. */
-  doubt(key: Uint8Array): void {
+  markMaybeStale(key: Uint8Array): void {
     const { entries } = this.#index;
     const id = this.#index.find(key);
     const high = entries.c(id);
-    if (high < DOUBT) entries.set(id, entries.a(id), entries.b(id), high + DOUBT);
+    if (high < STALE_FLAG) entries.set(id, entries.a(id), entries.b(id), high + STALE_FLAG);
   }
 }

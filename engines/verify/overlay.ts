@@ -60,7 +60,7 @@ export class OverlayFileSystem implements FileSystem {
   }
 
   /** Returns the differences from the base, sorted by path. */
-  changes(): OverlayChange[] {
+  listChanges(): OverlayChange[] {
     const changes: OverlayChange[] = [];
     for (const [file, content] of this.#entries) {
       const existed = this.#base.existsSync(file);
@@ -86,8 +86,8 @@ export class OverlayFileSystem implements FileSystem {
 
   openSync(filePath: string, mode: OpenMode): File {
     const found = this.#findContent(filePath);
-    if (found === undefined && mode === "read") throw systemError("ENOENT", filePath);
-    if (found !== undefined && mode === "create") throw systemError("EEXIST", filePath);
+    if (found === undefined && mode === "read") throw createOverlayError("ENOENT", filePath);
+    if (found !== undefined && mode === "create") throw createOverlayError("EEXIST", filePath);
     const content = found ?? this.#create(filePath);
     return new OverlayFile(filePath, content, this.#onRead);
   }
@@ -114,7 +114,7 @@ export class OverlayFileSystem implements FileSystem {
 
   renameSync(from: string, to: string): void {
     const content = this.#findContent(from);
-    if (content === undefined) throw systemError("ENOENT", from);
+    if (content === undefined) throw createOverlayError("ENOENT", from);
     this.#entries.set(path.resolve(from), undefined);
     this.#entries.set(path.resolve(to), content);
   }
@@ -188,21 +188,21 @@ class OverlayFile implements File {
 
   readSync(buffer: Uint8Array, offset: number, length: number, position: number): number {
     const { pages, sizeBytes } = this.#content;
-    const wanted = Math.max(0, Math.min(length, sizeBytes - position));
+    const readBytes = Math.max(0, Math.min(length, sizeBytes - position));
     if (pages.size === 0) {
-      this.#readBase(buffer, offset, wanted, position);
-      return wanted;
+      this.#readBase(buffer, offset, readBytes, position);
+      return readBytes;
     }
-    for (let done = 0; done < wanted; ) {
+    for (let done = 0; done < readBytes; ) {
       const at = position + done;
       const page = pages.get(Math.floor(at / PAGE_BYTES));
       const inPage = at % PAGE_BYTES;
-      const count = Math.min(wanted - done, PAGE_BYTES - inPage);
+      const count = Math.min(readBytes - done, PAGE_BYTES - inPage);
       if (page === undefined) this.#readBase(buffer, offset + done, count, at);
       else buffer.set(page.subarray(inPage, inPage + count), offset + done);
       done += count;
     }
-    return wanted;
+    return readBytes;
   }
 
   async read(buffer: Uint8Array, offset: number, length: number, position: number) {
@@ -260,13 +260,13 @@ class OverlayFile implements File {
   /** Reads the valid part of the base, and zeros elsewhere (I2). */
   #readBase(buffer: Uint8Array, offset: number, length: number, position: number): void {
     const { base, baseBytes } = this.#content;
-    const there = Math.max(0, Math.min(length, baseBytes - position));
-    if (base !== undefined && there > 0) {
-      const count = base.readSync(buffer, offset, there, position);
-      if (count < there) throw systemError("EIO", base.path);
-      this.#onRead(base.path, position, there);
+    const availableBytes = Math.max(0, Math.min(length, baseBytes - position));
+    if (base !== undefined && availableBytes > 0) {
+      const count = base.readSync(buffer, offset, availableBytes, position);
+      if (count < availableBytes) throw createOverlayError("EIO", base.path);
+      this.#onRead(base.path, position, availableBytes);
     }
-    buffer.fill(0, offset + there, offset + length);
+    buffer.fill(0, offset + availableBytes, offset + length);
   }
 }
 
@@ -277,7 +277,7 @@ const SYSTEM_MESSAGES = {
 } as const;
 
 /** Creates an error in the style of Node's system errors. */
-function systemError(code: keyof typeof SYSTEM_MESSAGES, file: string): Error {
+function createOverlayError(code: keyof typeof SYSTEM_MESSAGES, file: string): Error {
   const message = `${code}: ${SYSTEM_MESSAGES[code]}, '${file}'`;
   return Object.assign(new Error(message), { code, path: file });
 }

@@ -17,18 +17,18 @@ import { EngineError, ioError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { loadEngine } from "../registry.ts";
 import { type FileSystem, LOCK_NAME } from "../storage/filesystem.ts";
-import { claimFolder, type FolderIdentity, MARK_NAME } from "../storage/folder.ts";
+import { claimFolder, type FolderIdentity, MARKER_NAME } from "../storage/folder.ts";
 import { compareKeys } from "../storage/keys.ts";
-import { nodeFileSystem, turn } from "../storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../storage/machine.ts";
 import { MANIFEST_NAME } from "../storage/manifest.ts";
 import { STORE_FORMATS } from "./check-store.ts";
-import { type Found, foundRecords, type Gap, type KeyRange } from "./found-records.ts";
-import { type KeyList, type Loss, Losses, type PlacedGap, type Suspects } from "./losses.ts";
+import { type Gap, type KeyRange, type ScannedRange, scanDamagedFile } from "./found-records.ts";
+import { type KeyList, type LocatedGap, type Loss, Losses, type Suspects } from "./losses.ts";
 import { NewestRecords } from "./newest-records.ts";
 import { OverlayFileSystem } from "./overlay.ts";
-import { patientFileSystem } from "./patient-files.ts";
-import { type StoreFile, storeFiles } from "./store-files.ts";
-import { type FolderNote, readMark, storeFormat } from "./verify-folder.ts";
+import { listStoreFiles, type StoreFile } from "./store-files.ts";
+import { createTolerantFileSystem } from "./tolerant-files.ts";
+import { type FolderNote, getStoreFormat, readMarker } from "./verify-folder.ts";
 
 export interface RepairNote extends FolderNote {
   /** The keys in a write that a crash interrupted. */
@@ -62,8 +62,8 @@ interface RepairOptions {
 }
 
 /** Yield to the event loop after this many groups of records, or this many keys. */
-const PAUSE_GROUPS = 16;
-const PAUSE_KEYS = 50_000;
+const YIELD_GROUPS = 16;
+const YIELD_KEYS = 50_000;
 /** The new store is only written, so it needs little memory. */
 const CACHE_BYTES = 4 * 1024 * 1024;
 const SETTINGS: Readonly<Record<string, Record<string, number>>> = {
@@ -77,21 +77,24 @@ const SETTINGS: Readonly<Record<string, Record<string, number>>> = {
 export async function repairStore(options: RepairOptions): Promise<RepairedStore> {
   const { dir, fileSystem = nodeFileSystem, onRead = () => {} } = options;
   const lockFile = path.join(dir, LOCK_NAME);
-  const couldLock = fileSystem.existsSync(lockFile);
-  const overlay = new OverlayFileSystem(patientFileSystem(fileSystem), (_file, _at, length) => {
-    onRead(length);
-  });
+  const hadLockFile = fileSystem.existsSync(lockFile);
+  const overlay = new OverlayFileSystem(
+    createTolerantFileSystem(fileSystem),
+    (_file, _at, length) => {
+      onRead(length);
+    },
+  );
   try {
     const { identity, problem } = identify(overlay, dir, options.engine);
-    const isMarked = problem === undefined;
-    const lock = isMarked ? claimFolder(overlay, dir, identity, true) : overlay.lockSync(dir);
+    const hasValidMarker = problem === undefined;
+    const lock = hasValidMarker ? claimFolder(overlay, dir, identity, true) : overlay.lockSync(dir);
     try {
       const repair = new StoreRepair(overlay, options);
       if (problem !== undefined) {
-        repair.notes.push({ file: path.join(dir, MARK_NAME), message: problem });
+        repair.notes.push({ file: path.join(dir, MARKER_NAME), message: problem });
       }
       const repaired = await repair.run(identity.engine);
-      if (couldLock || !fileSystem.existsSync(lockFile)) return repaired;
+      if (hadLockFile || !fileSystem.existsSync(lockFile)) return repaired;
       throw new EngineError(
         "ENGINE_LOCKED",
         `${dir} was opened while it was being read; close the store and retry`,
@@ -111,7 +114,7 @@ class StoreRepair {
   readonly #files: FileSystem;
   readonly #options: RepairOptions;
   readonly #newest = new NewestRecords();
-  readonly #gaps: PlacedGap[] = [];
+  readonly #gaps: LocatedGap[] = [];
   readonly #losses = new Losses(this.#newest);
   readonly notes: RepairNote[] = [];
   #recordsFound = 0;
@@ -123,24 +126,24 @@ class StoreRepair {
   }
 
   async run(engine: string): Promise<RepairedStore> {
-    const found = storeFiles(this.#files, this.#options.dir);
+    const found = listStoreFiles(this.#files, this.#options.dir);
     const { valueFiles, manifest } = found;
     this.#isManifestKnown = manifest.isKnown;
-    if (manifest.problem !== undefined) this.#noteManifest(manifest.problem);
+    if (manifest.problem !== undefined) this.#reportManifestDamage(manifest.problem);
     await this.#readAll(engine, found.files);
     const hasLostPointers = valueFiles.length > 0 && this.#gaps.some(({ gap }) => gap.range);
-    if (hasLostPointers) for (const file of valueFiles) await this.#readLost(file);
+    if (hasLostPointers) for (const file of valueFiles) await this.#readOrphanedValues(file);
     const files = hasLostPointers ? [...found.files, ...valueFiles] : found.files;
-    await this.#judge();
-    const { older, suspects } = this.#losses.outdated();
+    await this.#evaluateLosses();
+    const { older, suspects } = this.#losses.listStale();
     const losses = this.#losses.list;
     const recordsFound = this.#recordsFound;
-    const isLost = recordsFound === 0 && losses.length > 0;
-    const recordsSaved = isLost ? 0 : await this.#write(engine, files);
+    const isTotalLoss = recordsFound === 0 && losses.length > 0;
+    const recordsSaved = isTotalLoss ? 0 : await this.#write(engine, files);
     return { engine, recordsFound, recordsSaved, losses, older, suspects, notes: this.notes };
   }
 
-  #noteManifest(problem: string): void {
+  #reportManifestDamage(problem: string): void {
     const file = path.join(this.#options.dir, MANIFEST_NAME);
     if (this.#isManifestKnown) {
       const message = `${problem}: one byte was changed, and was corrected using the checksum`;
@@ -148,12 +151,12 @@ class StoreRepair {
       return;
     }
     const unknown = "cannot determine whether any files are missing or truncated";
-    this.#losses.addNameless(file, `${problem}: ${unknown}`);
+    this.#losses.addUnidentified(file, `${problem}: ${unknown}`);
   }
 
   /** Step 2: reads all files, and collects their newest records and their gaps. */
   async #readAll(engine: string, files: readonly StoreFile[]): Promise<void> {
-    let newerLog = Number.POSITIVE_INFINITY;
+    let newerLogSequence = Number.POSITIVE_INFINITY;
     for (const file of files) {
       const isLog = file.name.endsWith(".log");
       const isOrdered = isLog && (engine !== "hashlog" || file.isLast);
@@ -162,33 +165,37 @@ class StoreRepair {
        */
       const waiting: Gap[] = [];
       let first: number | undefined;
-      const place = (sequence: number): void => {
+      const locateWaitingGaps = (sequence: number): void => {
         const before = isOrdered ? sequence : Number.POSITIVE_INFINITY;
         for (const gap of waiting.splice(0)) {
-          this.#gaps.push({ file, gap, before: isLog ? before : this.#boundOf(file, gap) });
+          this.#gaps.push({
+            file,
+            gap,
+            before: isLog ? before : this.#computeSequenceBound(file, gap),
+          });
         }
       };
       await this.#forEach(file, ({ entries, gap }) => {
         if (entries.length > 0) {
           first ??= entries[0]!.sequence;
-          place(entries[0]!.sequence);
+          locateWaitingGaps(entries[0]!.sequence);
         }
-        for (const entry of entries) this.#newest.note(entry, file.rank, !this.#isManifestKnown);
+        for (const entry of entries) this.#newest.add(entry, file.rank, !this.#isManifestKnown);
         this.#recordsFound += entries.length;
         if (gap !== undefined) waiting.push(gap);
       });
-      place(newerLog);
-      if (isLog) newerLog = first ?? newerLog;
+      locateWaitingGaps(newerLogSequence);
+      if (isLog) newerLogSequence = first ?? newerLogSequence;
     }
   }
 
   /** Recovers values whose pointers may have been in a gap. They may be stale or deleted. */
-  async #readLost(file: StoreFile): Promise<void> {
+  async #readOrphanedValues(file: StoreFile): Promise<void> {
     const ranges = this.#gaps.flatMap(({ gap }) => gap.range ?? []);
     await this.#forEach(file, ({ entries }) => {
       for (const entry of entries) {
         if (!ranges.some((range) => isInRange(range, entry.key))) continue;
-        this.#newest.note(entry, file.rank, true);
+        this.#newest.add(entry, file.rank, true);
         this.#recordsFound++;
       }
     });
@@ -197,16 +204,16 @@ class StoreRepair {
   /**
    * Returns `before` for a gap in a table, or in a snapshot file, whose keys are in no other one.
    */
-  #boundOf({ name }: StoreFile, { newestSequence }: Gap): number {
+  #computeSequenceBound({ name }: StoreFile, { newestSequence }: Gap): number {
     if (this.#isManifestKnown || name.endsWith(".snap")) return 0;
     return newestSequence === undefined ? Number.POSITIVE_INFINITY : newestSequence + 1;
   }
 
   /** Step 3: evaluates the losses that the gaps cause. */
-  async #judge(): Promise<void> {
-    for (const placed of this.#gaps) {
-      const { file, gap } = placed;
-      if (gap.kind !== "torn") this.#losses.add(placed);
+  async #evaluateLosses(): Promise<void> {
+    for (const located of this.#gaps) {
+      const { file, gap } = located;
+      if (gap.kind !== "torn") this.#losses.add(located);
       else {
         const keys = gap.records.map(({ key }) => key);
         const { offset, bytes } = gap;
@@ -220,8 +227,8 @@ class StoreRepair {
     }
     let count = 0;
     for (const id of this.#newest.ids()) {
-      this.#losses.judge(id);
-      if (++count % PAUSE_KEYS === 0) await this.#pause();
+      this.#losses.checkKey(id);
+      if (++count % YIELD_KEYS === 0) await this.#yieldAndCheckAbort();
     }
   }
 
@@ -256,7 +263,7 @@ class StoreRepair {
     await this.#forEach(file, async ({ entries }) => {
       for (const entry of entries) {
         if (!this.#newest.take(entry, file.rank)) continue;
-        if (this.#options.omitsOlder === true && this.#mayBeOlder(entry.key)) continue;
+        if (this.#options.omitsOlder === true && this.#mayBeStale(entry.key)) continue;
         const written = store.put(entry.key, entry.value!);
         if (written !== undefined) await written;
         saved++;
@@ -265,22 +272,25 @@ class StoreRepair {
     return saved;
   }
 
-  #mayBeOlder(key: Uint8Array): boolean {
+  #mayBeStale(key: Uint8Array): boolean {
     const record = this.#newest.find(key)!;
-    return record.isDoubtful || this.#losses.isSuspect(record);
+    return record.mayBeStale || this.#losses.isSuspect(record);
   }
 
-  async #forEach(file: StoreFile, visit: (found: Found) => void | Promise<void>): Promise<void> {
+  async #forEach(
+    file: StoreFile,
+    visit: (found: ScannedRange) => void | Promise<void>,
+  ): Promise<void> {
     let count = 0;
-    for (const found of foundRecords(this.#files, file)) {
+    for (const found of scanDamagedFile(this.#files, file)) {
       const visited = visit(found);
       if (visited !== undefined) await visited;
-      if (++count % PAUSE_GROUPS === 0) await this.#pause();
+      if (++count % YIELD_GROUPS === 0) await this.#yieldAndCheckAbort();
     }
   }
 
-  async #pause(): Promise<void> {
-    await turn();
+  async #yieldAndCheckAbort(): Promise<void> {
+    await yieldToEventLoop();
     this.#options.signal?.throwIfAborted();
   }
 }
@@ -290,41 +300,49 @@ function isInRange({ from, to, mayHold }: KeyRange, key: Uint8Array): boolean {
   return (to === undefined || compareKeys(key, to) <= 0) && mayHold(key);
 }
 
-interface Identified {
+interface IdentifiedEngine {
   readonly identity: FolderIdentity;
   /** Describes the damage to the marker file, if any. */
   readonly problem?: string;
 }
 
 /** Step 1: identifies the engine. Throws like `verifyFolder` for a folder that is not ours. */
-function identify(fileSystem: FileSystem, dir: string, given: string | undefined): Identified {
-  const { file, identity: marked } = readMark(fileSystem, dir);
+function identify(
+  fileSystem: FileSystem,
+  dir: string,
+  requested: string | undefined,
+): IdentifiedEngine {
+  const { file, identity: markerIdentity } = readMarker(fileSystem, dir);
   const names = fileSystem.listSync(dir);
-  const told = marked?.engine ?? engineOfFiles(names);
-  if (given !== undefined && told !== undefined && given !== told) {
-    const what = `${dir} holds data of engine ${told}, not of ${given}`;
-    throw new EngineError("ENGINE_OPTION", `${what}: omit --engine`);
+  const detected = markerIdentity?.engine ?? detectEngineFromFiles(names);
+  if (requested !== undefined && detected !== undefined && requested !== detected) {
+    const problemText = `${dir} holds data of engine ${detected}, not of ${requested}`;
+    throw new EngineError("ENGINE_OPTION", `${problemText}: omit --engine`);
   }
-  if (marked !== undefined) return { identity: storeFormat(dir, marked.engine).identity };
-  const isThere = fileSystem.existsSync(file);
-  const mark = isThere ? fileSystem.readFileSync(file) : new Uint8Array();
-  const name = told ?? given ?? engineOfMark(mark);
+  if (markerIdentity !== undefined)
+    return { identity: getStoreFormat(dir, markerIdentity.engine).identity };
+  const exists = fileSystem.existsSync(file);
+  const marker = exists ? fileSystem.readFileSync(file) : new Uint8Array();
+  const name = detected ?? requested ?? detectEngineFromMarker(marker);
   const format = STORE_FORMATS.find(({ identity }) => identity.engine === name);
   if (format === undefined) {
-    const ours = STORE_FORMATS.map(({ identity }) => identity.engine).join(", ");
-    const what =
+    const engineList = STORE_FORMATS.map(({ identity }) => identity.engine).join(", ");
+    const problemText =
       `the marker file of ${dir} cannot be read, and the other ` +
       "files do not identify the engine";
-    throw new EngineError("ENGINE_OPTION", `${what}; use --engine with one of: ${ours}`);
+    throw new EngineError(
+      "ENGINE_OPTION",
+      `${problemText}; use --engine with one of: ${engineList}`,
+    );
   }
-  const state = isThere ? "fails verification" : "is missing";
+  const state = exists ? "fails verification" : "is missing";
   return {
     identity: format.identity,
     problem: `the marker file ${state}; treating the files as data of engine ${name}`,
   };
 }
 
-function engineOfFiles(names: readonly string[]): string | undefined {
+function detectEngineFromFiles(names: readonly string[]): string | undefined {
   const has = (ending: string): boolean => names.some((name) => name.endsWith(ending));
   if (has(".sst")) return "lsm";
   if (has(".snap")) return "memory";
@@ -332,8 +350,8 @@ function engineOfFiles(names: readonly string[]): string | undefined {
 }
 
 /** Returns the only engine whose marker line differs from this one in at most one byte, if any. */
-function engineOfMark(mark: Uint8Array): string | undefined {
-  const text = new TextDecoder("latin1").decode(mark);
+function detectEngineFromMarker(marker: Uint8Array): string | undefined {
+  const text = new TextDecoder("latin1").decode(marker);
   const found = STORE_FORMATS.filter(({ identity: { engine, format, formatMax = format } }) => {
     return Array.from({ length: formatMax - format + 1 }, (_, i) => format + i).some((number) => {
       const line = `ringbench-engine ${engine} ${number}\n`;

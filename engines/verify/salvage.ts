@@ -11,9 +11,9 @@
 // Limitation: engines with other file formats are not supported.
 
 import type { FileSystem } from "../storage/filesystem.ts";
-import { foundRecords } from "./found-records.ts";
+import { scanDamagedFile } from "./found-records.ts";
 import { NewestRecords } from "./newest-records.ts";
-import { storeFiles } from "./store-files.ts";
+import { listStoreFiles } from "./store-files.ts";
 
 export interface SalvagedRecord {
   readonly key: Uint8Array;
@@ -29,15 +29,15 @@ export function* salvageRecords(
   dir: string,
 ): Generator<SalvagedRecord | undefined> {
   const newest = new NewestRecords();
-  const { files } = storeFiles(fileSystem, dir);
+  const { files } = listStoreFiles(fileSystem, dir);
   for (const file of files) {
-    for (const { entries } of foundRecords(fileSystem, file)) {
+    for (const { entries } of scanDamagedFile(fileSystem, file)) {
       yield undefined;
-      for (const entry of entries) newest.note(entry, file.rank, false);
+      for (const entry of entries) newest.add(entry, file.rank, false);
     }
   }
   for (const file of files) {
-    for (const { entries } of foundRecords(fileSystem, file)) {
+    for (const { entries } of scanDamagedFile(fileSystem, file)) {
       yield undefined;
       for (const entry of entries) {
         const { key, value } = entry;

@@ -10,15 +10,15 @@
 
 import path from "node:path";
 import { EngineError } from "../errors.ts";
-import { readFacts } from "../lsm/table-file.ts";
+import { readTableMetadata } from "../lsm/table-file.ts";
 import type { FileSystem } from "../storage/filesystem.ts";
 import { MANIFEST_NAME, type ManifestEntry, readManifest } from "../storage/manifest.ts";
-import { correctedEntries, readableEntries, textOf } from "./damaged-manifest.ts";
+import { correctManifestEntries, decodeLatin1, parseReadableEntries } from "./damaged-manifest.ts";
 
 const DATA_FILE = /^(\d{6,10})\.(log|snap|sst|val)$/;
 /** The rank of a table without sequence numbers: higher (older) than that of any other table. */
-const UNDATED_RANK = 2 ** 21;
-const VALUES_RANK = UNDATED_RANK + 1;
+const UNSEQUENCED_RANK = 2 ** 21;
+const VALUES_RANK = UNSEQUENCED_RANK + 1;
 
 export interface StoreFile {
   readonly name: string;
@@ -52,11 +52,11 @@ export function isDataFile(name: string): boolean {
 }
 
 /** Throws file system errors, but never throws for damage. */
-export function storeFiles(fileSystem: FileSystem, dir: string): StoreFiles {
-  const { entries, manifest } = knownEntries(fileSystem, dir);
-  if (manifest.isKnown) return { ...placed(dir, entries, () => false), manifest };
-  const isUndated = (name: string): boolean => !hasSequences(fileSystem, dir, name);
-  const { files, valueFiles } = placed(dir, entries, isUndated);
+export function listStoreFiles(fileSystem: FileSystem, dir: string): StoreFiles {
+  const { entries, manifest } = recoverManifestEntries(fileSystem, dir);
+  if (manifest.isKnown) return { ...rankFiles(dir, entries, () => false), manifest };
+  const isUnsequenced = (name: string): boolean => !hasSequences(fileSystem, dir, name);
+  const { files, valueFiles } = rankFiles(dir, entries, isUnsequenced);
   // It is unknown whether the store was closed cleanly, so no tail is assumed to be torn.
   return { files: files.map((file) => ({ ...file, isLast: false })), valueFiles, manifest };
 }
@@ -68,22 +68,22 @@ export interface KnownEntries {
 }
 
 /** Returns the manifest's entries (case 1 above), or reconstructs them from the folder (case 2). */
-export function knownEntries(fileSystem: FileSystem, dir: string): KnownEntries {
+export function recoverManifestEntries(fileSystem: FileSystem, dir: string): KnownEntries {
   const listed = unlessDamaged(() => readManifest(fileSystem, dir));
   if (listed !== undefined) return { entries: listed, manifest: { isKnown: true } };
   const file = path.join(dir, MANIFEST_NAME);
-  const isThere = fileSystem.existsSync(file);
-  const manifest = isThere ? fileSystem.readFileSync(file) : new Uint8Array();
-  const problem = isThere ? "the manifest fails verification" : "the manifest is missing";
-  const corrected = correctedEntries(manifest);
+  const exists = fileSystem.existsSync(file);
+  const manifest = exists ? fileSystem.readFileSync(file) : new Uint8Array();
+  const problem = exists ? "the manifest fails verification" : "the manifest is missing";
+  const corrected = correctManifestEntries(manifest);
   if (corrected !== undefined) {
     return { entries: corrected, manifest: { problem, isKnown: true } };
   }
-  const read = readableEntries(textOf(manifest));
+  const read = parseReadableEntries(decodeLatin1(manifest));
   const sizes = new Map(read.map(({ name, sizeBytes }) => [name, sizeBytes]));
-  const there = fileSystem.listSync(dir).filter(isDataFile);
-  const entries = [...new Set([...there, ...sizes.keys()])]
-    .sort(byAge)
+  const presentNames = fileSystem.listSync(dir).filter(isDataFile);
+  const entries = [...new Set([...presentNames, ...sizes.keys()])]
+    .sort(compareByAge)
     .map((name) => ({ name, sizeBytes: sizes.get(name) }));
   return { entries, manifest: { problem, isKnown: false } };
 }
@@ -96,37 +96,37 @@ function hasSequences(fileSystem: FileSystem, dir: string, name: string): boolea
   if (!name.endsWith(".sst") || !fileSystem.existsSync(filePath)) return true;
   const file = fileSystem.openSync(filePath, "read");
   try {
-    return unlessDamaged(() => readFacts(file, idOf(name))) !== undefined;
+    return unlessDamaged(() => readTableMetadata(file, parseFileId(name))) !== undefined;
   } finally {
     file.closeSync();
   }
 }
 
 /** Orders files as a manifest does: logs last, and otherwise oldest first. */
-function byAge(left: string, right: string): number {
+function compareByAge(left: string, right: string): number {
   const isLog = (name: string): number => (name.endsWith(".log") ? 1 : 0);
-  return isLog(left) - isLog(right) || idOf(left) - idOf(right);
+  return isLog(left) - isLog(right) || parseFileId(left) - parseFileId(right);
 }
 
-function placed(
+function rankFiles(
   dir: string,
   entries: readonly ManifestEntry[],
-  isUndated: (name: string) => boolean,
+  isUnsequenced: (name: string) => boolean,
 ): Pick<StoreFiles, "files" | "valueFiles"> {
-  const firstLevel = entries.filter(({ level }) => level === 0).map(({ name }) => name);
-  const rankOf = ({ name, level }: ManifestEntry): number => {
+  const level0Names = entries.filter(({ level }) => level === 0).map(({ name }) => name);
+  const computeRank = ({ name, level }: ManifestEntry): number => {
     if (isValueFile(name)) return VALUES_RANK;
-    if (isUndated(name)) return UNDATED_RANK;
+    if (isUnsequenced(name)) return UNSEQUENCED_RANK;
     if (level === undefined) return 0;
-    return level === 0 ? 1 + firstLevel.indexOf(name) : firstLevel.length + level;
+    return level === 0 ? 1 + level0Names.indexOf(name) : level0Names.length + level;
   };
   const all = entries
     .filter(({ name }) => isDataFile(name))
     .map((entry, i, all) => ({
       name: entry.name,
       path: path.join(dir, entry.name),
-      id: idOf(entry.name),
-      rank: rankOf(entry),
+      id: parseFileId(entry.name),
+      rank: computeRank(entry),
       sizeBytes: entry.sizeBytes,
       isLast: i === all.length - 1 && entry.name.endsWith(".log"),
     }))
@@ -141,7 +141,7 @@ function isValueFile(name: string): boolean {
   return name.endsWith(".val");
 }
 
-function idOf(name: string): number {
+function parseFileId(name: string): number {
   return Number(DATA_FILE.exec(name)![1]);
 }
 

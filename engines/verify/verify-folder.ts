@@ -12,9 +12,9 @@ import type { VerifyProblem } from "../engine.ts";
 import { EngineError, ioError } from "../errors.ts";
 import { completeOptions } from "../options.ts";
 import { engineNames } from "../registry.ts";
-import { dataFiles } from "../storage/file-tree.ts";
+import { listDataFiles } from "../storage/file-tree.ts";
 import { type FileSystem, LOCK_NAME } from "../storage/filesystem.ts";
-import { claimFolder, type FolderIdentity, MARK_NAME, readIdentity } from "../storage/folder.ts";
+import { claimFolder, type FolderIdentity, MARKER_NAME, readIdentity } from "../storage/folder.ts";
 import { LogWindow } from "../storage/log-file.ts";
 import { nodeFileSystem } from "../storage/machine.ts";
 import { MANIFEST_NAME } from "../storage/manifest.ts";
@@ -50,16 +50,22 @@ interface VerifyFolderOptions {
   /** Defaults to the real file system. It is never written. */
   readonly fileSystem?: FileSystem;
   /** Called with the bytes read so far, and the total size; some parts are read repeatedly. */
-  readonly onProgress?: (bytesRead: number, bytesThere: number) => void;
+  readonly onProgress?: (bytesRead: number, totalBytes: number) => void;
 }
 
-const REPAIR = "`ringbench repair DIR --out NEW`";
-const CURE =
-  "restore a checkpoint, load the data again, or salvage " + `the remaining data with ${REPAIR}`;
-const CURE_SIDE_FILE = "remove this file: the engine recreates it at the next clean close";
-const CURE_MARK = `run ${REPAIR} to salvage the data and list any other damage`;
+const REPAIR_COMMAND = "`ringbench repair DIR --out NEW`";
+const ADVICE =
+  "restore a checkpoint, load the data again, or salvage " +
+  `the remaining data with ${REPAIR_COMMAND}`;
+const ADVICE_SIDE_FILE = "remove this file: the engine recreates it at the next clean close";
+const ADVICE_MARKER = `run ${REPAIR_COMMAND} to salvage the data and list any other damage`;
 
-const NOTHING = { filesChecked: 0, recordsChecked: 0, bytesChecked: 0, liveRecords: undefined };
+const EMPTY_COUNTS = {
+  filesChecked: 0,
+  recordsChecked: 0,
+  bytesChecked: 0,
+  liveRecords: undefined,
+};
 
 /**
  * Throws EngineError: ENGINE_NOT_FOUND or ENGINE_WRONG_FOLDER when it is not a data folder, or has
@@ -68,22 +74,22 @@ const NOTHING = { filesChecked: 0, recordsChecked: 0, bytesChecked: 0, liveRecor
  */
 export async function verifyFolder(options: VerifyFolderOptions): Promise<FolderReport> {
   const { dir, fileSystem = nodeFileSystem } = options;
-  const { file, identity } = readMark(fileSystem, dir);
+  const { file, identity } = readMarker(fileSystem, dir);
   if (identity === undefined) {
     const what = fileSystem.existsSync(file) ? "damaged at offset 0" : "missing";
     const message = `${file} is ${what}: cannot determine which engine wrote this folder`;
-    const problems = [{ file, offset: 0, message, cure: CURE_MARK }];
-    return { ...NOTHING, engine: "unknown", format: 0, problems, notes: [] };
+    const problems = [{ file, offset: 0, message, cure: ADVICE_MARKER }];
+    return { ...EMPTY_COUNTS, engine: "unknown", format: 0, problems, notes: [] };
   }
-  const store = storeFormat(dir, identity.engine);
+  const store = getStoreFormat(dir, identity.engine);
   const coverage = new Coverage();
-  const bytesThere = addFiles(coverage, fileSystem, dir);
+  const totalBytes = addFiles(coverage, fileSystem, dir);
   const overlay = new OverlayFileSystem(fileSystem, (...range) => {
-    coverage.note(...range);
-    options.onProgress?.(coverage.bytesRead, bytesThere);
+    coverage.recordRead(...range);
+    options.onProgress?.(coverage.bytesRead, totalBytes);
   });
   const lockFile = path.join(dir, LOCK_NAME);
-  const couldLock = fileSystem.existsSync(lockFile);
+  const hadLockFile = fileSystem.existsSync(lockFile);
   try {
     const lock = claimFolder(overlay, dir, store.identity, true);
     let report: StoreReport;
@@ -92,7 +98,7 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
     } finally {
       lock.release();
     }
-    if (!couldLock && fileSystem.existsSync(lockFile)) {
+    if (!hadLockFile && fileSystem.existsSync(lockFile)) {
       throw new EngineError(
         "ENGINE_LOCKED",
         `${dir} was opened while it was being checked; close the store and retry`,
@@ -100,15 +106,15 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
     }
     const { sideProblems, ...found } = report;
     const problems = [
-      ...found.problems.map((problem) => ({ ...problem, cure: CURE })),
-      ...sideProblems.map((problem) => ({ ...problem, cure: CURE_SIDE_FILE })),
+      ...found.problems.map((problem) => ({ ...problem, cure: ADVICE })),
+      ...sideProblems.map((problem) => ({ ...problem, cure: ADVICE_SIDE_FILE })),
     ];
     // Skip files that are read and then removed on opening: a clean close recreates them.
     const notes = overlay
-      .changes()
+      .listChanges()
       .filter(({ kind, file }) => kind !== "removed" || !coverage.wasRead(file))
-      .flatMap((change) => recoveryNote(fileSystem, change));
-    if (problems.length === 0) notes.push(...unreadNotes(coverage, notes));
+      .flatMap((change) => describeRecoveryChange(fileSystem, change));
+    if (problems.length === 0) notes.push(...describeUnreadFiles(coverage, notes));
     return { ...found, ...identity, problems, notes };
   } catch (error) {
     throw ioError(error, `cannot check ${dir}`, dir);
@@ -118,7 +124,7 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
 }
 
 /** Throws ENGINE_WRONG_FOLDER or ENGINE_UNSUPPORTED for an engine with other file formats. */
-export function storeFormat(dir: string, name: string): StoreFormat {
+export function getStoreFormat(dir: string, name: string): StoreFormat {
   const format = STORE_FORMATS.find(({ identity }) => identity.engine === name);
   if (format !== undefined) return format;
   if (!engineNames().includes(name)) {
@@ -135,7 +141,7 @@ export function storeFormat(dir: string, name: string): StoreFormat {
   );
 }
 
-interface FolderMark {
+interface FolderMarker {
   readonly file: string;
   /** Undefined if the marker file is damaged, or is missing from a folder that looks like ours. */
   readonly identity: FolderIdentity | undefined;
@@ -145,11 +151,11 @@ interface FolderMark {
  * Reads the marker file. Throws ENGINE_NOT_FOUND for a missing or empty folder, and
  * ENGINE_WRONG_FOLDER for a path that is not one of our data folders.
  */
-export function readMark(fileSystem: FileSystem, dir: string): FolderMark {
+export function readMarker(fileSystem: FileSystem, dir: string): FolderMarker {
   if (!fileSystem.existsSync(dir)) {
     throw new EngineError("ENGINE_NOT_FOUND", `the folder ${dir} does not exist`);
   }
-  const file = path.join(dir, MARK_NAME);
+  const file = path.join(dir, MARKER_NAME);
   if (fileSystem.existsSync(file)) {
     return { file, identity: readIdentity(fileSystem.readFileSync(file)) };
   }
@@ -159,29 +165,30 @@ export function readMark(fileSystem: FileSystem, dir: string): FolderMark {
   } catch {
     throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not a folder`);
   }
-  if (!isLikeOurs(names)) throw unmarked(dir, names);
+  if (!looksLikeStoreFolder(names)) throw createNoMarkerError(dir, names);
   return { file, identity: undefined };
 }
 
 /** LevelDB and RocksDB use file names like ours, but also have a CURRENT file. */
-function isLikeOurs(names: readonly string[]): boolean {
+function looksLikeStoreFolder(names: readonly string[]): boolean {
   if (names.includes("CURRENT")) return false;
   return names.some((name) => name === MANIFEST_NAME || isDataFile(name));
 }
 
-function unmarked(dir: string, names: readonly string[]): EngineError {
+function createNoMarkerError(dir: string, names: readonly string[]): EngineError {
   if (names.length === 0) {
     return new EngineError("ENGINE_NOT_FOUND", `${dir} is empty: there is nothing to check`);
   }
   const what =
-    `${dir} is not a ringbench data folder: it contains ` + `${names[0]}, but no ${MARK_NAME} file`;
+    `${dir} is not a ringbench data folder: it contains ` +
+    `${names[0]}, but no ${MARKER_NAME} file`;
   return new EngineError("ENGINE_WRONG_FOLDER", what);
 }
 
 /** Tracks the reads of every data file; returns their total size. */
 function addFiles(coverage: Coverage, fileSystem: FileSystem, dir: string): number {
   let bytes = 0;
-  for (const file of dataFiles(fileSystem, path.resolve(dir))) {
+  for (const file of listDataFiles(fileSystem, path.resolve(dir))) {
     const opened = fileSystem.openSync(file, "read");
     try {
       coverage.add(file, opened.sizeSync());
@@ -193,7 +200,7 @@ function addFiles(coverage: Coverage, fileSystem: FileSystem, dir: string): numb
   return bytes;
 }
 
-function dataEndOf(fileSystem: FileSystem, file: string): number {
+function findDataEnd(fileSystem: FileSystem, file: string): number {
   const opened = fileSystem.openSync(file, "read");
   try {
     return new LogWindow(opened).dataEnd;
@@ -203,7 +210,7 @@ function dataEndOf(fileSystem: FileSystem, file: string): number {
 }
 
 /** Describes a change that opening the folder would make, if it removes something. */
-function recoveryNote(
+function describeRecoveryChange(
   fileSystem: FileSystem,
   { kind, file, sizeBytes, keptBytes }: OverlayChange,
 ): FolderNote[] {
@@ -212,7 +219,7 @@ function recoveryNote(
     return [{ file, message }];
   }
   if (kind !== "changed" || keptBytes === sizeBytes) return [];
-  const tornBytes = dataEndOf(fileSystem, file) - keptBytes;
+  const tornBytes = findDataEnd(fileSystem, file) - keptBytes;
   if (tornBytes <= 0) return [];
   const message =
     `the last ${tornBytes} bytes, from offset ${keptBytes}, are an incomplete record: a ` +
@@ -220,13 +227,13 @@ function recoveryNote(
   return [{ file, message }];
 }
 
-function unreadNotes(coverage: Coverage, notes: readonly FolderNote[]): FolderNote[] {
+function describeUnreadFiles(coverage: Coverage, notes: readonly FolderNote[]): FolderNote[] {
   return coverage
     .unread()
     .filter(({ file }) => !notes.some((note) => path.resolve(note.file) === file))
-    .map(({ file, bytes, isAll }) => ({
+    .map(({ file, bytes, isEntirelyUnread }) => ({
       file,
-      message: isAll
+      message: isEntirelyUnread
         ? "the file is not part of the store, and is never read"
         : `about ${bytes} bytes of the file are unused`,
     }));
@@ -252,7 +259,7 @@ class Coverage {
     this.#files.set(file, { blocks: new Uint8Array(count), unread: count });
   }
 
-  note(file: string, position: number, length: number): void {
+  recordRead(file: string, position: number, length: number): void {
     this.bytesRead += length;
     const found = this.#files.get(file);
     if (found === undefined || length === 0) return;
@@ -276,13 +283,17 @@ class Coverage {
   /**
    * Lists the files with unread blocks, the approximate unread bytes, and whether all are unread.
    */
-  unread(): { readonly file: string; readonly bytes: number; readonly isAll: boolean }[] {
+  unread(): {
+    readonly file: string;
+    readonly bytes: number;
+    readonly isEntirelyUnread: boolean;
+  }[] {
     return [...this.#files]
       .filter(([, { unread }]) => unread > 0)
       .map(([file, { unread, blocks }]) => ({
         file,
         bytes: unread * BLOCK_BYTES,
-        isAll: unread === blocks.length,
+        isEntirelyUnread: unread === blocks.length,
       }));
   }
 }

@@ -2,7 +2,7 @@ import { describe, expect, test, vi } from "vitest";
 import type { ClusterErrorCode, WriteFate } from "../../cluster/errors.ts";
 import { createKeyspace } from "../../cluster/keyspace.ts";
 import { foundingOwnership } from "../../cluster/ownership/ownership.ts";
-import { turnOf } from "../../cluster/replication/request-table.ts";
+import { getRequestSequence } from "../../cluster/replication/request-table.ts";
 import { Ring } from "../../cluster/ring/ring.ts";
 import { type AnswerMessage, Kind, type PutMessage } from "../../cluster/wire/message.ts";
 import { bytes, ended, FakeCluster, KV } from "./client/fake-cluster.ts";
@@ -186,7 +186,9 @@ describe("another coordinator is asked", () => {
     const [first, second] = cluster.asked;
     expect(second!.node).not.toBe(first!.node);
     expect((second!.message as PutMessage).id).toEqual((first!.message as PutMessage).id);
-    expect(turnOf(second!.message.attempt)).toBeGreaterThan(turnOf(first!.message.attempt));
+    expect(getRequestSequence(second!.message.attempt)).toBeGreaterThan(
+      getRequestSequence(first!.message.attempt),
+    );
     expect(first!.message).toMatchObject({ openFrom: 0, aloneMs: 300 });
     expect(second!.message).toMatchObject({ openFrom: 0, aloneMs: 0 });
     expect(second!.message.timeoutMs).toBeLessThanOrEqual(700);

@@ -1,18 +1,18 @@
 // Few large writes take as much memory as many small ones.
 
 import { expect, test } from "vitest";
-import { HeldBytes } from "../../cluster/replication/request-table.ts";
+import { WriteMemoryLimit } from "../../cluster/replication/request-table.ts";
 import { bytes, inCluster } from "./replication/small-cluster.ts";
 
 test("what clients may not take is left for other nodes", () => {
-  const held = new HeldBytes(100);
-  expect(held.tryTake(40, true)).toBe(true);
-  expect(held.tryTake(11, true)).toBe(false);
-  expect(held.tryTake(60, false)).toBe(true);
-  expect(held.tryTake(1, false)).toBe(false);
-  expect(held.tryTake(0, true)).toBe(true);
-  held.give(100);
-  expect(held.tryTake(50, true)).toBe(true);
+  const held = new WriteMemoryLimit(100);
+  expect(held.tryReserve(40, true)).toBe(true);
+  expect(held.tryReserve(11, true)).toBe(false);
+  expect(held.tryReserve(60, false)).toBe(true);
+  expect(held.tryReserve(1, false)).toBe(false);
+  expect(held.tryReserve(0, true)).toBe(true);
+  held.release(100);
+  expect(held.tryReserve(50, true)).toBe(true);
 });
 
 test("a node takes so many bytes of clients at a time, and one write of any size", async () => {

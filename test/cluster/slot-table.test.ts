@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { SLOTS, SlotTable, turnOf } from "../../cluster/replication/request-table.ts";
+import { getRequestSequence, SLOTS, SlotTable } from "../../cluster/replication/request-table.ts";
 import { Random } from "../../workloads/random.ts";
 
 describe("a slot table", () => {
@@ -36,7 +36,7 @@ describe("a slot table", () => {
       if (i !== 1) table.delete(number);
       return number;
     });
-    expect(numbers.map(turnOf)).toEqual([2 ** 37 - 2, 2 ** 37 - 1, 1, 2]);
+    expect(numbers.map(getRequestSequence)).toEqual([2 ** 37 - 2, 2 ** 37 - 1, 1, 2]);
     expect(numbers.every(Number.isSafeInteger)).toBe(true);
   });
 

@@ -7,7 +7,11 @@ import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
 import { CLUSTER_SETTINGS } from "../../bench/spec/cluster-fields.ts";
 import { getFlagName, SpecFields } from "../../bench/spec/fields.ts";
-import { type ClientOptions, limitsOf, READ_MODE } from "../../cluster/client/options.ts";
+import {
+  type ClientOptions,
+  READ_MODE,
+  resolveClientLimits,
+} from "../../cluster/client/options.ts";
 import type { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
 import {
@@ -123,7 +127,7 @@ describe("defaults and ranges", () => {
 
   test("of a client", () => {
     const base = { ring: undefined as never, keyspaces: [] } satisfies ClientOptions;
-    const limits = limitsOf(base);
+    const limits = resolveClientLimits(base);
     const seen: string[] = [];
     for (const [name = "", unless = "", range = ""] of CLIENT) {
       if (!(name in limits)) continue;
@@ -131,7 +135,7 @@ describe("defaults and ranges", () => {
       expect(number(unless), name).toBe(limits[name as keyof typeof limits]);
       const [from, most] = range.replace("above ", "").split(" to ").map(number);
       const isOpen = range.startsWith("above ");
-      const of = (value: number) => code(() => limitsOf({ ...base, [name]: value }));
+      const of = (value: number) => code(() => resolveClientLimits({ ...base, [name]: value }));
       expect(of(isOpen ? 0.001 : from!), name).toBe("taken");
       expect(of(most!), name).toBe("taken");
       expect(of(isOpen ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");

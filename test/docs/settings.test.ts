@@ -11,9 +11,9 @@ import {
   formatSettingValue,
 } from "../../bench/cli/commands/settings/text.ts";
 import { parseEngineSetting } from "../../bench/system/quantity.ts";
-import { declaredProfiles, declaredSettings } from "../../engines/declarations.ts";
+import { getDeclaredProfiles, getDeclaredSettings } from "../../engines/declarations.ts";
 import { EngineError } from "../../engines/errors.ts";
-import { settingDefault } from "../../engines/options.ts";
+import { getSettingDefault } from "../../engines/options.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { inTempDir } from "../engines/support/stores.ts";
@@ -24,17 +24,17 @@ const CACHE_BYTES = 2 ** 25;
 const modules = await Promise.all(engineNames().map(loadEngine));
 
 const settingRows = modules.flatMap((module) =>
-  Object.entries(declaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
+  Object.entries(getDeclaredSettings(module, CACHE_BYTES)).map(([name, spec]) => [
     `\`${module.name}\``,
     `\`${name}\``,
-    spec.defaultText ?? formatSettingValue(name, settingDefault(spec)),
+    spec.defaultText ?? formatSettingValue(name, getSettingDefault(spec)),
     formatSettingRange(name, spec),
     spec.meaning,
   ]),
 );
 
 const profileRows = modules.flatMap((module) =>
-  declaredProfiles(module, CACHE_BYTES).map((profile) => [
+  getDeclaredProfiles(module, CACHE_BYTES).map((profile) => [
     `\`${module.name}\``,
     `\`${profile.name}\``,
     `\`${formatProfileArgs(profile).join(" ")}\``,

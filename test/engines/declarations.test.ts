@@ -3,9 +3,9 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import { conformanceCases, runConformanceCase } from "../../engines/conformance/suite.ts";
 import {
-  declaredProfiles,
-  declaredSettings,
-  malformedDeclaration,
+  findMalformedDeclaration,
+  getDeclaredProfiles,
+  getDeclaredSettings,
 } from "../../engines/declarations.ts";
 import type { EngineModule, EngineProfile } from "../../engines/engine.ts";
 import { EngineError } from "../../engines/errors.ts";
@@ -22,10 +22,10 @@ describe("our engines", () => {
   test.each(engineNames())("%s declares values within their ranges for any cache", async (name) => {
     const module = await loadEngine(name);
     for (const cacheBytes of CACHES) {
-      expect(malformedDeclaration(module, cacheBytes)).toBeUndefined();
-      const specs = declaredSettings(module, cacheBytes);
+      expect(findMalformedDeclaration(module, cacheBytes)).toBeUndefined();
+      const specs = getDeclaredSettings(module, cacheBytes);
       expect(module.defaults?.(cacheBytes) ?? {}).toEqual(readSettings(name, {}, specs));
-      for (const { settings } of declaredProfiles(module, cacheBytes)) {
+      for (const { settings } of getDeclaredProfiles(module, cacheBytes)) {
         expect(readSettings(name, settings, specs)).not.toEqual(module.defaults!(cacheBytes));
       }
     }
@@ -93,8 +93,8 @@ describe("the module of a user", () => {
   test("may have other fields of these names, which stay as they are", async () => {
     const module = await load("settings: { mine: 1 }, profiles: ['fast']");
     expect(module).toMatchObject({ settings: { mine: 1 }, profiles: ["fast"] });
-    expect(declaredSettings(module, MIB)).toEqual({});
-    expect(declaredProfiles(module, MIB)).toEqual([]);
+    expect(getDeclaredSettings(module, MIB)).toEqual({});
+    expect(getDeclaredProfiles(module, MIB)).toEqual([]);
   });
 });
 

@@ -51,11 +51,11 @@ beforeAll(() => {
   const own = (name: string) => JSON.stringify(pathToFileURL(path.resolve("engines", name)).href);
   const urls = Object.keys(MODULES).map((name) => [name, pathToFileURL(path.join(dir, name)).href]);
   const script = `import { loadEngine } from ${own("registry.ts")};
-    import { errorPosition } from ${own("error-position.ts")};
+    import { findErrorPosition } from ${own("error-position.ts")};
     const told = {};
     for (const [name, url] of ${JSON.stringify(urls)}) {
       await loadEngine(url).catch(({ code, message, cause }) => {
-        told[name] = { code, message, position: errorPosition(cause) };
+        told[name] = { code, message, position: findErrorPosition(cause) };
       });
     }
     console.log(JSON.stringify(told));`;

@@ -2,8 +2,13 @@
 // engines throw in their own words.
 
 import { describe, expect, it, test } from "vitest";
-import { EngineError, type EngineErrorCode, ioError, readOnlyError } from "../../engines/errors.ts";
-import { nativeError } from "../../engines/native/native-engine.ts";
+import {
+  createReadOnlyError,
+  EngineError,
+  type EngineErrorCode,
+  ioError,
+} from "../../engines/errors.ts";
+import { convertNativeError } from "../../engines/native/native-engine.ts";
 import { engineNames, openEngine } from "../../engines/registry.ts";
 import { inTempDir } from "./support/stores.ts";
 
@@ -47,12 +52,12 @@ describe("a full disk", () => {
     const { message } = ioError(cause, "cannot sync the log", "/d/7.log");
     expect(message).toMatch(/^\/d\/7\.log: cannot sync the log: ENOSPC: no space, write; /);
     expect(ioError(cause, "cannot write /d/7.log", "/d/7.log").message).toMatch(/^cannot write/);
-    const native = nativeError(new Error("MDB_MAP_FULL"), "engine lmdb: put", "/d/data");
+    const native = convertNativeError(new Error("MDB_MAP_FULL"), "engine lmdb: put", "/d/data");
     expect(native.message).toMatch(/^\/d\/data: engine lmdb: put: MDB_MAP_FULL; /);
   });
 
   it("keeps its words in what comes of it", () => {
-    expect(readOnlyError(full).message).toMatch(/; close the engine and open it again$/);
+    expect(createReadOnlyError(full).message).toMatch(/; close the engine and open it again$/);
   });
 });
 
@@ -104,6 +109,8 @@ describe("an error of the operating system", () => {
     ["EDQUOT", "Disk quota exceeded"],
     ["EACCES", "EACCES: permission denied, open '/d/7.sst'"],
   ])("%s has it too when only a text names it", (code, text) => {
-    expect(nativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(advise(code));
+    expect(convertNativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(
+      advise(code),
+    );
   });
 });

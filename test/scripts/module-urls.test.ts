@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { moduleUrls, rewriteModuleUrls, sourcePaths } from "../../scripts/module-urls.ts";
+import { findModuleUrls, findSourcePaths, rewriteModuleUrls } from "../../scripts/module-urls.ts";
 
 test("a worker's URL is rewritten, also over several lines", () => {
   const one = 'new Worker(new URL("./merge-worker.ts", import.meta.url));';
@@ -11,12 +11,12 @@ test("a worker's URL is rewritten, also over several lines", () => {
 test("assets and other URLs stay as they are", () => {
   const text = 'new URL("./page.css", import.meta.url); new URL("./a.ts", base); "./b.ts";';
   expect(rewriteModuleUrls(text)).toBe(text);
-  expect(moduleUrls(text)).toEqual(["./page.css"]);
+  expect(findModuleUrls(text)).toEqual(["./page.css"]);
 });
 
 test("sources that nothing rewrote are found, but not in comments", () => {
   const text = 'const a = "./a.ts";\n// see "./b.ts"\n * `../c.ts`\nconst d = `../d/e.ts`;\n';
-  expect(sourcePaths(text)).toEqual(["./a.ts", "../d/e.ts"]);
-  expect(sourcePaths('new URL(here ? "./a.ts" : "./a.js", import.meta.url)')).toEqual([]);
-  expect(sourcePaths(rewriteModuleUrls('new URL("./a.ts", import.meta.url)'))).toEqual([]);
+  expect(findSourcePaths(text)).toEqual(["./a.ts", "../d/e.ts"]);
+  expect(findSourcePaths('new URL(here ? "./a.ts" : "./a.js", import.meta.url)')).toEqual([]);
+  expect(findSourcePaths(rewriteModuleUrls('new URL("./a.ts", import.meta.url)'))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import fs from "node:fs";
 import { expect, test } from "vitest";
-import { commandsIn, fitted } from "../../scripts/page-commands.ts";
+import { adaptToMachine, findPageCommands } from "../../scripts/page-commands.ts";
 
 const PAGE = `## One
     npm run -s ringbench -- engines --rival "/a/rival --engine=redb" \\
@@ -12,22 +12,22 @@ Text with npm run -s ringbench -- engines in it.
 `;
 
 test("measuring commands are found with their headings, and fitted to the machine", () => {
-  const [first, second, ...others] = commandsIn(PAGE);
+  const [first, second, ...others] = findPageCommands(PAGE);
   expect([first!.heading, second!.heading, others]).toEqual(["One", "Two", []]);
   const bare = { rivals: undefined, hasDbBench: false, dataDir: "d" };
-  expect(fitted(first!.words, bare)).toEqual({
+  expect(adaptToMachine(first!.args, bare)).toEqual({
     words: ["engines"],
     lacking: ["the rivals", "db_bench"],
   });
-  expect(fitted(first!.words, { ...bare, rivals: "r", hasDbBench: true }).args).toEqual([
+  expect(adaptToMachine(first!.args, { ...bare, rivals: "r", hasDbBench: true }).args).toEqual([
     ...["engines", "--rival", "r/rival --engine=redb"],
     ...["--db-bench", "--db-bench-cache", "same"],
   ]);
-  expect(fitted(second!.words, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
+  expect(adaptToMachine(second!.args, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
 test("every command of the page of results that can be published is found", () => {
   const page = fs.readFileSync("docs/results.md", "utf8");
   const lines = page.match(/^ {4}npm run -s ringbench -- (?:engines|choose|quorum|ycsb) /gm)!;
-  expect(commandsIn(page)).toHaveLength(lines.length);
+  expect(findPageCommands(page)).toHaveLength(lines.length);
 });

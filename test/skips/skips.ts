@@ -7,7 +7,7 @@ import { delimiter, join } from "node:path";
 import { findNamespaceProblem } from "../../bench/faults/server-network.ts";
 import { checkColdCacheSupport } from "../../bench/run/cold.ts";
 import { canLimitMemory } from "../../bench/system/memory-group.ts";
-import { nodeProblem } from "../../engines/storage/node-version.ts";
+import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
 import type { FileFacts } from "../tidy/facts.ts";
 import type { Problem } from "../tidy/problem.ts";
 
@@ -59,7 +59,7 @@ export function olderNode(env: Environment): string | undefined {
   const programs = (env.PATH ?? "").split(delimiter).map((folder) => join(folder, "node"));
   return programs.filter(existsSync).find((program) => {
     const { stdout } = spawnSync(program, ["--version"], { encoding: "utf8" });
-    return nodeProblem(stdout.replace("v", "")) !== undefined;
+    return findNodeVersionProblem(stdout.replace("v", "")) !== undefined;
   });
 }
 

@@ -170,7 +170,7 @@ export const BANS: readonly Ban[] = [
         reason: "is an example store that keeps its own records in files",
       },
       {
-        path: "engines/conformance/say.ts",
+        path: "engines/conformance/parent-pipe.ts",
         reason: "reports its progress to its parent process synchronously",
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },

@@ -34,7 +34,7 @@ import { AcknowledgedCounter, RequestKeys } from "./request-keys.ts";
 import { ConstantValues, IntegritySource, type ValueSource, VaryingValues } from "./values.ts";
 
 interface Values {
-  source(random: Random): ValueSource;
+  createSource(random: Random): ValueSource;
 }
 
 export interface CoreWorkloadOptions {
@@ -114,15 +114,15 @@ export class CoreWorkload implements Workload {
 
   loadClient(index: number, count: number): WorkloadClient {
     const random = this.random.split("load").split(index);
-    return new CoreLoadClient(this.settings, this.values.source(random), index, count);
+    return new CoreLoadClient(this.settings, this.values.createSource(random), index, count);
   }
 
   runClient(index: number, _count: number): WorkloadClient {
     const random = this.random.split("run").split(index);
     return new CoreRunClient(random, {
       settings: this.settings,
-      keys: this.keys.generator(random.split("keys")),
-      values: this.values.source(random.split("values")),
+      keys: this.keys.createGenerator(random.split("keys")),
+      values: this.values.createSource(random.split("values")),
       counter: this.counter,
       lane: this.lane,
     });
@@ -140,10 +140,10 @@ export class CoreWorkload implements Workload {
     const settings = this.settings;
     const layout = this.layout;
     if (settings.dataIntegrity) {
-      return { source: () => new IntegritySource(layout, settings.fieldNamePrefix) };
+      return { createSource: () => new IntegritySource(layout, settings.fieldNamePrefix) };
     }
     return layout.constant
-      ? ConstantValues.of(settings.seed, layout, settings.compressionRatio)
+      ? ConstantValues.getOrCreate(settings.seed, layout, settings.compressionRatio)
       : new VaryingValues(this.random.split("values"), settings, layout, table);
   }
 

@@ -16,11 +16,11 @@ import { ZERO_PADDING_MAX } from "./key.ts";
 const CORE_WORKLOAD = "site.ycsb.workloads.CoreWorkload";
 const TEXT_EXPORTER = "site.ycsb.measurements.exporter.TextMeasurementsExporter";
 /** Lists the exporter classes of a Java package. Older versions of YCSB use com.yahoo.ycsb. */
-const exportersIn = (owner: string) =>
+const listExporterClasses = (javaPackage: string) =>
   ["Text", "JSON", "JSONArray"].map(
-    (format) => `${owner}.measurements.exporter.${format}MeasurementsExporter`,
+    (format) => `${javaPackage}.measurements.exporter.${format}MeasurementsExporter`,
   );
-const ONE_HISTOGRAM =
+const HDR_HISTOGRAM_ONLY =
   "latencies are always recorded in an HdrHistogram; other measurement types are not supported";
 
 const YCSB_PROPERTIES = {
@@ -96,14 +96,14 @@ const YCSB_PROPERTIES = {
   label: textProperty(""),
   exporter: choiceProperty(
     TEXT_EXPORTER,
-    ...exportersIn("site.ycsb"),
-    ...exportersIn("com.yahoo.ycsb"),
+    ...listExporterClasses("site.ycsb"),
+    ...listExporterClasses("com.yahoo.ycsb"),
   ),
   exportfile: textProperty(undefined),
   // YCSB's own template sets histogram, but also prints percentiles.
   measurementtype: refusedProperty(
     "hdrhistogram",
-    ONE_HISTOGRAM,
+    HDR_HISTOGRAM_ONLY,
     "histogram",
     "hdrhistogram+histogram",
   ),
@@ -111,11 +111,11 @@ const YCSB_PROPERTIES = {
   "hdrhistogram.percentiles": textProperty("50,95,99"),
   "hdrhistogram.fileoutput": booleanProperty("false"),
   "hdrhistogram.output.path": textProperty(""),
-  "measurement.histogram.verbose": refusedProperty("false", ONE_HISTOGRAM),
-  "histogram.buckets": refusedProperty("1000", ONE_HISTOGRAM),
-  "timeseries.granularity": refusedProperty("1000", ONE_HISTOGRAM),
-  "measurement.raw.output_file": refusedProperty("", ONE_HISTOGRAM),
-  "measurement.raw.no_summary": refusedProperty("false", ONE_HISTOGRAM),
+  "measurement.histogram.verbose": refusedProperty("false", HDR_HISTOGRAM_ONLY),
+  "histogram.buckets": refusedProperty("1000", HDR_HISTOGRAM_ONLY),
+  "timeseries.granularity": refusedProperty("1000", HDR_HISTOGRAM_ONLY),
+  "measurement.raw.output_file": refusedProperty("", HDR_HISTOGRAM_ONLY),
+  "measurement.raw.no_summary": refusedProperty("false", HDR_HISTOGRAM_ONLY),
   "measurement.trackjvm": refusedProperty(
     "false",
     "there is no JVM; each store reports its own memory usage",

@@ -52,9 +52,9 @@ export class RecordLayout {
   /** Creates a record. Throws WORKLOAD_RECORD if the number or the lengths of fields do not fit. */
   encode(fields: readonly Uint8Array[]): Uint8Array {
     if (fields.length !== this.fieldCount)
-      throw this.mismatch(`a record with ${fields.length} fields`);
+      throw this.createMismatchError(`a record with ${fields.length} fields`);
     let end = this.headerBytes;
-    for (const field of fields) end += this.checkedLength(field.length);
+    for (const field of fields) end += this.checkLength(field.length);
     const record = new Uint8Array(end);
     let offset = this.headerBytes;
     for (let i = 0; i < fields.length; i++) {
@@ -81,7 +81,7 @@ export class RecordLayout {
    */
   mergeField(record: Uint8Array, field: number, value: Uint8Array): Uint8Array {
     this.checkLayout(record);
-    this.checkedLength(value.length);
+    this.checkLength(value.length);
     const start = this.fieldStart(record, field);
     const length = this.fieldLength(record, field);
     const bytes = record.length - length + value.length;
@@ -113,11 +113,11 @@ export class RecordLayout {
     return length;
   }
 
-  private checkedLength(length: number): number {
+  private checkLength(length: number): number {
     const fits = this.constant
       ? length === this.fieldLengthMaxBytes
       : length <= this.fieldLengthMaxBytes;
-    if (!fits) throw this.mismatch(`a field of ${length} bytes`);
+    if (!fits) throw this.createMismatchError(`a field of ${length} bytes`);
     return length;
   }
 
@@ -126,15 +126,15 @@ export class RecordLayout {
       ? record.length === this.recordBytesMax
       : record.length >= this.headerBytes &&
         this.fieldStart(record, this.fieldCount) === record.length;
-    if (!fits) throw this.mismatch(`a record of ${record.length} bytes`);
+    if (!fits) throw this.createMismatchError(`a record of ${record.length} bytes`);
   }
 
-  private mismatch(what: string): WorkloadError {
-    const longest = `${this.fieldCount} fields of ${this.constant ? "" : "up to "}`;
+  private createMismatchError(actual: string): WorkloadError {
+    const expectedFields = `${this.fieldCount} fields of ${this.constant ? "" : "up to "}`;
     return new WorkloadError(
       "WORKLOAD_RECORD",
-      `${what} does not match the layout of ${longest}${this.fieldLengthMaxBytes} bytes: the ` +
-        "store was loaded with different properties, or is damaged",
+      `${actual} does not match the layout of ${expectedFields}${this.fieldLengthMaxBytes} ` +
+        "bytes: the store was loaded with different properties, or is damaged",
     );
   }
 }

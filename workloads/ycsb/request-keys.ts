@@ -26,7 +26,7 @@ import type { Random } from "../random.ts";
 import type { CoreSettings } from "./core-settings.ts";
 
 /** The headroom that YCSB reserves for inserts, as a multiple of their expected number. */
-const INSERT_ROOM = 2;
+const INSERT_HEADROOM_FACTOR = 2;
 
 /**
  * Creates the key generators of a workload and holds the state that its clients share: the position
@@ -49,7 +49,7 @@ export class RequestKeys {
   }
 
   /** Creates the key number generator of one client. It only returns acknowledged keys. */
-  generator(random: Random): IntegerGenerator {
+  createGenerator(random: Random): IntegerGenerator {
     const settings = this.settings;
     const min = settings.insertStart;
     const items = settings.insertCount;
@@ -67,24 +67,24 @@ export class RequestKeys {
         });
       case "exponential": {
         const range = settings.recordCount * settings.exponentialFraction;
-        const back = new Exponential(random, settings.exponentialPercentile, range);
-        return new BackFromLast(this.counter, back);
+        const distances = new Exponential(random, settings.exponentialPercentile, range);
+        return new BackFromLast(this.counter, distances);
       }
       case "latest":
-        return new Latest(this.counter, this.latestRanks(random));
+        return new Latest(this.counter, this.createLatestRanks(random));
       case "zipfian":
-        return new AtMostLast(this.counter, this.zipfian(random));
+        return new AcknowledgedKeys(this.counter, this.createZipfian(random));
     }
   }
 
-  private latestRanks(random: Random): Zipfian | TrueZipf {
+  private createLatestRanks(random: Random): Zipfian | TrueZipf {
     if (this.latestShape !== undefined) return new Zipfian(random, this.latestShape);
     return new TrueZipf(random, Math.max(1, this.counter.lastValue), this.settings.theta);
   }
 
-  private zipfian(random: Random): IntegerGenerator {
+  private createZipfian(random: Random): IntegerGenerator {
     const { insertStart, insertCount, operationCount, insertProportion } = this.settings;
-    const expected = Math.floor(operationCount * insertProportion * INSERT_ROOM);
+    const expected = Math.floor(operationCount * insertProportion * INSERT_HEADROOM_FACTOR);
     if (!this.settings.trueZipf) {
       const items = insertCount + expected + 1;
       return new Scrambled(random, insertStart, items, this.settings.theta);
@@ -95,7 +95,7 @@ export class RequestKeys {
 }
 
 /** Repeats the draw until the key number is acknowledged. */
-class AtMostLast implements IntegerGenerator {
+class AcknowledgedKeys implements IntegerGenerator {
   private readonly counter: AcknowledgedCounter;
   private readonly keys: IntegerGenerator;
 
@@ -115,16 +115,16 @@ class AtMostLast implements IntegerGenerator {
 /** Counts back from the last acknowledged key, and draws again if the result is negative. */
 class BackFromLast implements IntegerGenerator {
   private readonly counter: AcknowledgedCounter;
-  private readonly back: IntegerGenerator;
+  private readonly distances: IntegerGenerator;
 
-  constructor(counter: AcknowledgedCounter, back: IntegerGenerator) {
+  constructor(counter: AcknowledgedCounter, distances: IntegerGenerator) {
     this.counter = counter;
-    this.back = back;
+    this.distances = distances;
   }
 
   next(): number {
     for (;;) {
-      const keyNumber = this.counter.lastValue - this.back.next();
+      const keyNumber = this.counter.lastValue - this.distances.next();
       if (keyNumber >= 0) return keyNumber;
     }
   }
@@ -134,16 +134,16 @@ class BackFromLast implements IntegerGenerator {
 class Scattered implements IntegerGenerator {
   private readonly ranks: IntegerGenerator;
   private readonly min: number;
-  private readonly places: Permutation;
+  private readonly permutation: Permutation;
 
   constructor(ranks: IntegerGenerator, min: number, items: number) {
     this.ranks = ranks;
     this.min = min;
-    this.places = new Permutation(items);
+    this.permutation = new Permutation(items);
   }
 
   next(): number {
-    return this.min + this.places.at(this.ranks.next());
+    return this.min + this.permutation.at(this.ranks.next());
   }
 }
 
@@ -163,13 +163,13 @@ export class AcknowledgedCounter {
   private readonly window = new Uint8Array(ACKNOWLEDGED_WINDOW);
   private readonly start: number;
   private limit: number;
-  private upcoming: number;
+  private nextValue: number;
 
   /** @param start first number to assign; all below it count as acknowledged. */
   constructor(start: number) {
     this.start = start;
     this.limit = start - 1;
-    this.upcoming = start;
+    this.nextValue = start;
   }
 
   /** The highest number up to which all inserts are acknowledged. */
@@ -179,7 +179,7 @@ export class AcknowledgedCounter {
 
   /** Assigns the next number. */
   next(): number {
-    return this.upcoming++;
+    return this.nextValue++;
   }
 
   /**
@@ -188,8 +188,8 @@ export class AcknowledgedCounter {
    */
   acknowledge(value: number): void {
     if (value < this.start) return;
-    if (!(value > this.limit && value < this.upcoming)) {
-      throw new RangeError(`I3: ${value} is not outstanding (${this.limit} to ${this.upcoming})`);
+    if (!(value > this.limit && value < this.nextValue)) {
+      throw new RangeError(`I3: ${value} is not outstanding (${this.limit} to ${this.nextValue})`);
     }
     if (value > this.limit + ACKNOWLEDGED_WINDOW) {
       throw new WorkloadError(

@@ -32,7 +32,7 @@ export interface ValueSource {
 }
 
 /** The most recently created values, with a cache key built from their parameters. */
-let latest: { readonly made: string; readonly values: ConstantValues } | undefined;
+let cached: { readonly cacheKey: string; readonly values: ConstantValues } | undefined;
 
 /** Pools and views of a workload with fields of constant length, shared by its clients. */
 export class ConstantValues {
@@ -41,13 +41,17 @@ export class ConstantValues {
    * workloads with the same seed and layout in a row, and filling a pool takes longer than a short
    * run.
    */
-  static of(seed: number, layout: RecordLayout, ratio: number | undefined): ConstantValues {
-    const made = [seed, layout.fieldLengthMaxBytes, layout.recordBytesMax, ratio].join(" ");
-    if (latest?.made !== made) {
+  static getOrCreate(
+    seed: number,
+    layout: RecordLayout,
+    ratio: number | undefined,
+  ): ConstantValues {
+    const cacheKey = [seed, layout.fieldLengthMaxBytes, layout.recordBytesMax, ratio].join(" ");
+    if (cached?.cacheKey !== cacheKey) {
       const random = new Random(seed).split("values");
-      latest = { made, values: new ConstantValues(random, layout, ratio) };
+      cached = { cacheKey, values: new ConstantValues(random, layout, ratio) };
     }
-    return latest.values;
+    return cached.values;
   }
 
   private readonly records: Uint8Array[];
@@ -60,12 +64,12 @@ export class ConstantValues {
       compressionRatio === undefined
         ? createYcsbPool(random, length, bytesMin)
         : createCompressiblePool(random, compressionRatio, bytesMin);
-    const places = { unit: length, count: VIEW_COUNT };
-    this.records = createPoolViews(random, pool, { ...places, length: layout.recordBytesMax });
-    this.fields = createPoolViews(random, pool, { ...places, length });
+    const offsets = { unit: length, count: VIEW_COUNT };
+    this.records = createPoolViews(random, pool, { ...offsets, length: layout.recordBytesMax });
+    this.fields = createPoolViews(random, pool, { ...offsets, length });
   }
 
-  source(random: Random): ValueSource {
+  createSource(random: Random): ValueSource {
     return new PooledSource(random, this.records, this.fields);
   }
 }
@@ -114,8 +118,8 @@ export class VaryingValues {
         : createCompressiblePool(random, ratio, bytesMin);
   }
 
-  source(random: Random): ValueSource {
-    const lengths = fieldLengths(random, this.settings, this.table);
+  createSource(random: Random): ValueSource {
+    const lengths = createFieldLengthGenerator(random, this.settings, this.table);
     return new VaryingSource(random, lengths, this.layout, this.pool);
   }
 }
@@ -173,7 +177,7 @@ class VaryingSource implements ValueSource {
 }
 
 /** Creates the generator of field lengths, in bytes. */
-function fieldLengths(
+function createFieldLengthGenerator(
   random: Random,
   settings: CoreSettings,
   table: HistogramTable | undefined,

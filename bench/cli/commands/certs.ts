@@ -3,7 +3,11 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { endOf, newAuthority, signCredential } from "../../../cluster/server/certificates.ts";
+import {
+  createAuthority,
+  getCertificateExpiryMs,
+  signCredential,
+} from "../../../cluster/server/certificates.ts";
 import { NODE_ROLE, ROLES } from "../../../cluster/transport/grpc/access.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { saveFile } from "../../../engines/storage/save-file.ts";
@@ -87,12 +91,12 @@ async function issueCertificate(
   if (fs.existsSync(cert)) throw new UsageError(`${cert} already exists: remove it first`);
   fs.mkdirSync(dir, { recursive: true });
   if (!fs.existsSync(file("ca.pem"))) {
-    const authority = await newAuthority("ringbench", nowMs, authorityDays);
+    const authority = await createAuthority("ringbench", nowMs, authorityDays);
     saveFile(file("ca-key.pem"), authority.key, PRIVATE_KEY_MODE);
     saveFile(file("ca.pem"), authority.cert);
   }
   const authority = { cert: readInput(file("ca.pem")), key: readInput(file("ca-key.pem")) };
-  const authorityExpiryMs = endOf(authority.cert);
+  const authorityExpiryMs = getCertificateExpiryMs(authority.cert);
   const renewalAdvice = "create a new CA in another --dir, and reissue all certificates";
   if (authorityExpiryMs <= nowMs) {
     throw new UsageError(

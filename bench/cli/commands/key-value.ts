@@ -2,7 +2,11 @@
 
 import { Command } from "commander";
 import type { ClusterClient, GetResult } from "../../../cluster/client.ts";
-import { type Consistency, LEVELS, toReadable } from "../../../cluster/replication/consistency.ts";
+import {
+  type Consistency,
+  LEVELS,
+  toReadConsistency,
+} from "../../../cluster/replication/consistency.ts";
 import {
   decodeContext,
   encodeContext,
@@ -136,7 +140,8 @@ async function write(
     const { client, keyspace, options, isLinearizable } = target;
     const needsRead = flags.context === undefined && !flags.blind && !isLinearizable;
     const { consistency } = options;
-    const readOptions = consistency === undefined ? {} : { consistency: toReadable(consistency) };
+    const readOptions =
+      consistency === undefined ? {} : { consistency: toReadConsistency(consistency) };
     const causalContext = needsRead
       ? (await client.get(keyspace, encode(key), readOptions)).context
       : flags.context && encodeContext(parseContext(flags.context));

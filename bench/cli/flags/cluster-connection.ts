@@ -1,7 +1,7 @@
 // Connects to a running cluster, using the flags defined in `cluster-address.ts`.
 
 import { ChannelCredentials } from "@grpc/grpc-js";
-import { clientCredentials, type Identity } from "../../../cluster/transport/grpc/access.ts";
+import { createClientCredentials, type Identity } from "../../../cluster/transport/grpc/access.ts";
 import {
   type Connection,
   type ConnectOptions,
@@ -20,7 +20,7 @@ export function readClientCredentials({ tls }: AddressFlags) {
   const tokenOption = token === undefined ? {} : { token };
   if (tls === undefined)
     return { credentials: ChannelCredentials.createInsecure(), ...tokenOption };
-  return { credentials: clientCredentials(readTlsIdentity(tls)), ...tokenOption };
+  return { credentials: createClientCredentials(readTlsIdentity(tls)), ...tokenOption };
 }
 
 /** Reads the files of `--tls`. @throws UsageError */

@@ -1,7 +1,7 @@
 // Implements `choose --try`, which measures the tuning profiles of one engine. The statistical
 // method is described in tuning.ts.
 
-import { declaredProfiles } from "../../../engines/declarations.ts";
+import { getDeclaredProfiles } from "../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../engines/engine.ts";
 import type { KeptStores } from "../../run/kept-stores.ts";
 import { fitSettingsToCache, loadMeasuredEngine } from "../../stores/measured-engine.ts";
@@ -31,7 +31,7 @@ export async function findProfiles(
 ): Promise<EngineProfile[]> {
   const { engine, name, settings } = base!;
   const module = await loadMeasuredEngine(engine);
-  const declared = declaredProfiles(module, cacheBytes);
+  const declared = getDeclaredProfiles(module, cacheBytes);
   if (declared.length === 0 || !module.supports.persistent) {
     const advice = `compare settings manually, such as --engines "${engine},${engine} NAME=VALUE"`;
     throw new UsageError(`--try: engine ${engine} declares no profiles; ${advice}`);

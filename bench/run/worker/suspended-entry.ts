@@ -1,12 +1,12 @@
 // Prepares a worker process before it imports anything else.
 
 import module from "node:module";
-import { answerToOwnName } from "../../../engines/conformance/own-name.ts";
+import { registerSelfImports } from "../../../engines/conformance/self-imports.ts";
 import { disableReaper } from "../../system/reaper.ts";
 
 export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.
   module.enableCompileCache?.();
-  answerToOwnName();
+  registerSelfImports();
   disableReaper();
 }

@@ -12,9 +12,9 @@
 import assert from "node:assert";
 import { parentPort, Worker } from "node:worker_threads";
 import {
-  workerEntry,
-  workerEnvironment,
-  workerExecArgv,
+  createWorkerEntry,
+  getWorkerEnvironment,
+  getWorkerExecArgv,
 } from "../../../engines/threads/worker-entry.ts";
 import { Exit, type OnOutput } from "../../system/usage.ts";
 import { type Failure, ForwardedFailure, toFailure } from "../failure.ts";
@@ -61,9 +61,9 @@ export class WorkThread<Task, Note, Result> {
 
   private constructor(file: URL, outOfMemory: string | undefined) {
     this.#file = file.href;
-    this.#worker = new Worker(workerEntry(file), {
-      execArgv: workerExecArgv(),
-      env: workerEnvironment(),
+    this.#worker = new Worker(createWorkerEntry(file), {
+      execArgv: getWorkerExecArgv(),
+      env: getWorkerEnvironment(),
     });
     for (const stream of STREAMS) {
       // Unpipe the streams instead of using the Worker options `stdout` and `stderr`, with which an

@@ -1,7 +1,7 @@
 // Loads store drivers: optional npm packages that users install for the stores they want to
 // benchmark.
 
-import { installedVersion } from "../../../engines/native/package.ts";
+import { readInstalledVersion } from "../../../engines/native/package.ts";
 import { StoreError } from "../../system/store-error.ts";
 
 /** Rejects with a one-line STORE_PACKAGE error if the package is not installed or fails to load. */
@@ -22,7 +22,7 @@ export async function loadDriver<T>(packageName: string, load: () => Promise<T>)
 }
 
 function isInstalled(packageName: string): boolean {
-  return installedVersion(packageName) !== "not installed";
+  return readInstalledVersion(packageName) !== "not installed";
 }
 
 /** Wraps the bytes in a Buffer without copying them, because some drivers accept only Buffers. */

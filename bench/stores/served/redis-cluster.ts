@@ -7,7 +7,7 @@
 // ordered across primaries, so scans are not supported.
 
 import type { RedisClientType, RedisClusterType } from "redis";
-import { installedVersion } from "../../../engines/native/package.ts";
+import { readInstalledVersion } from "../../../engines/native/package.ts";
 import type { Found, StoreClient } from "../../measure/store-client.ts";
 import { STORE_ERRORS, StoreError } from "../../system/store-error.ts";
 import { loadDriver, wrapInBuffer } from "./driver.ts";
@@ -60,7 +60,9 @@ export const redisClusterKind: ServedKind = {
   ...REDIS_LEVELS,
   async connect(address, use) {
     const driver = await loadDriver("redis", () => import("redis"));
-    if (installedVersion("redis").localeCompare(MIN_DRIVER_VERSION, "en", { numeric: true }) < 0) {
+    if (
+      readInstalledVersion("redis").localeCompare(MIN_DRIVER_VERSION, "en", { numeric: true }) < 0
+    ) {
       const reason = "older versions do not follow a failover";
       const advice = `npm install redis@${MIN_DRIVER_VERSION}`;
       throw new StoreError(

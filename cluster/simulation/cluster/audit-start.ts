@@ -4,7 +4,7 @@
 
 import type { Verdict } from "../../checking/history.ts";
 import type { NodeId } from "../../runtime.ts";
-import { judgeClaims } from "../judges/claims.ts";
+import { checkScenarioClaims } from "../checkers/claims.ts";
 import type { World } from "../world/world.ts";
 
 /** The maximum delay of the audit. A rebuild that takes longer is a violation. */
@@ -17,13 +17,13 @@ export class AuditStart {
   /** The nodes that were still rebuilding after REBUILDS_MAX_MS. */
   overdue: readonly NodeId[] = [];
   readonly #world: World;
-  readonly #rebuilding: () => readonly NodeId[];
+  readonly #listRebuilding: () => readonly NodeId[];
   #waiting: Promise<void> | undefined;
 
-  constructor(world: World, plannedMs: number, rebuilding: () => readonly NodeId[]) {
+  constructor(world: World, plannedMs: number, listRebuilding: () => readonly NodeId[]) {
     this.atMs = plannedMs;
     this.#world = world;
-    this.#rebuilding = rebuilding;
+    this.#listRebuilding = listRebuilding;
   }
 
   /** Resolves when the audit begins. Must not be called before the planned time. */
@@ -35,21 +35,21 @@ export class AuditStart {
   async #waitForRebuilds(): Promise<void> {
     const world = this.#world;
     const limitMs = this.atMs + REBUILDS_MAX_MS;
-    while (this.#rebuilding().length > 0 && world.nowMs < limitMs) {
+    while (this.#listRebuilding().length > 0 && world.nowMs < limitMs) {
       await new Promise<void>((resolve) => world.scheduler.schedule(POLL_MS * 1000, resolve));
       this.atMs = Math.floor(world.nowMs);
     }
-    this.overdue = this.#rebuilding();
+    this.overdue = this.#listRebuilding();
   }
 }
 
 /** Reports overdue rebuilds. Returns no verdict otherwise, since most scenarios do not rebuild. */
-export function judgeRebuilds(overdue: readonly NodeId[]): Verdict[] {
+export function checkOverdueRebuilds(overdue: readonly NodeId[]): Verdict[] {
   if (overdue.length === 0) return [];
-  const late = `${REBUILDS_MAX_MS / 1000} s after the planned start of the audit`;
+  const when = `${REBUILDS_MAX_MS / 1000} s after the planned start of the audit`;
   const claims = overdue.map((node) => ({
     holds: false,
-    message: `${node} is still rebuilding ${late}`,
+    message: `${node} is still rebuilding ${when}`,
   }));
-  return [judgeClaims("rebuilds", overdue.length, claims)];
+  return [checkScenarioClaims("rebuilds", overdue.length, claims)];
 }

@@ -19,112 +19,117 @@ import { type ConflictPolicy, createPolicy, type PolicyName } from "../../versio
 import type { World } from "../world/world.ts";
 import type { HintLedger } from "./hint-ledger.ts";
 
-const LOOK_MS = 50;
+const POLL_MS = 50;
 
 /** A group of nodes that return from an outage at the same time. */
-export interface Return {
+export interface NodeReturn {
   readonly atMs: number;
   readonly nodes: readonly NodeId[];
 }
 
-export interface CatchUpParts {
+export interface CatchUpDeps {
   readonly world: World;
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly keys: readonly string[];
   /** Returns the node with this id, or undefined until it has opened its stores. */
-  readonly nodeOf: (id: NodeId) => ClusterNode | undefined;
+  readonly getNode: (id: NodeId) => ClusterNode | undefined;
   readonly hints: ReadonlyMap<NodeId, HintLedger>;
 }
 
 /** The versions of one key that one replica must eventually hold. */
-interface Debt {
+interface ExpectedVersions {
   readonly node: NodeId;
   readonly key: Uint8Array;
   readonly set: DvvSet;
 }
 
 export class CatchUp {
-  readonly back: Return;
+  readonly nodeReturn: NodeReturn;
   /** The number of (key, replica) pairs that were missing versions at the first poll. */
   lacking = 0;
   /** The time until all hints were delivered; undefined while some are pending. */
   hintsMs: number | undefined;
   /** The time until all replicas had caught up; undefined while some are behind. */
   doneMs: number | undefined;
-  readonly #parts: CatchUpParts;
+  readonly #deps: CatchUpDeps;
   readonly #policy: ConflictPolicy;
 
-  constructor(parts: CatchUpParts, back: Return) {
-    this.#parts = parts;
-    this.back = back;
+  constructor(deps: CatchUpDeps, nodeReturn: NodeReturn) {
+    this.#deps = deps;
+    this.nodeReturn = nodeReturn;
     // Linearizable registers have no versions, and are not checked.
-    this.#policy = createPolicy(parts.keyspace.conflicts as PolicyName);
-    parts.world.scheduler.schedule(back.atMs * 1000, () => this.#begin());
+    this.#policy = createPolicy(deps.keyspace.conflicts as PolicyName);
+    deps.world.scheduler.schedule(nodeReturn.atMs * 1000, () => this.#begin());
   }
 
   async #begin(): Promise<void> {
-    const kept = this.#openHints();
-    await this.#look(await this.#debts(), kept, true);
+    const pendingHints = this.#listPendingHints();
+    await this.#poll(await this.#listExpectedVersions(), pendingHints, true);
   }
 
-  async #look(debts: readonly Debt[], hints: ReadonlySet<string>, isFirst: boolean): Promise<void> {
-    const { world, nodeOf } = this.#parts;
-    if (this.back.nodes.some((id) => nodeOf(id) === undefined)) {
-      world.scheduler.schedule(LOOK_MS * 1000, () => this.#look(debts, hints, isFirst));
+  async #poll(
+    expected: readonly ExpectedVersions[],
+    hints: ReadonlySet<string>,
+    isFirst: boolean,
+  ): Promise<void> {
+    const { world, getNode } = this.#deps;
+    if (this.nodeReturn.nodes.some((id) => getNode(id) === undefined)) {
+      world.scheduler.schedule(POLL_MS * 1000, () => this.#poll(expected, hints, isFirst));
       return;
     }
-    const sinceMs = world.nowMs - this.back.atMs;
-    const open = this.#openHints();
-    const left = new Set([...hints].filter((hint) => open.has(hint)));
-    if (left.size === 0) this.hintsMs ??= sinceMs;
-    const still: Debt[] = [];
-    for (const debt of debts) if (!(await this.#isPaid(debt))) still.push(debt);
-    if (isFirst) this.lacking = still.length;
-    if (still.length === 0) this.doneMs ??= sinceMs;
-    if (still.length + left.size === 0) return;
-    world.scheduler.schedule(LOOK_MS * 1000, () => this.#look(still, left, false));
+    const sinceMs = world.nowMs - this.nodeReturn.atMs;
+    const pendingHints = this.#listPendingHints();
+    const undelivered = new Set([...hints].filter((hint) => pendingHints.has(hint)));
+    if (undelivered.size === 0) this.hintsMs ??= sinceMs;
+    const missing: ExpectedVersions[] = [];
+    for (const entry of expected) if (!(await this.#hasVersions(entry))) missing.push(entry);
+    if (isFirst) this.lacking = missing.length;
+    if (missing.length === 0) this.doneMs ??= sinceMs;
+    if (missing.length + undelivered.size === 0) return;
+    world.scheduler.schedule(POLL_MS * 1000, () => this.#poll(missing, undelivered, false));
   }
 
   /** Merges the versions of each key, and returns the result once for each of its replicas. */
-  async #debts(): Promise<Debt[]> {
-    const { ring, keyspace, keys } = this.#parts;
+  async #listExpectedVersions(): Promise<ExpectedVersions[]> {
+    const { ring, keyspace, keys } = this.#deps;
     const lists = new PreferenceLists(ring, keyspace.replicas);
-    const debts: Debt[] = [];
+    const expected: ExpectedVersions[] = [];
     for (const name of keys) {
       const key = Buffer.from(name);
       const { nodes } = lists.of(positionOf(key));
-      let all: DvvSet | undefined;
+      let merged: DvvSet | undefined;
       for (const node of nodes) {
-        const set = await this.#held(node, key);
-        if (set !== undefined) all = all === undefined ? set : this.#policy.merge(all, set);
+        const set = await this.#readVersions(node, key);
+        if (set !== undefined)
+          merged = merged === undefined ? set : this.#policy.merge(merged, set);
       }
-      if (all !== undefined) for (const node of nodes) debts.push({ node, key, set: all });
+      if (merged !== undefined) for (const node of nodes) expected.push({ node, key, set: merged });
     }
-    return debts;
+    return expected;
   }
 
-  async #isPaid({ node, key, set }: Debt): Promise<boolean> {
-    const held = await this.#held(node, key);
-    if (held === undefined) return false;
-    const order = this.#policy.compare(set, held);
+  async #hasVersions({ node, key, set }: ExpectedVersions): Promise<boolean> {
+    const stored = await this.#readVersions(node, key);
+    if (stored === undefined) return false;
+    const order = this.#policy.compare(set, stored);
     return order === "before" || order === "equal";
   }
 
-  async #held(id: NodeId, key: Uint8Array): Promise<DvvSet | undefined> {
-    const node = this.#parts.nodeOf(id);
-    const bytes = await node?.held(this.#parts.keyspace.name, key);
+  async #readVersions(id: NodeId, key: Uint8Array): Promise<DvvSet | undefined> {
+    const node = this.#deps.getNode(id);
+    const bytes = await node?.held(this.#deps.keyspace.name, key);
     return bytes === undefined ? undefined : this.#policy.decode(bytes);
   }
 
-  #openHints(): Set<string> {
-    const open = new Set<string>();
-    for (const { node, pending } of this.#parts.hints.values()) {
+  #listPendingHints(): Set<string> {
+    const pendingHints = new Set<string>();
+    for (const { node, pending } of this.#deps.hints.values()) {
       for (const { target, key } of pending) {
-        if (!this.back.nodes.includes(target)) continue;
-        open.add(`${node} ${target} ${Buffer.from(key).toString("latin1")}`);
+        if (!this.nodeReturn.nodes.includes(target)) continue;
+        pendingHints.add(`${node} ${target} ${Buffer.from(key).toString("latin1")}`);
       }
     }
-    return open;
+    return pendingHints;
   }
 }

@@ -12,9 +12,13 @@ import { decodeMessage, encodeMessage } from "../../wire/codec.ts";
 import { Kind } from "../../wire/message.ts";
 import type { World } from "../world/world.ts";
 
-export function clientRuntime(world: World, id: NodeId, random: RandomStream): ClientRuntime {
+export function createSimulatedClientRuntime(
+  world: World,
+  id: NodeId,
+  random: RandomStream,
+): ClientRuntime {
   const { scheduler, network } = world;
-  const planted = plantedMessages(world.probes);
+  const filter = createBugFilter(world.probes);
   return {
     nodeId: id,
     clock: { nowMs: () => world.nowMs, wallMs: () => world.nowMs },
@@ -26,10 +30,10 @@ export function clientRuntime(world: World, id: NodeId, random: RandomStream): C
     },
     random: random.split("client"),
     network: {
-      send: (to, datagram) => network.send(id, to, planted?.toNode(datagram) ?? datagram),
+      send: (to, datagram) => network.send(id, to, filter?.toNode(datagram) ?? datagram),
       onDatagram: (handler) => {
         network.attach(id, (from, datagram) => {
-          const received = planted === undefined ? datagram : planted.toClient(datagram);
+          const received = filter === undefined ? datagram : filter.toClient(datagram);
           if (received !== undefined) handler(from, received);
           return true;
         });
@@ -39,16 +43,16 @@ export function clientRuntime(world: World, id: NodeId, random: RandomStream): C
 }
 
 /** Each function returns the datagram to deliver, possibly modified; undefined drops it. */
-interface PlantedMessages {
+interface MessageFilter {
   readonly toNode: (datagram: Uint8Array) => Uint8Array;
   readonly toClient: (datagram: Uint8Array) => Uint8Array | undefined;
 }
 
 /** Higher than any request number that a client uses. */
-const ANOTHER_REQUEST = 1e9;
+const RETRY_NUMBER_BASE = 1e9;
 
 /** Creates the filter that implements a planted client bug; undefined if the run has none. */
-function plantedMessages(probes: NodeProbes): PlantedMessages | undefined {
+function createBugFilter(probes: NodeProbes): MessageFilter | undefined {
   const isUnanswered = probes.isPlanted("reads-unanswered");
   const isEmpty = probes.isPlanted("reads-answered-empty");
   const isRenamed = probes.isPlanted("retries-renamed");
@@ -63,7 +67,7 @@ function plantedMessages(probes: NodeProbes): PlantedMessages | undefined {
       const { client } = message.id;
       return encodeMessage({
         ...message,
-        id: { client, number: ANOTHER_REQUEST + message.attempt },
+        id: { client, number: RETRY_NUMBER_BASE + message.attempt },
       });
     },
     toClient: (datagram) => {

@@ -22,22 +22,32 @@ import {
   type BeforeAudit,
   type ClusterExtension,
   ClusterMachines,
-  finalOf,
   type HeldState,
+  readReplicaStates,
 } from "./machines.ts";
-import { newestRing, Operator } from "./operator.ts";
-import { type AskMode, type ClusterPlan, dcOfSession, ringOfCluster } from "./plan.ts";
-import { ClientSession, type ManyRead, type SessionAnswer, type SessionHabits } from "./session.ts";
+import { findNewestRing, Operator } from "./operator.ts";
+import {
+  type ClusterPlan,
+  getSessionDc,
+  planClusterRing,
+  type SessionRequestSettings,
+} from "./plan.ts";
+import {
+  ClientSession,
+  type MultiKeyRead,
+  type SessionOverrides,
+  type SessionResponse,
+} from "./session.ts";
 
 /** The default time from the last fault to the audit, for hint delivery and pending timeouts. */
-const CALM_MS = 8000;
+const DEFAULT_SETTLE_MS = 8000;
 /** The first part of that time, in which clients may still issue delayed operations. */
-export const ASK_AFTER_MS = 2500;
+export const CLIENT_GRACE_MS = 2500;
 const QUIET_MS = 20_000;
-const REST_LOOK_MS = 100;
-const AUDITS_MAX = 10;
+const IDLE_POLL_MS = 100;
+const AUDIT_ROUNDS_MAX = 10;
 /** The interval between the final reads of consecutive sessions. */
-const CLOSE_EVERY_MS = 20;
+const FINAL_READ_INTERVAL_MS = 20;
 
 export interface ClusterRun {
   readonly world: World;
@@ -48,12 +58,12 @@ export interface ClusterRun {
   /** The final ring for reads. */
   readonly endRing: Ring;
   /** The data that nodes copied when they took over partitions. */
-  readonly taken: { readonly keys: number; readonly bytes: number };
+  readonly transferred: { readonly keys: number; readonly bytes: number };
   readonly history: readonly HistoryEvent[];
   /** The responses to successful operations, in order. */
-  readonly answers: readonly SessionAnswer[];
+  readonly answers: readonly SessionResponse[];
   /** The multi-key reads and scans, in the order in which they started. */
-  readonly many: readonly ManyRead[];
+  readonly multiKeyReads: readonly MultiKeyRead[];
   readonly nodes: ReadonlyMap<NodeId, ClusterNode>;
   readonly hints: ReadonlyMap<NodeId, HintLedger>;
   /** The final versions of each key on each replica. */
@@ -70,7 +80,7 @@ export interface ClusterRun {
   readonly beforeAudit: BeforeAudit | undefined;
 }
 
-const AUDITOR_ASKS: Pick<AskMode, "read" | "mode"> = {
+const AUDIT_SETTINGS: Pick<SessionRequestSettings, "read" | "mode"> = {
   read: { level: "ALL" },
   mode: { fanOut: "all", digests: false, repair: "blocking", hedge: false },
 };
@@ -79,63 +89,63 @@ export async function runCluster(
   plan: ClusterPlan,
   random: RandomStream,
   planted: string | undefined,
-  habitsOf: (session: string) => SessionHabits = () => ({}),
+  getOverrides: (session: string) => SessionOverrides = () => ({}),
   extension?: ClusterExtension,
 ): Promise<ClusterRun> {
-  const { shape, chaosMs, calmMs = CALM_MS, restMs = 0 } = plan;
-  const ring = ringOfCluster(shape, random.split("ring"));
+  const { shape, chaosMs, settleMs = DEFAULT_SETTLE_MS, idleMs = 0 } = plan;
+  const ring = planClusterRing(shape, random.split("ring"));
   const modules = await loadEngines(plan.nodes);
   const machines = new ClusterMachines(plan, random, planted, ring, modules, extension);
   const { world, nodes, hints } = machines;
   extension?.begin(world, nodes);
-  if (plan.isCalm === true) world.probes.calm();
+  if (plan.isBuggifyDisabled === true) world.probes.disableBuggify();
   const history: HistoryEvent[] = [];
-  const answers: SessionAnswer[] = [];
-  const many: ManyRead[] = [];
+  const responses: SessionResponse[] = [];
+  const multiKeyReads: MultiKeyRead[] = [];
   let processes = 0;
-  const sessionOf = (name: string, dc?: string): ClientSession =>
+  const createSession = (name: string, dc?: string): ClientSession =>
     new ClientSession({
       name,
       world,
       ring,
       shape,
       history,
-      answers,
-      many,
-      habits: habitsOf(name),
+      answers: responses,
+      multiKeyReads,
+      overrides: getOverrides(name),
       ...(dc === undefined ? {} : { dc }),
       random: random.split("sessions").split(name),
       nextProcess: () => processes++,
     });
-  const auditStart = new AuditStart(world, chaosMs + calmMs, () => machines.rebuilding());
+  const auditStart = new AuditStart(world, chaosMs + settleMs, () => machines.listRebuilding());
   const tasks = new Tasks(world);
   for (const [session, operations] of Map.groupBy(plan.operations, (it) => it.session)) {
-    const running = sessionOf(`s${session}`, dcOfSession(plan, session));
-    tasks.start(() => ask(running, operations, chaosMs + ASK_AFTER_MS, auditStart));
+    const client = createSession(`s${session}`, getSessionDc(plan, session));
+    tasks.start(() => runSession(client, operations, chaosMs + CLIENT_GRACE_MS, auditStart));
   }
-  const keys = keysOf(plan.operations);
+  const keys = listPlannedKeys(plan.operations);
   const unread = new Set(keys);
-  const auditor = sessionOf("auditor");
+  const auditor = createSession("auditor");
   let beforeAudit: BeforeAudit | undefined;
-  const auditing = async (): Promise<void> => {
+  const runAudit = async (): Promise<void> => {
     await auditor.sleepUntil(auditStart.atMs);
     await auditStart.wait();
     await machines.checkHints();
-    if (plan.looksBeforeAudit === true) beforeAudit = await machines.look(keys);
-    await audit(auditor, unread, shape.ask);
+    if (plan.snapshotsBeforeAudit === true) beforeAudit = await machines.snapshotReplicas(keys);
+    await audit(auditor, unread, shape.requestSettings);
   };
-  tasks.start(auditing);
+  tasks.start(runAudit);
   const operator = new Operator(world, nodes, shape, random.split("operator"));
-  if (plan.ringChanges !== undefined) tasks.start(() => operator.work(plan.ringChanges!));
-  const watched = { world, ring, keyspace: shape.keyspace, keys, hints };
-  const nodeOf = (id: NodeId): ClusterNode | undefined => machines.serving(id);
-  const catchUps = (plan.returns ?? []).map((it) => new CatchUp({ ...watched, nodeOf }, it));
-  if (restMs > 0) tasks.start(() => rest(auditor, world, restMs, () => tasks.running === 1));
-  const quietMs = calmMs + REBUILDS_MAX_MS + QUIET_MS + restMs;
+  if (plan.ringChanges !== undefined) tasks.start(() => operator.applyChanges(plan.ringChanges!));
+  const catchUpDeps = { world, ring, keyspace: shape.keyspace, keys, hints };
+  const getNode = (id: NodeId): ClusterNode | undefined => machines.getServingNode(id);
+  const catchUps = (plan.returns ?? []).map((it) => new CatchUp({ ...catchUpDeps, getNode }, it));
+  if (idleMs > 0) tasks.start(() => waitIdle(auditor, world, idleMs, () => tasks.running === 1));
+  const quietMs = settleMs + REBUILDS_MAX_MS + QUIET_MS + idleMs;
   await world.run(chaosMs, quietMs, () => tasks.running === 0 || tasks.errors.length > 0);
   if (tasks.errors.length > 0) throw tasks.errors[0];
-  const endRing = newestRing(ring, nodes);
-  const final = await finalOf(shape.keyspace, endRing, nodes, keys);
+  const endRing = findNewestRing(ring, nodes);
+  const final = await readReplicaStates(shape.keyspace, endRing, nodes, keys);
   const { atMs: auditMs, overdue } = auditStart;
   return {
     world,
@@ -145,11 +155,11 @@ export async function runCluster(
     hints,
     final,
     rings: [...machines.rings.values()],
-    taken: machines.taken,
+    transferred: machines.transferred,
     overdue,
     history,
-    answers,
-    many,
+    answers: responses,
+    multiKeyReads,
     unread: [...unread],
     catchUps,
     auditMs,
@@ -180,7 +190,7 @@ class Tasks {
 }
 
 /** Returns the distinct keys of the operations, sorted. */
-export function keysOf(operations: readonly PlannedOperation[]): string[] {
+export function listPlannedKeys(operations: readonly PlannedOperation[]): string[] {
   const keys = new Set<string>();
   for (const { key, alsoKeys } of operations) {
     keys.add(key);
@@ -189,47 +199,48 @@ export function keysOf(operations: readonly PlannedOperation[]): string[] {
   return [...keys].sort();
 }
 
-async function ask(
+async function runSession(
   session: ClientSession,
   operations: readonly PlannedOperation[],
   untilMs: number,
   auditStart: AuditStart,
 ): Promise<void> {
   await session.run(operations, untilMs);
-  const { session: number, key } = operations.at(-1)!;
-  const closeMs = (): number => auditStart.atMs + number * CLOSE_EVERY_MS;
-  const plannedMs = closeMs();
+  const { session: sessionNumber, key } = operations.at(-1)!;
+  const getFinalReadMs = (): number => auditStart.atMs + sessionNumber * FINAL_READ_INTERVAL_MS;
+  const plannedMs = getFinalReadMs();
   await session.sleepUntil(plannedMs);
   await auditStart.wait();
-  if (closeMs() > plannedMs) await session.sleepUntil(closeMs());
-  await session.perform({ session: number, atMs: closeMs(), f: "get", key });
+  if (getFinalReadMs() > plannedMs) await session.sleepUntil(getFinalReadMs());
+  await session.perform({ session: sessionNumber, atMs: getFinalReadMs(), f: "get", key });
 }
 
 /**
  * Waits until all other tasks have finished, and then for another `idleMs`. It sleeps before the
  * first poll, since the other tasks may not have started yet.
  */
-async function rest(
+async function waitIdle(
   session: ClientSession,
   world: World,
-  restMs: number,
-  isAlone: () => boolean,
+  idleMs: number,
+  isLastTask: () => boolean,
 ): Promise<void> {
   do {
-    await session.sleepUntil(world.nowMs + REST_LOOK_MS);
-  } while (!isAlone());
-  await session.sleepUntil(world.nowMs + restMs);
+    await session.sleepUntil(world.nowMs + IDLE_POLL_MS);
+  } while (!isLastTask());
+  await session.sleepUntil(world.nowMs + idleMs);
 }
 
 async function audit(
   auditor: ClientSession,
   unread: Set<string>,
-  shapeAsk: AskMode,
+  clusterSettings: SessionRequestSettings,
 ): Promise<void> {
-  for (let round = 0; round < AUDITS_MAX && unread.size > 0; round++) {
+  for (let round = 0; round < AUDIT_ROUNDS_MAX && unread.size > 0; round++) {
     for (const key of [...unread]) {
       const operation = { session: -1, atMs: 0, f: "get", key } as const;
-      if (await auditor.perform(operation, { ...shapeAsk, ...AUDITOR_ASKS })) unread.delete(key);
+      if (await auditor.perform(operation, { ...clusterSettings, ...AUDIT_SETTINGS }))
+        unread.delete(key);
     }
   }
 }

@@ -1,31 +1,32 @@
 // The common part of all scenarios that run complete nodes. A seed determines a plan, a simulated
 // cluster runs it, and the scenario checks the clients' history and the replicas' final state.
 //
-// `clusterScenario` runs each plan once. `comparingScenario` runs it once per setting and merges
-// the runs into one outcome. In the merged history, keys and sessions are prefixed with the name of
-// the setting, processes are renumbered, and each run begins when the previous one ends.
+// `createClusterScenario` runs each plan once. `createComparisonScenario` runs it once per setting
+// and merges the runs into one outcome. In the merged history, keys and sessions are prefixed with
+// the name of the setting, processes are renumbered, and each run begins when the previous one
+// ends.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
 import type { RandomStream } from "../../runtime.ts";
-import { judgeProcesses } from "../judges/liveness.ts";
+import { checkProcessErrors } from "../checkers/liveness.ts";
 import {
-  addUp,
+  accumulateCounts,
+  buildSeedOutcome,
   type Counts,
   type Measures,
-  outcomeOf,
   type SeedOutcome,
   type TimelineEvent,
 } from "../outcome.ts";
 import type { Envelope, Scenario } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { withRoomToStart } from "../world/nemesis.ts";
+import { dropFullDisksAtStartup } from "../world/nemesis.ts";
 import { STORE_DURABILITY } from "../world/stores.ts";
 import { RunTrace } from "../world/trace.ts";
-import { judgeRebuilds } from "./audit-start.ts";
+import { checkOverdueRebuilds } from "./audit-start.ts";
 import { type ClusterRun, runCluster } from "./cluster-run.ts";
 import type { ClusterExtension } from "./machines.ts";
-import { type ClusterPlan, ringOfCluster, type SimulatedCluster } from "./plan.ts";
-import type { SessionHabits } from "./session.ts";
+import { type ClusterPlan, planClusterRing, type SimulatedCluster } from "./plan.ts";
+import type { SessionOverrides } from "./session.ts";
 
 /** The results of a scenario's checkers for one run. */
 export interface RunVerdict {
@@ -34,48 +35,57 @@ export interface RunVerdict {
   readonly counts?: Counts;
 }
 
-interface ScenarioParts<Drawn extends ClusterPlan>
+interface ScenarioBase<Plan extends ClusterPlan>
   extends Omit<Scenario, "draw" | "envelope" | "run"> {
   /** The durability is added automatically (STORE_DURABILITY). */
   readonly envelope: Omit<Envelope, "durability">;
-  readonly draw: (random: RandomStream, virtualMs: number) => Drawn;
+  readonly draw: (random: RandomStream, virtualMs: number) => Plan;
 }
 
-interface ClusterScenario<Drawn extends ClusterPlan, Extension extends ClusterExtension | undefined>
-  extends ScenarioParts<Drawn> {
+interface ClusterScenario<Plan extends ClusterPlan, Extension extends ClusterExtension | undefined>
+  extends ScenarioBase<Plan> {
   /** Maps the scenario's bug names to those used in production code, where they differ. */
-  readonly plantedAs?: Readonly<Record<string, string>>;
+  readonly bugAliases?: Readonly<Record<string, string>>;
   /** Creates the per-session overrides. By default, puts return the values after the write. */
-  readonly habitsOf?: (plan: Drawn, random: RandomStream) => (session: string) => SessionHabits;
-  readonly extensionOf?: (plan: Drawn, random: RandomStream) => Extension;
-  readonly judge: (
+  readonly getOverrides?: (
+    plan: Plan,
+    random: RandomStream,
+  ) => (session: string) => SessionOverrides;
+  readonly createExtension?: (plan: Plan, random: RandomStream) => Extension;
+  readonly check: (
     run: ClusterRun,
-    plan: Drawn,
+    plan: Plan,
     extension: Extension,
   ) => RunVerdict | Promise<RunVerdict>;
 }
 
-export function clusterScenario<
-  Drawn extends ClusterPlan,
+export function createClusterScenario<
+  Plan extends ClusterPlan,
   Extension extends ClusterExtension | undefined = undefined,
->(scenario: ClusterScenario<Drawn, Extension>): Scenario {
-  const { envelope, plantedAs = {}, extensionOf, draw, judge, ...parts } = scenario;
-  const { habitsOf = () => () => ({ wantsValues: true }), ...rest } = parts;
+>(scenario: ClusterScenario<Plan, Extension>): Scenario {
+  const { envelope, bugAliases = {}, createExtension, draw, check, ...parts } = scenario;
+  const { getOverrides = () => () => ({ wantsValues: true }), ...rest } = parts;
   return {
     ...rest,
     envelope: { durability: STORE_DURABILITY, ...envelope },
     draw: (random, virtualMs) => {
       const plan = draw(random, virtualMs);
-      return { ...plan, faults: withRoomToStart(plan.faults) };
+      return { ...plan, faults: dropFullDisksAtStartup(plan.faults) };
     },
     run: async (plan, random, planted) => {
-      const drawn = plan as Drawn;
-      const bug = planted && (plantedAs[planted] ?? planted);
-      const extension = extensionOf?.(drawn, random) as Extension;
-      const ran = await runCluster(drawn, random, bug, habitsOf(drawn, random), extension);
-      const { verdicts, counts } = await judge(ran, drawn, extension);
-      const all = [...verdicts, ...judgeRebuilds(ran.overdue)];
-      const outcome = outcomeOf(ran.world, ran.history, all);
+      const typedPlan = plan as Plan;
+      const bug = planted && (bugAliases[planted] ?? planted);
+      const extension = createExtension?.(typedPlan, random) as Extension;
+      const result = await runCluster(
+        typedPlan,
+        random,
+        bug,
+        getOverrides(typedPlan, random),
+        extension,
+      );
+      const { verdicts, counts } = await check(result, typedPlan, extension);
+      const all = [...verdicts, ...checkOverdueRebuilds(result.overdue)];
+      const outcome = buildSeedOutcome(result.world, result.history, all);
       if (counts === undefined) return outcome;
       return { ...outcome, measures: { ...outcome.measures, counts } };
     },
@@ -86,61 +96,65 @@ export function clusterScenario<
 interface Setting<Name extends string> {
   readonly name: Name;
   readonly shape: SimulatedCluster;
-  readonly habitsOf?: (session: string) => SessionHabits;
+  readonly getOverrides?: (session: string) => SessionOverrides;
   /** Default: the faults of the plan. */
   readonly faults?: readonly SimulatedFault[];
 }
 
-interface ComparingScenario<Drawn extends ClusterPlan, Name extends string>
-  extends ScenarioParts<Drawn> {
+interface ComparisonScenario<Plan extends ClusterPlan, Name extends string>
+  extends ScenarioBase<Plan> {
   /** At least one setting. */
-  readonly settingsOf: (plan: Drawn) => readonly Setting<Name>[];
+  readonly listSettings: (plan: Plan) => readonly Setting<Name>[];
   /** Checks one run. Process errors are checked automatically, in addition. */
-  readonly judge: (setting: Name, run: ClusterRun, plan: Drawn) => RunVerdict | Promise<RunVerdict>;
+  readonly check: (setting: Name, run: ClusterRun, plan: Plan) => RunVerdict | Promise<RunVerdict>;
 }
 
 /** Creates a scenario that compares settings. Its counts are grouped by setting name. */
-export function comparingScenario<Drawn extends ClusterPlan, Name extends string>(
-  scenario: ComparingScenario<Drawn, Name>,
+export function createComparisonScenario<Plan extends ClusterPlan, Name extends string>(
+  scenario: ComparisonScenario<Plan, Name>,
 ): Scenario {
-  const { envelope, settingsOf, judge, ...parts } = scenario;
+  const { envelope, listSettings, check, ...parts } = scenario;
   return {
     ...parts,
     envelope: { durability: STORE_DURABILITY, ...envelope },
     run: async (plan, random, planted) => {
-      const drawn = plan as Drawn;
-      const ring = ringOfCluster(drawn.shape, random.split("ring"));
-      const sides: Side[] = [];
-      for (const { name, shape, habitsOf, faults = plan.faults } of settingsOf(drawn)) {
-        const given = { ...drawn, faults, shape: { ...shape, ring } };
+      const typedPlan = plan as Plan;
+      const ring = planClusterRing(typedPlan.shape, random.split("ring"));
+      const runs: SettingRun[] = [];
+      for (const { name, shape, getOverrides, faults = plan.faults } of listSettings(typedPlan)) {
+        const settingPlan = { ...typedPlan, faults, shape: { ...shape, ring } };
         // Every run uses the same random stream, so that only the setting differs.
-        const ran = await runCluster(given, random.split("run"), planted, habitsOf);
-        const { verdicts, counts = {} } = await judge(name, ran, drawn);
-        const all = [...verdicts, ...judgeRebuilds(ran.overdue), judgeProcesses(ran.world)];
-        sides.push({ name, outcome: outcomeOf(ran.world, ran.history, all), counts });
+        const result = await runCluster(settingPlan, random.split("run"), planted, getOverrides);
+        const { verdicts, counts = {} } = await check(name, result, typedPlan);
+        const all = [
+          ...verdicts,
+          ...checkOverdueRebuilds(result.overdue),
+          checkProcessErrors(result.world),
+        ];
+        runs.push({ name, outcome: buildSeedOutcome(result.world, result.history, all), counts });
       }
-      return joinSides(sides);
+      return mergeRuns(runs);
     },
   };
 }
 
-interface Side {
+interface SettingRun {
   readonly name: string;
   readonly outcome: SeedOutcome;
   readonly counts: Counts;
 }
 
-function joinSides(sides: readonly Side[]): SeedOutcome {
+function mergeRuns(runs: readonly SettingRun[]): SeedOutcome {
   const trace = new RunTrace();
   const history: HistoryEvent[] = [];
   const timeline: TimelineEvent[] = [];
-  const found: Verdict[] = [];
+  const runVerdicts: Verdict[] = [];
   const faultsByKind: Record<string, number> = {};
   const marks: Record<string, number> = {};
   let [virtualMs, events, operations, processes] = [0, 0, 0, 0];
-  for (const { name, outcome } of sides) {
+  for (const { name, outcome } of runs) {
     trace.addDigest(outcome.digest);
-    found.push(...outcome.verdicts.map((it) => shifted(it, name, history.length)));
+    runVerdicts.push(...outcome.verdicts.map((it) => rebaseVerdict(it, name, history.length)));
     for (const event of outcome.history) {
       history.push({
         ...event,
@@ -158,19 +172,21 @@ function joinSides(sides: readonly Side[]): SeedOutcome {
     virtualMs += outcome.virtualMs;
     events += outcome.events;
     operations += outcome.operations;
-    addUp(faultsByKind, outcome.faultsByKind);
-    addUp(marks, outcome.marks);
+    accumulateCounts(faultsByKind, outcome.faultsByKind);
+    accumulateCounts(marks, outcome.marks);
   }
-  const verdicts = [...Map.groupBy(found, ({ checker }) => checker).values()].map(united);
+  const verdicts = [...Map.groupBy(runVerdicts, ({ checker }) => checker).values()].map(
+    mergeVerdicts,
+  );
   const measures: Measures = {
-    counts: Object.fromEntries(sides.map(({ name, counts }) => [name, counts])),
+    counts: Object.fromEntries(runs.map(({ name, counts }) => [name, counts])),
   };
   const sums = { virtualMs, events, operations, faultsByKind, marks };
   return { digest: trace.digest(), ...sums, verdicts, measures, history, timeline };
 }
 
 /** Merges the verdicts of one checker. `verdicts` must not be empty. */
-function united(verdicts: readonly Verdict[]): Verdict {
+function mergeVerdicts(verdicts: readonly Verdict[]): Verdict {
   return {
     checker: verdicts[0]!.checker,
     operations: verdicts.reduce((sum, { operations }) => sum + operations, 0),
@@ -180,13 +196,13 @@ function united(verdicts: readonly Verdict[]): Verdict {
 }
 
 /** Prefixes keys with the setting's name, and shifts event numbers to match the merged history. */
-function shifted(verdict: Verdict, name: string, by: number): Verdict {
+function rebaseVerdict(verdict: Verdict, name: string, offset: number): Verdict {
   return {
     ...verdict,
     violations: verdict.violations.map(({ message, key, events }) => ({
       message: `${name}: ${message}`,
       key: `${name}/${key}`,
-      events: events.map((number) => number + by),
+      events: events.map((number) => number + offset),
     })),
     undecided: verdict.undecided.map((key) => `${name}/${key}`),
   };

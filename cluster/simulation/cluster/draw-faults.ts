@@ -15,7 +15,7 @@ import { survives } from "../envelope.ts";
 import type { PartitionFault, SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import type { SimulatedCluster } from "./plan.ts";
-import { copiesOf } from "./quorums.ts";
+import { countAcknowledgedCopies } from "./quorums.ts";
 
 const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "partition", "one-way", "clog", "slow-node", "slow-disk"] as const),
@@ -27,34 +27,35 @@ const DISK_LOSSES: readonly SimulatedFault["kind"][] = ["disk-loss", "disk-loss"
 /** In a smaller ring every node reaches all others. */
 const RING_NODES_MIN = 5;
 /** Less than half of the clock skew that replicas accept. */
-const CLOCK_OFF_MAX_MS = 4000;
+const CLOCK_SKEW_MAX_MS = 4000;
 
 export function drawClusterFaults(
   random: RandomStream,
   shape: SimulatedCluster,
-  holders: readonly (readonly NodeId[])[],
+  holderSets: readonly (readonly NodeId[])[],
   chaosMs: number,
 ): SimulatedFault[] {
-  const own = random.split("cluster");
+  const clusterRandom = random.split("cluster");
   const nodes = shape.ringNodes.map(({ id }) => id);
-  const kinds = own.nextBelow(2) === 0 ? KINDS : [...KINDS, ...DISK_LOSSES];
+  const kinds = clusterRandom.nextBelow(2) === 0 ? KINDS : [...KINDS, ...DISK_LOSSES];
   const drawn = drawFaults(random, {
     nodes,
     chaosMs,
     kinds: kinds.filter((kind) => survives(shape.keyspace.durability, kind)),
-    deadMax: 1 + own.nextBelow(nodes.length),
-    everyMs: 300 + own.nextBelow(1500),
+    deadMax: 1 + clusterRandom.nextBelow(nodes.length),
+    everyMs: 300 + clusterRandom.nextBelow(1500),
   });
-  const shapes = own.split("shapes");
+  const variantRandom = clusterRandom.split("shapes");
   const faults = drawn.flatMap((fault): SimulatedFault[] => {
-    if (fault.kind === "partition") return [reshape(shapes, fault, shape)];
-    if (fault.kind === "clog" && shapes.nextBelow(2) === 0) return swizzle(shapes, fault, nodes);
+    if (fault.kind === "partition") return [drawPartitionVariant(variantRandom, fault, shape)];
+    if (fault.kind === "clog" && variantRandom.nextBelow(2) === 0)
+      return drawSwizzle(variantRandom, fault, nodes);
     return [fault];
   });
-  const lossesMax = diskLossesMaxOf(shape);
-  const losers = shape.keyspace.quorum === "sloppy" ? [nodes] : holders;
-  const near = withNearClocks(faults);
-  return withinEnvelope(near, losers, lossesMax).sort((a, b) => a.atMs - b.atMs);
+  const lossesMax = computeDiskLossesMax(shape);
+  const replicaSets = shape.keyspace.quorum === "sloppy" ? [nodes] : holderSets;
+  const skewLimited = limitClockSkew(faults);
+  return limitDiskLosses(skewLimited, replicaSets, lossesMax).sort((a, b) => a.atMs - b.atMs);
 }
 
 /**
@@ -63,38 +64,38 @@ export function drawClusterFaults(
  *
  * @param faults sorted by time
  */
-export function withNearClocks(faults: readonly SimulatedFault[]): SimulatedFault[] {
-  const offMs = new Map<NodeId, number>();
+export function limitClockSkew(faults: readonly SimulatedFault[]): SimulatedFault[] {
+  const skewsMs = new Map<NodeId, number>();
   return faults.filter((fault) => {
     if (fault.kind !== "clock-jump") return true;
-    const off = (offMs.get(fault.node) ?? 0) + fault.byMs;
-    if (Math.abs(off) > CLOCK_OFF_MAX_MS) return false;
-    offMs.set(fault.node, off);
+    const skewMs = (skewsMs.get(fault.node) ?? 0) + fault.byMs;
+    if (Math.abs(skewMs) > CLOCK_SKEW_MAX_MS) return false;
+    skewsMs.set(fault.node, skewMs);
     return true;
   });
 }
 
 /** Returns the number of copies of an acknowledged write, minus one. */
-export function diskLossesMaxOf({ ask, keyspace }: SimulatedCluster): number {
-  return Math.max(0, copiesOf(ask.write, keyspace.replicas) - 1);
+export function computeDiskLossesMax({ requestSettings, keyspace }: SimulatedCluster): number {
+  return Math.max(0, countAcknowledgedCopies(requestSettings.write, keyspace.replicas) - 1);
 }
 
-function reshape(
+function drawPartitionVariant(
   random: RandomStream,
   fault: PartitionFault,
   shape: SimulatedCluster,
 ): SimulatedFault {
   const nodes = shape.ringNodes.map(({ id }) => id);
   const { atMs, forMs } = fault;
-  const mixed = shuffled(random, nodes);
+  const order = shuffle(random, nodes);
   const half = Math.floor(nodes.length / 2);
   switch (random.nextBelow(6)) {
     case 0:
-      return { ...fault, group: mixed.slice(0, 1) };
+      return { ...fault, group: order.slice(0, 1) };
     case 1:
-      return { ...fault, group: mixed.slice(0, half) };
+      return { ...fault, group: order.slice(0, half) };
     case 2:
-      return { ...fault, group: mixed.slice(0, half), bridge: mixed.at(-1)! };
+      return { ...fault, group: order.slice(0, half), bridge: order.at(-1)! };
     case 3: {
       const { dc } = shape.ringNodes[random.nextBelow(nodes.length)]!;
       const group = shape.ringNodes.filter((node) => node.dc === dc).map(({ id }) => id);
@@ -102,44 +103,46 @@ function reshape(
     }
     case 4: {
       if (nodes.length < RING_NODES_MIN) return fault;
-      return { kind: "ring", atMs, forMs, order: mixed, reach: Math.ceil(nodes.length / 4) };
+      return { kind: "ring", atMs, forMs, order, reach: Math.ceil(nodes.length / 4) };
     }
     default:
       return fault;
   }
 }
 
-function swizzle(
+function drawSwizzle(
   random: RandomStream,
   { atMs, forMs }: { readonly atMs: number; readonly forMs: number },
   nodes: readonly NodeId[],
 ): SimulatedFault[] {
-  const group = shuffled(random, nodes).slice(0, 1 + random.nextBelow(nodes.length));
-  const letGo = shuffled(random, group);
+  const group = shuffle(random, nodes).slice(0, 1 + random.nextBelow(nodes.length));
+  const releaseOrder = shuffle(random, group);
   const step = forMs / (2 * group.length);
   return group.map((node, i) => {
     const from = Math.floor(i * step);
-    const to = Math.ceil(forMs / 2 + (1 + letGo.indexOf(node)) * step);
+    const to = Math.ceil(forMs / 2 + (1 + releaseOrder.indexOf(node)) * step);
     return { kind: "clog-node", node, atMs: atMs + from, forMs: Math.min(to, forMs) - from };
   });
 }
 
-function withinEnvelope(
+function limitDiskLosses(
   faults: readonly SimulatedFault[],
-  holders: readonly (readonly NodeId[])[],
+  holderSets: readonly (readonly NodeId[])[],
   lossesMax: number,
 ): SimulatedFault[] {
   const lost = new Set<NodeId>();
   return faults.filter((fault) => {
     if (fault.kind !== "disk-loss") return true;
-    const losers = new Set([...lost, fault.node]);
-    const fits = holders.every((of) => of.filter((it) => losers.has(it)).length <= lossesMax);
+    const lostWithThis = new Set([...lost, fault.node]);
+    const fits = holderSets.every(
+      (holders) => holders.filter((node) => lostWithThis.has(node)).length <= lossesMax,
+    );
     if (fits) lost.add(fault.node);
     return fits;
   });
 }
 
-function shuffled(random: RandomStream, nodes: readonly NodeId[]): NodeId[] {
+function shuffle(random: RandomStream, nodes: readonly NodeId[]): NodeId[] {
   const list = [...nodes];
   for (let i = list.length - 1; i > 0; i--) {
     const k = random.nextBelow(i + 1);

@@ -3,23 +3,23 @@
 
 import type { RandomStream } from "../../runtime.ts";
 import type { PlannedOperation } from "../scenario.ts";
-import { byTimeAndSession } from "./plan.ts";
+import { sortByTimeAndSession } from "./plan.ts";
 
 export const OPERATIONS_PER_SEC = 50;
 /** The maximum number of additional keys per request. */
-const ALSO_MAX = 4;
+const EXTRA_KEYS_MAX = 4;
 /** Small enough that a scan has several pages. */
 const PAGE_KEYS_MAX = 12;
 const PAGE_PAUSE_MAX_MS = 60;
 
-interface Habits {
+interface OperationMix {
   readonly keys: number;
   /** The percentage of operations that go to the hot key, k0. */
   readonly hotPercent: number;
   readonly readPercent: number;
   readonly deletePercent: number;
   readonly blindPercent: number;
-  readonly manyPercent: number;
+  readonly multiGetPercent: number;
   readonly scanPercent: number;
 }
 
@@ -36,52 +36,52 @@ export function drawOperations(
   random: RandomStream,
   { untilMs, hasDeletes, hasScans, keys }: OperationLimits,
 ): PlannedOperation[] {
-  const swarm = random.split("habits");
-  const sessions = 4 + swarm.nextBelow(9);
-  const fewKeys = 4 + swarm.nextBelow(30);
-  const habits: Habits = {
-    keys: keys ?? fewKeys,
-    hotPercent: swarm.nextBelow(40),
-    readPercent: 30 + swarm.nextBelow(41),
-    deletePercent: hasDeletes ? swarm.nextBelow(15) : 0,
-    blindPercent: swarm.nextBelow(25),
-    manyPercent: swarm.nextBelow(2) * swarm.nextBelow(10),
-    scanPercent: hasScans ? swarm.nextBelow(2) * (1 + swarm.nextBelow(3)) : 0,
+  const mixRandom = random.split("habits");
+  const sessions = 4 + mixRandom.nextBelow(9);
+  const drawnKeyCount = 4 + mixRandom.nextBelow(30);
+  const mix: OperationMix = {
+    keys: keys ?? drawnKeyCount,
+    hotPercent: mixRandom.nextBelow(40),
+    readPercent: 30 + mixRandom.nextBelow(41),
+    deletePercent: hasDeletes ? mixRandom.nextBelow(15) : 0,
+    blindPercent: mixRandom.nextBelow(25),
+    multiGetPercent: mixRandom.nextBelow(2) * mixRandom.nextBelow(10),
+    scanPercent: hasScans ? mixRandom.nextBelow(2) * (1 + mixRandom.nextBelow(3)) : 0,
   };
   const pauseMs = (1000 * sessions) / OPERATIONS_PER_SEC;
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < sessions; session++) {
-    const own = random.split(session);
-    for (let atMs = own.nextBelow(Math.ceil(pauseMs)); atMs < untilMs; ) {
-      operations.push(drawOperation(own, habits, session, atMs));
-      atMs += 1 + own.nextBelow(Math.ceil(2 * pauseMs) - 1);
+    const sessionRandom = random.split(session);
+    for (let atMs = sessionRandom.nextBelow(Math.ceil(pauseMs)); atMs < untilMs; ) {
+      operations.push(drawOperation(sessionRandom, mix, session, atMs));
+      atMs += 1 + sessionRandom.nextBelow(Math.ceil(2 * pauseMs) - 1);
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
 function drawOperation(
   random: RandomStream,
-  habits: Habits,
+  mix: OperationMix,
   session: number,
   atMs: number,
 ): PlannedOperation {
-  const percent = (of: number): boolean => random.nextBelow(100) < of;
-  const key = percent(habits.hotPercent) ? "k0" : keyOf(random.nextBelow(habits.keys));
-  if (percent(habits.readPercent)) {
-    if (percent(habits.scanPercent)) {
-      return { session, atMs, f: "get", ...drawScan(random, habits.keys) };
+  const drawChance = (percentage: number): boolean => random.nextBelow(100) < percentage;
+  const key = drawChance(mix.hotPercent) ? "k0" : formatKey(random.nextBelow(mix.keys));
+  if (drawChance(mix.readPercent)) {
+    if (drawChance(mix.scanPercent)) {
+      return { session, atMs, f: "get", ...drawScan(random, mix.keys) };
     }
-    if (!percent(habits.manyPercent)) return { session, atMs, f: "get", key };
-    const others = new Set<string>();
-    for (let i = random.nextBelow(ALSO_MAX); i >= 0; i--) {
-      others.add(keyOf(random.nextBelow(habits.keys)));
+    if (!drawChance(mix.multiGetPercent)) return { session, atMs, f: "get", key };
+    const extraKeys = new Set<string>();
+    for (let i = random.nextBelow(EXTRA_KEYS_MAX); i >= 0; i--) {
+      extraKeys.add(formatKey(random.nextBelow(mix.keys)));
     }
-    others.delete(key);
-    return { session, atMs, f: "get", key, alsoKeys: [...others] };
+    extraKeys.delete(key);
+    return { session, atMs, f: "get", key, alsoKeys: [...extraKeys] };
   }
-  if (percent(habits.deletePercent)) return { session, atMs, f: "delete", key };
-  const isBlind = percent(habits.blindPercent);
+  if (drawChance(mix.deletePercent)) return { session, atMs, f: "delete", key };
+  const isBlind = drawChance(mix.blindPercent);
   return { session, atMs, f: "put", key, ...(isBlind ? { isBlind } : {}) };
 }
 
@@ -90,10 +90,10 @@ function drawScan(
   random: RandomStream,
   count: number,
 ): Pick<PlannedOperation, "key" | "alsoKeys" | "scan"> {
-  const keys = Array.from({ length: count }, (_, i) => keyOf(i)).sort();
-  const isPart = random.nextBelow(3) === 0;
-  const first = isPart ? random.nextBelow(count - 1) : 0;
-  const end = isPart ? first + 1 + random.nextBelow(count - 1 - first) : count;
+  const keys = Array.from({ length: count }, (_, i) => formatKey(i)).sort();
+  const isPartial = random.nextBelow(3) === 0;
+  const first = isPartial ? random.nextBelow(count - 1) : 0;
+  const end = isPartial ? first + 1 + random.nextBelow(count - 1 - first) : count;
   const [key, ...alsoKeys] = keys.slice(first, end);
   const to = keys[end];
   const pageKeys = 1 + random.nextBelow(PAGE_KEYS_MAX);
@@ -101,7 +101,7 @@ function drawScan(
   return { key: key!, alsoKeys, scan: { pageKeys, pauseMs, ...(to === undefined ? {} : { to }) } };
 }
 
-function keyOf(number: number): string {
+function formatKey(number: number): string {
   return `k${number}`;
 }
 
@@ -122,10 +122,10 @@ export function drawReadsAndWrites(random: RandomStream, pace: Pace): PlannedOpe
   const operations: PlannedOperation[] = [];
   for (const session of sessions) {
     for (let atMs = fromMs + random.nextBelow(paceMinMs); atMs < untilMs; ) {
-      const asked = { session, atMs, key: `k${random.nextBelow(keys)}` };
-      operations.push({ ...asked, f: "get" }, { ...asked, f: "put" });
+      const common = { session, atMs, key: `k${random.nextBelow(keys)}` };
+      operations.push({ ...common, f: "get" }, { ...common, f: "put" });
       atMs += paceMinMs + random.nextBelow(paceSpreadMs);
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }

@@ -9,8 +9,14 @@ import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { ReadMode } from "../../wire/message.ts";
 import type { SeedPlan } from "../scenario.ts";
-import { type Distances, drawWan, roundTripMaxMs, WAN_NAMES, wanOf } from "../world/wan.ts";
-import { type AskMode, ringOfCluster, type SimulatedCluster } from "./plan.ts";
+import {
+  computeRoundTripMaxMs,
+  createPresetWan,
+  type Distances,
+  drawWan,
+  WAN_NAMES,
+} from "../world/wan.ts";
+import { planClusterRing, type SessionRequestSettings, type SimulatedCluster } from "./plan.ts";
 
 const REPLICAS_MAX = 5;
 /** Durability levels, repeated by weight. draw-faults.ts omits faults that one cannot survive. */
@@ -23,45 +29,45 @@ const DURABILITIES: readonly Durability[] = [
  */
 const EXPLODING_SIBLINGS_MAX = 20;
 /** The maximum hops of a request: to a remote coordinator, to the first replica, to the others. */
-const TRIPS = 3;
+const HOPS_MAX = 3;
 
 export function drawShape(random: RandomStream, nodes: SeedPlan["nodes"]): SimulatedCluster {
   const ringNodes = drawRingNodes(random.split("places"), nodes);
   const replicas = drawReplicas(random.split("replicas"), ringNodes);
   const keyspace = drawKeyspace(random.split("keyspace"), replicas);
-  const own = random.split("limits");
-  const wan = drawWays(random.split("wan"), replicas);
-  const roundTripMs = roundTripMaxMs(wan ?? {});
-  const isTold = random.split("membership").nextBelow(4) > 0;
+  const limitsRandom = random.split("limits");
+  const wan = drawDistances(random.split("wan"), replicas);
+  const roundTripMs = computeRoundTripMaxMs(wan ?? {});
+  const usesOracle = random.split("membership").nextBelow(4) > 0;
   const shape: SimulatedCluster = {
     ringNodes,
-    partitions: 2 ** (4 + own.nextBelow(2)),
+    partitions: 2 ** (4 + limitsRandom.nextBelow(2)),
     keyspace,
-    ask: {
+    requestSettings: {
       ...drawLevels(random.split("levels"), replicas),
       mode: drawMode(random.split("mode")),
     },
-    timeoutMs: 800 + own.nextBelow(1700) + TRIPS * roundTripMs,
-    attemptTimeoutMs: 200 + own.nextBelow(600) + TRIPS * roundTripMs,
-    valueBytes: pick(own, [0, 20, 100, 1000]),
-    requestsMax: pick(own, [12, 30, 1000]),
-    ...(own.nextBelow(4) === 0 ? { pendingNode: pick(own, ringNodes).id } : {}),
+    timeoutMs: 800 + limitsRandom.nextBelow(1700) + HOPS_MAX * roundTripMs,
+    attemptTimeoutMs: 200 + limitsRandom.nextBelow(600) + HOPS_MAX * roundTripMs,
+    valueBytes: pick(limitsRandom, [0, 20, 100, 1000]),
+    requestsMax: pick(limitsRandom, [12, 30, 1000]),
+    ...(limitsRandom.nextBelow(4) === 0 ? { pendingNode: pick(limitsRandom, ringNodes).id } : {}),
     ...(wan === undefined ? {} : { wan }),
-    ...(isTold ? {} : { membership: quickProfile(roundTripMs) }),
+    ...(usesOracle ? {} : { membership: createFastSwimProfile(roundTripMs) }),
   };
-  const upkeep = drawAntiEntropy(random.split("anti-entropy"), shape.valueBytes);
-  return { ...shape, ...upkeep, ring: ringOfCluster(shape, random.split("ring")) };
+  const maintenance = drawAntiEntropy(random.split("anti-entropy"), shape.valueBytes);
+  return { ...shape, ...maintenance, ring: planClusterRing(shape, random.split("ring")) };
 }
 
 /** Distributes the nodes over one to three data centres, and over racks. */
 function drawRingNodes(random: RandomStream, nodes: SeedPlan["nodes"]): RingNode[] {
   const centres = 1 + random.nextBelow(Math.min(3, nodes.length));
   const racks = 1 + random.nextBelow(nodes.length);
-  const isEven = random.nextBelow(3) > 0;
+  const hasEqualCapacities = random.nextBelow(3) > 0;
   return nodes.map(({ id }, i) => {
     // Each data centre has at least one node.
     const dc = i < centres ? i : random.nextBelow(centres);
-    const capacity = isEven ? 1 : 1 + random.nextBelow(3);
+    const capacity = hasEqualCapacities ? 1 : 1 + random.nextBelow(3);
     return { id, capacity, rack: `r${1 + (i % racks)}`, dc: `dc${1 + dc}` };
   });
 }
@@ -77,10 +83,12 @@ function drawReplicas(random: RandomStream, nodes: readonly RingNode[]): Replica
 }
 
 /** Draws WAN latencies for one in three of the seeds that have several data centres. */
-function drawWays(random: RandomStream, replicas: ReplicationRule): Distances | undefined {
+function drawDistances(random: RandomStream, replicas: ReplicationRule): Distances | undefined {
   const dcs = Object.keys(replicas);
   if (dcs.length < 2 || random.nextBelow(3) > 0) return undefined;
-  return random.nextBelow(2) === 0 ? wanOf(pick(random, WAN_NAMES), dcs) : drawWan(random, dcs);
+  return random.nextBelow(2) === 0
+    ? createPresetWan(pick(random, WAN_NAMES), dcs)
+    : drawWan(random, dcs);
 }
 
 function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace {
@@ -98,12 +106,15 @@ function drawKeyspace(random: RandomStream, replicas: ReplicationRule): Keyspace
   });
 }
 
-function drawLevels(random: RandomStream, replicas: ReplicationRule): Omit<AskMode, "mode"> {
-  const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
+function drawLevels(
+  random: RandomStream,
+  replicas: ReplicationRule,
+): Omit<SessionRequestSettings, "mode"> {
+  const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
   if (random.nextBelow(3) === 0) {
-    const levels = levelsOf(n);
-    const ofWrites: readonly Level[] = [...levels, "ANY"];
-    return { read: { level: pick(random, levels) }, write: { level: pick(random, ofWrites) } };
+    const levels = listLevels(n);
+    const writeLevels: readonly Level[] = [...levels, "ANY"];
+    return { read: { level: pick(random, levels) }, write: { level: pick(random, writeLevels) } };
   }
   const write = 1 + random.nextBelow(n);
   // In half of the remaining seeds, read quorums overlap write quorums.
@@ -112,7 +123,7 @@ function drawLevels(random: RandomStream, replicas: ReplicationRule): Omit<AskMo
   return { read: drawCount(random, read, n), write: drawCount(random, write, n) };
 }
 
-function levelsOf(n: number): Level[] {
+function listLevels(n: number): Level[] {
   const levels: Level[] = ["ONE", "QUORUM", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM", "ALL"];
   if (n >= 2) levels.push("TWO");
   if (n >= 3) levels.push("THREE");
@@ -141,16 +152,16 @@ function drawMode(random: RandomStream): ReadMode {
 function drawAntiEntropy(
   random: RandomStream,
   valueBytes: number,
-): Pick<SimulatedCluster, "antiEntropy" | "upkeepBytesPerSecond"> {
+): Pick<SimulatedCluster, "antiEntropy" | "maintenanceBytesPerSecond"> {
   if (random.nextBelow(3) > 0) return {};
   const intervalMs = 1000 + random.nextBelow(4000);
   const confirmMs = 50 + random.nextBelow(1000);
-  const upkeepBytesPerSecond = pick(random, [2e4 + 100 * valueBytes, 1e7]);
-  return { antiEntropy: { intervalMs, confirmMs }, upkeepBytesPerSecond };
+  const maintenanceBytesPerSecond = pick(random, [2e4 + 100 * valueBytes, 1e7]);
+  return { antiEntropy: { intervalMs, confirmMs }, maintenanceBytesPerSecond };
 }
 
-function pick<T>(random: RandomStream, of: readonly T[]): T {
-  return of[random.nextBelow(of.length)]!;
+function pick<T>(random: RandomStream, items: readonly T[]): T {
+  return items[random.nextBelow(items.length)]!;
 }
 
 /** The maximum round-trip time of a probe, except to a slow node. */
@@ -161,7 +172,7 @@ const PROBE_TIMEOUT_MS = 100;
  * seven seconds to detect a failure (docs/membership.md).
  * @param roundTripMs the longest round-trip time between two nodes
  */
-export function quickProfile(roundTripMs: number): Partial<SwimSettings> {
+export function createFastSwimProfile(roundTripMs: number): Partial<SwimSettings> {
   const probeTimeoutMs = PROBE_TIMEOUT_MS + Math.ceil(1.25 * roundTripMs);
   return {
     probeTimeoutMs,

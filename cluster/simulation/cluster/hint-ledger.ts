@@ -10,45 +10,45 @@
 
 import assert from "node:assert";
 import type { Verdict, Violation } from "../../checking/history.ts";
-import type { HintAccount, HintEnd } from "../../replication/backlog.ts";
+import type { HintCounters, HintOutcome } from "../../replication/backlog.ts";
 import type { Hint } from "../../replication/hint-entry.ts";
 import type { HintObserver } from "../../replication/hint-store.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { ConflictPolicy } from "../../versioning/policy.ts";
 
 /** Returns a node's versions of a hint's key, or undefined if it has none. */
-export type HeldOf = (
+export type VersionReader = (
   node: NodeId,
   hint: Hint,
   isDurable: boolean,
 ) => Promise<Uint8Array | undefined>;
 
 /** The information about the run that the checker needs. */
-export interface RunFacts {
+export interface HintCheckContext {
   /** Whether the node's disk was never lost or damaged. */
-  readonly hasDisk: (node: NodeId) => boolean;
+  readonly hasIntactDisk: (node: NodeId) => boolean;
   /** Whether the node's disk was never full. A full disk may undo a write that was visible. */
-  readonly isSteady: (node: NodeId) => boolean;
+  readonly wasNeverFull: (node: NodeId) => boolean;
   /** The final owners of the hint's key. */
-  readonly ownersOf: (hint: Hint) => readonly NodeId[];
+  readonly findOwners: (hint: Hint) => readonly NodeId[];
 }
 
 /** The versions that the node held when it last stored a hint; no `set` if none was durable. */
-interface Known {
+interface HintedVersions {
   set?: Uint8Array;
 }
 
 /** A removed hint. */
 export interface EndedHint {
   readonly hint: Hint;
-  readonly end: HintEnd;
+  readonly end: HintOutcome;
   /** The time at which the hint was first stored. */
   readonly sinceMs: number;
   readonly endMs: number;
-  readonly known: Known | undefined;
+  readonly known: HintedVersions | undefined;
 }
 
-interface OpenHint {
+interface PendingHint {
   readonly hint: Hint;
   readonly sinceMs: number;
 }
@@ -57,21 +57,21 @@ export class HintLedger implements HintObserver {
   readonly node: NodeId;
   readonly violations: Violation[] = [];
   readonly ended: EndedHint[] = [];
-  readonly #open = new Map<string, OpenHint>();
+  readonly #open = new Map<string, PendingHint>();
   /** Hints from before the last restart that the node has not loaded yet. */
-  #missing = new Map<string, OpenHint>();
+  #missing = new Map<string, PendingHint>();
   /** The versions that the node held for the key of each pending hint. */
-  readonly #known = new Map<string, Known>();
-  readonly #heldOf: HeldOf;
+  readonly #known = new Map<string, HintedVersions>();
+  readonly #readVersions: VersionReader;
   readonly #nowMs: () => number;
-  #run = 0;
+  #incarnation = 0;
   #stored = 0;
   #storedAgain = 0;
   #lost = 0;
 
-  constructor(node: NodeId, heldOf: HeldOf, nowMs: () => number) {
+  constructor(node: NodeId, readVersions: VersionReader, nowMs: () => number) {
     this.node = node;
-    this.#heldOf = heldOf;
+    this.#readVersions = readVersions;
     this.#nowMs = nowMs;
   }
 
@@ -83,13 +83,13 @@ export class HintLedger implements HintObserver {
       this.#known.clear();
     }
     this.#missing = new Map(this.#open);
-    this.#run++;
+    this.#incarnation++;
   }
 
   /** Called when the node has loaded its hints. Each missing hint is a violation. */
   loaded(): void {
-    for (const [text, { hint }] of this.#missing) {
-      this.#open.delete(text);
+    for (const [hintId, { hint }] of this.#missing) {
+      this.#open.delete(hintId);
       this.#lost++;
       const key = Buffer.from(hint.key).toString();
       const message = `${this.node} lost its hint of key ${key} for ${hint.target} in a restart`;
@@ -100,56 +100,58 @@ export class HintLedger implements HintObserver {
 
   /** Called for each loaded hint. A removed hint reappears if its removal was not durable. */
   found(hint: Hint): void {
-    const text = textOf(hint);
-    this.#missing.delete(text);
-    if (!this.#open.has(text)) this.#add(text, hint);
+    const hintId = formatHintId(hint);
+    this.#missing.delete(hintId);
+    if (!this.#open.has(hintId)) this.#add(hintId, hint);
   }
 
   kept(hint: Hint): void {
-    const text = textOf(hint);
-    if (this.#open.has(text)) this.#storedAgain++;
-    else this.#add(text, hint);
-    const run = this.#run;
+    const hintId = formatHintId(hint);
+    if (this.#open.has(hintId)) this.#storedAgain++;
+    else this.#add(hintId, hint);
+    const incarnation = this.#incarnation;
     // Only durable versions count, since a crash may undo later writes that are already visible.
-    const known: Known = {};
-    this.#known.set(text, known);
-    this.#heldOf(this.node, hint, true).then((set) => {
-      if (set !== undefined && run === this.#run) known.set = set;
+    const versions: HintedVersions = {};
+    this.#known.set(hintId, versions);
+    this.#readVersions(this.node, hint, true).then((set) => {
+      if (set !== undefined && incarnation === this.#incarnation) versions.set = set;
     });
   }
 
   /** A hint may be removed before it is durable. */
-  removed(hint: Hint, end: HintEnd): void {
-    const text = textOf(hint);
-    this.#missing.delete(text);
-    const open = this.#open.get(text);
+  removed(hint: Hint, end: HintOutcome): void {
+    const hintId = formatHintId(hint);
+    this.#missing.delete(hintId);
+    const open = this.#open.get(hintId);
     if (open === undefined) return;
-    this.ended.push({ ...open, end, endMs: this.#nowMs(), known: this.#known.get(text) });
-    this.#open.delete(text);
-    this.#known.delete(text);
+    this.ended.push({ ...open, end, endMs: this.#nowMs(), known: this.#known.get(hintId) });
+    this.#open.delete(hintId);
+    this.#known.delete(hintId);
   }
 
   /** Checks the removed hints. Call this before anything else can repair their targets. */
   async checkTargets(
     policy: ConflictPolicy,
-    { hasDisk, isSteady, ownersOf }: RunFacts,
+    { hasIntactDisk, wasNeverFull, findOwners }: HintCheckContext,
   ): Promise<void> {
-    if (!isSteady(this.node)) return;
-    for (const { hint, end, known } of this.ended) {
-      const set = known?.set;
+    if (!wasNeverFull(this.node)) return;
+    for (const { hint, end, known: versions } of this.ended) {
+      const set = versions?.set;
       // A superseded hint is covered by the check of the hint that replaced it.
       if (set === undefined || end === "superseded") continue;
       const { target, key: name } = hint;
-      const owners = ownersOf(hint);
+      const owners = findOwners(hint);
       const others = owners.filter((node) => node !== target);
       // A new ring may have moved the key to other nodes.
       const holders = end === "delivered" && owners.includes(target) ? [target] : others;
-      const orders = holders.filter(hasDisk).map(async (node) => {
-        const held = await this.#heldOf(node, hint, false);
+      const orders = holders.filter(hasIntactDisk).map(async (node) => {
+        const held = await this.#readVersions(node, hint, false);
         return held && policy.compare(policy.decode(set), policy.decode(held));
       });
-      const isThere = (await Promise.all(orders)).every((it) => it === "before" || it === "equal");
-      if (isThere) continue;
+      const isReplicated = (await Promise.all(orders)).every(
+        (order) => order === "before" || order === "equal",
+      );
+      if (isReplicated) continue;
       const key = Buffer.from(name).toString();
       const message = `${this.node} removed its hint of key ${key} before ${target} had the write`;
       this.violations.push({ message, key, events: [] });
@@ -164,14 +166,14 @@ export class HintLedger implements HintObserver {
   }
 
   /** The totals that the node should report, across restarts. `lost` counts lost hints. */
-  get account(): Omit<HintAccount, "refused" | "bytes"> & { readonly lost: number } {
-    const countOf = (wanted: HintEnd): number =>
+  get account(): Omit<HintCounters, "refused" | "bytes"> & { readonly lost: number } {
+    const countEnded = (wanted: HintOutcome): number =>
       this.ended.filter(({ end }) => end === wanted).length;
     return {
       stored: this.#stored + this.#storedAgain,
-      delivered: countOf("delivered"),
-      expired: countOf("expired"),
-      superseded: countOf("superseded") + this.#storedAgain,
+      delivered: countEnded("delivered"),
+      expired: countEnded("expired"),
+      superseded: countEnded("superseded") + this.#storedAgain,
       pending: this.#open.size,
       lost: this.#lost,
     };
@@ -181,19 +183,19 @@ export class HintLedger implements HintObserver {
     return Array.from(this.#open.values(), ({ hint }) => hint);
   }
 
-  #add(text: string, hint: Hint): void {
+  #add(hintId: string, hint: Hint): void {
     this.#stored++;
-    this.#open.set(text, { hint, sinceMs: this.#nowMs() });
+    this.#open.set(hintId, { hint, sinceMs: this.#nowMs() });
   }
 }
 
 /** Checks the ledgers at the end of a run. The verdict's `operations` is the number of hints. */
-export function judgeHints(ledgers: Iterable<HintLedger>): Verdict {
+export function checkHintLedgers(ledgers: Iterable<HintLedger>): Verdict {
   const violations: Violation[] = [];
   let operations = 0;
-  for (const { node, count, pending, violations: forgotten } of ledgers) {
+  for (const { node, count, pending, violations: recorded } of ledgers) {
     operations += count;
-    violations.push(...forgotten);
+    violations.push(...recorded);
     for (const { target, key: name } of pending) {
       const key = Buffer.from(name).toString();
       const message = `${node} still has a hint of key ${key} for ${target}`;
@@ -203,6 +205,6 @@ export function judgeHints(ledgers: Iterable<HintLedger>): Verdict {
   return { checker: "hints", operations, violations, undecided: [] };
 }
 
-function textOf({ target, keyspace, key }: Hint): string {
+function formatHintId({ target, keyspace, key }: Hint): string {
   return `${target}/${keyspace}/${Buffer.from(key).toString("latin1")}`;
 }

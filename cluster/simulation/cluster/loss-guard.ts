@@ -16,12 +16,12 @@ import type { SimulatedFault } from "../world/faults.ts";
  * Before this time, a node that restarts with an empty disk would assume that the cluster is new,
  * and would miss writes in flight.
  */
-export const FOUNDED_MS = 4000;
+export const BOOTSTRAP_END_MS = 4000;
 
 export class LossGuard {
   readonly #holders: readonly (readonly NodeId[])[];
   readonly #copies: number;
-  readonly #lacking: Set<NodeId>;
+  readonly #incomplete: Set<NodeId>;
 
   /**
    * @param holders the replicas of each set of keys; all count as incomplete until they have
@@ -31,32 +31,34 @@ export class LossGuard {
   constructor(holders: readonly (readonly NodeId[])[], copies: number) {
     this.#holders = holders;
     this.#copies = copies;
-    this.#lacking = new Set(holders.flat());
+    this.#incomplete = new Set(holders.flat());
   }
 
   allows(fault: SimulatedFault): boolean {
     if (fault.kind !== "disk-loss" && fault.kind !== "corruption") return true;
     const { kind, node, atMs } = fault;
-    if (atMs < FOUNDED_MS) return false;
+    if (atMs < BOOTSTRAP_END_MS) return false;
     // Damage during a rebuild could not be distinguished from earlier damage.
-    if (kind === "corruption" && this.#lacking.has(node)) return false;
-    const lacking = new Set([...this.#lacking, node]);
-    const isWithin = this.#holders.every((nodes) => {
-      return !nodes.includes(node) || nodes.filter((it) => lacking.has(it)).length < this.#copies;
+    if (kind === "corruption" && this.#incomplete.has(node)) return false;
+    const incomplete = new Set([...this.#incomplete, node]);
+    const isWithinLimit = this.#holders.every((nodes) => {
+      return (
+        !nodes.includes(node) || nodes.filter((it) => incomplete.has(it)).length < this.#copies
+      );
     });
-    if (isWithin) this.#lacking.add(node);
-    return isWithin;
+    if (isWithinLimit) this.#incomplete.add(node);
+    return isWithinLimit;
   }
 
   onEvent(node: NodeId, event: NodeEvent): void {
     if (event.kind !== "rebuild") return;
-    if (event.phase === "done") this.#lacking.delete(node);
-    else this.#lacking.add(node);
+    if (event.phase === "done") this.#incomplete.delete(node);
+    else this.#incomplete.add(node);
   }
 }
 
 /** Returns the replicas of each vnode. */
-export function holdersOn(ring: Ring, { replicas }: Keyspace): (readonly NodeId[])[] {
+export function listVnodeReplicas(ring: Ring, { replicas }: Keyspace): (readonly NodeId[])[] {
   const lists = new PreferenceLists(ring, replicas);
   return Array.from(ring.tokens, (_, vnode) => lists.at(vnode).nodes);
 }

@@ -7,7 +7,7 @@ import type { ReplicaState } from "../../checking/lost-writes.ts";
 import type { Keyspace } from "../../keyspace.ts";
 import { ClusterNode } from "../../node.ts";
 import type { NodeEvent, NodeParts } from "../../node-parts.ts";
-import { ringsOf } from "../../ownership/ownership.ts";
+import { getActiveRings } from "../../ownership/ownership.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf, type Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream, Runtime } from "../../runtime.ts";
@@ -17,18 +17,18 @@ import type { Process } from "../world/machine.ts";
 import { type loadEngines, openStore } from "../world/stores.ts";
 import { hashBytes } from "../world/trace.ts";
 import { World } from "../world/world.ts";
-import { type HeldOf, HintLedger, type RunFacts } from "./hint-ledger.ts";
-import { holdersOn, LossGuard } from "./loss-guard.ts";
-import { newestRing } from "./operator.ts";
+import { type HintCheckContext, HintLedger, type VersionReader } from "./hint-ledger.ts";
+import { LossGuard, listVnodeReplicas } from "./loss-guard.ts";
+import { findNewestRing } from "./operator.ts";
 import { OracleLiveness } from "./oracle.ts";
-import { type ClusterPlan, distanceOf } from "./plan.ts";
-import { textOfValue } from "./session.ts";
+import { type ClusterPlan, createDistanceLookup } from "./plan.ts";
+import { decodePaddedValue } from "./session.ts";
 
 export interface BeforeAudit {
   /** The versions of each key on each replica. */
   readonly held: ReadonlyMap<string, readonly HeldState[]>;
   /** The number of remaining hints. */
-  readonly waiting: number;
+  readonly pendingHints: number;
 }
 
 /** Lets a scenario add components to the nodes, and observe the nodes. */
@@ -48,7 +48,7 @@ export class ClusterMachines {
   /** The last node started on each machine. */
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly hints = new Map<NodeId, HintLedger>();
-  readonly taken = { keys: 0, bytes: 0 };
+  readonly transferred = { keys: 0, bytes: 0 };
   /** The ring of each epoch. */
   readonly rings = new Map<number, Ring>();
   readonly #guard: LossGuard | undefined;
@@ -56,7 +56,7 @@ export class ClusterMachines {
   readonly #ring: Ring;
   readonly #modules: Awaited<ReturnType<typeof loadEngines>>;
   readonly #extension: ClusterExtension | undefined;
-  readonly #begunMs = new Map<NodeId, number>();
+  readonly #startedMs = new Map<NodeId, number>();
   readonly #opened = new Set<ClusterNode>();
   /** The machines whose latest process has begun a rebuild and not yet finished it. */
   readonly #rebuilding = new Set<NodeId>();
@@ -76,20 +76,23 @@ export class ClusterMachines {
     this.#modules = modules;
     const { faults } = plan;
     const ids = plan.nodes.map(({ id }) => id);
-    const heldOf: HeldOf = (node, { keyspace, key }, isDurable) =>
-      this.nodes.get(node)!.held(keyspace, key, isDurable).catch(nothingOfDamaged);
-    for (const id of ids) this.hints.set(id, new HintLedger(id, heldOf, () => this.world.nowMs));
+    const readVersions: VersionReader = (node, { keyspace, key }, isDurable) =>
+      this.nodes.get(node)!.held(keyspace, key, isDurable).catch(ignoreDamagedStore);
+    for (const id of ids)
+      this.hints.set(id, new HintLedger(id, readVersions, () => this.world.nowMs));
     const { copies, shape } = plan;
     const guard =
-      copies === undefined ? undefined : new LossGuard(holdersOn(ring, shape.keyspace), copies);
+      copies === undefined
+        ? undefined
+        : new LossGuard(listVnodeReplicas(ring, shape.keyspace), copies);
     this.#guard = guard;
     this.world = new World({
       random,
       nodes: ids,
       faults,
       planted,
-      standBy: extension?.standBy ?? [],
-      distanceOf: distanceOf(plan),
+      standbyNodes: extension?.standBy ?? [],
+      getDistance: createDistanceLookup(plan),
       allows: (fault) => guard?.allows(fault) ?? true,
       boot: (runtime, watch) => this.#boot(runtime, watch),
     });
@@ -100,9 +103,15 @@ export class ClusterMachines {
     const { nodeId } = runtime;
     const module = this.#modules.get(nodeId)!;
     const ledger = this.hints.get(nodeId)!;
-    ledger.begin(this.#lostDisk(nodeId));
+    ledger.begin(this.#checkDiskLost(nodeId));
     this.#rebuilding.delete(nodeId);
-    const { pendingNode, antiEntropy, upkeepBytesPerSecond, hints, membership: profile } = shape;
+    const {
+      pendingNode,
+      antiEntropy,
+      maintenanceBytesPerSecond,
+      hints,
+      membership: profile,
+    } = shape;
     const node = new ClusterNode(runtime, {
       ring: this.#ring,
       keyspaces: [shape.keyspace],
@@ -119,47 +128,50 @@ export class ClusterMachines {
       ...(antiEntropy === undefined
         ? {}
         : { antiEntropy: { longestWriteMs: shape.timeoutMs, ...antiEntropy } }),
-      ...(upkeepBytesPerSecond === undefined ? {} : { upkeepBytesPerSecond }),
+      ...(maintenanceBytesPerSecond === undefined
+        ? {}
+        : { upkeepBytesPerSecond: maintenanceBytesPerSecond }),
       ...(hints === undefined ? {} : { hints }),
       ...this.#extension?.parts,
       onEvent: (event) => {
         this.#extension?.onEvent(nodeId, event);
         this.world.nodeEvents.push({ node: nodeId, event });
-        if (event.kind === "plan") this.rings.set(event.epoch, ringsOf(node.ownership).reads);
+        if (event.kind === "plan")
+          this.rings.set(event.epoch, getActiveRings(node.ownership).reads);
         this.#guard?.onEvent(nodeId, event);
         if (event.kind === "rebuild" && event.phase === "begin") this.#rebuilding.add(nodeId);
         if (event.kind === "rebuild" && event.phase === "done") this.#rebuilding.delete(nodeId);
         if (event.kind !== "pull") return;
-        this.taken.keys += event.keysFetched;
-        this.taken.bytes += event.dataBytes;
+        this.transferred.keys += event.keysFetched;
+        this.transferred.bytes += event.dataBytes;
       },
     });
     this.nodes.set(nodeId, node);
-    const opened = (): void => {
+    const onOpened = (): void => {
       ledger.loaded();
       this.#opened.add(node);
     };
-    return { start: () => node.start().then(opened), stop: () => node.stop() };
+    return { start: () => node.start().then(onOpened), stop: () => node.stop() };
   }
 
   /** Returns the node if it is serving and not stopping. */
-  serving(id: NodeId): ClusterNode | undefined {
+  getServingNode(id: NodeId): ClusterNode | undefined {
     const node = this.nodes.get(id);
     const { isRunning, isStopping } = this.world.machines.get(id)!;
     return isRunning && !isStopping && this.#opened.has(node!) ? node : undefined;
   }
 
   /** Returns the serving nodes that are rebuilding their store. */
-  rebuilding(): NodeId[] {
-    return [...this.#rebuilding].filter((id) => this.serving(id) !== undefined);
+  listRebuilding(): NodeId[] {
+    return [...this.#rebuilding].filter((id) => this.getServingNode(id) !== undefined);
   }
 
-  async look(keys: readonly string[]): Promise<BeforeAudit> {
+  async snapshotReplicas(keys: readonly string[]): Promise<BeforeAudit> {
     const { nodes, hints } = this;
     const { keyspace } = this.#plan.shape;
-    const held = await finalOf(keyspace, newestRing(this.#ring, nodes), nodes, keys);
-    const waiting = [...hints.values()].reduce((sum, { pending }) => sum + pending.length, 0);
-    return { held, waiting };
+    const held = await readReplicaStates(keyspace, findNewestRing(this.#ring, nodes), nodes, keys);
+    const pendingHints = [...hints.values()].reduce((sum, { pending }) => sum + pending.length, 0);
+    return { held, pendingHints };
   }
 
   /** Checks that targets have the hinted versions, unless their disks were lost or damaged. */
@@ -171,30 +183,33 @@ export class ClusterMachines {
     const isSafeFrom = (kind: "disk-loss" | "corruption" | "full-disk") => (node: NodeId) =>
       !this.world.machines.get(node)!.isOff &&
       !faults.some((fault) => fault.kind === kind && fault.node === node);
-    const [hasDisk, isSound] = [isSafeFrom("disk-loss"), isSafeFrom("corruption")];
-    const lists = new PreferenceLists(newestRing(this.#ring, this.nodes), shape.keyspace.replicas);
-    const facts: RunFacts = {
-      hasDisk: (node) => hasDisk(node) && isSound(node),
-      isSteady: isSafeFrom("full-disk"),
-      ownersOf: ({ key }) => lists.of(positionOf(key)).nodes,
+    const [hasNoDiskLoss, hasNoCorruption] = [isSafeFrom("disk-loss"), isSafeFrom("corruption")];
+    const lists = new PreferenceLists(
+      findNewestRing(this.#ring, this.nodes),
+      shape.keyspace.replicas,
+    );
+    const context: HintCheckContext = {
+      hasIntactDisk: (node) => hasNoDiskLoss(node) && hasNoCorruption(node),
+      wasNeverFull: isSafeFrom("full-disk"),
+      findOwners: ({ key }) => lists.of(positionOf(key)).nodes,
     };
-    for (const ledger of this.hints.values()) await ledger.checkTargets(policy, facts);
+    for (const ledger of this.hints.values()) await ledger.checkTargets(policy, context);
   }
 
   /** Whether the disk was lost since the previous process started. */
-  #lostDisk(id: NodeId): boolean {
+  #checkDiskLost(id: NodeId): boolean {
     const { nowMs } = this.world;
-    const sinceMs = this.#begunMs.get(id) ?? 0;
-    this.#begunMs.set(id, nowMs);
+    const sinceMs = this.#startedMs.get(id) ?? 0;
+    this.#startedMs.set(id, nowMs);
     return this.#plan.faults.some((fault) => {
-      const isOurs = fault.kind === "disk-loss" && fault.node === id;
-      return isOurs && fault.atMs >= sinceMs && fault.atMs <= nowMs;
+      const isThisDisk = fault.kind === "disk-loss" && fault.node === id;
+      return isThisDisk && fault.atMs >= sinceMs && fault.atMs <= nowMs;
     });
   }
 }
 
 /** Returns undefined (no versions) if the store is corrupt or was closed because of corruption. */
-function nothingOfDamaged(error: unknown): undefined {
+function ignoreDamagedStore(error: unknown): undefined {
   const codes = ["ENGINE_CORRUPTION", "ENGINE_CLOSED"];
   if (!(error instanceof EngineError) || !codes.includes(error.code)) throw error;
   return undefined;
@@ -213,7 +228,7 @@ export interface HeldState extends ReplicaState {
  * Reads the versions of each key from the store of each replica. Replicas that cannot read the key
  * are omitted. Returns an empty map for a linearizable keyspace, which has no versions.
  */
-export async function finalOf(
+export async function readReplicaStates(
   keyspace: Keyspace,
   ring: Ring,
   nodes: ReadonlyMap<NodeId, ClusterNode>,
@@ -228,7 +243,7 @@ export async function finalOf(
     for (const replica of lists.of(positionOf(Buffer.from(key))).nodes) {
       const node = nodes.get(replica);
       assert(node !== undefined, "every node of the ring has been started");
-      const set = await heldBy(node, keyspace.name, Buffer.from(key));
+      const set = await readStoredVersions(node, keyspace.name, Buffer.from(key));
       if (set === "damaged") continue;
       if (set === undefined) {
         states.push({ replica, siblings: [], hash: 0, timeMs: 0, timeCounter: 0 });
@@ -237,7 +252,7 @@ export async function finalOf(
       const { siblings, context } = policy.read(policy.decode(set));
       const { timeMs, timeCounter } = context;
       const live = siblings.filter(({ state }) => state === VersionState.value);
-      const values = live.map((version) => textOfValue(version.value()));
+      const values = live.map((version) => decodePaddedValue(version.value()));
       states.push({ replica, siblings: values, hash: hashBytes(set), timeMs, timeCounter });
     }
     final.set(key, states);
@@ -246,7 +261,7 @@ export async function finalOf(
 }
 
 /** Reads a key's versions on a node, or returns "damaged" if the read finds corruption. */
-async function heldBy(
+async function readStoredVersions(
   node: ClusterNode,
   keyspace: string,
   key: Uint8Array,

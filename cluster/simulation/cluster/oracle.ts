@@ -7,8 +7,8 @@ import type { Liveness } from "../../membership/events.ts";
 import type { NodeId, Runtime } from "../../runtime.ts";
 import type { World } from "../world/world.ts";
 
-const LOOK_MIN_MS = 100;
-const LOOK_SPREAD_MS = 400;
+const POLL_MIN_MS = 100;
+const POLL_JITTER_MS = 400;
 
 export class OracleLiveness implements Liveness {
   readonly #world: World;
@@ -20,7 +20,7 @@ export class OracleLiveness implements Liveness {
   constructor(world: World, runtime: Runtime) {
     this.#world = world;
     this.#runtime = runtime;
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   isUp(node: NodeId): boolean {
@@ -31,22 +31,23 @@ export class OracleLiveness implements Liveness {
     this.#listeners = [...this.#listeners, listener];
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { timers, random } = this.#runtime;
-    timers.after(LOOK_MIN_MS + random.nextBelow(LOOK_SPREAD_MS), () => {
+    timers.after(POLL_MIN_MS + random.nextBelow(POLL_JITTER_MS), () => {
       for (const [node, machine] of this.#world.machines) {
-        if (node !== this.#runtime.nodeId) this.#believe(node, machine.isRunning);
+        if (node !== this.#runtime.nodeId) this.#updateStatus(node, machine.isRunning);
       }
-      this.#lookLater();
+      this.#schedulePoll();
     });
   }
 
-  #believe(node: NodeId, isRunning: boolean): void {
+  #updateStatus(node: NodeId, isRunning: boolean): void {
     const { nodeId, probes } = this.#runtime;
     const { network } = this.#world;
-    const there = network.link(nodeId, node);
-    const back = network.link(node, nodeId);
-    const isCut = there.partitions + there.oneWayCuts + back.partitions + back.oneWayCuts > 0;
+    const outbound = network.link(nodeId, node);
+    const inbound = network.link(node, nodeId);
+    const isCut =
+      outbound.partitions + outbound.oneWayCuts + inbound.partitions + inbound.oneWayCuts > 0;
     const isUp = isRunning && !isCut && !probes.buggify("a node is taken for dead");
     if (isUp === !this.#down.has(node)) return;
     if (isUp) this.#down.delete(node);

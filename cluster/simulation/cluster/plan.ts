@@ -14,13 +14,13 @@ import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { ReadMode } from "../../wire/message.ts";
 import type { PlannedOperation, SeedPlan } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import type { DistanceOf } from "../world/network.ts";
+import type { DistanceLookup } from "../world/network.ts";
 import type { Distances } from "../world/wan.ts";
-import type { Return } from "./catch-up.ts";
-import { alwaysMeet } from "./quorums.ts";
+import type { NodeReturn } from "./catch-up.ts";
+import { doQuorumsOverlap } from "./quorums.ts";
 
 /** The consistency levels and the read mode of a session. */
-export interface AskMode {
+export interface SessionRequestSettings {
   readonly read: Consistency;
   readonly write: Consistency;
   readonly mode: ReadMode;
@@ -32,7 +32,7 @@ export interface SimulatedCluster {
   readonly partitions: number;
   readonly keyspace: Keyspace;
   /** Shared by all sessions of a run, since the consistency guarantees depend on them. */
-  readonly ask: AskMode;
+  readonly requestSettings: SessionRequestSettings;
   /** The deadline of each request, and the timeout of each attempt, in ms. */
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
@@ -43,7 +43,7 @@ export interface SimulatedCluster {
   /** Default: no anti-entropy. */
   readonly antiEntropy?: AntiEntropySettings;
   /** Each node's bandwidth for background repair and transfers. Default: as in production. */
-  readonly upkeepBytesPerSecond?: number;
+  readonly maintenanceBytesPerSecond?: number;
   /** Omitted limits have their production defaults. */
   readonly hints?: Partial<HintLimits>;
   /** The network latencies between data centres. Default: none. */
@@ -57,7 +57,7 @@ export interface SimulatedCluster {
 }
 
 /** A ring change that the operator requests at `atMs`; `members` are the nodes of the new ring. */
-export interface RingChangeAsked {
+export interface PlannedRingChange {
   readonly atMs: number;
   readonly members: readonly NodeId[];
   /** Nodes that are dead by then, so that the change does not wait for them. */
@@ -65,32 +65,32 @@ export interface RingChangeAsked {
   /** Capacities that differ from those of the shape. */
   readonly capacities?: Readonly<Record<NodeId, number>>;
   /** If possible, the change is aborted this long after it was accepted. */
-  readonly givenUpAfterMs?: number;
+  readonly abortAfterMs?: number;
 }
 
 export interface ClusterPlan extends SeedPlan {
   readonly shape: SimulatedCluster;
   /** Sorted by time; each change waits until the previous one has finished. */
-  readonly ringChanges?: readonly RingChangeAsked[];
+  readonly ringChanges?: readonly PlannedRingChange[];
   /**
    * The minimum number of replicas that have an acknowledged write on disk. If set, a fault is
    * skipped if it would leave that many replicas of a key incomplete at once (loss-guard.ts).
    */
   readonly copies?: number;
   /** The minimum time between the end of the faults and the audit. Default: 8000. */
-  readonly calmMs?: number;
+  readonly settleMs?: number;
   /** The nodes that return from an outage, for which the catch-up time is measured. */
-  readonly returns?: readonly Return[];
+  readonly returns?: readonly NodeReturn[];
   /** Disables the random `buggify` faults, so that only the faults of the plan happen. */
-  readonly isCalm?: boolean;
+  readonly isBuggifyDisabled?: boolean;
   /** The length of the idle time at the end, in which nodes only do background work. */
-  readonly restMs?: number;
+  readonly idleMs?: number;
   /** Also records the state of replicas before the auditor repairs them. */
-  readonly looksBeforeAudit?: boolean;
+  readonly snapshotsBeforeAudit?: boolean;
 }
 
 /** Returns the shape's own ring if it has one, and otherwise plans a ring for the shape. */
-export function ringOfCluster(
+export function planClusterRing(
   { ringNodes, partitions, keyspace, ring }: SimulatedCluster,
   random: RandomStream,
 ): Ring {
@@ -100,9 +100,11 @@ export function ringOfCluster(
 }
 
 /** Whether a read must return every write that was acknowledged before it began. */
-export function isRegular({ keyspace, ask }: SimulatedCluster): boolean {
+export function guaranteesRegularReads({ keyspace, requestSettings }: SimulatedCluster): boolean {
   const isStrict = keyspace.quorum === "strict";
-  return isStrict && alwaysMeet(ask.read, ask.write, keyspace.replicas);
+  return (
+    isStrict && doQuorumsOverlap(requestSettings.read, requestSettings.write, keyspace.replicas)
+  );
 }
 
 // The locations of nodes and clients, and their distances.
@@ -111,32 +113,32 @@ export function isRegular({ keyspace, ask }: SimulatedCluster): boolean {
  * Assigns sessions round-robin to the data centres that have replicas, plus one slot for sessions
  * without a data centre.
  */
-export function dcOfSession({ shape }: ClusterPlan, session: number): string | undefined {
+export function getSessionDc({ shape }: ClusterPlan, session: number): string | undefined {
   const { replicas } = shape.keyspace;
   const centres = Object.keys(replicas).filter((dc) => replicas[dc]! > 0);
   return centres.length < 2 ? undefined : centres[session % (centres.length + 1)];
 }
 
 /** Creates the latency lookup between nodes. A client without a data centre is in the first. */
-export function distanceOf(plan: ClusterPlan): DistanceOf | undefined {
+export function createDistanceLookup(plan: ClusterPlan): DistanceLookup | undefined {
   const { ringNodes, wan } = plan.shape;
   if (wan === undefined) return undefined;
-  const dcOf = new Map(ringNodes.map(({ id, dc }) => [id, dc]));
+  const dcByNode = new Map(ringNodes.map(({ id, dc }) => [id, dc]));
   for (const { session } of plan.operations) {
-    const dc = dcOfSession(plan, session);
-    if (dc !== undefined) dcOf.set(clientOf(`s${session}`), dc);
+    const dc = getSessionDc(plan, session);
+    if (dc !== undefined) dcByNode.set(getSessionClientId(`s${session}`), dc);
   }
-  const placeOf = (node: NodeId): string => dcOf.get(node) ?? ringNodes[0]!.dc;
-  return (from, to) => wan[placeOf(from)]?.[placeOf(to)];
+  const getDc = (node: NodeId): string => dcByNode.get(node) ?? ringNodes[0]!.dc;
+  return (from, to) => wan[getDc(from)]?.[getDc(to)];
 }
 
 /** Returns the network id of a session's client. */
-export function clientOf(session: string): NodeId {
+export function getSessionClientId(session: string): NodeId {
   return `client-${session}`;
 }
 
 /** Default settings; each scenario overrides those that matter to it. */
-export const USUAL_CLUSTER = {
+export const DEFAULT_CLUSTER_SHAPE = {
   partitions: 16,
   requestsMax: 1000,
   valueBytes: 50,
@@ -154,7 +156,7 @@ export const USUAL_CLUSTER = {
 export const LONG_ABSENCE = { maxMs: 60_000, requestMemory: 1000 } as const;
 
 /** Reads that query all replicas, without read repair. */
-export const READ_ONLY_MODE: ReadMode = {
+export const NO_REPAIR_READ_MODE: ReadMode = {
   fanOut: "all",
   digests: true,
   repair: "off",
@@ -162,15 +164,15 @@ export const READ_ONLY_MODE: ReadMode = {
 };
 
 /** Places the nodes in one data centre, each in its own rack. */
-export function inOneCentre(ids: readonly NodeId[]): RingNode[] {
+export function placeInOneDc(ids: readonly NodeId[]): RingNode[] {
   return ids.map((id) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
 }
 
 /** Sorts operations by time, and those at the same time by session. */
-export function byTimeAndSession(operations: readonly PlannedOperation[]): PlannedOperation[] {
+export function sortByTimeAndSession(operations: readonly PlannedOperation[]): PlannedOperation[] {
   return operations.toSorted((a, b) => a.atMs - b.atMs || a.session - b.session);
 }
 
-export function byTime(faults: readonly SimulatedFault[]): SimulatedFault[] {
+export function sortFaultsByTime(faults: readonly SimulatedFault[]): SimulatedFault[] {
   return faults.toSorted((a, b) => a.atMs - b.atMs);
 }

@@ -15,27 +15,33 @@ export interface Quorum {
  * Returns one quorum for each data centre that a local level can refer to; one for other levels.
  * @param localDc the data centre of local levels; by default any that has replicas
  */
-export function quorumsOf(
+export function listExpectedQuorums(
   consistency: Consistency,
   replicas: ReplicationRule,
   localDc?: string,
 ): Quorum[] {
   const { level = "QUORUM", count, primaries = 0 } = consistency;
   const centres = Object.entries(replicas).filter(([, n]) => n > 0);
-  const n = centres.reduce((sum, [, of]) => sum + of, 0);
+  const n = centres.reduce((sum, [, replicaCount]) => sum + replicaCount, 0);
   if (count !== undefined) return [{ total: count, primaries, byDc: {} }];
-  const local = (size: (n: number) => number): Quorum[] =>
+  const listLocalQuorums = (size: (n: number) => number): Quorum[] =>
     centres
       .filter(([dc]) => localDc === undefined || dc === localDc)
-      .map(([dc, of]) => ({ total: size(of), primaries, byDc: { [dc]: size(of) } }));
+      .map(([dc, replicaCount]) => ({
+        total: size(replicaCount),
+        primaries,
+        byDc: { [dc]: size(replicaCount) },
+      }));
   switch (level) {
     case "LOCAL_ONE":
-      return local(() => 1);
+      return listLocalQuorums(() => 1);
     case "LOCAL_QUORUM":
-      return local(majority);
+      return listLocalQuorums(majority);
     case "EACH_QUORUM": {
-      const byDc = Object.fromEntries(centres.map(([dc, of]) => [dc, majority(of)]));
-      const total = Object.values(byDc).reduce((sum, of) => sum + of, 0);
+      const byDc = Object.fromEntries(
+        centres.map(([dc, replicaCount]) => [dc, majority(replicaCount)]),
+      );
+      const total = Object.values(byDc).reduce((sum, replicaCount) => sum + replicaCount, 0);
       return [{ total, primaries, byDc }];
     }
     default: {
@@ -46,20 +52,28 @@ export function quorumsOf(
 }
 
 /** Whether any two quorums of these levels always overlap, assuming strict quorums. */
-export function alwaysMeet(a: Consistency, b: Consistency, replicas: ReplicationRule): boolean {
-  const n = Object.values(replicas).reduce((sum, of) => sum + of, 0);
-  const meet = (x: Quorum, y: Quorum): boolean =>
-    sizeOf(x) + sizeOf(y) > n ||
-    Object.entries(replicas).some(([dc, of]) => (x.byDc[dc] ?? 0) + (y.byDc[dc] ?? 0) > of);
-  return quorumsOf(a, replicas).every((x) => quorumsOf(b, replicas).every((y) => meet(x, y)));
+export function doQuorumsOverlap(
+  a: Consistency,
+  b: Consistency,
+  replicas: ReplicationRule,
+): boolean {
+  const n = Object.values(replicas).reduce((sum, replicaCount) => sum + replicaCount, 0);
+  const overlap = (x: Quorum, y: Quorum): boolean =>
+    getSize(x) + getSize(y) > n ||
+    Object.entries(replicas).some(
+      ([dc, replicaCount]) => (x.byDc[dc] ?? 0) + (y.byDc[dc] ?? 0) > replicaCount,
+    );
+  return listExpectedQuorums(a, replicas).every((x) =>
+    listExpectedQuorums(b, replicas).every((y) => overlap(x, y)),
+  );
 }
 
 /** Returns the minimum number of nodes that have an acknowledged write on disk. */
-export function copiesOf(write: Consistency, replicas: ReplicationRule): number {
-  return Math.min(...quorumsOf(write, replicas).map(sizeOf));
+export function countAcknowledgedCopies(write: Consistency, replicas: ReplicationRule): number {
+  return Math.min(...listExpectedQuorums(write, replicas).map(getSize));
 }
 
-function sizeOf({ total, primaries }: Quorum): number {
+function getSize({ total, primaries }: Quorum): number {
   return Math.max(total, primaries);
 }
 

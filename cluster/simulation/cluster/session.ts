@@ -17,8 +17,8 @@ import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { AnsweredBy, ManyEntry } from "../../wire/message.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { World } from "../world/world.ts";
-import { clientRuntime } from "./client-runtime.ts";
-import { type AskMode, clientOf, type SimulatedCluster } from "./plan.ts";
+import { createSimulatedClientRuntime } from "./client-runtime.ts";
+import { getSessionClientId, type SessionRequestSettings, type SimulatedCluster } from "./plan.ts";
 
 /** The minimum pause between a response and the next request. */
 const PAUSE_MIN_MS = 1;
@@ -26,22 +26,22 @@ const PAUSE_MIN_MS = 1;
 type Details = Pick<HistoryEvent, "value" | "siblings" | "ctxIn" | "ctxOut" | "error">;
 
 /** Details of a response that are not in the history. */
-export interface SessionAnswer {
+export interface SessionResponse {
   readonly operation: PlannedOperation;
   /**
    * The zero-based indexes of the invocation (`call`) and its completion (`end`) in the history.
    */
   readonly call: number;
-  readonly end: number;
+  readonly recordCompletion: number;
   readonly answeredBy: AnsweredBy;
   readonly coordinator: NodeId;
   readonly attempts: number;
-  readonly ask: AskMode;
+  readonly requestSettings: SessionRequestSettings;
   /** The data centre of the client. Default: all nodes are equally near. */
   readonly dc?: string | undefined;
 }
 
-interface SessionParts {
+interface SessionOptions {
   readonly name: string;
   readonly world: World;
   readonly ring: Ring;
@@ -50,19 +50,19 @@ interface SessionParts {
   /** Shared by all sessions. */
   readonly history: HistoryEvent[];
   /** Shared by all sessions. */
-  readonly answers?: SessionAnswer[];
+  readonly answers?: SessionResponse[];
   /** The multi-key reads and scans, in the order in which they started. */
-  readonly many?: ManyRead[];
+  readonly multiKeyReads?: MultiKeyRead[];
   /** Returns an unused process number. */
   readonly nextProcess: () => number;
   /** The data centre of the client. Default: all nodes are equally near. */
   readonly dc?: string;
-  readonly habits?: SessionHabits;
+  readonly overrides?: SessionOverrides;
 }
 
 /** Settings of one session that override the defaults of the run. */
-export interface SessionHabits {
-  readonly ask?: AskMode;
+export interface SessionOverrides {
+  readonly requestSettings?: SessionRequestSettings;
   readonly client?: Partial<ClientOptions>;
   /** Whether puts return the values and the context after the write. Default: only reads do. */
   readonly wantsValues?: boolean;
@@ -74,35 +74,35 @@ export interface SessionHabits {
 }
 
 /** The result that the client returned for an operation that ended without an error. */
-interface Told extends Pick<SessionAnswer, "answeredBy" | "coordinator" | "attempts"> {
+interface OperationResult extends Pick<SessionResponse, "answeredBy" | "coordinator" | "attempts"> {
   /** False for a compare-and-set that found a different value. */
-  readonly isDone: boolean;
+  readonly isOk: boolean;
   readonly details: Details;
 }
 
 /** The get of one key within a multi-key operation, while it has no response. */
-interface OpenGet {
-  readonly each: PlannedOperation;
+interface PendingGet {
+  readonly operation: PlannedOperation;
   readonly process: number;
   readonly call: number;
-  readonly ask: AskMode;
+  readonly requestSettings: SessionRequestSettings;
 }
 
 export class ClientSession {
   readonly client: ClusterClient;
-  readonly #parts: SessionParts;
+  readonly #options: SessionOptions;
   readonly #contexts = new Map<string, Uint8Array>();
   /** The last values of each key that the session read or wrote; a compare-and-set expects them. */
   readonly #seen = new Map<string, readonly string[]>();
   #process: number;
   #writes = 0;
 
-  constructor(parts: SessionParts) {
-    this.#parts = parts;
-    this.#process = parts.nextProcess();
-    const { ring, shape, dc, habits } = parts;
+  constructor(options: SessionOptions) {
+    this.#options = options;
+    this.#process = options.nextProcess();
+    const { ring, shape, dc, overrides } = options;
     this.client = new ClusterClient(
-      clientRuntime(parts.world, clientOf(parts.name), parts.random),
+      createSimulatedClientRuntime(options.world, getSessionClientId(options.name), options.random),
       {
         ring,
         keyspaces: [shape.keyspace],
@@ -110,9 +110,9 @@ export class ClientSession {
         attemptTimeoutMs: shape.attemptTimeoutMs,
         backoffMs: 20,
         attemptsMax: 4,
-        route: parts.random.nextBelow(2) === 0 ? "any" : "replica",
+        route: options.random.nextBelow(2) === 0 ? "any" : "replica",
         ...(dc === undefined ? {} : { dc }),
-        ...habits?.client,
+        ...overrides?.client,
       },
     );
   }
@@ -121,38 +121,41 @@ export class ClientSession {
   async run(operations: readonly PlannedOperation[], untilMs: number): Promise<void> {
     for (const operation of operations) {
       await this.sleepUntil(operation.atMs);
-      if (this.#parts.world.nowMs >= untilMs) return;
+      if (this.#options.world.nowMs >= untilMs) return;
       await this.perform(operation);
     }
   }
 
   /** Returns whether the operation succeeded. */
-  async perform(operation: PlannedOperation, ask: AskMode = this.#ask): Promise<boolean> {
-    if (operation.alsoKeys !== undefined) return this.#performMany(operation, ask);
-    const asked = this.#asked(operation);
-    const call = this.#note("invoke", operation, asked, this.#process);
+  async perform(
+    operation: PlannedOperation,
+    requestSettings: SessionRequestSettings = this.#requestSettings,
+  ): Promise<boolean> {
+    if (operation.alsoKeys !== undefined) return this.#performMultiKey(operation, requestSettings);
+    const invocation = this.#describeInvocation(operation);
+    const call = this.#record("invoke", operation, invocation, this.#process);
     try {
-      const told = await this.#told(operation, asked, ask);
-      this.#end(operation, told, { call, process: this.#process, ask });
+      const result = await this.#execute(operation, invocation, requestSettings);
+      this.#recordCompletion(operation, result, { call, process: this.#process, requestSettings });
       return true;
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       const isRead = operation.f === "get";
       const type = isRead || error.fate === "not-done" ? "fail" : "info";
-      this.#note(type, operation, { ...asked, error: error.code }, this.#process);
-      if (type === "info") this.#process = this.#parts.nextProcess();
+      this.#record(type, operation, { ...invocation, error: error.code }, this.#process);
+      if (type === "info") this.#process = this.#options.nextProcess();
       return false;
     }
   }
 
-  get #ask(): AskMode {
-    const { habits, shape } = this.#parts;
-    return habits?.ask ?? shape.ask;
+  get #requestSettings(): SessionRequestSettings {
+    const { overrides, shape } = this.#options;
+    return overrides?.requestSettings ?? shape.requestSettings;
   }
 
   /** Sleeps in virtual time, for at least PAUSE_MIN_MS. */
   sleepUntil(ms: number): Promise<void> {
-    const { world } = this.#parts;
+    const { world } = this.#options;
     const delayMs = Math.max(PAUSE_MIN_MS, ms - world.nowMs);
     return new Promise((resolve) => {
       world.scheduler.schedule(delayMs * 1000, resolve);
@@ -160,154 +163,201 @@ export class ClientSession {
   }
 
   /** Returns whether all keys were read. Each key's get ends with the page that covers it. */
-  async #performMany(operation: PlannedOperation, ask: AskMode): Promise<boolean> {
-    const { shape, nextProcess, many } = this.#parts;
-    const open = [operation.key, ...operation.alsoKeys!].map((key, i): OpenGet => {
-      const each: PlannedOperation = { ...operation, key };
+  async #performMultiKey(
+    operation: PlannedOperation,
+    requestSettings: SessionRequestSettings,
+  ): Promise<boolean> {
+    const { shape, nextProcess, multiKeyReads } = this.#options;
+    const pending = [operation.key, ...operation.alsoKeys!].map((key, i): PendingGet => {
+      const keyOperation: PlannedOperation = { ...operation, key };
       const process = i === 0 ? this.#process : nextProcess();
-      return { each, process, ask, call: this.#note("invoke", each, { value: null }, process) };
+      return {
+        operation: keyOperation,
+        process,
+        requestSettings,
+        call: this.#record("invoke", keyOperation, { value: null }, process),
+      };
     });
-    const { read: consistency, mode } = ask;
-    const pages: ManyPage[] = [];
-    many?.push({ operation, call: open[0]!.call, pages });
-    const pause = (ms: number): Promise<void> => this.sleepUntil(this.#parts.world.nowMs + ms);
-    const how = { consistency, mode };
-    let isDone = true;
+    const { read: consistency, mode } = requestSettings;
+    const pages: MultiKeyPage[] = [];
+    multiKeyReads?.push({ operation, call: pending[0]!.call, pages });
+    const pause = (ms: number): Promise<void> => this.sleepUntil(this.#options.world.nowMs + ms);
+    const requestOptions = { consistency, mode };
+    let isOk = true;
     let code = "beyond the last page";
     try {
-      for await (const page of readMany(this.client, shape.keyspace.name, operation, how, pause)) {
+      for await (const page of readPages(
+        this.client,
+        shape.keyspace.name,
+        operation,
+        requestOptions,
+        pause,
+      )) {
         pages.push(page);
-        while (open.length > 0 && (page.next === undefined || open[0]!.each.key < page.next)) {
-          if (!this.#endOne(page, open.shift()!)) isDone = false;
+        while (
+          pending.length > 0 &&
+          (page.next === undefined || pending[0]!.operation.key < page.next)
+        ) {
+          if (!this.#completeGet(page, pending.shift()!)) isOk = false;
         }
       }
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       code = error.code;
     }
-    for (const { each, process } of open) {
-      this.#note("fail", each, { value: null, error: code }, process);
+    for (const { operation: keyOperation, process } of pending) {
+      this.#record("fail", keyOperation, { value: null, error: code }, process);
     }
-    return isDone && open.length === 0;
+    return isOk && pending.length === 0;
   }
 
   /** Returns whether the key was read. */
-  #endOne({ entries, ...told }: ManyPage, get: OpenGet): boolean {
-    const { each, process } = get;
-    const entry = entries.find(({ key }) => key === each.key);
+  #completeGet({ entries, ...result }: MultiKeyPage, get: PendingGet): boolean {
+    const { operation: keyOperation, process } = get;
+    const entry = entries.find(({ key }) => key === keyOperation.key);
     if (entry?.error !== undefined) {
-      this.#note("fail", each, { value: null, error: entry.error.code }, process);
+      this.#record("fail", keyOperation, { value: null, error: entry.error.code }, process);
       return false;
     }
-    const details = this.#read(each.key, entry?.values ?? [], entry?.context);
-    this.#end(each, { ...told, isDone: true, details }, get);
+    const details = this.#rememberRead(keyOperation.key, entry?.values ?? [], entry?.context);
+    this.#recordCompletion(keyOperation, { ...result, isOk: true, details }, get);
     return true;
   }
 
-  #asked({ f, key, isBlind }: PlannedOperation): Details {
+  #describeInvocation({ f, key, isBlind }: PlannedOperation): Details {
     if (f === "get") return { value: null };
     const context = isBlind === true ? undefined : this.#contexts.get(key);
-    const ctxIn = context === undefined ? {} : { ctxIn: textOf(context) };
+    const ctxIn = context === undefined ? {} : { ctxIn: toBase64(context) };
     if (f === "delete") return { value: null, ...ctxIn };
-    const { name, habits } = this.#parts;
+    const { name, overrides } = this.#options;
     const seen = this.#seen.get(key) ?? [];
     this.#writes++;
-    const value = habits?.nextValue?.(this.#writes, seen) ?? `${name}:${this.#writes}`;
+    const value = overrides?.nextValue?.(this.#writes, seen) ?? `${name}:${this.#writes}`;
     if (f === "put") return { value, ...ctxIn };
     return { value: [seen[0] ?? null, value] };
   }
 
-  async #told(
+  async #execute(
     operation: PlannedOperation,
-    asked: Details,
-    { read, write, mode }: AskMode,
-  ): Promise<Told> {
+    invocation: Details,
+    { read, write, mode }: SessionRequestSettings,
+  ): Promise<OperationResult> {
     const { f, key, isBlind } = operation;
-    const { keyspace } = this.#parts.shape;
+    const { keyspace } = this.#options.shape;
     const name = Buffer.from(key);
     const isRegister = keyspace.conflicts === "linearizable";
     if (f === "get") {
-      const how = isRegister ? {} : { consistency: read, mode };
-      const { values, context, ...told } = await this.client.get(keyspace.name, name, how);
-      return { ...told, isDone: true, details: this.#read(key, values, context) };
+      const requestOptions = isRegister ? {} : { consistency: read, mode };
+      const { values, context, ...result } = await this.client.get(
+        keyspace.name,
+        name,
+        requestOptions,
+      );
+      return { ...result, isOk: true, details: this.#rememberRead(key, values, context) };
     }
-    if (f === "cas") return this.#swap(key, asked);
+    if (f === "cas") return this.#compareAndSet(key, invocation);
     const context = isBlind === true ? undefined : this.#contexts.get(key);
-    const wantsValues = this.#parts.habits?.wantsValues === true;
-    const how = {
+    const wantsValues = this.#options.overrides?.wantsValues === true;
+    const requestOptions = {
       ...(isRegister ? {} : { consistency: write, wantsValues }),
       ...(context === undefined ? {} : { context }),
     };
-    const answer =
+    const response =
       f === "delete"
-        ? await this.client.delete(keyspace.name, name, { ...how, blind: true })
-        : await this.client.put(keyspace.name, name, this.#bytesOf(asked.value as string), how);
-    const { values, context: after, ...told } = answer;
-    this.#seen.set(key, f === "delete" ? [] : [asked.value as string]);
-    if (after === undefined) return { ...told, isDone: true, details: asked };
-    const { siblings, ctxOut } = this.#read(key, values, after);
-    return { ...told, isDone: true, details: { ...asked, siblings: siblings!, ctxOut: ctxOut! } };
+        ? await this.client.delete(keyspace.name, name, { ...requestOptions, blind: true })
+        : await this.client.put(
+            keyspace.name,
+            name,
+            this.#encode(invocation.value as string),
+            requestOptions,
+          );
+    const { values, context: after, ...result } = response;
+    this.#seen.set(key, f === "delete" ? [] : [invocation.value as string]);
+    if (after === undefined) return { ...result, isOk: true, details: invocation };
+    const { siblings, ctxOut } = this.#rememberRead(key, values, after);
+    return {
+      ...result,
+      isOk: true,
+      details: { ...invocation, siblings: siblings!, ctxOut: ctxOut! },
+    };
   }
 
-  async #swap(key: string, asked: Details): Promise<Told> {
-    const [expected, next] = asked.value as readonly [string | null, string];
-    const answer = await this.client.compareAndSet(
-      this.#parts.shape.keyspace.name,
+  async #compareAndSet(key: string, invocation: Details): Promise<OperationResult> {
+    const [expected, next] = invocation.value as readonly [string | null, string];
+    const response = await this.client.compareAndSet(
+      this.#options.shape.keyspace.name,
       Buffer.from(key),
-      expected === null ? undefined : this.#bytesOf(expected),
-      this.#bytesOf(next),
+      expected === null ? undefined : this.#encode(expected),
+      this.#encode(next),
     );
-    const { isSwapped, found: _, ...told } = answer;
+    const { isSwapped, found: _, ...result } = response;
     if (isSwapped) this.#seen.set(key, [next]);
-    return { ...told, isDone: isSwapped, details: asked };
+    return { ...result, isOk: isSwapped, details: invocation };
   }
 
-  #read(key: string, values: readonly Uint8Array[], context: Uint8Array | undefined): Details {
-    const siblings = values.map(textOfValue);
+  #rememberRead(
+    key: string,
+    values: readonly Uint8Array[],
+    context: Uint8Array | undefined,
+  ): Details {
+    const siblings = values.map(decodePaddedValue);
     const value = siblings[0] ?? null;
     this.#seen.set(key, siblings);
     if (context === undefined) return { value, siblings };
     this.#contexts.set(key, context);
-    return { value, siblings, ctxOut: textOf(context) };
+    return { value, siblings, ctxOut: toBase64(context) };
   }
 
-  #bytesOf(value: string): Uint8Array {
-    return bytesOfValue(value, this.#parts.shape.valueBytes);
+  #encode(value: string): Uint8Array {
+    return encodePaddedValue(value, this.#options.shape.valueBytes);
   }
 
-  #end(
+  #recordCompletion(
     operation: PlannedOperation,
-    { isDone, details, answeredBy, coordinator, attempts }: Told,
-    { call, process, ask }: { call: number; process: number; ask: AskMode },
+    { isOk, details, answeredBy, coordinator, attempts }: OperationResult,
+    {
+      call,
+      process,
+      requestSettings,
+    }: { call: number; process: number; requestSettings: SessionRequestSettings },
   ): void {
-    const end = this.#note(isDone ? "ok" : "fail", operation, details, process);
-    const { answers, dc } = this.#parts;
-    answers?.push({ operation, call, end, answeredBy, coordinator, attempts, ask, dc });
+    const end = this.#record(isOk ? "ok" : "fail", operation, details, process);
+    const { answers: responses, dc } = this.#options;
+    responses?.push({
+      operation,
+      call,
+      recordCompletion: end,
+      answeredBy,
+      coordinator,
+      attempts,
+      requestSettings,
+      dc,
+    });
   }
 
   /** Appends an event to the history, and returns its index. */
-  #note(
+  #record(
     type: HistoryEvent["type"],
     { f, key }: PlannedOperation,
     details: Details,
     process: number,
   ): number {
-    const { name: session, world, history } = this.#parts;
+    const { name: session, world, history } = this.#options;
     const index = history.length;
     const time = world.scheduler.nowUs * 1000;
     const event: HistoryEvent = { index, time, process, session, type, f, key, ...details };
     history.push(event);
-    world.noteClient(JSON.stringify(event));
+    world.traceClientAction(JSON.stringify(event));
     return index;
   }
 }
 
-function textOf(context: Uint8Array): string {
+function toBase64(context: Uint8Array): string {
   return Buffer.from(context).toString("base64");
 }
 
 /** One response to a multi-key get, or one page of a scan. */
-export interface ManyPage {
+export interface MultiKeyPage {
   readonly entries: readonly PageEntry[];
   /** The first key that the scan has not reached; undefined after the last page. */
   readonly next: string | undefined;
@@ -321,29 +371,29 @@ export interface PageEntry extends Omit<ManyEntry, "key"> {
 }
 
 /** All responses to one multi-key get or scan. */
-export interface ManyRead {
+export interface MultiKeyRead {
   readonly operation: PlannedOperation;
   /** The zero-based index of the operation's first invocation in the history. */
   readonly call: number;
   /** In order. The last page has no `next`, unless the operation ended in an error. */
-  readonly pages: ManyPage[];
+  readonly pages: MultiKeyPage[];
 }
 
 /** The maximum number of errors after which a scan continues. */
 const RESUMES_MAX = 2;
 
 /** Yields the responses in order. If the operation fails, throws ClusterError after the last. */
-async function* readMany(
+async function* readPages(
   client: ClusterClient,
   keyspace: string,
   { key, alsoKeys = [], scan }: PlannedOperation,
   { consistency = {}, mode = {} }: ReadOptions,
   pause: (ms: number) => Promise<void>,
-): AsyncGenerator<ManyPage, void, undefined> {
+): AsyncGenerator<MultiKeyPage, void, undefined> {
   if (scan === undefined) {
     const names = [key, ...alsoKeys].map((name) => Buffer.from(name));
-    const many = await client.getMany(keyspace, names, { consistency, mode });
-    yield pageOf({ ...many, next: undefined });
+    const response = await client.getMany(keyspace, names, { consistency, mode });
+    yield toPage({ ...response, next: undefined });
     return;
   }
   const { pageKeys, pauseMs, to } = scan;
@@ -352,7 +402,7 @@ async function* readMany(
   for (let errors = 0; ; ) {
     try {
       for await (const page of client.scan(keyspace, { ...range, from }, { consistency })) {
-        yield pageOf(page);
+        yield toPage(page);
         if (page.next === undefined) return;
         from = page.next;
         await pause(pauseMs);
@@ -364,12 +414,12 @@ async function* readMany(
   }
 }
 
-interface PageAnswer extends Omit<ManyPage, "entries" | "next"> {
+interface PageResponse extends Omit<MultiKeyPage, "entries" | "next"> {
   readonly entries: readonly ManyEntry[];
   readonly next: Uint8Array | undefined;
 }
 
-function pageOf({ entries, next, answeredBy, coordinator, attempts }: PageAnswer): ManyPage {
+function toPage({ entries, next, answeredBy, coordinator, attempts }: PageResponse): MultiKeyPage {
   return {
     entries: entries.map((entry) => ({ ...entry, key: Buffer.from(entry.key).toString() })),
     next: next && Buffer.from(next).toString(),
@@ -380,16 +430,16 @@ function pageOf({ entries, next, answeredBy, coordinator, attempts }: PageAnswer
 }
 
 /** The character that pads values. It does not otherwise occur in a value. */
-const FILL = ".";
+const PADDING = ".";
 
 /** Encodes the value, padded to `minBytes`. */
-function bytesOfValue(value: string, minBytes: number): Uint8Array {
-  return Buffer.from(value.padEnd(minBytes, FILL));
+function encodePaddedValue(value: string, minBytes: number): Uint8Array {
+  return Buffer.from(value.padEnd(minBytes, PADDING));
 }
 
 /** Decodes a value and removes its padding. */
-export function textOfValue(bytes: Uint8Array): string {
+export function decodePaddedValue(bytes: Uint8Array): string {
   const text = Buffer.from(bytes).toString();
-  const end = text.indexOf(FILL);
+  const end = text.indexOf(PADDING);
   return end < 0 ? text : text.slice(0, end);
 }

@@ -11,10 +11,10 @@
 
 import assert from "node:assert";
 import type { MembershipEvent } from "../../membership/events.ts";
-import { UNANSWERED } from "../../membership/prober.ts";
-import { membershipSettings, type SwimSettings } from "../../membership/settings.ts";
+import { UNANSWERED_PROBE_LABEL } from "../../membership/prober.ts";
+import { resolveMembershipSettings, type SwimSettings } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { Crowd } from "./crowd.ts";
+import { GossipCluster } from "./gossip-cluster.ts";
 
 interface DetectionSettings {
   readonly random: RandomStream;
@@ -40,49 +40,56 @@ interface DetectionMeasure {
 }
 
 /** The paper's protocol, without the adaptive timeouts of the Lifeguard extensions. */
-const PAPER: Partial<SwimSettings> = { indirectChecks: 1, awarenessMax: 1, suspicionMaxMult: 1 };
-const ACQUAINT_MS = 10;
+const PAPER_SETTINGS: Partial<SwimSettings> = {
+  indirectChecks: 1,
+  awarenessMax: 1,
+  suspicionMaxMult: 1,
+};
+const SEED_LISTS_AT_MS = 10;
 /** All members have started probing by this time. */
 const QUIET_FROM_MS = 2000;
 /** The periods between a restart and the next stop, so that the restart reaches all members. */
-const REST_PERIODS = 3;
+const RECOVERY_PERIODS = 3;
 
 export async function measureDetection(settings: DetectionSettings): Promise<DetectionMeasure> {
   const { random, protocol, members, lossPercent, periods, stops } = settings;
-  const profile = membershipSettings(protocol === "swim" ? PAPER : "lan");
+  const profile = resolveMembershipSettings(protocol === "swim" ? PAPER_SETTINGS : "lan");
   const quietToMs = QUIET_FROM_MS + periods * profile.probeIntervalMs;
   let deaths = 0;
-  let next: Stops | undefined;
+  let stopSequence: StopSequence | undefined;
   const loss = { lossPercent, duplicatePercent: 0, reorderPercent: 0 };
-  const flaky = { kind: "flaky", atMs: ACQUAINT_MS, forMs: 1e12, ...loss } as const;
-  const crowd = new Crowd({
+  const flaky = { kind: "flaky", atMs: SEED_LISTS_AT_MS, forMs: 1e12, ...loss } as const;
+  const cluster = new GossipCluster({
     random: random.split("crowd"),
     members,
-    later: 0,
+    lateJoiners: 0,
     detector: "swim",
     profile,
     faults: lossPercent === 0 ? [] : [flaky],
     planted: undefined,
     onEvent: (observer, event) => {
       // Only the accuser's event counts; other members merely relay it.
-      if (next === undefined && event.kind === "dead" && event.by === observer) deaths++;
-      next?.see(event);
+      if (stopSequence === undefined && event.kind === "dead" && event.by === observer) deaths++;
+      stopSequence?.onEvent(event);
     },
   });
-  const unanswered = (): number => crowd.world.probes.marks()[UNANSWERED] ?? 0;
+  const countUnanswered = (): number => cluster.world.probes.marks()[UNANSWERED_PROBE_LABEL] ?? 0;
   let [before, after] = [0, 0];
-  crowd.at(ACQUAINT_MS, () => crowd.acquaint());
-  crowd.at(QUIET_FROM_MS, () => (before = unanswered()));
-  crowd.at(quietToMs, () => {
-    after = unanswered();
-    next = new Stops(crowd, { random: random.split("stops"), stops, profile });
+  cluster.scheduleAt(SEED_LISTS_AT_MS, () => cluster.seedMemberLists());
+  cluster.scheduleAt(QUIET_FROM_MS, () => (before = countUnanswered()));
+  cluster.scheduleAt(quietToMs, () => {
+    after = countUnanswered();
+    stopSequence = new StopSequence(cluster, { random: random.split("stops"), stops, profile });
   });
   // Every member pings every other one once within this many periods.
-  const longest = 2 * members * profile.awarenessMax + REST_PERIODS + 1;
-  await crowd.run(quietToMs + 1 + stops * longest * profile.probeIntervalMs);
-  const all = members * periods;
-  const mistakes = { falseSuspicions: (after - before) / all, falseDeaths: deaths / all };
-  return stops === 0 ? mistakes : { ...mistakes, ...next!.means() };
+  const periodsPerStopMax = 2 * members * profile.awarenessMax + RECOVERY_PERIODS + 1;
+  await cluster.run(quietToMs + 1 + stops * periodsPerStopMax * profile.probeIntervalMs);
+  const memberPeriods = members * periods;
+  const falsePositives = {
+    falseSuspicions: (after - before) / memberPeriods,
+    falseDeaths: deaths / memberPeriods,
+  };
+  return stops === 0 ? falsePositives : { ...falsePositives, ...stopSequence!.computeMeans() };
 }
 
 interface StopSettings extends Pick<DetectionSettings, "random" | "stops"> {
@@ -90,51 +97,51 @@ interface StopSettings extends Pick<DetectionSettings, "random" | "stops"> {
 }
 
 /** Stops one member after the other, and ends the simulation after the last one. */
-class Stops {
-  readonly #crowd: Crowd;
+class StopSequence {
+  readonly #cluster: GossipCluster;
   readonly #settings: StopSettings;
   /** Times to the first suspicion, in periods. */
   readonly #waits: number[] = [];
   #stopped: { readonly node: NodeId; readonly atMs: number } | undefined;
 
-  constructor(crowd: Crowd, settings: StopSettings) {
-    this.#crowd = crowd;
+  constructor(cluster: GossipCluster, settings: StopSettings) {
+    this.#cluster = cluster;
     this.#settings = settings;
-    this.#plan();
+    this.#scheduleNextStop();
   }
 
-  see({ kind, node, atMs }: MembershipEvent): void {
+  onEvent({ kind, node, atMs }: MembershipEvent): void {
     if (kind !== "suspect" || node !== this.#stopped?.node) return;
     this.#waits.push((atMs - this.#stopped.atMs) / this.#settings.profile.probeIntervalMs);
     this.#stopped = undefined;
-    const { scheduler, machines } = this.#crowd.world;
+    const { scheduler, machines } = this.#cluster.world;
     // The restart is deferred, since a process must not start inside another's event handler.
     scheduler.schedule(0, () => machines.get(node)!.start());
-    this.#plan();
+    this.#scheduleNextStop();
   }
 
-  means(): Required<Pick<DetectionMeasure, "firstPing" | "firstSuspicion">> {
+  computeMeans(): Required<Pick<DetectionMeasure, "firstPing" | "firstSuspicion">> {
     assert(this.#waits.length === this.#settings.stops, "every stop was detected");
-    const meanOf = (values: readonly number[]) => {
+    const mean = (values: readonly number[]) => {
       return values.reduce((sum, value) => sum + value, 0) / values.length;
     };
     const pings = this.#waits.map((wait) => Math.max(1, Math.ceil(wait - 1)));
-    return { firstPing: meanOf(pings), firstSuspicion: meanOf(this.#waits) };
+    return { firstPing: mean(pings), firstSuspicion: mean(this.#waits) };
   }
 
-  #plan(): void {
+  #scheduleNextStop(): void {
     const { random, stops, profile } = this.#settings;
-    const { world, nodes } = this.#crowd;
+    const { world, nodes } = this.#cluster;
     if (this.#waits.length === stops) {
       world.end();
       return;
     }
-    const delayMs = (REST_PERIODS + random.nextDouble()) * profile.probeIntervalMs;
+    const delayMs = (RECOVERY_PERIODS + random.nextDouble()) * profile.probeIntervalMs;
     world.scheduler.schedule(delayMs * 1000, () => {
       // The first member is never stopped, since it is the seed through which the others rejoin.
       const node = nodes[1 + random.nextBelow(nodes.length - 1)]!;
       this.#stopped = { node, atMs: world.nowMs };
-      this.#crowd.kill(node);
+      this.#cluster.kill(node);
     });
   }
 }

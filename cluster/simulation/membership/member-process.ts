@@ -30,7 +30,7 @@ export class MemberProcess implements Process {
   /** The version of the process's metadata. */
   #version = 0;
   /** The duration of the stall that begins after the next message is sent; 0 for none. */
-  #pauseDueMs = 0;
+  #nextPauseMs = 0;
   /** The time at which the member began to leave the cluster. */
   leftAtMs = Number.POSITIVE_INFINITY;
   /** The start and end of the last stall. The end is infinite while the stall lasts. */
@@ -54,7 +54,7 @@ export class MemberProcess implements Process {
       send: (to, payload) => {
         onSend?.(payload.length);
         runtime.network.send(to, payload);
-        if (this.#pauseDueMs > 0) this.#pause();
+        if (this.#nextPauseMs > 0) this.#pause();
       },
       meta: () => this.meta,
       onMeta: (node) => onMeta?.(node),
@@ -91,13 +91,13 @@ export class MemberProcess implements Process {
 
   /** Stalls the process for `forMs`, right after it sends its next message. */
   pauseAfterSend(forMs: number): void {
-    this.#pauseDueMs = forMs;
+    this.#nextPauseMs = forMs;
   }
 
   /** Stalls the process after the current callback. */
   #pause(): void {
-    const forMs = this.#pauseDueMs;
-    this.#pauseDueMs = 0;
+    const forMs = this.#nextPauseMs;
+    this.#nextPauseMs = 0;
     const { clock } = this.#runtime;
     this.pausedAtMs = clock.nowMs();
     this.resumedAtMs = Number.POSITIVE_INFINITY;
@@ -127,7 +127,7 @@ class Pausable {
         const run = (): void => {
           if (!isCancelled) callback();
         };
-        const cancel = runtime.timers.after(delayMs, () => this.#now(this.#dueTimers, run));
+        const cancel = runtime.timers.after(delayMs, () => this.#runOrDefer(this.#dueTimers, run));
         return () => {
           isCancelled = true;
           cancel();
@@ -138,7 +138,7 @@ class Pausable {
 
   receive(handler: (from: NodeId, datagram: Uint8Array) => void): void {
     this.#runtime.network.onDatagram((from, datagram) => {
-      this.#now(this.#dueDatagrams, () => handler(from, datagram));
+      this.#runOrDefer(this.#dueDatagrams, () => handler(from, datagram));
     });
   }
 
@@ -154,7 +154,7 @@ class Pausable {
     });
   }
 
-  #now(due: (() => void)[], run: () => void): void {
+  #runOrDefer(due: (() => void)[], run: () => void): void {
     if (this.#isPaused) due.push(run);
     else run();
   }

@@ -6,8 +6,8 @@
 //   pauses      Some members stall, one after the other, on a slow but otherwise healthy network.
 //   leave       One member changes its metadata, and one leaves.
 //
-// After each phase, the members get time to converge. `boundsOf` computes the time bounds from the
-// settings, for n members on a network without faults:
+// After each phase, the members get time to converge. `computeBounds` computes the time bounds from
+// the settings, for n members on a network without faults:
 //
 //   round      (2n - 1) probe intervals, the longest time until a member probes a given peer. A
 //              member with the worst health score needs 28 more: its next seven probes take
@@ -19,14 +19,14 @@
 
 import type { MembershipParts } from "../../membership/membership.ts";
 import {
-  membershipSettings,
-  pushPullIntervalOf,
+  computePushPullInterval,
+  computeSuspicionTimeoutMs,
+  resolveMembershipSettings,
   type SwimSettings,
-  suspicionTimeoutMs,
 } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import type { SeedPlan } from "../scenario.ts";
-import type { DeathFault, PartitionFault, SimulatedFault, SlowFault } from "../world/faults.ts";
+import type { CrashFault, PartitionFault, SimulatedFault, SlowFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 
 /** An action of a member in the script. */
@@ -39,7 +39,7 @@ export interface MemberAction {
 }
 
 /** A node that must not be admitted: it belongs to another cluster, or its clock is skewed. */
-export interface Stranger {
+export interface ForeignNode {
   readonly node: NodeId;
   readonly reason: "cluster" | "clock";
 }
@@ -50,9 +50,9 @@ interface MemberShape {
   readonly detector: NonNullable<MembershipParts["detector"]>;
   readonly profile: "lan" | "local";
   readonly actions: readonly MemberAction[];
-  readonly stranger: Stranger | undefined;
+  readonly foreignNode: ForeignNode | undefined;
   /** The crashes in the script, which are also faults of the plan. */
-  readonly deaths: readonly DeathFault[];
+  readonly deaths: readonly CrashFault[];
   readonly isolation: PartitionFault;
   readonly endMs: number;
 }
@@ -61,13 +61,13 @@ export interface MemberPlan extends SeedPlan {
   readonly shape: MemberShape;
 }
 
-const STRETCH = 10;
+const TIME_SCALE = 10;
 export const DEATHS_WITHIN_MS = 1000;
 const MEMBERS_MIN = 5;
 const MEMBERS_MAX = 15;
 const PAUSES = 4;
 /** At this slowdown, responses take up to half a second, which is less than the probe interval. */
-const SLOWNESS = 60;
+const SLOWDOWN_FACTOR = 60;
 
 const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "ring", "one-way", "clog", "slow-node", "noise"] as const),
@@ -75,7 +75,7 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 ];
 
 /** Faults that disturb the network. */
-const DISTURBING: readonly SimulatedFault["kind"][] = [
+const NETWORK_FAULTS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "ring", "one-way", "clog", "slow-node"] as const),
 ];
 
@@ -86,29 +86,29 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
   const seeds = members.slice(0, shape.nextBelow(2) === 0 ? 2 : count);
   const detector = shape.nextBelow(3) === 0 ? "phi" : "swim";
   const profile = shape.nextBelow(3) === 0 ? "local" : "lan";
-  const stranger = drawStranger(shape);
-  const settings = membershipSettings(profile);
-  const bounds = boundsOf(count, settings, detector);
+  const foreignNode = drawForeignNode(shape);
+  const settings = resolveMembershipSettings(profile);
+  const bounds = computeBounds(count, settings, detector);
   const script = drawScript(random.split("script"), { members, chaosMs, bounds });
   const chaos = drawFaults(random.split("faults"), {
     nodes: members,
-    chaosMs: chaosMs / STRETCH,
+    chaosMs: chaosMs / TIME_SCALE,
     kinds: KINDS,
     deadMax: count - 1,
     everyMs: 300 + shape.nextBelow(2000),
   });
-  const ids = stranger === undefined ? members : [...members, stranger.node];
+  const ids = foreignNode === undefined ? members : [...members, foreignNode.node];
   return {
     nodes: ids.map((id) => ({ id, engine: "none" })),
     chaosMs,
-    faults: [...chaos.map(stretch), ...script.faults],
+    faults: [...chaos.map(scaleFault), ...script.faults],
     operations: [],
     shape: {
       members,
       seeds,
       detector,
       profile,
-      stranger,
+      foreignNode,
       actions: script.actions,
       deaths: script.deaths,
       isolation: script.isolation,
@@ -118,18 +118,18 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
 }
 
 /** One seed in three has a foreign node. */
-function drawStranger(random: RandomStream): Stranger | undefined {
+function drawForeignNode(random: RandomStream): ForeignNode | undefined {
   const kind = random.nextBelow(6);
   if (kind > 1) return undefined;
   return { node: "stranger", reason: kind === 0 ? "cluster" : "clock" };
 }
 
-function stretch(fault: SimulatedFault): SimulatedFault {
-  if (!("forMs" in fault)) return { ...fault, atMs: fault.atMs * STRETCH };
-  return { ...fault, atMs: fault.atMs * STRETCH, forMs: fault.forMs * STRETCH };
+function scaleFault(fault: SimulatedFault): SimulatedFault {
+  if (!("forMs" in fault)) return { ...fault, atMs: fault.atMs * TIME_SCALE };
+  return { ...fault, atMs: fault.atMs * TIME_SCALE, forMs: fault.forMs * TIME_SCALE };
 }
 
-interface Frame {
+interface ScriptOptions {
   readonly members: readonly NodeId[];
   readonly chaosMs: number;
   readonly bounds: Bounds;
@@ -138,19 +138,19 @@ interface Frame {
 interface Script {
   readonly faults: readonly SimulatedFault[];
   readonly actions: readonly MemberAction[];
-  readonly deaths: readonly DeathFault[];
+  readonly deaths: readonly CrashFault[];
   readonly isolation: PartitionFault;
   readonly endMs: number;
 }
 
-function drawScript(random: RandomStream, { members, chaosMs, bounds }: Frame): Script {
+function drawScript(random: RandomStream, { members, chaosMs, bounds }: ScriptOptions): Script {
   const { convergeMs, detectMs, isolationMs } = bounds;
-  const drawn = (): NodeId => members[random.nextBelow(members.length)]!;
+  const pickMember = (): NodeId => members[random.nextBelow(members.length)]!;
   const deathsMs = chaosMs + convergeMs;
   const deadMs = detectMs + DEATHS_WITHIN_MS + 5000;
   const kinds = ["kill", "disk-loss", "power-loss"] as const;
-  const victims = new Set([drawn(), drawn()]);
-  const deaths = [...victims].map((node): DeathFault => {
+  const victims = new Set([pickMember(), pickMember()]);
+  const deaths = [...victims].map((node): CrashFault => {
     const kind = kinds[random.nextBelow(kinds.length)]!;
     return { kind, node, atMs: deathsMs + random.nextBelow(DEATHS_WITHIN_MS), forMs: deadMs };
   });
@@ -159,32 +159,43 @@ function drawScript(random: RandomStream, { members, chaosMs, bounds }: Frame): 
     kind: "partition",
     atMs: isolatedMs,
     forMs: isolationMs,
-    group: [drawn()],
+    group: [pickMember()],
   };
   const pausesMs = isolatedMs + isolationMs + convergeMs;
   const actions: MemberAction[] = [];
   let atMs = pausesMs;
   for (let i = 0; i < PAUSES; i++) {
     const forMs = 1000 + random.nextBelow(random.nextBelow(2) === 0 ? 4000 : 30_000);
-    actions.push({ kind: "pause", node: drawn(), atMs, forMs });
+    actions.push({ kind: "pause", node: pickMember(), atMs, forMs });
     atMs += 1000 + random.nextBelow(2 * forMs);
   }
   const slow = members.map((node): SlowFault => {
-    return { kind: "slow-node", node, atMs: pausesMs, forMs: atMs - pausesMs, factor: SLOWNESS };
+    return {
+      kind: "slow-node",
+      node,
+      atMs: pausesMs,
+      forMs: atMs - pausesMs,
+      factor: SLOWDOWN_FACTOR,
+    };
   });
   const leaveMs = atMs + 30_000 + convergeMs;
-  actions.push({ kind: "meta", node: drawn(), atMs: leaveMs, forMs: 0 });
-  actions.push({ kind: "leave", node: drawn(), atMs: leaveMs + random.nextBelow(2000), forMs: 0 });
+  actions.push({ kind: "meta", node: pickMember(), atMs: leaveMs, forMs: 0 });
+  actions.push({
+    kind: "leave",
+    node: pickMember(),
+    atMs: leaveMs + random.nextBelow(2000),
+    forMs: 0,
+  });
   const endMs = leaveMs + 2000 + convergeMs;
   return { faults: [...deaths, isolation, ...slow], actions, deaths, isolation, endMs };
 }
 
-export function isDisturbing({ kind, atMs }: SimulatedFault, chaosMs: number): boolean {
-  return DISTURBING.includes(kind) && (kind !== "slow-node" || atMs < chaosMs);
+export function disturbsNetwork({ kind, atMs }: SimulatedFault, chaosMs: number): boolean {
+  return NETWORK_FAULTS.includes(kind) && (kind !== "slow-node" || atMs < chaosMs);
 }
 
 const WORST_HEALTH_INTERVALS = 28;
-const LOOKS = 3;
+const RECONNECTS_PER_INTERVAL = 3;
 /** The number of intervals at which phi reaches its threshold of 8, in the exponential model. */
 const PHI_INTERVALS = 8 * Math.LN10;
 const PHI_LONGEST_INTERVALS = 2;
@@ -204,33 +215,33 @@ export interface Bounds {
   readonly isolationMs: number;
 }
 
-export function planBounds({ shape }: MemberPlan): Bounds {
+export function computeMemberPlanBounds({ shape }: MemberPlan): Bounds {
   const { members, profile, detector } = shape;
-  return boundsOf(members.length, membershipSettings(profile), detector);
+  return computeBounds(members.length, resolveMembershipSettings(profile), detector);
 }
 
-function boundsOf(
+function computeBounds(
   members: number,
   settings: SwimSettings,
   detector: NonNullable<MembershipParts["detector"]>,
 ): Bounds {
   const { probeIntervalMs, suspicionMult, suspicionMaxMult, reconnectIntervalMs } = settings;
   const roundMs = (2 * members - 1 + WORST_HEALTH_INTERVALS) * probeIntervalMs;
-  const suspicionMinMs = suspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
+  const suspicionMinMs = computeSuspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
   const suspicionMaxMs = suspicionMinMs * suspicionMaxMult;
   const gossipMs = GOSSIP_INTERVALS * probeIntervalMs;
-  const looksMs = Math.ceil((members - 1) / LOOKS) * reconnectIntervalMs;
+  const reconnectMs = Math.ceil((members - 1) / RECONNECTS_PER_INTERVAL) * reconnectIntervalMs;
   const phiMs = PHI_INTERVALS * PHI_LONGEST_INTERVALS * probeIntervalMs;
   const isPhi = detector === "phi";
-  const refuteMs = looksMs + gossipMs + (isPhi ? roundMs : 0);
+  const refuteMs = reconnectMs + gossipMs + (isPhi ? roundMs : 0);
   // An isolated member has the worst health score, and probes at an eighth of the normal rate.
-  const aloneMs = settings.awarenessMax * (2 * members - 1) * probeIntervalMs;
-  const exchangeMs = pushPullIntervalOf(settings.pushPullIntervalMs, members);
+  const isolatedRoundMs = settings.awarenessMax * (2 * members - 1) * probeIntervalMs;
+  const exchangeMs = computePushPullInterval(settings.pushPullIntervalMs, members);
   return {
     detectMs: (isPhi ? phiMs + 2 * probeIntervalMs : roundMs + suspicionMaxMs) + gossipMs,
     refuteMs,
     convergeMs: refuteMs + roundMs + (isPhi ? exchangeMs : 0),
     suspicionMaxMs,
-    isolationMs: aloneMs + suspicionMaxMs + 2 * gossipMs,
+    isolationMs: isolatedRoundMs + suspicionMaxMs + 2 * gossipMs,
   };
 }

@@ -14,19 +14,24 @@ import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
+import { type Claim, checkScenarioClaims } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import {
+  buildTimeCounts,
+  computeScenarioMetrics,
+  countHints,
+  countRepair,
+} from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
-import { READ_ONLY_MODE, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { type Claim, judgeClaims } from "../judges/claims.ts";
-import { countHints, countRepair, figuresOf, timeCounts } from "../judges/figures.ts";
-import { judgeConvergence } from "../judges/promises.ts";
+import { DEFAULT_CLUSTER_SHAPE, NO_REPAIR_READ_MODE } from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const KEYS = 200;
 const SESSIONS = 6;
-const CUTS = 3;
+const PARTITION_FAULTS = 3;
 /** Hints for a node that is down expire after this time. */
 const HINT_WINDOW_MS = 500;
 const INTERVAL_MS = 3000;
@@ -34,39 +39,39 @@ const CONFIRM_MS = 200;
 /** A returning node is compared immediately, and a failed comparison is retried. */
 const CONVERGED_MAX_MS = 2 * INTERVAL_MS;
 /** Long enough for every pair of replicas to be compared once more after they converge. */
-const CALM_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
+const SETTLE_MS = CONVERGED_MAX_MS + 2 * INTERVAL_MS;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("cuts");
-  const nodes = drawNodes(random.split("nodes"), 4 + own.nextBelow(4));
+  const partitionRandom = random.split("cuts");
+  const nodes = drawNodes(random.split("nodes"), 4 + partitionRandom.nextBelow(4));
   const ringNodes = nodes.map(({ id }, i): RingNode => {
     return { id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" };
   });
-  const spellMs = Math.floor(virtualMs / CUTS);
-  const faults = Array.from({ length: CUTS }, (_, i) => {
-    const group = [nodes[own.nextBelow(nodes.length)]!.id];
-    const atMs = i * spellMs + Math.floor(0.2 * spellMs);
-    return { kind: "partition", group, atMs, forMs: (i + 1) * spellMs - atMs } as const;
+  const periodMs = Math.floor(virtualMs / PARTITION_FAULTS);
+  const faults = Array.from({ length: PARTITION_FAULTS }, (_, i) => {
+    const group = [nodes[partitionRandom.nextBelow(nodes.length)]!.id];
+    const atMs = i * periodMs + Math.floor(0.2 * periodMs);
+    return { kind: "partition", group, atMs, forMs: (i + 1) * periodMs - atMs } as const;
   });
   const level = { level: "QUORUM" } as const;
   return {
     nodes,
     faults,
     chaosMs: virtualMs,
-    calmMs: CALM_MS,
+    settleMs: SETTLE_MS,
     operations: drawWrites(random.split("operations"), virtualMs),
     returns: faults.slice(-1).map(({ group }) => ({ atMs: virtualMs, nodes: group })),
-    isCalm: true,
+    isBuggifyDisabled: true,
     shape: {
-      ...USUAL_CLUSTER,
+      ...DEFAULT_CLUSTER_SHAPE,
       ringNodes,
       valueBytes: 100,
       // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, requestMemory: 64 }),
-      ask: {
+      requestSettings: {
         read: level,
         write: level,
-        mode: READ_ONLY_MODE,
+        mode: NO_REPAIR_READ_MODE,
       },
       hints: { windowMs: HINT_WINDOW_MS },
       antiEntropy: { intervalMs: INTERVAL_MS, confirmMs: CONFIRM_MS },
@@ -85,50 +90,55 @@ function drawWrites(random: RandomStream, untilMs: number): PlannedOperation[] {
   return operations;
 }
 
-function judgeRepair({ catchUps }: ClusterRun, keysAfter: number): Verdict {
+function checkRepair({ catchUps }: ClusterRun, keysAfterConvergence: number): Verdict {
   const claims = catchUps.map(({ doneMs = Number.POSITIVE_INFINITY }): Claim => {
     const message =
       `replicas converged ${doneMs} ms after the last partition; the limit is ` +
       `${CONVERGED_MAX_MS} ms`;
     return { holds: doneMs <= CONVERGED_MAX_MS, message };
   });
-  const message = `${keysAfter} keys were transferred between replicas that had already converged`;
-  return judgeClaims("repair", claims.length + 1, [...claims, { holds: keysAfter === 0, message }]);
+  const message =
+    `${keysAfterConvergence} keys were transferred between ` +
+    "replicas that had already converged";
+  return checkScenarioClaims("repair", claims.length + 1, [
+    ...claims,
+    { holds: keysAfterConvergence === 0, message },
+  ]);
 }
 
-function countsOf({ catchUps, world, auditMs }: ClusterRun) {
-  const [{ back, doneMs = 0, lacking }] = catchUps as [ClusterRun["catchUps"][number]];
-  const equalMs = back.atMs + doneMs;
+function collectCounts({ catchUps, world, auditMs }: ClusterRun) {
+  const [{ nodeReturn, doneMs = 0, lacking }] = catchUps as [ClusterRun["catchUps"][number]];
+  const convergedAtMs = nodeReturn.atMs + doneMs;
   // Transfers that were still in flight when the replicas converged count as part of the repair.
-  const quietMs = equalMs + INTERVAL_MS;
+  const quietMs = convergedAtMs + INTERVAL_MS;
   return {
     runs: 1,
     lackingCopies: lacking,
-    convergedMs: timeCounts([doneMs]),
+    convergedMs: buildTimeCounts([doneMs]),
     hints: countHints(world.nodeEvents),
-    during: countRepair(world.nodeEvents, 0, back.atMs),
-    repair: countRepair(world.nodeEvents, back.atMs, quietMs),
+    during: countRepair(world.nodeEvents, 0, nodeReturn.atMs),
+    repair: countRepair(world.nodeEvents, nodeReturn.atMs, quietMs),
     after: countRepair(world.nodeEvents, quietMs, auditMs),
   };
 }
 
-export const antiEntropy = clusterScenario({
+export const antiEntropy = createClusterScenario({
   name: "anti-entropy",
   description: "replicas that missed writes converge without read repair or hints",
   bugs: [{ name: "entropy-omits-deletes", description: "deletes are not compared" }],
   marks: ["a comparison repaired replicas"],
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
-  judge: (run) => {
+  check: (run) => {
     const { history, final } = run;
-    const counts = countsOf(run);
+    const counts = collectCounts(run);
     const verdicts = [
-      judgeRepair(run, counts.after.keys),
-      judgeConvergence(run),
+      checkRepair(run, counts.after.keys),
+      checkReplicaConvergence(run),
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
     ];
     return { verdicts, counts };
   },
-  figures: figuresOf,
+  computeMetrics: computeScenarioMetrics,
 });

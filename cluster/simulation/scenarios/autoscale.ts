@@ -17,29 +17,29 @@ import {
   type Provider,
   type Wish,
 } from "../../ownership/autoscale-settings.ts";
-import { encodeOwnership, ringsOf } from "../../ownership/ownership.ts";
+import { encodeOwnership, getActiveRings } from "../../ownership/ownership.ts";
 import type { Ring, RingNode } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import {
+  checkAutoscaling,
+  computeScalingMetrics,
+  countScalingEvents,
+  type LoadSample,
+  type ObservedDay,
+  type ObservedPlan,
+} from "../checkers/scaling.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations, OPERATIONS_PER_SEC } from "../cluster/draw-operations.ts";
 import type { ClusterExtension } from "../cluster/machines.ts";
 import {
   type ClusterPlan,
-  isRegular,
-  ringOfCluster,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
-import { judgeConvergence } from "../judges/promises.ts";
-import {
-  judgeScaling,
-  type LoadSample,
-  type SeenDay,
-  type SeenPlan,
-  scalingCounts,
-  scalingFigures,
-} from "../judges/scaling.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
@@ -51,8 +51,8 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 ];
 
 const FAULTS = 12;
-const MIN = 3;
-const MAX = 8;
+const NODES_MIN = 3;
+const NODES_MAX = 8;
 /** The number of nodes needed at the peak. */
 const PEAK_NODES = 7;
 /** The number of machines; each is used once. */
@@ -67,33 +67,33 @@ interface DayPlan extends ClusterPlan {
 function draw(random: RandomStream, virtualMs: number): DayPlan {
   const nodes = drawNodes(random.split("nodes"), MACHINES);
   const machines = nodes.map(({ id }): RingNode => ({ id, capacity: 1, rack: id, dc: "dc1" }));
-  const founders = machines.slice(0, MIN);
-  const bare = drawShape(random.split("shape"), founders);
-  const day = new Day(random.split("day"));
+  const initialNodes = machines.slice(0, NODES_MIN);
+  const baseShape = drawShape(random.split("shape"), initialNodes);
+  const day = new DailyLoad(random.split("day"));
   const operations = drawOperations(random.split("operations"), {
     untilMs: virtualMs,
     hasDeletes: true,
     hasScans: false,
   });
-  const replicas = bare.keyspace.replicas.dc1!;
+  const replicas = baseShape.keyspace.replicas.dc1!;
   // A request is counted by its coordinator, and by those of its replicas that are other nodes.
-  const peakPerSecond = 0.85 * (1 + replicas) * day.peakOf(OPERATIONS_PER_SEC);
+  const peakPerSecond = 0.85 * (1 + replicas) * day.computePeakRate(OPERATIONS_PER_SEC);
   return {
     nodes,
     chaosMs: virtualMs,
-    pool: machines.slice(MIN),
+    pool: machines.slice(NODES_MIN),
     faults: drawFaults(random.split("faults"), {
-      nodes: machines.slice(0, MAX).map(({ id }) => id),
+      nodes: machines.slice(0, NODES_MAX).map(({ id }) => id),
       chaosMs: virtualMs,
       kinds: KINDS,
       deadMax: 1,
       everyMs: virtualMs / FAULTS,
     }),
-    operations: day.spread(operations, virtualMs),
-    shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
+    operations: day.reschedule(operations, virtualMs),
+    shape: { ...baseShape, ring: planClusterRing(baseShape, random.split("ring")) },
     settings: {
-      min: MIN,
-      max: MAX,
+      min: NODES_MIN,
+      max: NODES_MAX,
       requestsPerSecond: peakPerSecond / PEAK_NODES,
       // Scaled to a day of 24 hours, the autoscaler checks the load of the last 36 minutes every 6
       // minutes, and waits two hours after an addition.
@@ -109,12 +109,12 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
   const n = 2 + random.nextBelow(2);
   const write = 1 + random.nextBelow(n);
   return {
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     ringNodes,
     partitions: PARTITIONS,
     // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
     keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
-    ask: {
+    requestSettings: {
       read: { count: n - write + 1 },
       write: { count: write },
       mode: { fanOut: "all", digests: true, repair: "background", hedge: false },
@@ -134,68 +134,69 @@ interface Point {
 const STEPS = 1000;
 
 /** A day of traffic: a night, a morning ramp, a peak, an evening decline, and a sudden spike. */
-class Day {
+class DailyLoad {
   readonly #points: readonly Point[];
   /** The cumulative load up to each step of the day. */
   readonly #sums = new Float64Array(STEPS + 1);
-  readonly #crowd: { readonly at: number; readonly until: number; readonly level: number };
+  readonly #spike: { readonly at: number; readonly until: number; readonly level: number };
 
   constructor(random: RandomStream) {
-    const some = (from: number, to: number): number => from + (to - from) * random.nextDouble();
-    const night = some(0.1, 0.2);
-    const morning = some(0.12, 0.2);
-    const evening = some(0.62, 0.7);
+    const drawBetween = (from: number, to: number): number =>
+      from + (to - from) * random.nextDouble();
+    const night = drawBetween(0.1, 0.2);
+    const morning = drawBetween(0.12, 0.2);
+    const evening = drawBetween(0.62, 0.7);
     this.#points = [
       { at: 0, level: night },
       { at: morning, level: night },
-      { at: morning + some(0.12, 0.2), level: 1 },
-      { at: some(0.45, 0.5), level: 1 },
+      { at: morning + drawBetween(0.12, 0.2), level: 1 },
+      { at: drawBetween(0.45, 0.5), level: 1 },
       { at: evening, level: night },
       { at: 1, level: night },
     ];
-    const at = some(0.74, 0.78);
-    this.#crowd = { at, until: at + 0.08, level: some(0.5, 0.8) };
+    const at = drawBetween(0.74, 0.78);
+    this.#spike = { at, until: at + 0.08, level: drawBetween(0.5, 0.8) };
     const sums = this.#sums;
     for (let i = 0; i < STEPS; i++) sums[i + 1] = sums[i]! + this.levelAt((i + 0.5) / STEPS);
   }
 
   /** Returns the load at this fraction of the day, as a fraction of the peak. */
-  levelAt(share: number): number {
+  levelAt(dayFraction: number): number {
     const points = this.#points;
     const next = Math.max(
       1,
-      points.findIndex(({ at }) => at >= share),
+      points.findIndex(({ at }) => at >= dayFraction),
     );
     const [a, b] = [points[next - 1]!, points[next]!];
-    const usual = a.level + ((b.level - a.level) * (share - a.at)) / (b.at - a.at);
-    const { at, until, level } = this.#crowd;
-    return share >= at && share < until ? Math.max(usual, level) : usual;
+    const baseLevel = a.level + ((b.level - a.level) * (dayFraction - a.at)) / (b.at - a.at);
+    const { at, until, level } = this.#spike;
+    return dayFraction >= at && dayFraction < until ? Math.max(baseLevel, level) : baseLevel;
   }
 
   /** Returns the peak rate of a day with this mean rate. */
-  peakOf(mean: number): number {
+  computePeakRate(mean: number): number {
     return (mean * STEPS) / this.#sums[STEPS]!;
   }
 
   /** Reschedules evenly spaced operations to follow the load curve, preserving their order. */
-  spread(operations: readonly PlannedOperation[], dayMs: number): PlannedOperation[] {
+  reschedule(operations: readonly PlannedOperation[], dayMs: number): PlannedOperation[] {
     const sums = this.#sums;
     const total = sums[STEPS]!;
     let step = 0;
     return operations.map((operation) => {
       const done = (operation.atMs / dayMs) * total;
       while (step < STEPS - 1 && sums[step + 1]! < done) step++;
-      const share = (step + (done - sums[step]!) / (sums[step + 1]! - sums[step]!)) / STEPS;
-      return { ...operation, atMs: Math.floor(share * dayMs) };
+      const dayFraction = (step + (done - sums[step]!) / (sums[step + 1]! - sums[step]!)) / STEPS;
+      return { ...operation, atMs: Math.floor(dayFraction * dayMs) };
     });
   }
 }
 
 /** A requested machine starts after START_MIN_MS plus up to START_JITTER_MS. */
 const START_MIN_MS = 100;
-const START_SPREAD_MS = 600;
+const START_JITTER_MS = 600;
 
-interface PoolParts {
+interface PoolOptions {
   /** The initial ring. */
   readonly ring: Ring;
   /** The machines that can be started; each is used once. */
@@ -209,26 +210,26 @@ interface PoolParts {
 class MachinePool implements ClusterExtension {
   readonly standBy: readonly NodeId[];
   readonly parts: Partial<NodeParts>;
-  readonly plans: SeenPlan[];
+  readonly plans: ObservedPlan[];
   readonly samples: LoadSample[] = [];
   /** Epochs for which nodes had different rings. */
-  readonly doubles = new Set<number>();
-  readonly #parts: PoolParts;
+  readonly conflictingEpochs = new Set<number>();
+  readonly #parts: PoolOptions;
   readonly #unused: RingNode[];
-  readonly #texts = new Map<number, string>();
+  readonly #ownershipByEpoch = new Map<number, string>();
   /** For each machine, the process at the last sample and its request count at that time. */
   readonly #counted = new Map<NodeId, { readonly node: ClusterNode; readonly requests: number }>();
   #world: World | undefined;
   #nodes: ReadonlyMap<NodeId, ClusterNode> = new Map();
 
-  constructor(parts: PoolParts) {
+  constructor(parts: PoolOptions) {
     this.#parts = parts;
     const { ring, pool, settings } = parts;
     this.#unused = [...pool];
     this.standBy = pool.map(({ id }) => id);
     this.plans = [{ atMs: 0, epoch: ring.epoch, step: "stable", ring }];
     const provider: Provider = {
-      start: async (count, wish) => this.#start(count, wish),
+      start: async (count, request) => this.#start(count, request),
       stop: async (node) => this.#world!.machines.get(node)!.switchOff(),
     };
     this.parts = { autoscale: { settings, provider } };
@@ -237,7 +238,7 @@ class MachinePool implements ClusterExtension {
   begin(world: World, nodes: ReadonlyMap<NodeId, ClusterNode>): void {
     this.#world = world;
     this.#nodes = nodes;
-    this.#sampleLater();
+    this.#scheduleSample();
   }
 
   onEvent(node: NodeId, event: NodeEvent): void {
@@ -245,13 +246,18 @@ class MachinePool implements ClusterExtension {
     const { ownership } = this.#nodes.get(node)!;
     const { epoch, step } = ownership;
     const text = encodeOwnership(ownership);
-    const known = this.#texts.get(epoch);
+    const known = this.#ownershipByEpoch.get(epoch);
     if (known !== undefined) {
-      if (known !== text) this.doubles.add(epoch);
+      if (known !== text) this.conflictingEpochs.add(epoch);
       return;
     }
-    this.#texts.set(epoch, text);
-    this.plans.push({ atMs: this.#world!.nowMs, epoch, step, ring: ringsOf(ownership).reads });
+    this.#ownershipByEpoch.set(epoch, text);
+    this.plans.push({
+      atMs: this.#world!.nowMs,
+      epoch,
+      step,
+      ring: getActiveRings(ownership).reads,
+    });
   }
 
   #start(count: number, { racks }: Wish): readonly RingNode[] {
@@ -260,32 +266,32 @@ class MachinePool implements ClusterExtension {
     const started = this.#unused.splice(0, Math.min(count, racks.length));
     if (started.length === 0) throw new Error("the machine pool is exhausted");
     for (const { id } of started) {
-      const delayMs = START_MIN_MS + random.nextBelow(START_SPREAD_MS);
+      const delayMs = START_MIN_MS + random.nextBelow(START_JITTER_MS);
       scheduler.schedule(delayMs * 1000, () => machines.get(id)!.switchOn());
     }
     return started;
   }
 
-  #sampleLater(): void {
+  #scheduleSample(): void {
     const world = this.#world!;
     world.scheduler.schedule(this.#parts.sampleMs * 1000, () => {
       let requests = 0;
-      let isAnew = false;
+      let hasRestart = false;
       for (const [id, node] of this.#nodes) {
         const before = this.#counted.get(id);
         const now = node.stats().requests;
-        if (before !== undefined && before.node !== node) isAnew = true;
+        if (before !== undefined && before.node !== node) hasRestart = true;
         requests += now - (before?.node === node ? before.requests : 0);
         this.#counted.set(id, { node, requests: now });
       }
       const nodes = this.plans.at(-1)!.ring.nodes.length;
-      this.samples.push({ atMs: world.nowMs, requests, nodes, isAnew });
-      this.#sampleLater();
+      this.samples.push({ atMs: world.nowMs, requests, nodes, hasRestart });
+      this.#scheduleSample();
     });
   }
 }
 
-export const autoscale = clusterScenario({
+export const autoscale = createClusterScenario({
   name: "autoscale",
   description: "a day of traffic on a cluster that adds and removes nodes automatically",
   bugs: [
@@ -305,7 +311,7 @@ export const autoscale = clusterScenario({
   marks: ["a node has all that it takes over"],
   envelope: { machinesDownAtOnce: 1, diskLosses: 0 },
   draw,
-  extensionOf: ({ shape, settings, pool }, random) => {
+  createExtension: ({ shape, settings, pool }, random) => {
     const sampleMs = settings.intervalMs!;
     return new MachinePool({
       ring: shape.ring!,
@@ -315,19 +321,24 @@ export const autoscale = clusterScenario({
       random: random.split("stage"),
     });
   },
-  judge: (run, { shape, settings, chaosMs }, { plans, samples, doubles }) => {
+  check: (run, { shape, settings, chaosMs }, { plans, samples, conflictingEpochs }) => {
     const { history, final, world, auditMs } = run;
-    const day: SeenDay = { plans, samples, doubles, settings: createAutoscale(settings) };
+    const day: ObservedDay = {
+      plans,
+      samples,
+      conflictingEpochs,
+      settings: createAutoscale(settings),
+    };
     const verdicts = [
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
-      ...(isRegular(shape) ? [checkRegular(history, { values: "siblings" })] : []),
-      judgeConvergence(run),
-      judgeLiveness(history, auditMs),
-      judgeProcesses(world),
-      ...judgeScaling(day),
+      ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
+      checkReplicaConvergence(run),
+      checkRequestLiveness(history, auditMs),
+      checkProcessErrors(world),
+      ...checkAutoscaling(day),
     ];
-    return { verdicts, counts: scalingCounts(day, chaosMs, run.taken) };
+    return { verdicts, counts: countScalingEvents(day, chaosMs, run.transferred) };
   },
-  figures: scalingFigures,
+  computeMetrics: computeScalingMetrics,
 });

@@ -18,20 +18,24 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { Consistency } from "../../replication/consistency.ts";
 import type { RandomStream } from "../../runtime.ts";
+import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
+import {
+  countSuccessfulRequests,
+  type RequestCounts,
+  withAvailability,
+} from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
 import {
   type ClusterPlan,
-  clientOf,
+  DEFAULT_CLUSTER_SHAPE,
+  getSessionClientId,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import type { SessionHabits } from "../cluster/session.ts";
-import { judgeClaims, share } from "../judges/claims.ts";
-import { type AnswerCount, countAnswered, withAvailability } from "../judges/figures.ts";
+import type { SessionOverrides } from "../cluster/session.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, PlannedOperation } from "../scenario.ts";
+import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -43,20 +47,20 @@ const SESSIONS = 8;
 const RECONCILER = 2 * SESSIONS;
 /** Long enough for a client to try every node. */
 const TIMEOUT_MS = 3000;
-const ATTEMPT_MS = 80;
+const ATTEMPT_TIMEOUT_MS = 80;
 /** The pause between two reads of a session, long enough to keep up despite failed attempts. */
 const PACE_MIN_MS = 700;
 const PACE_SPREAD_MS = 600;
 const CUT_AT_MS = 2000;
-const CUT_LEAST_MS = 12_000;
+const CUT_MIN_MS = 12_000;
 const SETTLE_MS = 8000;
-const RECONCILE_EACH_MS = 100;
-const AVAILABLE_SHARE = 0.99;
+const RECONCILE_INTERVAL_MS = 100;
+const AVAILABILITY_MIN = 0.99;
 
 interface CapPlan extends ClusterPlan {
   readonly cut: { readonly fromMs: number; readonly toMs: number };
   /** The number of operations in the original plan. A shrunk plan need not show every effect. */
-  readonly drawn: number;
+  readonly originalOperationCount: number;
 }
 
 const MODES = ["cp", "ap"] as const;
@@ -65,79 +69,81 @@ type Mode = (typeof MODES)[number];
 
 function draw(random: RandomStream, virtualMs: number): CapPlan {
   const nodes = drawNodes(random.split("shape"), NODES);
-  const rackOf = (i: number): string => `r${1 + Math.floor((i * RACKS) / NODES)}`;
-  const ringNodes = nodes.map(({ id }, i) => ({ id, capacity: 1, rack: rackOf(i), dc: "dc1" }));
-  const forMs = Math.max(CUT_LEAST_MS, virtualMs - CUT_AT_MS - SETTLE_MS);
+  const getRack = (i: number): string => `r${1 + Math.floor((i * RACKS) / NODES)}`;
+  const ringNodes = nodes.map(({ id }, i) => ({ id, capacity: 1, rack: getRack(i), dc: "dc1" }));
+  const forMs = Math.max(CUT_MIN_MS, virtualMs - CUT_AT_MS - SETTLE_MS);
   const cut = { fromMs: CUT_AT_MS, toMs: CUT_AT_MS + forMs };
-  const idsOf = (isMinority: boolean): string[] => {
+  const listNodeIds = (isMinority: boolean): string[] => {
     return ringNodes.filter(({ rack }) => (rack === "r1") === isMinority).map(({ id }) => id);
   };
   const faults = [true, false].map((isMinority): SimulatedFault => {
-    const clients = sessionsOf(isMinority).map((session) => clientOf(`s${session}`));
-    const group = [...idsOf(isMinority), ...clients];
+    const clients = listSessions(isMinority).map((session) => getSessionClientId(`s${session}`));
+    const group = [...listNodeIds(isMinority), ...clients];
     return { kind: "partition", group, atMs: cut.fromMs, forMs };
   });
   const operations = [
     ...drawReadsAndWrites(random.split("operations"), {
-      sessions: [...sessionsOf(true), ...sessionsOf(false)],
+      sessions: [...listSessions(true), ...listSessions(false)],
       fromMs: 0,
       untilMs: cut.toMs,
       keys: KEYS,
       paceMinMs: PACE_MIN_MS,
       paceSpreadMs: PACE_SPREAD_MS,
     }),
-    ...reconciliation(cut.toMs + SETTLE_MS),
+    ...planReconciliation(cut.toMs + SETTLE_MS),
   ];
   return {
     nodes,
     faults,
     operations,
-    chaosMs: cut.toMs + SETTLE_MS + 4 * KEYS * RECONCILE_EACH_MS,
-    shape: shapeOf(ringNodes, "cp"),
-    isCalm: true,
+    chaosMs: cut.toMs + SETTLE_MS + 4 * KEYS * RECONCILE_INTERVAL_MS,
+    shape: createShape(ringNodes, "cp"),
+    isBuggifyDisabled: true,
     cut,
-    drawn: operations.length,
+    originalOperationCount: operations.length,
   };
 }
 
-function sessionsOf(isMinority: boolean): number[] {
+function listSessions(isMinority: boolean): number[] {
   return Array.from({ length: SESSIONS }, (_, i) => (isMinority ? i : SESSIONS + i));
 }
 
-function shapeOf(ringNodes: SimulatedCluster["ringNodes"], mode: Mode): SimulatedCluster {
+function createShape(ringNodes: SimulatedCluster["ringNodes"], mode: Mode): SimulatedCluster {
   const level: Consistency = { level: mode === "cp" ? "QUORUM" : "ONE" };
   const quorum = mode === "cp" ? "strict" : "sloppy";
   return {
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     ringNodes,
     keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, quorum }),
-    ask: { read: level, write: level, mode: READ_MODE },
+    requestSettings: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: ATTEMPT_MS,
+    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 64,
   };
 }
 
-function reconciliation(fromMs: number): PlannedOperation[] {
+function planReconciliation(fromMs: number): PlannedOperation[] {
   return Array.from({ length: KEYS }, (_, i) => {
-    const asked = { session: RECONCILER, key: `k${i}`, atMs: fromMs + i * RECONCILE_EACH_MS };
-    return [{ ...asked, f: "get" } as const, { ...asked, f: "put" } as const];
+    const common = { session: RECONCILER, key: `k${i}`, atMs: fromMs + i * RECONCILE_INTERVAL_MS };
+    return [{ ...common, f: "get" } as const, { ...common, f: "put" } as const];
   }).flat();
 }
 
 /** Clients are unaware of the partition, and try nodes until one responds. */
-function habitsOf({ ask }: SimulatedCluster): (session: string) => SessionHabits {
+function createOverrides({
+  requestSettings,
+}: SimulatedCluster): (session: string) => SessionOverrides {
   const client = { route: "any", attemptsMax: NODES } as const;
   return (session) => {
     if (session !== `s${RECONCILER}`) return { client };
-    return { client, ask: { ...ask, read: { level: "ALL" } } };
+    return { client, requestSettings: { ...requestSettings, read: { level: "ALL" } } };
   };
 }
 
-interface Seen {
+interface Observations {
   /** The requests of each side that began during the partition, with a deadline before its end. */
-  readonly minority: AnswerCount;
-  readonly majority: AnswerCount;
+  readonly minority: RequestCounts;
+  readonly majority: RequestCounts;
   readonly reads: number;
   readonly staleReads: number;
   /**
@@ -150,73 +156,76 @@ interface Seen {
   readonly keysUnequal: number;
 }
 
-function seenIn({ history, final }: ClusterRun, plan: CapPlan): Seen {
+function observeRun({ history, final }: ClusterRun, plan: CapPlan): Observations {
   const regular = checkRegular(history, { values: "siblings" });
-  const told = history.filter(({ session, type }) => {
+  const reconcilerEvents = history.filter(({ session, type }) => {
     return session === `s${RECONCILER}` && type === "ok";
   });
-  const found = told.filter(({ f, siblings = [] }) => f === "get" && siblings.length > 1);
-  const reconciled = new Set(told.filter(({ f }) => f === "put").map(({ key }) => key));
+  const siblingReads = reconcilerEvents.filter(
+    ({ f, siblings = [] }) => f === "get" && siblings.length > 1,
+  );
+  const reconciled = new Set(reconcilerEvents.filter(({ f }) => f === "put").map(({ key }) => key));
   const states = [...final.values()];
   const sets = states.map((replicas) =>
     replicas.map(({ siblings }) => [...siblings].sort().join()),
   );
   return {
-    minority: availabilityOf(history, plan, true),
-    majority: availabilityOf(history, plan, false),
+    minority: countAvailability(history, plan, true),
+    majority: countAvailability(history, plan, false),
     reads: regular.operations,
     staleReads: regular.violations.length,
-    keysWithSiblings: new Set(found.map(({ key }) => key)).size,
+    keysWithSiblings: new Set(siblingReads.map(({ key }) => key)).size,
     keysReconciled: reconciled.size,
     keysWithSiblingsAfter: [...reconciled].filter((key) => {
       return final.get(key)!.some(({ siblings }) => siblings.length > 1);
     }).length,
-    keysUnequal: sets.filter((of) => new Set(of).size > 1).length,
+    keysUnequal: sets.filter((replicaValues) => new Set(replicaValues).size > 1).length,
   };
 }
 
-function availabilityOf(
+function countAvailability(
   history: readonly HistoryEvent[],
   { cut }: CapPlan,
   isMinority: boolean,
-): AnswerCount {
-  const sessions = new Set(sessionsOf(isMinority).map((session) => `s${session}`));
-  return countAnswered(history, ({ session = "", time }) => {
+): RequestCounts {
+  const sessions = new Set(listSessions(isMinority).map((session) => `s${session}`));
+  return countSuccessfulRequests(history, ({ session = "", time }) => {
     const atMs = time / 1e6;
     return sessions.has(session) && atMs >= cut.fromMs && atMs < cut.toMs - TIMEOUT_MS;
   });
 }
 
-function judgeAvailability(mode: Mode, { minority }: Seen): Verdict {
-  const { asked, answered } = minority;
-  const told = `${answered} of ${asked} operations on the minority side succeeded`;
-  const holds = mode === "cp" ? answered === 0 : answered > AVAILABLE_SHARE * asked || asked === 0;
-  return judgeClaims("availability", asked, [{ holds, message: told }]);
+function checkAvailability(mode: Mode, { minority }: Observations): Verdict {
+  const { asked: requests, answered } = minority;
+  const message = `${answered} of ${requests} operations on the minority side succeeded`;
+  const holds =
+    mode === "cp" ? answered === 0 : answered > AVAILABILITY_MIN * requests || requests === 0;
+  return checkScenarioClaims("availability", requests, [{ holds, message }]);
 }
 
 /** With CP, no read may be stale. With AP, some must be, unless the plan was shrunk. */
-function judgeReads(
+function checkReads(
   mode: Mode,
   { history }: ClusterRun,
   plan: CapPlan,
-  { reads, staleReads }: Seen,
+  { reads, staleReads }: Observations,
 ): Verdict {
   if (mode === "cp") return checkRegular(history, { values: "siblings" });
-  const holds = staleReads > 0 || plan.operations.length < plan.drawn;
+  const holds = staleReads > 0 || plan.operations.length < plan.originalOperationCount;
   const message = `none of ${reads} reads was stale, although both sides accepted writes`;
-  return judgeClaims("staleness", reads, [{ holds, message }]);
+  return checkScenarioClaims("staleness", reads, [{ holds, message }]);
 }
 
-function judgeReconciliation(mode: Mode, plan: CapPlan, seen: Seen): Verdict {
-  const { keysWithSiblings, keysReconciled, keysWithSiblingsAfter, keysUnequal } = seen;
-  const isWhole = plan.operations.length === plan.drawn;
-  return judgeClaims("reconciliation", KEYS, [
+function checkReconciliation(mode: Mode, plan: CapPlan, observed: Observations): Verdict {
+  const { keysWithSiblings, keysReconciled, keysWithSiblingsAfter, keysUnequal } = observed;
+  const isCompletePlan = plan.operations.length === plan.originalOperationCount;
+  return checkScenarioClaims("reconciliation", KEYS, [
     {
-      holds: keysWithSiblings > 0 || mode === "cp" || !isWhole,
+      holds: keysWithSiblings > 0 || mode === "cp" || !isCompletePlan,
       message: "no key had siblings, although both sides accepted writes",
     },
     {
-      holds: keysReconciled === KEYS || !isWhole,
+      holds: keysReconciled === KEYS || !isCompletePlan,
       message: `only ${keysReconciled} of ${KEYS} keys could be read at ALL and overwritten`,
     },
     {
@@ -227,20 +236,20 @@ function judgeReconciliation(mode: Mode, plan: CapPlan, seen: Seen): Verdict {
   ]);
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   return Object.fromEntries(
-    Object.entries(counts as unknown as Record<string, Seen>).map(([name, seen]) => {
-      const { minority, majority, reads, staleReads } = seen;
+    Object.entries(counts as unknown as Record<string, Observations>).map(([name, observed]) => {
+      const { minority, majority, reads, staleReads } = observed;
       const sides = {
         minority: { ...withAvailability(minority) },
         majority: { ...withAvailability(majority) },
       };
-      return [name, { ...seen, ...sides, staleReadFraction: share(staleReads, reads) }];
+      return [name, { ...observed, ...sides, staleReadFraction: divideOrZero(staleReads, reads) }];
     }),
   );
 }
 
-export const cap = comparingScenario({
+export const cap = createComparisonScenario({
   name: "cap",
   description:
     "a network partition under strict and sloppy quorums: availability versus consistency",
@@ -254,23 +263,23 @@ export const cap = comparingScenario({
   ],
   envelope: { n: 3, diskLosses: 0, membershipChanges: 0 },
   draw,
-  settingsOf: (plan) =>
+  listSettings: (plan) =>
     MODES.map((name) => {
-      const shape = shapeOf(plan.shape.ringNodes, name);
-      return { name, shape, habitsOf: habitsOf(shape) };
+      const shape = createShape(plan.shape.ringNodes, name);
+      return { name, shape, getOverrides: createOverrides(shape) };
     }),
-  judge: (mode, run, plan) => {
-    const seen = seenIn(run, plan);
-    const { minority, majority, ...others } = seen;
+  check: (mode, run, plan) => {
+    const observed = observeRun(run, plan);
+    const { minority, majority, ...others } = observed;
     return {
       verdicts: [
-        judgeAvailability(mode, seen),
-        judgeReads(mode, run, plan, seen),
-        judgeReconciliation(mode, plan, seen),
+        checkAvailability(mode, observed),
+        checkReads(mode, run, plan, observed),
+        checkReconciliation(mode, plan, observed),
         checkLostWrites(run.history, { conflicts: "siblings", final: run.final }),
       ],
       counts: { minority: { ...minority }, majority: { ...majority }, ...others },
     };
   },
-  figures,
+  computeMetrics,
 });

@@ -25,56 +25,56 @@ import { createKeyspace } from "../../keyspace.ts";
 import type { Level } from "../../replication/consistency.ts";
 import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
+import { type Claim, checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import {
+  buildTimeCounts,
+  computeScenarioMetrics,
+  countHints,
+  countLatencies,
+  countRepair,
+  countSuccessfulRequests,
+  type TimeCounts,
+} from "../checkers/metrics.ts";
+import { checkResponseMetadata } from "../checkers/responses.ts";
 import type { CatchUp } from "../cluster/catch-up.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
-import { quickProfile } from "../cluster/draw-shape.ts";
+import { createFastSwimProfile } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  clientOf,
-  dcOfSession,
+  DEFAULT_CLUSTER_SHAPE,
+  getSessionClientId,
+  getSessionDc,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import { quorumsOf } from "../cluster/quorums.ts";
-import type { SessionHabits } from "../cluster/session.ts";
-import { judgeAnswers } from "../judges/answers.ts";
-import { type Claim, judgeClaims, share } from "../judges/claims.ts";
-import {
-  answerTimes,
-  countAnswered,
-  countHints,
-  countRepair,
-  figuresOf,
-  type TimeCounts,
-  timeCounts,
-} from "../judges/figures.ts";
-import { judgeConvergence } from "../judges/promises.ts";
+import { listExpectedQuorums } from "../cluster/quorums.ts";
+import type { SessionOverrides } from "../cluster/session.ts";
 import type { Counts } from "../outcome.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawNodes } from "../world/stores.ts";
-import { roundTripMaxMs, wanOf } from "../world/wan.ts";
+import { computeRoundTripMaxMs, createPresetWan } from "../world/wan.ts";
 
 const LEVELS = ["ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"] as const satisfies Level[];
 /** The number of nodes in each data centre, each of which holds every key. */
 const REPLICAS = 3;
 const KEYS = 30;
 const TIMEOUT_MS = 2000;
-const ATTEMPT_MS = 500;
+const ATTEMPT_TIMEOUT_MS = 500;
 /** Clients start at this time, when all nodes have finished their initial sync with their peers. */
 const START_MS = 5000;
 /** The pause between two reads of a session. */
 const PACE_MIN_MS = 400;
 const PACE_SPREAD_MS = 800;
 /** The time after which the short-lived hints expire. */
-const WINDOW_MS = 2000;
+const HINT_WINDOW_MS = 2000;
 const OUTAGE_AT_MS = 9500;
-const OUTAGE_LEAST_MS = 9000;
+const OUTAGE_MIN_MS = 9000;
 /** How long clients keep running after the data centre returns. */
 const AFTER_MS = 5000;
-const ANSWERED_SHARE = 0.99;
+const AVAILABILITY_MIN = 0.99;
 const NOTICE_MAX_MS = 6000;
 const CATCH_UP_MAX_MS = 8000;
 
@@ -94,70 +94,79 @@ interface OutagePlan extends ClusterPlan {
 }
 
 function draw(random: RandomStream, virtualMs: number): OutagePlan {
-  const own = random.split("outage");
-  const dcs = own.nextBelow(3) === 0 ? ["dc1", "dc2"] : ["dc1", "dc2", "dc3"];
+  const outageRandom = random.split("outage");
+  const dcs = outageRandom.nextBelow(3) === 0 ? ["dc1", "dc2"] : ["dc1", "dc2", "dc3"];
   const nodes = drawNodes(random.split("shape"), dcs.length * REPLICAS);
   const ringNodes = nodes.map(({ id }, i): RingNode => {
     return { id, capacity: 1, rack: `r${i % REPLICAS}`, dc: dcs[Math.floor(i / REPLICAS)]! };
   });
-  const lostDc = dcs[own.nextBelow(dcs.length)]!;
-  const isCut = own.nextBelow(2) === 0;
-  const forMs = Math.max(OUTAGE_LEAST_MS, virtualMs - OUTAGE_AT_MS - AFTER_MS);
+  const lostDc = dcs[outageRandom.nextBelow(dcs.length)]!;
+  const isCut = outageRandom.nextBelow(2) === 0;
+  const forMs = Math.max(OUTAGE_MIN_MS, virtualMs - OUTAGE_AT_MS - AFTER_MS);
   const toMs = OUTAGE_AT_MS + forMs;
   const outage = { fromMs: OUTAGE_AT_MS, toMs, settleMs: AFTER_MS / 2, timeoutMs: TIMEOUT_MS };
-  const shape = shapeOf(ringNodes, dcs);
+  const shape = createShape(ringNodes, dcs);
   const lost = ringNodes.filter(({ dc }) => dc === lostDc).map(({ id }) => id);
   const plan: ClusterPlan = {
     nodes,
     faults: [],
     chaosMs: toMs + AFTER_MS,
     shape,
-    isCalm: true,
+    isBuggifyDisabled: true,
     operations: drawOperations(random.split("operations"), dcs.length, toMs + AFTER_MS),
     returns: [{ atMs: toMs, nodes: lost }],
   };
-  const faults = isCut ? cutOff(plan, lostDc, outage) : loseDc(lost, outage);
+  const faults = isCut
+    ? createPartitionFaults(plan, lostDc, outage)
+    : createPowerLossFaults(lost, outage);
   return { ...plan, faults, outage, lostDc, isCut };
 }
 
-function shapeOf(ringNodes: readonly RingNode[], dcs: readonly string[]): SimulatedCluster {
-  const wan = wanOf("atlantic", dcs);
+function createShape(ringNodes: readonly RingNode[], dcs: readonly string[]): SimulatedCluster {
+  const wan = createPresetWan("atlantic", dcs);
   const replicas = Object.fromEntries(dcs.map((dc) => [dc, REPLICAS]));
   const level = { level: "QUORUM" } as const;
   return {
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     ringNodes,
     wan,
-    membership: quickProfile(roundTripMaxMs(wan)),
+    membership: createFastSwimProfile(computeRoundTripMaxMs(wan)),
     // Replicas keep the request ids of 64 overwritten writes per key, to detect all retries.
     keyspace: createKeyspace({ name: "data", replicas, requestMemory: 64 }),
-    ask: { read: level, write: level, mode: READ_MODE },
+    requestSettings: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: ATTEMPT_MS,
+    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 200,
     antiEntropy: { intervalMs: 60_000, confirmMs: 200 },
   };
 }
 
 /** Cuts off the machines and clients of a data centre, with one partition fault for each side. */
-function cutOff(plan: ClusterPlan, lostDc: string, { fromMs, toMs }: Outage): SimulatedFault[] {
+function createPartitionFaults(
+  plan: ClusterPlan,
+  lostDc: string,
+  { fromMs, toMs }: Outage,
+): SimulatedFault[] {
   const { ringNodes } = plan.shape;
   const sessions = new Set(plan.operations.map(({ session }) => session));
   return [true, false].map((isLost): SimulatedFault => {
     const isInside = (dc: string | undefined): boolean => (dc === lostDc) === isLost;
     const inside = ringNodes.filter(({ dc }) => isInside(dc)).map(({ id }) => id);
-    const clients = [...sessions].filter((it) => isInside(dcOfSession(plan, it)));
-    const group = [...inside, ...clients.map((it) => clientOf(`s${it}`))];
+    const clients = [...sessions].filter((session) => isInside(getSessionDc(plan, session)));
+    const group = [...inside, ...clients.map((session) => getSessionClientId(`s${session}`))];
     return { kind: "partition", group, atMs: fromMs, forMs: toMs - fromMs };
   });
 }
 
-function loseDc(lost: readonly string[], { fromMs, toMs }: Outage): SimulatedFault[] {
+function createPowerLossFaults(
+  lost: readonly string[],
+  { fromMs, toMs }: Outage,
+): SimulatedFault[] {
   return lost.map((node) => ({ kind: "power-loss", node, atMs: fromMs, forMs: toMs - fromMs }));
 }
 
 /**
- * Creates one session per level in each data centre. `dcOfSession` also assigns some session
+ * Creates one session per level in each data centre. `getSessionDc` also assigns some session
  * numbers to no data centre; those are skipped.
  */
 function drawOperations(random: RandomStream, dcs: number, untilMs: number): PlannedOperation[] {
@@ -172,17 +181,20 @@ function drawOperations(random: RandomStream, dcs: number, untilMs: number): Pla
   });
 }
 
-function levelOf({ shape }: ClusterPlan, session: number): (typeof LEVELS)[number] {
+function getSessionLevel({ shape }: ClusterPlan, session: number): (typeof LEVELS)[number] {
   const dcs = Object.keys(shape.keyspace.replicas).length;
   return LEVELS[Math.floor(session / (dcs + 1))]!;
 }
 
 /** Gives each session its consistency level. The auditor keeps its own settings. */
-function habitsAt(plan: OutagePlan): (session: string) => SessionHabits {
+function createOverrides(plan: OutagePlan): (session: string) => SessionOverrides {
   return (session) => {
     if (!session.startsWith("s")) return {};
-    const level = { level: levelOf(plan, Number(session.slice(1))) };
-    return { ask: { ...plan.shape.ask, read: level, write: level }, client: { route: "replica" } };
+    const level = { level: getSessionLevel(plan, Number(session.slice(1))) };
+    return {
+      requestSettings: { ...plan.shape.requestSettings, read: level, write: level },
+      client: { route: "replica" },
+    };
   };
 }
 
@@ -206,28 +218,28 @@ type LevelCounts = Readonly<Record<Phase, PhaseCounts>>;
 function countLevel(
   history: readonly HistoryEvent[],
   outage: Outage,
-  isAsked: (invocation: HistoryEvent) => boolean,
+  isInGroup: (invocation: HistoryEvent) => boolean,
 ): LevelCounts {
-  const countsOf = (phase: Phase): PhaseCounts => {
-    const isMeant = (event: HistoryEvent): boolean =>
-      isAsked(event) && phaseOf(event.time / 1e6, outage) === phase;
+  const countPhase = (phase: Phase): PhaseCounts => {
+    const isSelected = (event: HistoryEvent): boolean =>
+      isInGroup(event) && findPhase(event.time / 1e6, outage) === phase;
     return {
-      ...countAnswered(history, isMeant),
-      readMs: answerTimes(history, (event) => event.f === "get" && isMeant(event)),
-      writeMs: answerTimes(history, (event) => event.f !== "get" && isMeant(event)),
+      ...countSuccessfulRequests(history, isSelected),
+      readMs: countLatencies(history, (event) => event.f === "get" && isSelected(event)),
+      writeMs: countLatencies(history, (event) => event.f !== "get" && isSelected(event)),
     };
   };
-  return { before: countsOf("before"), during: countsOf("during"), after: countsOf("after") };
+  return { before: countPhase("before"), during: countPhase("during"), after: countPhase("after") };
 }
 
-function phaseOf(atMs: number, { fromMs, toMs, settleMs, timeoutMs }: Outage): Phase | undefined {
+function findPhase(atMs: number, { fromMs, toMs, settleMs, timeoutMs }: Outage): Phase | undefined {
   if (atMs < fromMs - timeoutMs) return "before";
   if (atMs >= fromMs && atMs < toMs - timeoutMs) return "during";
   return atMs >= toMs + settleMs ? "after" : undefined;
 }
 
 /** Clients at one level that reach the same data centres during the outage. */
-interface Askers {
+interface ClientGroup {
   readonly level: Level;
   /** The data centres that the clients can reach; their own comes first. */
   readonly reach: readonly string[];
@@ -239,114 +251,117 @@ interface Askers {
 /**
  * Measures the clients at `level` in the data centres `reach`, which stay connected to each other.
  */
-function askersOf(
+function measureClientGroup(
   { history }: ClusterRun,
   plan: OutagePlan,
   level: Level,
   reach: readonly string[],
-): Askers {
+): ClientGroup {
   const { outage } = plan;
-  const isAsked = ({ session = "" }: HistoryEvent): boolean => {
-    const number = Number(session.slice(1));
-    const isOurs = reach.includes(dcOfSession(plan, number) ?? "");
-    return session.startsWith("s") && isOurs && levelOf(plan, number) === level;
+  const isInGroup = ({ session = "" }: HistoryEvent): boolean => {
+    const sessionNumber = Number(session.slice(1));
+    const isInReach = reach.includes(getSessionDc(plan, sessionNumber) ?? "");
+    return session.startsWith("s") && isInReach && getSessionLevel(plan, sessionNumber) === level;
   };
   const { fromMs, toMs } = outage;
   const isDuring = (event: HistoryEvent): boolean => {
     const atMs = event.time / 1e6;
-    return isAsked(event) && atMs >= fromMs && atMs < toMs - TIMEOUT_MS;
+    return isInGroup(event) && atMs >= fromMs && atMs < toMs - TIMEOUT_MS;
   };
-  const isMet = isMetIn(level, reach, plan.shape.keyspace.replicas);
-  const noticedMs = isMet ? undefined : noticedAfterMs(history, fromMs, isDuring);
-  return { level, reach, counts: countLevel(history, outage, isAsked), noticedMs };
+  const isSatisfiable = canSatisfy(level, reach, plan.shape.keyspace.replicas);
+  const noticedMs = isSatisfiable ? undefined : measureDetectionMs(history, fromMs, isDuring);
+  return { level, reach, counts: countLevel(history, outage, isInGroup), noticedMs };
 }
 
 /** Whether the replicas in these data centres can satisfy the level. The first one is local. */
-function isMetIn(level: Level, reach: readonly string[], replicas: ReplicationRule): boolean {
-  const left = (dc: string): number => (reach.includes(dc) ? replicas[dc]! : 0);
-  const all = reach.reduce((sum, dc) => sum + left(dc), 0);
-  return quorumsOf({ level }, replicas, reach[0]).every(({ total, byDc }) => {
-    return total <= all && Object.entries(byDc).every(([dc, count]) => count <= left(dc));
+function canSatisfy(level: Level, reach: readonly string[], replicas: ReplicationRule): boolean {
+  const countReachable = (dc: string): number => (reach.includes(dc) ? replicas[dc]! : 0);
+  const all = reach.reduce((sum, dc) => sum + countReachable(dc), 0);
+  return listExpectedQuorums({ level }, replicas, reach[0]).every(({ total, byDc }) => {
+    return total <= all && Object.entries(byDc).every(([dc, count]) => count <= countReachable(dc));
   });
 }
 
 /** Returns the time after which all requests failed with CLUSTER_UNAVAILABLE; 0 if all did. */
-function noticedAfterMs(
+function measureDetectionMs(
   history: readonly HistoryEvent[],
   fromMs: number,
-  isMeant: (invocation: HistoryEvent) => boolean,
+  isSelected: (invocation: HistoryEvent) => boolean,
 ): number {
   let lastMs = fromMs;
   const open = new Map<number, number>();
   for (const event of history) {
-    const askedMs = open.get(event.process);
+    const sentMs = open.get(event.process);
     if (event.type === "invoke") {
-      if (isMeant(event)) open.set(event.process, event.time / 1e6);
-    } else if (askedMs !== undefined) {
+      if (isSelected(event)) open.set(event.process, event.time / 1e6);
+    } else if (sentMs !== undefined) {
       open.delete(event.process);
-      if (event.error !== "CLUSTER_UNAVAILABLE") lastMs = Math.max(lastMs, askedMs);
+      if (event.error !== "CLUSTER_UNAVAILABLE") lastMs = Math.max(lastMs, sentMs);
     }
   }
   return lastMs - fromMs;
 }
 
 /** Checks O1 and O2. */
-function judgeLevels(askers: readonly Askers[], replicas: ReplicationRule): Verdict {
-  const claims = askers.map(({ level, reach, counts, noticedMs = 0 }): Claim => {
+function checkLevels(groups: readonly ClientGroup[], replicas: ReplicationRule): Verdict {
+  const claims = groups.map(({ level, reach, counts, noticedMs = 0 }): Claim => {
     const { asked, answered } = counts.during;
-    const who = `clients at ${level} that can reach ${reach.join(", ")}`;
-    if (isMetIn(level, reach, replicas)) {
-      const holds = asked === 0 || share(answered, asked) > ANSWERED_SHARE;
-      return { holds, message: `${who}: only ${answered} of ${asked} requests succeeded` };
+    const clients = `clients at ${level} that can reach ${reach.join(", ")}`;
+    if (canSatisfy(level, reach, replicas)) {
+      const holds = asked === 0 || divideOrZero(answered, asked) > AVAILABILITY_MIN;
+      return { holds, message: `${clients}: only ${answered} of ${asked} requests succeeded` };
     }
     // An isolated node suspects that it is unhealthy itself, and takes longer to declare others
     // dead (membership/local-health.ts).
     const isSlow = 2 * reach.length < Object.keys(replicas).length;
     const holds = answered === 0 && (isSlow || noticedMs <= NOTICE_MAX_MS);
     const message =
-      `${who}: ${answered} requests succeeded (expected 0), and ` +
+      `${clients}: ${answered} requests succeeded (expected 0), and ` +
       `requests were refused after ${noticedMs} ms`;
     return { holds, message };
   });
-  const operations = askers.reduce((sum, { counts }) => sum + counts.during.asked, 0);
-  return judgeClaims("levels", operations, claims);
+  const operations = groups.reduce((sum, { counts }) => sum + counts.during.asked, 0);
+  return checkScenarioClaims("levels", operations, claims);
 }
 
 /** Checks O3. */
-function judgeCatchUp(catchUps: readonly CatchUp[]): Verdict {
-  const claims = catchUps.map(({ doneMs, hintsMs, back }): Claim => {
+function checkCatchUp(catchUps: readonly CatchUp[]): Verdict {
+  const claims = catchUps.map(({ doneMs, hintsMs, nodeReturn }): Claim => {
     const tookMs = Math.max(doneMs ?? Number.POSITIVE_INFINITY, hintsMs ?? 0);
-    const message = `${back.nodes.join(", ")} took ${tookMs} ms to catch up after the outage`;
+    const message = `${nodeReturn.nodes.join(", ")} took ${tookMs} ms to catch up after the outage`;
     return { holds: tookMs <= CATCH_UP_MAX_MS, message };
   });
-  return judgeClaims("catch-up", catchUps.length, claims);
+  return checkScenarioClaims("catch-up", catchUps.length, claims);
 }
 
-function countsOf(
+function collectCounts(
   { catchUps, world, auditMs }: ClusterRun,
   { outage, lostDc }: OutagePlan,
-  askers: readonly Askers[],
+  groups: readonly ClientGroup[],
 ): Counts {
-  const levels = (isLost: boolean): Counts => {
-    const own = askers.filter(({ reach }) => reach.includes(lostDc) === isLost);
-    const noticedMs = timeCounts(own.map((it) => it.noticedMs));
-    return { ...Object.fromEntries(own.map(({ level, counts }) => [level, counts])), noticedMs };
+  const countSide = (isLost: boolean): Counts => {
+    const sideGroups = groups.filter(({ reach }) => reach.includes(lostDc) === isLost);
+    const noticedMs = buildTimeCounts(sideGroups.map((it) => it.noticedMs));
+    return {
+      ...Object.fromEntries(sideGroups.map(({ level, counts }) => [level, counts])),
+      noticedMs,
+    };
   };
   const { lacking, hintsMs, doneMs } = catchUps[0]!;
   return {
     outages: 1,
     // Clients in the surviving data centres, and clients in the failed one.
-    left: levels(false),
-    lost: levels(true),
+    left: countSide(false),
+    lost: countSide(true),
     lackingCopies: lacking,
     hints: countHints(world.nodeEvents),
-    hintsMs: timeCounts([hintsMs]),
-    caughtUpMs: timeCounts([doneMs]),
+    hintsMs: buildTimeCounts([hintsMs]),
+    caughtUpMs: buildTimeCounts([doneMs]),
     repair: countRepair(world.nodeEvents, outage.toMs, auditMs),
   };
 }
 
-export const dcOutage = comparingScenario({
+export const dcOutage = createComparisonScenario({
   name: "dc-outage",
   description: "a data centre fails and returns: which levels keep working, and the catch-up time",
   bugs: [
@@ -356,32 +371,35 @@ export const dcOutage = comparingScenario({
   ],
   envelope: { n: REPLICAS, diskLosses: 0, membershipChanges: 0 },
   draw,
-  settingsOf: (plan) => {
+  listSettings: (plan) => {
     const { shape } = plan;
-    const habitsOf = habitsAt(plan);
+    const getOverrides = createOverrides(plan);
     // The outage ends either within the hint window or beyond it.
     return [
-      { name: "within", shape, habitsOf },
-      { name: "beyond", shape: { ...shape, hints: { windowMs: WINDOW_MS } }, habitsOf },
+      { name: "within", shape, getOverrides },
+      { name: "beyond", shape: { ...shape, hints: { windowMs: HINT_WINDOW_MS } }, getOverrides },
     ];
   },
-  judge: (_name, run, plan) => {
+  check: (_name, run, plan) => {
     const { history, final, catchUps } = run;
     const { replicas } = plan.shape.keyspace;
-    const left = Object.keys(replicas).filter((dc) => dc !== plan.lostDc);
-    const askers = LEVELS.flatMap((level) => [
-      askersOf(run, plan, level, left),
-      ...(plan.isCut ? [askersOf(run, plan, level, [plan.lostDc])] : []),
+    const survivingDcs = Object.keys(replicas).filter((dc) => dc !== plan.lostDc);
+    const groups = LEVELS.flatMap((level) => [
+      measureClientGroup(run, plan, level, survivingDcs),
+      ...(plan.isCut ? [measureClientGroup(run, plan, level, [plan.lostDc])] : []),
     ]);
     const verdicts = [
-      judgeLevels(askers, replicas),
-      judgeCatchUp(catchUps),
-      judgeAnswers(run, plan.shape, false),
-      judgeConvergence(run),
+      checkLevels(groups, replicas),
+      checkCatchUp(catchUps),
+      checkResponseMetadata(run, plan.shape, false),
+      checkReplicaConvergence(run),
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
     ];
-    return { verdicts, counts: { [`centres${left.length + 1}`]: countsOf(run, plan, askers) } };
+    return {
+      verdicts,
+      counts: { [`centres${survivingDcs.length + 1}`]: collectCounts(run, plan, groups) },
+    };
   },
-  figures: figuresOf,
+  computeMetrics: computeScenarioMetrics,
 });

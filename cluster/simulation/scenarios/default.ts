@@ -4,18 +4,18 @@
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf, type Ring } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, keysOf } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkClusterGuarantees, preventsResurrection } from "../checkers/guarantees.ts";
+import { CLIENT_GRACE_MS, listPlannedKeys } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawClusterFaults } from "../cluster/draw-faults.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import { drawShape } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  isRegular,
-  ringOfCluster,
+  guaranteesRegularReads,
+  planClusterRing,
   type SimulatedCluster,
 } from "../cluster/plan.ts";
-import { judgeCluster, keepsAntichains } from "../judges/promises.ts";
 import type { PlannedOperation, PlantedBug } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -117,28 +117,28 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(random.split("nodes"), 3 + random.nextBelow(7));
   const shape = drawShape(random.split("shape"), nodes);
   const operations = drawOperations(random.split("operations"), {
-    untilMs: virtualMs + ASK_AFTER_MS,
-    hasDeletes: shape.keyspace.conflicts === "lww" || keepsAntichains(shape),
+    untilMs: virtualMs + CLIENT_GRACE_MS,
+    hasDeletes: shape.keyspace.conflicts === "lww" || preventsResurrection(shape),
     // Scans do no read repair, so a later read may return older data than the scan did.
-    hasScans: shape.ask.mode.repair !== "blocking",
+    hasScans: shape.requestSettings.mode.repair !== "blocking",
   });
-  const holders = [...new Set(holdersOf(ringOfCluster(shape, random), shape, operations))];
+  const holders = [...new Set(listKeyReplicas(planClusterRing(shape, random), shape, operations))];
   const faults = drawClusterFaults(random.split("faults"), shape, holders, virtualMs);
   const { durability } = shape.keyspace;
   return { nodes, chaosMs: virtualMs, faults, operations, durability, shape };
 }
 
 /** Returns the replicas of each key in the operations. */
-function holdersOf(
+function listKeyReplicas(
   ring: Ring,
   { keyspace }: SimulatedCluster,
   operations: readonly PlannedOperation[],
 ): (readonly NodeId[])[] {
   const lists = new PreferenceLists(ring, keyspace.replicas);
-  return keysOf(operations).map((key) => lists.of(positionOf(Buffer.from(key))).nodes);
+  return listPlannedKeys(operations).map((key) => lists.of(positionOf(Buffer.from(key))).nodes);
 }
 
-export const defaultScenario = clusterScenario({
+export const defaultScenario = createClusterScenario({
   name: "default",
   description: "a cluster of 3 to 9 nodes, with random settings and random faults",
   bugs: BUGS,
@@ -153,18 +153,18 @@ export const defaultScenario = clusterScenario({
   holders: (plan) => {
     const { shape, operations, nodes } = plan as ClusterPlan;
     if (shape.keyspace.quorum === "sloppy") return [nodes.map(({ id }) => id)];
-    return holdersOf(shape.ring!, shape, operations);
+    return listKeyReplicas(shape.ring!, shape, operations);
   },
   draw,
-  habitsOf: ({ shape }, random) => {
+  getOverrides: ({ shape }, random) => {
     const isLww = shape.keyspace.conflicts === "lww";
     const wantsValues = isLww || random.split("habits").nextBelow(2) === 0;
     return () => ({ wantsValues });
   },
-  judge: (run, plan) => {
+  check: (run, plan) => {
     const losesDisks = plan.faults.some(({ kind }) => kind === "disk-loss");
     // Data on a lost disk may not be repaired before the next read.
-    const areReadsRegular = isRegular(plan.shape) && !losesDisks;
-    return { verdicts: judgeCluster(run, plan, { areReadsRegular }) };
+    const areReadsRegular = guaranteesRegularReads(plan.shape) && !losesDisks;
+    return { verdicts: checkClusterGuarantees(run, plan, { areReadsRegular }) };
   },
 });

@@ -19,25 +19,25 @@ import { positionOf } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { VersionState } from "../../versioning/dvv-set.ts";
 import { createPolicy } from "../../versioning/policy.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkClusterGuarantees } from "../checkers/guarantees.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import {
-  byTime,
-  byTimeAndSession,
   type ClusterPlan,
-  inOneCentre,
-  isRegular,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
   LONG_ABSENCE,
-  type RingChangeAsked,
-  ringOfCluster,
+  type PlannedRingChange,
+  placeInOneDc,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
+  sortByTimeAndSession,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { judgeCluster } from "../judges/promises.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { DEATHS, drawFaults } from "../world/nemesis.ts";
+import { CRASH_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const KINDS: readonly SimulatedFault["kind"][] = [
@@ -53,50 +53,54 @@ const TIMEOUT_MS = 1000;
  * The number of grace periods in which all nodes hand off the keys that they do not own, and the
  * tombstone reaper polls all nodes twice.
  */
-const REST_GRACES = 4;
+const IDLE_GRACE_PERIODS = 4;
 /** Each of these sessions maintains a queue. */
 const QUEUE_SESSIONS = [100, 101, 102];
 const QUEUE_EVERY_MS = 300;
 /** The maximum length of a queue. */
 const QUEUE_LENGTH_MAX = 8;
-const STORIES = ["away", "off", "full", "late"] as const;
+const SITUATIONS = ["away", "off", "full", "late"] as const;
 
-type Story = (typeof STORIES)[number];
+type Situation = (typeof SITUATIONS)[number];
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(random.split("nodes"), 4 + own.nextBelow(3));
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(random.split("nodes"), 4 + shapeRandom.nextBelow(3));
   const ids = nodes.map(({ id }) => id);
-  const story = STORIES[own.nextBelow(STORIES.length)]!;
-  const bare = drawShape(own, ids, story);
-  const operations = drawDeletes(random.split("operations"), virtualMs + ASK_AFTER_MS);
-  const others = drawFaults(random.split("faults"), {
+  const situation = SITUATIONS[shapeRandom.nextBelow(SITUATIONS.length)]!;
+  const baseShape = drawShape(shapeRandom, ids, situation);
+  const operations = drawDeletes(random.split("operations"), virtualMs + CLIENT_GRACE_MS);
+  const randomFaults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
     deadMax: 1,
-    everyMs: 2000 + own.nextBelow(2000),
+    everyMs: 2000 + shapeRandom.nextBelow(2000),
     // With last-write-wins, clocks must differ by less than `graceMs` (docs/deletes.md).
-    kinds: bare.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
+    kinds: baseShape.keyspace.conflicts === "lww" ? KINDS : [...KINDS, "clock-jump"],
   });
-  const place = { ids, untilMs: virtualMs, graceMs: GRACE_MS };
+  const options = { ids, untilMs: virtualMs, graceMs: GRACE_MS };
   return {
     nodes,
     chaosMs: virtualMs,
     operations,
-    shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
-    restMs: REST_GRACES * GRACE_MS + 10_000,
-    ...drawStory(story, random.split("story"), place, others),
+    shape: { ...baseShape, ring: planClusterRing(baseShape, random.split("ring")) },
+    idleMs: IDLE_GRACE_PERIODS * GRACE_MS + 10_000,
+    ...drawSituation(situation, random.split("story"), options, randomFaults),
   };
 }
 
-function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): SimulatedCluster {
-  const n = drawReplicas(random, story);
-  const write = drawWrite(random, n, story);
+function drawShape(
+  random: RandomStream,
+  ids: readonly NodeId[],
+  situation: Situation,
+): SimulatedCluster {
+  const n = drawReplicas(random, situation);
+  const write = drawWrite(random, n, situation);
   // In "away", sloppy quorums would make the reaper wait for the fallbacks of the dead node.
-  const isSloppy = story === "full" || (story !== "away" && random.nextBelow(2) === 0);
+  const isSloppy = situation === "full" || (situation !== "away" && random.nextBelow(2) === 0);
   return {
-    ringNodes: inOneCentre(ids),
-    ...USUAL_CLUSTER,
+    ringNodes: placeInOneDc(ids),
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: n },
@@ -104,7 +108,7 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
       quorum: isSloppy ? "sloppy" : "strict",
       conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
     }),
-    ask: {
+    requestSettings: {
       read: { count: random.nextBelow(3) === 0 ? 1 : n - write + 1 },
       write: { count: write },
       mode: {
@@ -121,19 +125,19 @@ function drawShape(random: RandomStream, ids: readonly NodeId[], story: Story): 
 }
 
 /** Draws N. */
-function drawReplicas(random: RandomStream, story: Story): number {
+function drawReplicas(random: RandomStream, situation: Situation): number {
   // With only two replicas, both can be on one side of a partition.
-  if (story === "full") return 2;
+  if (situation === "full") return 2;
   // With three replicas, messages between two can be delayed while the third polls both.
-  return story === "late" ? 3 : 2 + random.nextBelow(2);
+  return situation === "late" ? 3 : 2 + random.nextBelow(2);
 }
 
 /** Draws W. */
-function drawWrite(random: RandomStream, n: number, story: Story): number {
+function drawWrite(random: RandomStream, n: number, situation: Situation): number {
   // A replica cannot be removed while dead if it may have the only copy of an acknowledged write.
-  if (story === "off") return 2 + random.nextBelow(n - 1);
+  if (situation === "off") return 2 + random.nextBelow(n - 1);
   // Deletes must succeed without a replica that is down or delayed.
-  return 1 + random.nextBelow(story === "full" ? n : n - 1);
+  return 1 + random.nextBelow(situation === "full" ? n : n - 1);
 }
 
 /** Turns half of the writes into deletes, and adds the queues. */
@@ -146,22 +150,22 @@ function drawDeletes(random: RandomStream, untilMs: number): PlannedOperation[] 
   });
   const length = 1 + random.split("queue").nextBelow(QUEUE_LENGTH_MAX);
   for (const session of QUEUE_SESSIONS) {
-    const keyOf = (i: number): string => `q${session}-${i}`;
+    const formatKey = (i: number): string => `q${session}-${i}`;
     for (let i = 0; i * QUEUE_EVERY_MS < untilMs; i++) {
-      const at = { session, atMs: i * QUEUE_EVERY_MS };
-      operations.push({ ...at, f: "put", key: keyOf(i) });
-      if (i >= length) operations.push({ ...at, f: "delete", key: keyOf(i - length) });
+      const common = { session, atMs: i * QUEUE_EVERY_MS };
+      operations.push({ ...common, f: "put", key: formatKey(i) });
+      if (i >= length) operations.push({ ...common, f: "delete", key: formatKey(i - length) });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-interface StoryPart {
+interface SituationPlan {
   readonly faults: readonly SimulatedFault[];
-  readonly ringChanges?: readonly RingChangeAsked[];
+  readonly ringChanges?: readonly PlannedRingChange[];
 }
 
-interface StoryFrame {
+interface SituationOptions {
   readonly ids: readonly NodeId[];
   /** All faults end before this time. */
   readonly untilMs: number;
@@ -174,45 +178,48 @@ const CLOG_EVERY_MS = 250;
 /**
  * @param randomFaults added to the result, except for crashes of the nodes that the situation uses
  */
-function drawStory(
-  story: Story,
+function drawSituation(
+  situation: Situation,
   random: RandomStream,
-  place: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
-  switch (story) {
+  options: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
+  switch (situation) {
     case "away":
     case "off":
-      return drawDeath(story, random, place, others);
+      return drawCrash(situation, random, options, randomFaults);
     case "full":
-      return drawCut(random, place, others);
+      return drawPartition(random, options, randomFaults);
     case "late":
-      return { faults: byTime([...others, ...drawClogs(random, place)]) };
+      return { faults: sortFaultsByTime([...randomFaults, ...drawClogs(random, options)]) };
   }
 }
 
 /** Returns the faults without the crashes of these nodes. */
-function sparing(
+function omitCrashes(
   faults: readonly SimulatedFault[],
   nodes: readonly NodeId[],
 ): readonly SimulatedFault[] {
   return faults.filter((fault) => {
-    return !DEATHS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
+    return !CRASH_FAULT_KINDS.has(fault.kind) || !("node" in fault) || !nodes.includes(fault.node);
   });
 }
 
-function drawDeath(
-  story: Story,
+function drawCrash(
+  situation: Situation,
   random: RandomStream,
-  { ids, untilMs }: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
+  { ids, untilMs }: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
   const node = ids[random.nextBelow(ids.length)]!;
   // Clients with requests in flight to the node first wait a few seconds for a response.
-  const atMs = beginOf(random, untilMs);
+  const atMs = drawStartMs(random, untilMs);
   const forMs = Math.min(untilMs - atMs, LONG_ABSENCE.maxMs);
-  const faults = byTime([...sparing(others, [node]), { kind: "kill", atMs, forMs, node }]);
-  if (story === "away") return { faults };
+  const faults = sortFaultsByTime([
+    ...omitCrashes(randomFaults, [node]),
+    { kind: "kill", atMs, forMs, node },
+  ]);
+  if (situation === "away") return { faults };
   const members = ids.filter((id) => id !== node);
   return {
     faults,
@@ -224,14 +231,14 @@ function drawDeath(
 }
 
 /** Both sides accept writes, even for keys whose replicas are all on the other side. */
-function drawCut(
+function drawPartition(
   random: RandomStream,
-  { ids, untilMs, graceMs }: StoryFrame,
-  others: readonly SimulatedFault[],
-): StoryPart {
+  { ids, untilMs, graceMs }: SituationOptions,
+  randomFaults: readonly SimulatedFault[],
+): SituationPlan {
   const first = random.nextBelow(ids.length);
   const group = ids.map((_, i) => ids[(first + i) % ids.length]!).slice(0, ids.length >> 1);
-  const atMs = beginOf(random, untilMs);
+  const atMs = drawStartMs(random, untilMs);
   const forMs = Math.min(graceMs / 2 + random.nextBelow(graceMs), Math.ceil(untilMs / 2));
   const endMs = atMs + forMs;
   const fullMs = Math.min(graceMs, untilMs - endMs);
@@ -239,11 +246,14 @@ function drawCut(
     return { kind: "full-disk", atMs: endMs, forMs: fullMs, node, freeBytes: 0 };
   });
   // A disk can be full only while its node runs (nemesis.ts).
-  const all = [...sparing(others, group), ...full];
-  return { faults: byTime([...all, { kind: "partition", atMs, forMs, group }]) };
+  const all = [...omitCrashes(randomFaults, group), ...full];
+  return { faults: sortFaultsByTime([...all, { kind: "partition", atMs, forMs, group }]) };
 }
 
-function drawClogs(random: RandomStream, { ids, untilMs, graceMs }: StoryFrame): SimulatedFault[] {
+function drawClogs(
+  random: RandomStream,
+  { ids, untilMs, graceMs }: SituationOptions,
+): SimulatedFault[] {
   const clogs: SimulatedFault[] = [];
   const longestMs = Math.floor(0.48 * graceMs);
   for (let atMs = 1; atMs < untilMs - longestMs; atMs += CLOG_EVERY_MS) {
@@ -255,14 +265,14 @@ function drawClogs(random: RandomStream, { ids, untilMs, graceMs }: StoryFrame):
   return clogs;
 }
 
-function beginOf(random: RandomStream, untilMs: number): number {
+function drawStartMs(random: RandomStream, untilMs: number): number {
   return 1 + random.nextBelow(Math.ceil(untilMs / 8));
 }
 
 /**
  * Checks that no tombstones or foreign keys remain after the idle time. `operations` counts keys.
  */
-async function judgeRest(
+async function checkPurged(
   { final, nodes, endRing }: Pick<ClusterRun, "final" | "nodes" | "endRing">,
   { keyspace }: SimulatedCluster,
 ): Promise<Verdict> {
@@ -273,22 +283,23 @@ async function judgeRest(
   const lists = new PreferenceLists(endRing, replicas);
   for (const key of final.keys()) {
     const owners = lists.of(positionOf(Buffer.from(key))).nodes;
-    const tell = (message: string): void => {
+    const addViolation = (message: string): void => {
       violations.push({ message: `key ${key}: ${message}`, key, events: [] });
     };
     for (const [id, node] of nodes) {
       const set = await node.held(name, Buffer.from(key));
       if (set === undefined) continue;
-      if (!owners.includes(id)) tell(`${id} does not own the key, but has not handed it off`);
+      if (!owners.includes(id))
+        addViolation(`${id} does not own the key, but has not handed it off`);
       const { siblings } = policy.read(policy.decode(set));
       if (siblings.some(({ state }) => state === VersionState.value)) continue;
-      tell(`${id} has not purged the tombstone`);
+      addViolation(`${id} has not purged the tombstone`);
     }
   }
   return { checker: "rest", operations: final.size, violations, undecided: [] };
 }
 
-function countsOf({ world, final }: ClusterRun): Record<string, number> {
+function collectCounts({ world, final }: ClusterRun): Record<string, number> {
   const counts = { keysUsed: final.size, keysForgotten: 0, keysGivenBack: 0, timesStopped: 0 };
   for (const { event } of world.nodeEvents) {
     if (event.kind === "tombstones-reaped") counts.keysForgotten += event.keys;
@@ -298,7 +309,7 @@ function countsOf({ world, final }: ClusterRun): Record<string, number> {
   return counts;
 }
 
-export const deletes = clusterScenario({
+export const deletes = createClusterScenario({
   name: "deletes",
   description: "deleted keys stay deleted, and tombstones are purged once all nodes agree",
   bugs: [
@@ -326,12 +337,18 @@ export const deletes = clusterScenario({
   marks: ["a change of the ring came to its end"],
   envelope: { machinesDownAtOnce: 2, diskLosses: 0 },
   draw,
-  judge: async (run, plan) => {
+  check: async (run, plan) => {
     const { shape } = plan;
-    const isSure = shape.keyspace.conflicts !== "vector-clock";
-    const claims = { areReadsRegular: isSure && isRegular(shape), areDeletesForgotten: true };
-    const verdicts = [...judgeCluster(run, plan, claims), await judgeRest(run, shape)];
-    return { verdicts, counts: countsOf(run) };
+    const hasExactDeletes = shape.keyspace.conflicts !== "vector-clock";
+    const guarantees = {
+      areReadsRegular: hasExactDeletes && guaranteesRegularReads(shape),
+      areTombstonesPurged: true,
+    };
+    const verdicts = [
+      ...checkClusterGuarantees(run, plan, guarantees),
+      await checkPurged(run, shape),
+    ];
+    return { verdicts, counts: collectCounts(run) };
   },
-  figures: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
+  computeMetrics: (counts) => ({ ...(counts as Readonly<Record<string, number>>) }),
 });

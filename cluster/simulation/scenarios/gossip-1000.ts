@@ -15,28 +15,28 @@
 
 import type { Verdict } from "../../checking/history.ts";
 import {
-  membershipSettings,
-  retransmitLimit,
-  suspicionTimeoutMs,
+  computeRetransmitLimit,
+  computeSuspicionTimeoutMs,
+  resolveMembershipSettings,
 } from "../../membership/settings.ts";
 import type { RandomStream } from "../../runtime.ts";
-import { judgeClaims } from "../judges/claims.ts";
+import { checkScenarioClaims } from "../checkers/claims.ts";
 import {
-  type ColdMeasure,
-  type CrowdMeasure,
+  type ColdStartMeasurement,
+  type GossipMeasurement,
   measureColdStart,
-  measureCrowd,
-} from "../membership/crowd.ts";
+  measureGossip,
+} from "../membership/gossip-cluster.ts";
 import type { Counts, SeedOutcome } from "../outcome.ts";
-import type { Figures, Scenario, SeedPlan } from "../scenario.ts";
+import type { Scenario, ScenarioMetrics, SeedPlan } from "../scenario.ts";
 import { STORE_DURABILITY } from "../world/stores.ts";
 import { RunTrace } from "../world/trace.ts";
 
-const SETTINGS = membershipSettings("lan");
+const SETTINGS = resolveMembershipSettings("lan");
 /** The delay of a heartbeat, in mean intervals, that reaches threshold 8. */
 const PHI_INTERVALS = 8 * Math.LN10;
-const THOUSAND_DEATHS = 20;
-const HUNDRED_DEATHS = 10;
+const CRASHES_IN_1000 = 20;
+const CRASHES_IN_100 = 10;
 const PHI_AFTER_MS = 60_000;
 const SWIM_AFTER_MS = 30_000;
 
@@ -50,14 +50,14 @@ async function run(
   random: RandomStream,
   planted: string | undefined,
 ): Promise<SeedOutcome> {
-  const crowd = (members: number, deaths: number, detector: "swim" | "phi") => {
+  const measure = (members: number, deaths: number, detector: "swim" | "phi") => {
     const afterMs = detector === "phi" ? PHI_AFTER_MS : SWIM_AFTER_MS;
-    const own = random.split(detector).split(members);
-    return measureCrowd({ random: own, members, deaths, afterMs, detector, planted });
+    const clusterRandom = random.split(detector).split(members);
+    return measureGossip({ random: clusterRandom, members, deaths, afterMs, detector, planted });
   };
-  const thousand = await crowd(1000, THOUSAND_DEATHS, "swim");
-  const hundred = await crowd(100, HUNDRED_DEATHS, "swim");
-  const phi = await crowd(100, HUNDRED_DEATHS, "phi");
+  const thousand = await measure(1000, CRASHES_IN_1000, "swim");
+  const hundred = await measure(100, CRASHES_IN_100, "swim");
+  const phi = await measure(100, CRASHES_IN_100, "phi");
   const cold = await measureColdStart({
     random: random.split("cold"),
     members: 100,
@@ -67,9 +67,9 @@ async function run(
   const trace = new RunTrace();
   for (const { digest } of [thousand, hundred, phi, cold]) trace.addDigest(digest);
   const counts = {
-    members1000: countsOf(thousand, predictSwim(1000)),
-    members100: { ...countsOf(hundred, predictSwim(100)), cold: coldCounts(cold) },
-    members100phi: countsOf(phi, predictPhi(100)),
+    members1000: collectCounts(thousand, predictSwim(1000)),
+    members100: { ...collectCounts(hundred, predictSwim(100)), cold: collectColdStartCounts(cold) },
+    members100phi: collectCounts(phi, predictPhi(100)),
   };
   const all = [thousand, hundred, phi, cold];
   return {
@@ -77,77 +77,92 @@ async function run(
     virtualMs: all.reduce((sum, { virtualMs }) => sum + virtualMs, 0),
     events: all.reduce((sum, { events }) => sum + events, 0),
     // Each of the three clusters has a join and a metadata change in addition to its crashes.
-    operations: THOUSAND_DEATHS + 2 * HUNDRED_DEATHS + 3 * 2,
+    operations: CRASHES_IN_1000 + 2 * CRASHES_IN_100 + 3 * 2,
     faultsByKind: {},
     marks: {},
     history: [],
     measures: { counts },
-    verdicts: [judge(thousand, 1000), judge(hundred, 100), judgePhi(phi), judgeCold(cold)],
+    verdicts: [
+      checkSwim(thousand, 1000),
+      checkSwim(hundred, 100),
+      checkPhi(phi),
+      checkColdStart(cold),
+    ],
   };
 }
 
 /** Predicts the time until a rumour reaches all members. */
-function rumourMs(members: number): number {
+function predictRumourMs(members: number): number {
   const { gossipNodes, gossipIntervalMs } = SETTINGS;
   const intervals = Math.log(members) / Math.log(gossipNodes + 1) + Math.log(members) / gossipNodes;
   return intervals * gossipIntervalMs;
 }
 
 /** Predicts the mean time to detect a crash: two intervals, the suspicion, and a final probe. */
-function deadMs(members: number): number {
+function predictDeadMs(members: number): number {
   const { suspicionMult, probeIntervalMs, probeTimeoutMs } = SETTINGS;
-  const suspicionMs = suspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
+  const suspicionMs = computeSuspicionTimeoutMs(suspicionMult, members, probeIntervalMs);
   return 2 * probeIntervalMs + suspicionMs + probeTimeoutMs;
 }
 
-function judge(it: CrowdMeasure, members: number): Verdict {
+function checkSwim(measured: GossipMeasurement, members: number): Verdict {
   const { probeIntervalMs } = SETTINGS;
-  const rumour = rumourMs(members);
-  const dead = deadMs(members);
-  return judgeClaims(`gossip-${members}`, 7, [
-    within("propagating a join", it.joinMs, 2 * rumour),
-    within("propagating a metadata change", it.metaMs, 2 * rumour),
-    within("the first suspicion of a crashed member", it.firstSuspectMs, 2 * 2 * probeIntervalMs),
-    within("propagating a crash, on average,", it.allDeadMs, dead + 2 * rumour),
-    within("propagating a crash, in the worst case,", it.allDeadMaxMs, 2 * dead),
+  const rumour = predictRumourMs(members);
+  const dead = predictDeadMs(members);
+  return checkScenarioClaims(`gossip-${members}`, 7, [
+    claimWithin("propagating a join", measured.joinMs, 2 * rumour),
+    claimWithin("propagating a metadata change", measured.metaMs, 2 * rumour),
+    claimWithin(
+      "the first suspicion of a crashed member",
+      measured.firstSuspectMs,
+      2 * 2 * probeIntervalMs,
+    ),
+    claimWithin("propagating a crash, on average,", measured.allDeadMs, dead + 2 * rumour),
+    claimWithin("propagating a crash, in the worst case,", measured.allDeadMaxMs, 2 * dead),
     {
-      holds: it.falseDeaths === 0,
-      message: `live members were declared dead ${it.falseDeaths} times`,
+      holds: measured.falseDeaths === 0,
+      message: `live members were declared dead ${measured.falseDeaths} times`,
     },
     {
-      holds: it.idleMessages < 3,
-      message: `an idle member sent ${it.idleMessages} messages per second, expected fewer than 3`,
+      holds: measured.idleMessages < 3,
+      message:
+        `an idle member sent ${measured.idleMessages} messages ` +
+        "per second, expected fewer than 3",
     },
   ]);
 }
 
 /** Heartbeats arrive through gossip, about one per interval. */
-function judgePhi(it: CrowdMeasure): Verdict {
+function checkPhi(measured: GossipMeasurement): Verdict {
   const { probeIntervalMs } = SETTINGS;
-  return judgeClaims("gossip-phi", 3, [
-    within("propagating a join", it.joinMs, 2 * rumourMs(100)),
-    within(
+  return checkScenarioClaims("gossip-phi", 3, [
+    claimWithin("propagating a join", measured.joinMs, 2 * predictRumourMs(100)),
+    claimWithin(
       "propagating a crash, in the worst case,",
-      it.allDeadMaxMs,
+      measured.allDeadMaxMs,
       2 * PHI_INTERVALS * probeIntervalMs,
     ),
     {
-      holds: it.falseDeaths === 0,
-      message: `live members were declared dead ${it.falseDeaths} times`,
+      holds: measured.falseDeaths === 0,
+      message: `live members were declared dead ${measured.falseDeaths} times`,
     },
   ]);
 }
 
 /** Gossip reaches most members; the rest are discovered through member list exchanges. */
-function judgeCold({ mostMs, allMs }: ColdMeasure): Verdict {
-  return judgeClaims("gossip-cold", 2, [
-    within("discovering 99% of the members after a cold start", mostMs, 10_000),
-    within("discovering all members after a cold start", allMs, 90_000),
+function checkColdStart({ mostMs, allMs }: ColdStartMeasurement): Verdict {
+  return checkScenarioClaims("gossip-cold", 2, [
+    claimWithin("discovering 99% of the members after a cold start", mostMs, 10_000),
+    claimWithin("discovering all members after a cold start", allMs, 90_000),
   ]);
 }
 
-function within(what: string, ms: number, boundMs: number): { holds: boolean; message: string } {
-  const message = `${what} took ${Math.round(ms)} ms; the limit is ${Math.round(boundMs)} ms`;
+function claimWithin(
+  event: string,
+  ms: number,
+  boundMs: number,
+): { holds: boolean; message: string } {
+  const message = `${event} took ${Math.round(ms)} ms; the limit is ${Math.round(boundMs)} ms`;
   return { holds: ms <= boundMs, message };
 }
 
@@ -155,20 +170,23 @@ function within(what: string, ms: number, boundMs: number): { holds: boolean; me
  * Returns counts that can be summed over seeds. Infinite times are omitted: the event did not reach
  * all members, or never happens (the phi detector has no "suspect" state).
  */
-function countsOf({ digest, events, virtualMs, ...measure }: CrowdMeasure, predicted: Counts) {
-  const ended = Object.entries(measure).filter(([, value]) => Number.isFinite(value));
-  return { runs: 1, ...Object.fromEntries(ended), predicted };
+function collectCounts(
+  { digest, events, virtualMs, ...measure }: GossipMeasurement,
+  predicted: Counts,
+) {
+  const finite = Object.entries(measure).filter(([, value]) => Number.isFinite(value));
+  return { runs: 1, ...Object.fromEntries(finite), predicted };
 }
 
 function predictSwim(members: number): Counts {
   const { probeIntervalMs, retransmitMult } = SETTINGS;
   return {
     idleMessages: 2000 / probeIntervalMs,
-    rumourMs: rumourMs(members),
-    rumourMessagesEach: retransmitLimit(retransmitMult, members),
+    rumourMs: predictRumourMs(members),
+    rumourMessagesEach: computeRetransmitLimit(retransmitMult, members),
     swimFirstProbeMs: (Math.E / (Math.E - 1)) * probeIntervalMs,
     firstSuspectMs: 2 * probeIntervalMs,
-    deadMs: deadMs(members),
+    deadMs: predictDeadMs(members),
     roundRobinMs: (2 * members - 1) * probeIntervalMs,
   };
 }
@@ -177,28 +195,28 @@ function predictPhi(members: number): Counts {
   const { probeIntervalMs } = SETTINGS;
   return {
     idleMessages: 2000 / probeIntervalMs,
-    rumourMs: rumourMs(members),
+    rumourMs: predictRumourMs(members),
     deadMs: PHI_INTERVALS * probeIntervalMs,
   };
 }
 
-function coldCounts({ allMs, mostMs, messages, bytes }: ColdMeasure): Counts {
+function collectColdStartCounts({ allMs, mostMs, messages, bytes }: ColdStartMeasurement): Counts {
   return { allMs, mostMs, messages, bytes };
 }
 
-function figures(counts: Counts): Figures {
-  const meansOf = (group: Counts, runs: number): Figures =>
+function computeMetrics(counts: Counts): ScenarioMetrics {
+  const computeMeans = (group: Counts, runs: number): ScenarioMetrics =>
     Object.fromEntries(
       Object.entries(group)
         .filter(([name]) => name !== "runs")
-        .map(([name, it]) => {
-          if (typeof it !== "number") return [name, meansOf(it, runs)];
-          return [name, Math.round((100 * it) / runs) / 100];
+        .map(([name, value]) => {
+          if (typeof value !== "number") return [name, computeMeans(value, runs)];
+          return [name, Math.round((100 * value) / runs) / 100];
         }),
     );
   return Object.fromEntries(
     Object.entries(counts as Record<string, Counts>).map(([name, group]) => {
-      return [name, meansOf(group, group.runs as number)];
+      return [name, computeMeans(group, group.runs as number)];
     }),
   );
 }
@@ -214,5 +232,5 @@ export const gossip1000: Scenario = {
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
   draw,
   run,
-  figures,
+  computeMetrics,
 };

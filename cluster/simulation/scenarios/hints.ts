@@ -23,25 +23,25 @@ import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { HintLimits } from "../../replication/hint-store.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { divideOrZero } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { checkResponseMetadata } from "../checkers/responses.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
-import { judgeHints } from "../cluster/hint-ledger.ts";
+import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import {
   type ClusterPlan,
+  DEFAULT_CLUSTER_SHAPE,
   LONG_ABSENCE,
-  READ_ONLY_MODE,
-  ringOfCluster,
+  NO_REPAIR_READ_MODE,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import { copiesOf } from "../cluster/quorums.ts";
-import { judgeAnswers } from "../judges/answers.ts";
-import { share } from "../judges/claims.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
-import { judgeConvergence } from "../judges/promises.ts";
+import { countAcknowledgedCopies } from "../cluster/quorums.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures } from "../scenario.ts";
+import type { ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -65,13 +65,13 @@ const QUORUMS = [
 const KEYS = 120;
 
 interface HintsPlan extends ClusterPlan {
-  readonly absences: readonly Absence[];
+  readonly absences: readonly Outage[];
 }
 
 function draw(random: RandomStream, virtualMs: number): HintsPlan {
-  const own = random.split("shape");
-  const [n, r, w] = QUORUMS[own.nextBelow(QUORUMS.length)]!;
-  const centres = 1 + own.nextBelow(2);
+  const shapeRandom = random.split("shape");
+  const [n, r, w] = QUORUMS[shapeRandom.nextBelow(QUORUMS.length)]!;
+  const centres = 1 + shapeRandom.nextBelow(2);
   // N + 2 nodes per data centre leave enough fallback nodes for two replicas that are down.
   const nodes = drawNodes(random.split("nodes"), centres * (n + 2));
   const ids = nodes.map(({ id }) => id);
@@ -79,9 +79,9 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
     return { id, capacity: 1, rack: `r${i % 3}`, dc: `dc${1 + (i % centres)}` };
   });
   const replicas = Object.fromEntries(ringNodes.map(({ dc }) => [dc, n]));
-  const bare: SimulatedCluster = {
+  const baseCluster: SimulatedCluster = {
     ringNodes,
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
@@ -89,17 +89,17 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
       requestMemory: LONG_ABSENCE.requestMemory,
       quorum: "sloppy",
     }),
-    ask: {
+    requestSettings: {
       read: { count: r },
       write: { count: w },
-      mode: READ_ONLY_MODE,
+      mode: NO_REPAIR_READ_MODE,
     },
-    upkeepBytesPerSecond: own.nextBelow(2) === 0 ? 50_000 : 1_000_000,
+    maintenanceBytesPerSecond: shapeRandom.nextBelow(2) === 0 ? 50_000 : 1_000_000,
     ...drawLimits(random.split("limits"), virtualMs),
   };
-  const { absences, faults } = drawAbsences(random.split("absences"), ids, virtualMs);
+  const { absences, faults } = drawOutages(random.split("absences"), ids, virtualMs);
   const operations = drawOperations(random.split("operations"), {
-    untilMs: virtualMs + ASK_AFTER_MS,
+    untilMs: virtualMs + CLIENT_GRACE_MS,
     hasDeletes: true,
     hasScans: false,
     keys: KEYS,
@@ -110,8 +110,8 @@ function draw(random: RandomStream, virtualMs: number): HintsPlan {
     faults,
     operations,
     absences,
-    shape: { ...bare, ring: ringOfCluster(bare, random.split("ring")) },
-    looksBeforeAudit: true,
+    shape: { ...baseCluster, ring: planClusterRing(baseCluster, random.split("ring")) },
+    snapshotsBeforeAudit: true,
   };
 }
 
@@ -133,21 +133,21 @@ function drawLimits(
 }
 
 /** All faults end at least this long before the end of the chaos phase. */
-const REST_MS = 500;
+const QUIET_TAIL_MS = 500;
 const SLOWNESS_MIN = 200;
 /** This slowdown factor delays messages by up to seven seconds, so all arrive before the audit. */
 const SLOWNESS_MAX = 1750;
-const DEATH_EVERY_MS = 5000;
-const DEATH_MAX_MS = 1500;
+const CRASH_INTERVAL_MS = 5000;
+const DOWNTIME_MAX_MS = 1500;
 
-interface Absence {
+interface Outage {
   readonly node: NodeId;
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-interface Absences {
-  readonly absences: readonly Absence[];
+interface OutageSchedule {
+  readonly absences: readonly Outage[];
   readonly faults: readonly SimulatedFault[];
 }
 
@@ -159,74 +159,78 @@ interface Absences {
  *  2. The other nodes crash occasionally, one at a time, and soon restart with their hints.
  *  3. In half of the seeds, messages are lost, duplicated and reordered for a while.
  */
-function drawAbsences(random: RandomStream, nodes: readonly NodeId[], chaosMs: number): Absences {
-  const away = new Set([nodes[random.nextBelow(nodes.length)]!, pick(random, nodes)]);
-  const absences = [...away].map((node): Absence => {
+function drawOutages(
+  random: RandomStream,
+  nodes: readonly NodeId[],
+  chaosMs: number,
+): OutageSchedule {
+  const unavailable = new Set([nodes[random.nextBelow(nodes.length)]!, pick(random, nodes)]);
+  const absences = [...unavailable].map((node): Outage => {
     const fromMs = Math.floor(chaosMs * (0.05 + 0.15 * random.nextDouble()));
     const forMs = Math.floor(chaosMs * (0.33 + 0.33 * random.nextDouble()));
     return { node, fromMs, toMs: fromMs + Math.min(forMs, LONG_ABSENCE.maxMs) };
   });
-  const faults = absences.map((absence) => drawAbsence(random, absence));
-  const others = nodes.filter((node) => !away.has(node));
-  faults.push(...drawDeaths(random, others, chaosMs));
+  const faults = absences.map((outage) => drawOutageFault(random, outage));
+  const others = nodes.filter((node) => !unavailable.has(node));
+  faults.push(...drawCrashes(random, others, chaosMs));
   if (random.nextBelow(2) === 0) {
     const forMs = Math.floor(chaosMs / 4);
-    const atMs = random.nextBelow(chaosMs - forMs - REST_MS);
+    const atMs = random.nextBelow(chaosMs - forMs - QUIET_TAIL_MS);
     // Reordering combined with a slow node would delay messages until after the audit.
     const reorderPercent = faults.some(({ kind }) => kind === "slow-node") ? 0 : 10;
-    const shares = { lossPercent: 5, duplicatePercent: 5, reorderPercent };
-    faults.push({ kind: "flaky", atMs, forMs, ...shares });
+    const percentages = { lossPercent: 5, duplicatePercent: 5, reorderPercent };
+    faults.push({ kind: "flaky", atMs, forMs, ...percentages });
   }
   return { absences, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
-function drawAbsence(random: RandomStream, { node, fromMs, toMs }: Absence): SimulatedFault {
-  const spell = { atMs: fromMs, forMs: toMs - fromMs };
+function drawOutageFault(random: RandomStream, { node, fromMs, toMs }: Outage): SimulatedFault {
+  const period = { atMs: fromMs, forMs: toMs - fromMs };
   switch (random.nextBelow(5)) {
     case 0:
-      return { kind: "partition", ...spell, group: [node] };
+      return { kind: "partition", ...period, group: [node] };
     case 1: {
       const factor = SLOWNESS_MIN + random.nextBelow(SLOWNESS_MAX - SLOWNESS_MIN);
-      return { kind: "slow-node", ...spell, node, factor };
+      return { kind: "slow-node", ...period, node, factor };
     }
     case 2:
-      return { kind: "full-disk", ...spell, node, freeBytes: random.nextBelow(4096) };
+      return { kind: "full-disk", ...period, node, freeBytes: random.nextBelow(4096) };
     default:
-      return { kind: pick(random, ["kill", "power-loss"] as const), ...spell, node };
+      return { kind: pick(random, ["kill", "power-loss"] as const), ...period, node };
   }
 }
 
-function drawDeaths(
+function drawCrashes(
   random: RandomStream,
   nodes: readonly NodeId[],
   chaosMs: number,
 ): SimulatedFault[] {
-  const deaths: SimulatedFault[] = [];
-  const lastMs = chaosMs - DEATH_MAX_MS - REST_MS;
-  for (let atMs = random.nextBelow(DEATH_EVERY_MS); atMs < lastMs; ) {
-    const forMs = 100 + random.nextBelow(DEATH_MAX_MS - 100);
+  const crashes: SimulatedFault[] = [];
+  const lastMs = chaosMs - DOWNTIME_MAX_MS - QUIET_TAIL_MS;
+  for (let atMs = random.nextBelow(CRASH_INTERVAL_MS); atMs < lastMs; ) {
+    const forMs = 100 + random.nextBelow(DOWNTIME_MAX_MS - 100);
     const kind = pick(random, ["kill", "power-loss"] as const);
-    deaths.push({ kind, atMs, forMs, node: pick(random, nodes) });
-    atMs += DEATH_MAX_MS + random.nextBelow(2 * (DEATH_EVERY_MS - DEATH_MAX_MS));
+    crashes.push({ kind, atMs, forMs, node: pick(random, nodes) });
+    atMs += DOWNTIME_MAX_MS + random.nextBelow(2 * (CRASH_INTERVAL_MS - DOWNTIME_MAX_MS));
   }
-  return deaths;
+  return crashes;
 }
 
-function pick<T>(random: RandomStream, of: readonly T[]): T {
-  return of[random.nextBelow(of.length)]!;
+function pick<T>(random: RandomStream, items: readonly T[]): T {
+  return items[random.nextBelow(items.length)]!;
 }
 
 /** Checks rule C1 (see the top of this file). */
-function judgeCopies(
+function checkReplicaCount(
   { history, beforeAudit }: Pick<ClusterRun, "history" | "beforeAudit">,
-  { ask, keyspace, hints }: SimulatedCluster,
+  { requestSettings, keyspace, hints }: SimulatedCluster,
 ): Verdict {
   const { held } = beforeAudit!;
   const n = Math.max(0, ...[...held.values()].map(({ length }) => length));
-  const acknowledged = copiesOf(ask.write, keyspace.replicas);
+  const acknowledged = countAcknowledgedCopies(requestSettings.write, keyspace.replicas);
   // After a hint has expired, all replicas except the unavailable one have the write.
   const copies = hints?.windowMs === undefined ? acknowledged : Math.min(acknowledged, n - 1);
-  const lacking = new Map<string, { readonly violation: Violation; count: number }>();
+  const missing = new Map<string, { readonly violation: Violation; count: number }>();
   let operations = 0;
   for (let i = 0; i < n; i++) {
     // Check each replica as if it were the only one.
@@ -235,12 +239,12 @@ function judgeCopies(
     operations = verdict.operations;
     for (const violation of verdict.violations) {
       const name = `${violation.key} ${violation.events.at(-1)}`;
-      const known = lacking.get(name);
-      if (known === undefined) lacking.set(name, { violation, count: 1 });
+      const known = missing.get(name);
+      if (known === undefined) missing.set(name, { violation, count: 1 });
       else known.count++;
     }
   }
-  const violations = [...lacking.values()]
+  const violations = [...missing.values()]
     .filter(({ count }) => n - count < copies)
     .map(({ violation, count }) => {
       const message =
@@ -252,10 +256,10 @@ function judgeCopies(
 }
 
 /** The maximum clock difference between two incarnations of a node, plus the event delay. */
-const CLOCK_MS = 100;
+const CLOCK_TOLERANCE_MS = 100;
 
 /** Checks rules B1 to B3 (see the top of this file). Each removed hint counts as one operation. */
-function judgeHintBounds(
+function checkHintLimits(
   { hints, world, beforeAudit }: Pick<ClusterRun, "hints" | "world" | "beforeAudit">,
   limits: Partial<HintLimits> = {},
 ): Verdict {
@@ -278,24 +282,26 @@ function judgeHintBounds(
     operations += ended.length;
     for (const { end, sinceMs, endMs, hint } of ended) {
       const ageMs = endMs - sinceMs;
-      if (end !== "expired" || ageMs >= windowMs - CLOCK_MS) continue;
+      if (end !== "expired" || ageMs >= windowMs - CLOCK_TOLERANCE_MS) continue;
       messages.push(`${node} expired a hint for ${hint.target} too early, after ${ageMs} ms`);
     }
   }
-  const { waiting } = beforeAudit!;
-  if (waiting > 0)
-    messages.push(`${waiting} hints are still undelivered although all nodes are up`);
+  const { pendingHints } = beforeAudit!;
+  if (pendingHints > 0)
+    messages.push(`${pendingHints} hints are still undelivered although all nodes are up`);
   const violations = messages.map((message): Violation => ({ message, key: "", events: [] }));
   return { checker: "hint-bounds", operations, violations, undecided: [] };
 }
 
-function countsOf(run: ClusterRun, { absences }: HintsPlan): Counts {
+function collectCounts(run: ClusterRun, { absences }: HintsPlan): Counts {
   const ledgers = [...run.hints.values()];
   const accounts = ledgers.map(({ account }) => account);
-  const sum = (of: (account: (typeof accounts)[number]) => number): number =>
-    accounts.reduce((total, account) => total + of(account), 0);
-  const told = run.world.nodeEvents.flatMap(({ event }) => (event.kind === "hints" ? [event] : []));
-  const drained = absences.map(({ node, toMs }) => {
+  const sum = (select: (account: (typeof accounts)[number]) => number): number =>
+    accounts.reduce((total, account) => total + select(account), 0);
+  const hintEvents = run.world.nodeEvents.flatMap(({ event }) =>
+    event.kind === "hints" ? [event] : [],
+  );
+  const drainTimesMs = absences.map(({ node, toMs }) => {
     const ends = ledgers.flatMap(({ ended }) => ended);
     const missed = ends.filter(({ hint, sinceMs }) => hint.target === node && sinceMs < toMs);
     return Math.max(0, ...missed.map(({ endMs }) => endMs - toMs));
@@ -309,24 +315,24 @@ function countsOf(run: ClusterRun, { absences }: HintsPlan): Counts {
     pending: sum(({ pending }) => pending),
     refused: run.world.probes.marks()["a hint was refused"] ?? 0,
     copiesGivenUp: run.world.probes.marks()["a copy was given up"] ?? 0,
-    bytesMax: Math.max(0, ...told.map(({ bytes }) => bytes)),
+    bytesMax: Math.max(0, ...hintEvents.map(({ bytes }) => bytes)),
     absences: absences.length,
-    drainedMs: drained.reduce((total, ms) => total + ms, 0),
+    drainedMs: drainTimesMs.reduce((total, ms) => total + ms, 0),
   };
 }
 
 /** Averages the time to drain hints over the outages, and the peak size of hints over the seeds. */
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const { seeds = 0, absences = 0, drainedMs = 0, bytesMax = 0, ...others } = counts;
   return {
     ...others,
     absences,
-    drainedMs: share(drainedMs as number, absences as number),
-    bytesMax: share(bytesMax as number, seeds as number),
-  } as Figures;
+    drainedMs: divideOrZero(drainedMs as number, absences as number),
+    bytesMax: divideOrZero(bytesMax as number, seeds as number),
+  } as ScenarioMetrics;
 }
 
-export const hintsScenario = clusterScenario({
+export const hintsScenario = createClusterScenario({
   name: "hints",
   description:
     "nodes are down for a long time, while other nodes store hints for them and deliver them later",
@@ -359,22 +365,22 @@ export const hintsScenario = clusterScenario({
   ],
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
-  judge: (run, plan) => {
+  check: (run, plan) => {
     const { history, final, world, auditMs, hints } = run;
     const { shape, faults } = plan;
-    const areDoubled = faults.some(({ kind }) => kind === "flaky");
+    const hasDuplicates = faults.some(({ kind }) => kind === "flaky");
     const verdicts = [
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
-      judgeCopies(run, shape),
-      judgeHints(hints.values()),
-      judgeHintBounds(run, shape.hints),
-      judgeAnswers(run, shape, areDoubled),
-      judgeConvergence(run),
-      judgeLiveness(history, auditMs),
-      judgeProcesses(world),
+      checkReplicaCount(run, shape),
+      checkHintLedgers(hints.values()),
+      checkHintLimits(run, shape.hints),
+      checkResponseMetadata(run, shape, hasDuplicates),
+      checkReplicaConvergence(run),
+      checkRequestLiveness(history, auditMs),
+      checkProcessErrors(world),
     ];
-    return { verdicts, counts: countsOf(run, plan) };
+    return { verdicts, counts: collectCounts(run, plan) };
   },
-  figures,
+  computeMetrics,
 });

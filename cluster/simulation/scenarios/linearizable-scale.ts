@@ -11,82 +11,88 @@
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkRingChanges } from "../checkers/guarantees.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import {
-  byTime,
-  byTimeAndSession,
   type ClusterPlan,
-  inOneCentre,
-  ringOfCluster,
-  USUAL_CLUSTER,
+  DEFAULT_CLUSTER_SHAPE,
+  placeInOneDc,
+  planClusterRing,
+  sortByTimeAndSession,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { judgeChanges } from "../judges/promises.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
-import { drawRegisterOperations, judgeRegisters, registerFigures } from "./linearizable.ts";
+import {
+  checkRegisterRun,
+  computeRegisterMetrics,
+  drawRegisterOperations,
+} from "./linearizable.ts";
 
-const KEEPER = 20;
-const KEPT_KEYS = 12;
+const COLD_KEY_SESSION = 20;
+const COLD_KEYS = 12;
 /** The times of the ring changes, as fractions of the run. */
-const CHANGES_AT: readonly number[] = [0.1, 0.5];
+const CHANGE_TIME_FRACTIONS: readonly number[] = [0.1, 0.5];
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(random.split("nodes"), 6 + own.nextBelow(3));
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(random.split("nodes"), 6 + shapeRandom.nextBelow(3));
   const ids = nodes.map(({ id }) => id);
-  const memberships = drawMemberships(own, ids);
-  const ringNodes = inOneCentre(ids);
+  const memberships = drawMemberships(shapeRandom, ids);
+  const ringNodes = placeInOneDc(ids);
   const keyspace = createKeyspace({
     name: "data",
     replicas: { dc1: 3 },
     conflicts: "linearizable",
   });
-  const founders = ringNodes.filter(({ id }) => memberships[0]!.includes(id));
-  const bare = {
-    ...USUAL_CLUSTER,
-    ringNodes: founders,
+  const initialNodes = ringNodes.filter(({ id }) => memberships[0]!.includes(id));
+  const baseCluster = {
+    ...DEFAULT_CLUSTER_SHAPE,
+    ringNodes: initialNodes,
     keyspace,
     // A linearizable keyspace does not accept consistency levels.
-    ask: { read: {}, write: {}, mode: READ_MODE },
+    requestSettings: { read: {}, write: {}, mode: READ_MODE },
     timeoutMs: 3000,
-    attemptTimeoutMs: 300 + own.nextBelow(700),
-    valueBytes: 16 + own.nextBelow(200),
+    attemptTimeoutMs: 300 + shapeRandom.nextBelow(700),
+    valueBytes: 16 + shapeRandom.nextBelow(200),
   };
   const faults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
-    kinds: [...USUAL_FAULTS, "blackout", "clock-jump"],
+    kinds: [...DEFAULT_FAULT_KINDS, "blackout", "clock-jump"],
     deadMax: 1,
-    everyMs: 800 + own.nextBelow(2000),
+    everyMs: 800 + shapeRandom.nextBelow(2000),
   });
-  const lossAtMs = own.nextBelow(virtualMs);
-  const node = ids[own.nextBelow(ids.length)]!;
+  const lossAtMs = shapeRandom.nextBelow(virtualMs);
+  const node = ids[shapeRandom.nextBelow(ids.length)]!;
   const forMs = Math.min(300, virtualMs - lossAtMs);
   const loss: SimulatedFault = { kind: "disk-loss", node, atMs: lossAtMs, forMs };
   return {
     nodes,
     chaosMs: virtualMs,
-    faults: byTime([...faults, loss]),
-    operations: byTimeAndSession([
-      ...keptOperations(virtualMs),
+    faults: sortFaultsByTime([...faults, loss]),
+    operations: sortByTimeAndSession([
+      ...planColdKeyOperations(virtualMs),
       ...drawRegisterOperations(random.split("operations"), virtualMs),
     ]),
-    shape: { ...bare, ringNodes, ring: ringOfCluster(bare, random.split("ring")) },
+    shape: { ...baseCluster, ringNodes, ring: planClusterRing(baseCluster, random.split("ring")) },
     ringChanges: memberships.slice(1).map((members, i) => {
-      return { atMs: Math.floor(virtualMs * CHANGES_AT[i]!), members };
+      return { atMs: Math.floor(virtualMs * CHANGE_TIME_FRACTIONS[i]!), members };
     }),
   };
 }
 
 /** Plans one write of each cold key at the start, and one read at the end. */
-function keptOperations(virtualMs: number): PlannedOperation[] {
-  const keys = Array.from({ length: KEPT_KEYS }, (_, i) => `kept${i}`);
+function planColdKeyOperations(virtualMs: number): PlannedOperation[] {
+  const keys = Array.from({ length: COLD_KEYS }, (_, i) => `kept${i}`);
   const lastAtMs = Math.floor(0.95 * virtualMs);
   return [
-    ...keys.map((key): PlannedOperation => ({ session: KEEPER, atMs: 0, f: "put", key })),
-    ...keys.map((key): PlannedOperation => ({ session: KEEPER, atMs: lastAtMs, f: "get", key })),
+    ...keys.map((key): PlannedOperation => ({ session: COLD_KEY_SESSION, atMs: 0, f: "put", key })),
+    ...keys.map(
+      (key): PlannedOperation => ({ session: COLD_KEY_SESSION, atMs: lastAtMs, f: "get", key }),
+    ),
   ];
 }
 
@@ -96,17 +102,17 @@ function keptOperations(virtualMs: number): PlannedOperation[] {
  */
 function drawMemberships(random: RandomStream, ids: readonly NodeId[]): NodeId[][] {
   const memberships: NodeId[][] = [ids.slice(0, 3 + random.nextBelow(3))];
-  for (const _ of CHANGES_AT) {
+  for (const _ of CHANGE_TIME_FRACTIONS) {
     const last = memberships.at(-1)!;
     const first = random.nextBelow(last.length);
-    const others = [...last.slice(first), ...last.slice(0, first)];
-    const all = [...ids.filter((id) => !last.includes(id)), ...others];
+    const rotated = [...last.slice(first), ...last.slice(0, first)];
+    const all = [...ids.filter((id) => !last.includes(id)), ...rotated];
     memberships.push(all.slice(0, 3 + random.nextBelow(3)).sort());
   }
   return memberships;
 }
 
-export const linearizableScale = clusterScenario({
+export const linearizableScale = createClusterScenario({
   name: "linearizable-scale",
   description: "linearizable registers whose voters are replaced, during crashes and a disk loss",
   bugs: [
@@ -136,9 +142,9 @@ export const linearizableScale = clusterScenario({
   ],
   envelope: { diskLosses: 1, machinesDownAtOnce: 1 },
   draw,
-  judge: (run, plan) => {
-    const { verdicts, counts } = judgeRegisters(run, plan);
-    return { verdicts: [...verdicts, judgeChanges(run, plan)], counts: counts! };
+  check: (run, plan) => {
+    const { verdicts, counts } = checkRegisterRun(run, plan);
+    return { verdicts: [...verdicts, checkRingChanges(run, plan)], counts: counts! };
   },
-  figures: registerFigures,
+  computeMetrics: computeRegisterMetrics,
 });

@@ -20,27 +20,27 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { RandomStream } from "../../runtime.ts";
-import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario, type RunVerdict } from "../cluster/cluster-scenario.ts";
+import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
 import {
-  byTime,
-  byTimeAndSession,
-  type ClusterPlan,
-  dcOfSession,
-  USUAL_CLUSTER,
-} from "../cluster/plan.ts";
-import { judgeClaims, share } from "../judges/claims.ts";
-import {
-  type AnswerCount,
-  countAnswered,
-  countKeyOrders,
+  countLinearizableKeys,
+  countSuccessfulRequests,
+  type RequestCounts,
   withAvailability,
-} from "../judges/figures.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
+} from "../checkers/metrics.ts";
+import type { ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario, type RunVerdict } from "../cluster/cluster-scenario.ts";
+import {
+  type ClusterPlan,
+  DEFAULT_CLUSTER_SHAPE,
+  getSessionDc,
+  sortByTimeAndSession,
+  sortFaultsByTime,
+} from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, PlannedOperation } from "../scenario.ts";
+import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
 import type { PartitionFault, SimulatedFault } from "../world/faults.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 /** The maximum number of configurations that the linearizability search explores per key. */
@@ -49,89 +49,95 @@ const FUNCTIONS: readonly HistoryFunction[] = ["get", "put", "cas", "delete"];
 /** The relative frequency of each entry of FUNCTIONS, out of 20. */
 const FUNCTION_WEIGHTS: readonly number[] = [8, 5, 6, 1];
 /** The end of the scripted disk loss. The script's two sessions run no other operations. */
-const STORY_MS = 5000;
+const SCRIPT_END_MS = 5000;
 const WRITER = 10;
 const READER = 11;
 
-const STORY_OPERATIONS: readonly PlannedOperation[] = [
+const SCRIPTED_OPERATIONS: readonly PlannedOperation[] = [
   { session: WRITER, atMs: 900, f: "put", key: "decided" },
   ...[2000, 2300, 2600].map((atMs): PlannedOperation => {
     return { session: READER, atMs, f: "get", key: "decided" };
   }),
 ];
 
-const CUT_AT_MS = 7000;
-const CUT_FOR_MS = 3000;
+const PARTITION_START_MS = 7000;
+const PARTITION_DURATION_MS = 3000;
 /**
  * The fault-free time before the partition, in which a crashed node restarts and can vote again.
  */
-const CALM_BEFORE_CUT_MS = 2500;
-const ANSWERED_SHARE = 0.99;
+const QUIET_BEFORE_PARTITION_MS = 2500;
+const AVAILABILITY_MIN = 0.99;
 /** Runs that end before this time have no data centre partition. */
-const CUT_UNTIL_MS = CUT_AT_MS + CUT_FOR_MS;
+const PARTITION_END_MS = PARTITION_START_MS + PARTITION_DURATION_MS;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const shape = random.split("shape");
-  const n = shape.nextBelow(2) === 0 ? 3 : 5;
-  const nodes = drawNodes(shape, n + shape.nextBelow(3));
+  const shapeRandom = random.split("shape");
+  const n = shapeRandom.nextBelow(2) === 0 ? 3 : 5;
+  const nodes = drawNodes(shapeRandom, n + shapeRandom.nextBelow(3));
   const ids = nodes.map(({ id }) => id);
   const drawn = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
-    kinds: [...USUAL_FAULTS, "blackout", "clock-jump"],
-    deadMax: 1 + shape.nextBelow(2),
-    everyMs: 800 + shape.nextBelow(2000),
+    kinds: [...DEFAULT_FAULT_KINDS, "blackout", "clock-jump"],
+    deadMax: 1 + shapeRandom.nextBelow(2),
+    everyMs: 800 + shapeRandom.nextBelow(2000),
   });
-  const ringNodes = placed(ids, random.split("places").nextBelow(2) === 0 ? 1 : 3);
-  const lossAtMs = shape.nextBelow(virtualMs);
-  const loss = lossOf(ids[shape.nextBelow(ids.length)]!, lossAtMs, virtualMs - lossAtMs);
-  const isStory = ids.length === n && virtualMs > STORY_MS;
-  const told = isStory ? [...storyFaults(ids), ...drawn.filter(isAfterStory)] : [...drawn, loss];
-  const isCut = isSpread(ringNodes) && virtualMs > CUT_UNTIL_MS;
-  const cutDc = `dc${1 + random.split("cut").nextBelow(3)}`;
-  const faults = isCut ? withCut(told, ringNodes, cutDc) : told;
+  const ringNodes = assignDataCentres(ids, random.split("places").nextBelow(2) === 0 ? 1 : 3);
+  const lossAtMs = shapeRandom.nextBelow(virtualMs);
+  const loss = createDiskLoss(
+    ids[shapeRandom.nextBelow(ids.length)]!,
+    lossAtMs,
+    virtualMs - lossAtMs,
+  );
+  const isScripted = ids.length === n && virtualMs > SCRIPT_END_MS;
+  const baseFaults = isScripted
+    ? [...createScriptedFaults(ids), ...drawn.filter(isAfterScript)]
+    : [...drawn, loss];
+  const isDcPartition = isMultiDc(ringNodes) && virtualMs > PARTITION_END_MS;
+  const partitionedDc = `dc${1 + random.split("cut").nextBelow(3)}`;
+  const faults = isDcPartition ? addDcPartition(baseFaults, ringNodes, partitionedDc) : baseFaults;
   const operations = [
-    ...(isStory ? STORY_OPERATIONS : []),
+    ...(isScripted ? SCRIPTED_OPERATIONS : []),
     ...drawRegisterOperations(random.split("operations"), virtualMs),
   ];
   return {
     nodes,
-    faults: byTime(faults),
-    operations: byTimeAndSession(operations),
+    faults: sortFaultsByTime(faults),
+    operations: sortByTimeAndSession(operations),
     chaosMs: virtualMs,
     shape: {
       ringNodes,
-      ...USUAL_CLUSTER,
+      ...DEFAULT_CLUSTER_SHAPE,
       keyspace: createKeyspace({
         name: "data",
-        replicas: votersOf(ringNodes, n),
+        replicas: countVotersByDc(ringNodes, n),
         conflicts: "linearizable",
       }),
       // A linearizable keyspace does not accept consistency levels.
-      ask: { read: {}, write: {}, mode: READ_MODE },
+      requestSettings: { read: {}, write: {}, mode: READ_MODE },
       timeoutMs: 3000,
-      attemptTimeoutMs: 300 + shape.nextBelow(700),
-      valueBytes: 16 + shape.nextBelow(200),
+      attemptTimeoutMs: 300 + shapeRandom.nextBelow(700),
+      valueBytes: 16 + shapeRandom.nextBelow(200),
     },
   };
 }
 
 /** Assigns the nodes to the given number of data centres, round-robin. */
-function placed(ids: readonly string[], centres: number): RingNode[] {
+function assignDataCentres(ids: readonly string[], centres: number): RingNode[] {
   return ids.map((id, i) => ({ id, capacity: 1, rack: id, dc: `dc${1 + (i % centres)}` }));
 }
 
-function isSpread(nodes: readonly RingNode[]): boolean {
+function isMultiDc(nodes: readonly RingNode[]): boolean {
   return nodes.some(({ dc }) => dc !== nodes[0]!.dc);
 }
 
 /** Counts a key's voters in each data centre. Any two of three data centres hold a majority. */
-function votersOf(nodes: readonly RingNode[], n: number): ReplicationRule {
+function countVotersByDc(nodes: readonly RingNode[], n: number): ReplicationRule {
   const centres = Map.groupBy(nodes.slice(0, n), ({ dc }) => dc);
   return Object.fromEntries([...centres].map(([dc, { length }]) => [dc, length]));
 }
 
-function lossOf(node: string, atMs: number, forMsMax: number): SimulatedFault {
+function createDiskLoss(node: string, atMs: number, forMsMax: number): SimulatedFault {
   return { kind: "disk-loss", node, atMs, forMs: Math.min(300, forMsMax) };
 }
 
@@ -139,35 +145,35 @@ function lossOf(node: string, atMs: number, forMsMax: number): SimulatedFault {
  * Returns the scripted faults: a minority is partitioned away until 1.6 s, another node loses its
  * disk, and the remaining nodes are partitioned away.
  */
-function storyFaults(ids: readonly string[]): SimulatedFault[] {
+function createScriptedFaults(ids: readonly string[]): SimulatedFault[] {
   const minority = Math.floor(ids.length / 2);
   return [
     { kind: "partition", group: ids.slice(0, minority), atMs: 500, forMs: 1100 },
-    { kind: "partition", group: ids.slice(minority + 1), atMs: 1390, forMs: STORY_MS - 1500 },
-    lossOf(ids[minority]!, 1400, STORY_MS),
+    { kind: "partition", group: ids.slice(minority + 1), atMs: 1390, forMs: SCRIPT_END_MS - 1500 },
+    createDiskLoss(ids[minority]!, 1400, SCRIPT_END_MS),
   ];
 }
 
-function isAfterStory({ atMs }: SimulatedFault): boolean {
-  return atMs > STORY_MS;
+function isAfterScript({ atMs }: SimulatedFault): boolean {
+  return atMs > SCRIPT_END_MS;
 }
 
 /**
  * Adds the partition of data centre `dc`, and removes the faults that are too close to it in time.
  */
-function withCut(
+function addDcPartition(
   faults: readonly SimulatedFault[],
   nodes: readonly RingNode[],
   dc: string,
 ): SimulatedFault[] {
   const group = nodes.filter((node) => node.dc === dc).map(({ id }) => id);
-  const isFar = (fault: SimulatedFault): boolean => {
+  const isOutsideWindow = (fault: SimulatedFault): boolean => {
     const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0);
-    return endMs < CUT_AT_MS - CALM_BEFORE_CUT_MS || fault.atMs > CUT_UNTIL_MS;
+    return endMs < PARTITION_START_MS - QUIET_BEFORE_PARTITION_MS || fault.atMs > PARTITION_END_MS;
   };
   return [
-    ...faults.filter(isFar),
-    { kind: "partition", group, atMs: CUT_AT_MS, forMs: CUT_FOR_MS },
+    ...faults.filter(isOutsideWindow),
+    { kind: "partition", group, atMs: PARTITION_START_MS, forMs: PARTITION_DURATION_MS },
   ];
 }
 
@@ -183,14 +189,14 @@ export function drawRegisterOperations(random: RandomStream, untilMs: number): P
       operations.push({ session, atMs, f, key: `k${random.nextBelow(keys)}` });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
 function drawFunction(random: RandomStream): HistoryFunction {
-  let left = random.nextBelow(FUNCTION_WEIGHTS.reduce((sum, share) => sum + share, 0));
+  let remaining = random.nextBelow(FUNCTION_WEIGHTS.reduce((sum, weight) => sum + weight, 0));
   for (const [i, f] of FUNCTIONS.entries()) {
-    left -= FUNCTION_WEIGHTS[i]!;
-    if (left < 0) return f;
+    remaining -= FUNCTION_WEIGHTS[i]!;
+    if (remaining < 0) return f;
   }
   return "get";
 }
@@ -199,22 +205,22 @@ function drawFunction(random: RandomStream): HistoryFunction {
  * Checks linearizability, availability during the data centre partition, liveness, and that no
  * process failed unexpectedly.
  */
-export function judgeRegisters(run: ClusterRun, plan: ClusterPlan): RunVerdict {
+export function checkRegisterRun(run: ClusterRun, plan: ClusterPlan): RunVerdict {
   const { world, history, auditMs, answers } = run;
-  const inCut = askedInCut(history, plan);
+  const duringPartition = countRequestsInPartition(history, plan);
   // If this buggify site fired, voters dropped their per-client deduplication state, and may reject
   // the retry of a request that was already applied.
-  const isForgetful = "buggify consensus forgets clients" in world.probes.marks();
+  const hasDroppedClients = "buggify consensus forgets clients" in world.probes.marks();
   const verdicts = [
-    judgeOrder(history),
-    judgeCut(isForgetful ? { asked: 0, answered: 0 } : inCut),
-    judgeLiveness(history, auditMs),
-    judgeProcesses(world),
+    checkCasLinearizability(history),
+    checkPartitionAvailability(hasDroppedClients ? { asked: 0, answered: 0 } : duringPartition),
+    checkRequestLiveness(history, auditMs),
+    checkProcessErrors(world),
   ];
   const counts: Counts = {
-    linearizable: { ...countKeyOrders(history, STATES_MAX) },
-    asked: askedIn(history, plan.chaosMs),
-    centreCut: { ...inCut },
+    linearizable: { ...countLinearizableKeys(history, STATES_MAX) },
+    asked: countRequestsByType(history, plan.chaosMs),
+    centreCut: { ...duringPartition },
     retried: answers.filter(({ attempts }) => attempts > 1).length,
   };
   return { verdicts, counts };
@@ -224,7 +230,7 @@ export function judgeRegisters(run: ClusterRun, plan: ClusterPlan): RunVerdict {
  * Checks that each key is linearizable as a register with compare-and-set. An inconclusive search
  * counts as a violation.
  */
-export function judgeOrder(history: readonly HistoryEvent[]): Verdict {
+export function checkCasLinearizability(history: readonly HistoryEvent[]): Verdict {
   const options = { model: "cas-register", statesMax: STATES_MAX } as const;
   const verdict = checkLinearizability(history, options);
   const unknown = verdict.undecided.map((key) => ({
@@ -239,52 +245,59 @@ export function judgeOrder(history: readonly HistoryEvent[]): Verdict {
  * Counts the requests and responses of clients outside the partitioned data centre, during the
  * partition.
  */
-function askedInCut(history: readonly HistoryEvent[], plan: ClusterPlan): AnswerCount {
+function countRequestsInPartition(
+  history: readonly HistoryEvent[],
+  plan: ClusterPlan,
+): RequestCounts {
   const { ringNodes } = plan.shape;
-  const cut = plan.faults.find(isCut);
+  const cut = plan.faults.find(isDcPartition);
   const dc = ringNodes.find(({ id }) => cut?.group.includes(id) === true)?.dc;
-  return countAnswered(history, ({ session, time }) => {
-    const own = dcOfSession(plan, Number(session?.slice(1)));
-    const sinceMs = time / 1e6 - CUT_AT_MS;
-    const isWithin = sinceMs >= 0 && sinceMs < CUT_FOR_MS;
-    return dc !== undefined && own !== undefined && own !== dc && isWithin;
+  return countSuccessfulRequests(history, ({ session, time }) => {
+    const clientDc = getSessionDc(plan, Number(session?.slice(1)));
+    const sinceMs = time / 1e6 - PARTITION_START_MS;
+    const isWithin = sinceMs >= 0 && sinceMs < PARTITION_DURATION_MS;
+    return dc !== undefined && clientDc !== undefined && clientDc !== dc && isWithin;
   });
 }
 
-function judgeCut({ asked, answered }: AnswerCount): Verdict {
+function checkPartitionAvailability({ asked, answered }: RequestCounts): Verdict {
   const message =
     `while one data centre was partitioned, only ${answered} of ${asked} requests in the other ` +
     "data centres succeeded";
-  const holds = asked === 0 || share(answered, asked) >= ANSWERED_SHARE;
-  return judgeClaims("availability", asked, [{ holds, message }]);
+  const holds = asked === 0 || divideOrZero(answered, asked) >= AVAILABILITY_MIN;
+  return checkScenarioClaims("availability", asked, [{ holds, message }]);
 }
 
-function isCut(fault: SimulatedFault): fault is PartitionFault {
-  return fault.kind === "partition" && fault.atMs === CUT_AT_MS && fault.forMs === CUT_FOR_MS;
+function isDcPartition(fault: SimulatedFault): fault is PartitionFault {
+  return (
+    fault.kind === "partition" &&
+    fault.atMs === PARTITION_START_MS &&
+    fault.forMs === PARTITION_DURATION_MS
+  );
 }
 
 /** Counts the requests and responses during the chaos phase, by operation type. */
-function askedIn(history: readonly HistoryEvent[], chaosMs: number): Counts {
+function countRequestsByType(history: readonly HistoryEvent[], chaosMs: number): Counts {
   const byFunction = FUNCTIONS.map((f) => {
-    const asked = countAnswered(history, (it) => it.f === f && it.time < chaosMs * 1e6);
+    const asked = countSuccessfulRequests(history, (it) => it.f === f && it.time < chaosMs * 1e6);
     return [f, { ...asked }] as const;
   });
   return Object.fromEntries(byFunction);
 }
 
-export function registerFigures(counts: Counts): Figures {
+export function computeRegisterMetrics(counts: Counts): ScenarioMetrics {
   const { linearizable: orders = {}, asked = {}, centreCut, retried = 0 } = counts;
-  const byFunction = Object.entries(asked as unknown as Record<string, AnswerCount>);
-  const rated = byFunction.map(([f, of]) => [f, { ...withAvailability(of) }] as const);
+  const byFunction = Object.entries(asked as unknown as Record<string, RequestCounts>);
+  const rated = byFunction.map(([f, count]) => [f, { ...withAvailability(count) }] as const);
   return {
     linearizable: orders,
     asked: Object.fromEntries(rated),
-    centreCut: { ...withAvailability(centreCut as unknown as AnswerCount) },
+    centreCut: { ...withAvailability(centreCut as unknown as RequestCounts) },
     retried,
   };
 }
 
-export const linearizable = clusterScenario({
+export const linearizable = createClusterScenario({
   name: "linearizable",
   description: "compare-and-set registers replicated by consensus, during crashes and a disk loss",
   bugs: [
@@ -309,6 +322,6 @@ export const linearizable = clusterScenario({
   marks: ["consensus may have forgotten a request", "consensus request was over"],
   envelope: { diskLosses: 1, membershipChanges: 0 },
   draw,
-  judge: judgeRegisters,
-  figures: registerFigures,
+  check: checkRegisterRun,
+  computeMetrics: computeRegisterMetrics,
 });

@@ -15,19 +15,19 @@
 
 import { createKeyspace } from "../../keyspace.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkClusterGuarantees } from "../checkers/guarantees.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
 import {
-  byTime,
-  byTimeAndSession,
-  inOneCentre,
-  READ_ONLY_MODE,
-  USUAL_CLUSTER,
+  DEFAULT_CLUSTER_SHAPE,
+  NO_REPAIR_READ_MODE,
+  placeInOneDc,
+  sortByTimeAndSession,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { judgeCluster } from "../judges/promises.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const NODES = 3;
@@ -35,23 +35,23 @@ const QUORUM = 2;
 const TIMEOUT_MS = 1500;
 /** After this time without faults, a node that lost its disk has caught up. */
 const REPAIR_MS = 6000;
-const STORIES_END_MS = 8000;
+const SCRIPTS_END_MS = 8000;
 /** By this time the scripts have ended and their data loss is repaired. Random faults follow. */
-const STORIES_MS = STORIES_END_MS + REPAIR_MS;
+const RANDOM_FAULTS_START_MS = SCRIPTS_END_MS + REPAIR_MS;
 
 /** Drops all messages from the client of a session to these nodes. */
-function unreachable(session: number, nodes: readonly NodeId[], atMs: number, forMs: number) {
+function blockClientLinks(session: number, nodes: readonly NodeId[], atMs: number, forMs: number) {
   const client = `client-s${session}`;
   return nodes.map((to): SimulatedFault => ({ kind: "one-way", from: client, to, atMs, forMs }));
 }
 
-const STORY_FAULTS: readonly SimulatedFault[] = [
+const SCRIPTED_FAULTS: readonly SimulatedFault[] = [
   { kind: "partition", group: ["n3"], atMs: 1000, forMs: 1000 },
-  ...unreachable(1, ["n1", "n2"], 1000, 1000),
+  ...blockClientLinks(1, ["n1", "n2"], 1000, 1000),
   ...["n1", "n2", "n3"].map((from): SimulatedFault => {
     return { kind: "one-way", from, to: "client-s2", atMs: 2500, forMs: 500 };
   }),
-  ...unreachable(0, ["n2", "n3"], 3900, STORIES_END_MS - 3900),
+  ...blockClientLinks(0, ["n2", "n3"], 3900, SCRIPTS_END_MS - 3900),
   { kind: "disk-loss", node: "n1", atMs: 4500, forMs: 100 },
   { kind: "slow-node", node: "n2", atMs: 4500, forMs: 1500, factor: 200 },
   { kind: "slow-node", node: "n3", atMs: 4500, forMs: 1500, factor: 200 },
@@ -59,7 +59,7 @@ const STORY_FAULTS: readonly SimulatedFault[] = [
   { kind: "disk-loss", node: "n1", atMs: 7300, forMs: 100 },
 ];
 
-const STORY_OPERATIONS: readonly PlannedOperation[] = [
+const SCRIPTED_OPERATIONS: readonly PlannedOperation[] = [
   { session: 0, atMs: 1100, f: "put", key: "behind" },
   { session: 1, atMs: 1500, f: "get", key: "behind" },
   { session: 2, atMs: 2510, f: "put", key: "asked twice" },
@@ -75,38 +75,41 @@ const STORY_OPERATIONS: readonly PlannedOperation[] = [
 ];
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(own, NODES);
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(shapeRandom, NODES);
   const ids = nodes.map(({ id }) => id);
-  const chaosMs = STORIES_MS + virtualMs;
+  const chaosMs = RANDOM_FAULTS_START_MS + virtualMs;
   const drawn = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
-    kinds: [...USUAL_FAULTS, "clock-jump"],
+    kinds: [...DEFAULT_FAULT_KINDS, "clock-jump"],
     deadMax: NODES,
-    everyMs: 500 + own.nextBelow(2000),
+    everyMs: 500 + shapeRandom.nextBelow(2000),
   });
-  const later = drawn.map((fault) => ({ ...fault, atMs: fault.atMs + STORIES_MS }));
-  const lossAtMs = STORIES_MS + own.nextBelow(virtualMs);
+  const shiftedFaults = drawn.map((fault) => ({
+    ...fault,
+    atMs: fault.atMs + RANDOM_FAULTS_START_MS,
+  }));
+  const lossAtMs = RANDOM_FAULTS_START_MS + shapeRandom.nextBelow(virtualMs);
   const forMs = Math.min(300, chaosMs - lossAtMs);
-  const node = ids[own.nextBelow(NODES)]!;
+  const node = ids[shapeRandom.nextBelow(NODES)]!;
   const loss: SimulatedFault = { kind: "disk-loss", node, atMs: lossAtMs, forMs };
   const count = { count: QUORUM };
   return {
     nodes,
     chaosMs,
-    faults: byTime([...STORY_FAULTS, ...later, loss]),
-    operations: [...STORY_OPERATIONS, ...drawOperations(random.split("operations"), chaosMs)],
+    faults: sortFaultsByTime([...SCRIPTED_FAULTS, ...shiftedFaults, loss]),
+    operations: [...SCRIPTED_OPERATIONS, ...drawOperations(random.split("operations"), chaosMs)],
     shape: {
-      ringNodes: inOneCentre(ids),
-      ...USUAL_CLUSTER,
+      ringNodes: placeInOneDc(ids),
+      ...DEFAULT_CLUSTER_SHAPE,
       partitions: 8,
       // `requestMemory` is the number of request ids kept per key to detect retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, requestMemory: 64 }),
-      ask: {
+      requestSettings: {
         read: count,
         write: count,
-        mode: READ_ONLY_MODE,
+        mode: NO_REPAIR_READ_MODE,
       },
       timeoutMs: TIMEOUT_MS,
       attemptTimeoutMs: 100,
@@ -119,16 +122,16 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
   const operations: PlannedOperation[] = [];
   const keys = 2 + random.nextBelow(8);
   for (let session = 3; session <= 6; session++) {
-    for (let atMs = STORIES_MS; atMs < untilMs; atMs += 20 + random.nextBelow(300)) {
+    for (let atMs = RANDOM_FAULTS_START_MS; atMs < untilMs; atMs += 20 + random.nextBelow(300)) {
       const f = random.nextBelow(2) === 0 ? "get" : "put";
       const isBlind = random.nextBelow(8) === 0;
       operations.push({ session, atMs, f, key: `k${random.nextBelow(keys)}`, isBlind });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-export const lostActorState = clusterScenario({
+export const lostActorState = createClusterScenario({
   name: "lost-actor-state",
   description: "siblings with dotted version vectors, on replicas that lose their counters",
   bugs: [
@@ -141,7 +144,7 @@ export const lostActorState = clusterScenario({
     { name: "r-one", description: "a read queries only one replica" },
     { name: "w-one", description: "a write is acknowledged after only one replica has stored it" },
   ],
-  plantedAs: {
+  bugAliases: {
     "empty-read": "reads-answered-empty",
     "fresh-request-id": "retries-renamed",
     "r-one": "read-one-less",
@@ -157,6 +160,8 @@ export const lostActorState = clusterScenario({
   repairMs: REPAIR_MS,
   draw,
   // A client that can reach only one node may need many attempts.
-  habitsOf: () => () => ({ client: { attemptsMax: 16 } }),
-  judge: (run, plan) => ({ verdicts: judgeCluster(run, plan, { areReadsRegular: true }) }),
+  getOverrides: () => () => ({ client: { attemptsMax: 16 } }),
+  check: (run, plan) => ({
+    verdicts: checkClusterGuarantees(run, plan, { areReadsRegular: true }),
+  }),
 });

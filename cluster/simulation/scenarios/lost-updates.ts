@@ -11,13 +11,13 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { PolicyName } from "../../versioning/policy.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { checkScenarioClaims, divideOrZero } from "../checkers/claims.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
-import { byTimeAndSession, inOneCentre, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { judgeClaims, share } from "../judges/claims.ts";
+import { DEFAULT_CLUSTER_SHAPE, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, PlannedOperation } from "../scenario.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const NODES = 5;
@@ -31,7 +31,7 @@ const POLICIES: readonly PolicyName[] = ["lww", "dvv"];
 
 interface LostUpdatesPlan extends ClusterPlan {
   /** The number of operations before shrinking. A shrunk plan is not required to lose updates. */
-  readonly drawn: number;
+  readonly drawnOperationCount: number;
 }
 
 interface Tally {
@@ -45,24 +45,31 @@ function draw(random: RandomStream, virtualMs: number): LostUpdatesPlan {
     nodes: nodes.map(({ id }) => id),
     chaosMs: virtualMs,
     // No clock jumps, because `lww` rejects writes when clocks differ by seconds (hybrid-clock.ts).
-    kinds: USUAL_FAULTS,
+    kinds: DEFAULT_FAULT_KINDS,
     deadMax: 1,
     everyMs: 1500,
   });
   const operations = drawOperations(random.split("operations"), virtualMs);
-  const ringNodes = inOneCentre(nodes.map(({ id }) => id));
-  const shape = shapeOf(ringNodes, "dvv");
-  return { nodes, faults, operations, chaosMs: virtualMs, shape, drawn: operations.length };
+  const ringNodes = placeInOneDc(nodes.map(({ id }) => id));
+  const shape = createClusterConfig(ringNodes, "dvv");
+  return {
+    nodes,
+    faults,
+    operations,
+    chaosMs: virtualMs,
+    shape,
+    drawnOperationCount: operations.length,
+  };
 }
 
-function shapeOf(
+function createClusterConfig(
   ringNodes: SimulatedCluster["ringNodes"],
   conflicts: PolicyName,
 ): SimulatedCluster {
   const quorum = { level: "QUORUM" } as const;
   return {
     ringNodes,
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: 3 },
@@ -70,7 +77,7 @@ function shapeOf(
       // The number of request ids kept per key; high enough that a retry is always detected.
       requestMemory: 64,
     }),
-    ask: { read: quorum, write: quorum, mode: READ_MODE },
+    requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
     attemptTimeoutMs: 600,
     valueBytes: 64,
   };
@@ -80,38 +87,38 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < SESSIONS; session++) {
     for (let atMs = random.nextBelow(PACE_MS); atMs < untilMs; ) {
-      const asked = { session, atMs, key: `k${random.nextBelow(KEYS)}` };
+      const request = { session, atMs, key: `k${random.nextBelow(KEYS)}` };
       const isBlind = random.nextBelow(BLIND_ONE_IN) === 0;
-      if (!isBlind) operations.push({ ...asked, f: "get" });
-      operations.push({ ...asked, f: "put", isBlind });
+      if (!isBlind) operations.push({ ...request, f: "get" });
+      operations.push({ ...request, f: "put", isBlind });
       atMs += 1 + random.nextBelow(2 * PACE_MS);
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
 /** Checks that `dvv` loses no updates, and that `lww` loses some if the complete plan ran. */
-function judgeLostUpdates(
+function checkLostUpdateCount(
   policy: PolicyName,
   { acknowledgedWrites, lostUpdates }: Tally,
-  isWhole: boolean,
-): ReturnType<typeof judgeClaims> {
-  const told = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost updates`;
-  const holds = policy === "dvv" ? lostUpdates === 0 : lostUpdates > 0 || !isWhole;
-  return judgeClaims("lost-updates", acknowledgedWrites, [{ holds, message: told }]);
+  isCompletePlan: boolean,
+): ReturnType<typeof checkScenarioClaims> {
+  const message = `${lostUpdates} of ${acknowledgedWrites} acknowledged writes were lost updates`;
+  const holds = policy === "dvv" ? lostUpdates === 0 : lostUpdates > 0 || !isCompletePlan;
+  return checkScenarioClaims("lost-updates", acknowledgedWrites, [{ holds, message }]);
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const tallies = Object.entries(counts as unknown as Record<string, Tally>);
   return Object.fromEntries(
     tallies.map(([policy, tally]) => {
-      const rate = share(tally.lostUpdates, tally.acknowledgedWrites);
+      const rate = divideOrZero(tally.lostUpdates, tally.acknowledgedWrites);
       return [policy, { ...tally, lostUpdateFraction: rate }];
     }),
   );
 }
 
-export const lostUpdates = comparingScenario({
+export const lostUpdates = createComparisonScenario({
   name: "lost-updates",
   description: "counts lost updates for the same writes with last-write-wins and with siblings",
   bugs: [
@@ -130,18 +137,18 @@ export const lostUpdates = comparingScenario({
   ],
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
-  settingsOf: ({ shape }) =>
-    POLICIES.map((name) => ({ name, shape: shapeOf(shape.ringNodes, name) })),
-  judge: (policy, { history, final }, { operations, drawn }) => {
+  listSettings: ({ shape }) =>
+    POLICIES.map((name) => ({ name, shape: createClusterConfig(shape.ringNodes, name) })),
+  check: (policy, { history, final }, { operations, drawnOperationCount }) => {
     const conflicts = policy === "lww" ? "last-write-wins" : "siblings";
     const lost = checkLostWrites(history, { conflicts, final });
     const tally: Tally = { acknowledgedWrites: lost.operations, lostUpdates: lost.lostUpdates };
     const verdicts = [
       lost,
-      judgeLostUpdates(policy, tally, operations.length === drawn),
+      checkLostUpdateCount(policy, tally, operations.length === drawnOperationCount),
       ...(policy === "dvv" ? [checkSiblings(history, { final })] : []),
     ];
     return { verdicts, counts: { ...tally } };
   },
-  figures,
+  computeMetrics,
 });

@@ -2,26 +2,31 @@
 // script (membership/plan.ts) that tests each guarantee of the membership protocol once.
 
 import type { MembershipEvent } from "../../membership/events.ts";
-import { membershipSettings } from "../../membership/settings.ts";
+import { resolveMembershipSettings } from "../../membership/settings.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { judgeProcesses } from "../judges/liveness.ts";
-import { StallJudge, StrangerJudge, Truth, ViewJudge } from "../judges/membership.ts";
+import { checkProcessErrors } from "../checkers/liveness.ts";
+import {
+  ForeignNodeChecker,
+  GroundTruth,
+  MemberViewChecker,
+  StallChecker,
+} from "../checkers/membership.ts";
 import { MemberProcess } from "../membership/member-process.ts";
 import {
+  computeMemberPlanBounds,
   DEATHS_WITHIN_MS,
   drawMemberPlan,
   type MemberAction,
   type MemberPlan,
-  planBounds,
 } from "../membership/plan.ts";
-import { type Counts, outcomeOf, type SeedOutcome } from "../outcome.ts";
-import type { Figures, PlantedBug, Scenario, SeedPlan } from "../scenario.ts";
+import { buildSeedOutcome, type Counts, type SeedOutcome } from "../outcome.ts";
+import type { PlantedBug, Scenario, ScenarioMetrics, SeedPlan } from "../scenario.ts";
 import { STORE_DURABILITY } from "../world/stores.ts";
 import { World } from "../world/world.ts";
 
-const LOOK_EVERY_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** The clock offset of a foreign node whose clock is too far ahead for it to be admitted. */
-const AHEAD_MS = 600_000;
+const FOREIGN_CLOCK_OFFSET_MS = 600_000;
 
 const MEMBERSHIP_BUGS: readonly PlantedBug[] = [
   { name: "dead-forgotten", description: "dead members are never probed again" },
@@ -64,97 +69,101 @@ async function run(
     nodes: nodes.map(({ id }) => id),
     boot: (runtime) => {
       const process = createProcess(runtime);
-      truth.booted(runtime.nodeId, process);
+      truth.onBooted(runtime.nodeId, process);
       return process;
     },
   });
-  const truth = new Truth(plan as MemberPlan, world);
-  const judges = {
-    views: new ViewJudge(plan as MemberPlan, truth),
-    stalls: new StallJudge(plan as MemberPlan, truth),
-    strangers: new StrangerJudge(plan as MemberPlan, truth),
+  const truth = new GroundTruth(plan as MemberPlan, world);
+  const checkers = {
+    views: new MemberViewChecker(plan as MemberPlan, truth),
+    stalls: new StallChecker(plan as MemberPlan, truth),
+    strangers: new ForeignNodeChecker(plan as MemberPlan, truth),
   };
-  const see = (observer: NodeId, event: MembershipEvent): void => {
-    judges.stalls.see(observer, event);
-    judges.strangers.see(observer, event);
-    times.see(observer, event);
+  const handleEvent = (observer: NodeId, event: MembershipEvent): void => {
+    checkers.stalls.onEvent(observer, event);
+    checkers.strangers.onEvent(observer, event);
+    times.recordEvent(observer, event);
     world.probes.mark(`membership ${event.kind}`);
   };
   const createProcess = (runtime: ConstructorParameters<typeof MemberProcess>[0]) => {
     const node = runtime.nodeId;
-    const stranger = node === shape.stranger?.node ? shape.stranger.reason : undefined;
+    const foreignReason = node === shape.foreignNode?.node ? shape.foreignNode.reason : undefined;
     return new MemberProcess(runtime, {
-      cluster: stranger === "cluster" ? "there" : "here",
+      cluster: foreignReason === "cluster" ? "there" : "here",
       seeds: shape.seeds,
       profile: shape.profile,
       detector: shape.detector,
-      aheadMs: stranger === "clock" ? AHEAD_MS : 0,
-      onEvent: (event) => see(node, event),
-      onStart: () => judges.views.started(node),
+      aheadMs: foreignReason === "clock" ? FOREIGN_CLOCK_OFFSET_MS : 0,
+      onEvent: (event) => handleEvent(node, event),
+      onStart: () => checkers.views.onStarted(node),
     });
   };
-  const look = (): void => {
-    truth.look();
-    judges.views.look();
-    judges.strangers.look();
-    world.scheduler.schedule(LOOK_EVERY_MS * 1000, look, "plain");
+  const runChecks = (): void => {
+    truth.poll();
+    checkers.views.poll();
+    checkers.strangers.poll();
+    world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
   };
-  world.scheduler.schedule(LOOK_EVERY_MS * 1000, look, "plain");
-  const act = (action: MemberAction): void => {
-    if (action.kind === "pause") judges.stalls.paused();
-    actOn(truth.process(action.node), action);
+  world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
+  const performAction = (action: MemberAction): void => {
+    if (action.kind === "pause") checkers.stalls.onPaused();
+    applyAction(truth.process(action.node), action);
   };
   for (const action of shape.actions) {
-    world.scheduler.schedule(action.atMs * 1000, () => act(action));
+    world.scheduler.schedule(action.atMs * 1000, () => performAction(action));
   }
   for (const { node, atMs } of shape.deaths) {
-    world.scheduler.schedule(atMs * 1000, () => times.died(node, atMs), "plain");
+    world.scheduler.schedule(atMs * 1000, () => times.recordDeath(node, atMs), "plain");
     // All nodes that the script kills are dead by the time this runs.
-    const observed = (): void => {
-      times.observedBy(shape.members.filter((it) => world.machines.get(it)!.isRunning).length);
+    const countObservers = (): void => {
+      times.setObserverCount(
+        shape.members.filter((it) => world.machines.get(it)!.isRunning).length,
+      );
     };
-    world.scheduler.schedule((atMs + DEATHS_WITHIN_MS) * 1000, observed, "plain");
+    world.scheduler.schedule((atMs + DEATHS_WITHIN_MS) * 1000, countObservers, "plain");
   }
   await world.run(chaosMs, shape.endMs - chaosMs);
-  const { views, stalls, strangers } = judges;
-  const verdicts = [...views.verdicts(), stalls.verdict(), strangers.verdict()];
-  const outcome = outcomeOf(world, [], [...verdicts, judgeProcesses(world)]);
+  const { views, stalls, strangers: foreignNodes } = checkers;
+  const verdicts = [...views.getVerdicts(), stalls.getVerdict(), foreignNodes.getVerdict()];
+  const outcome = buildSeedOutcome(world, [], [...verdicts, checkProcessErrors(world)]);
   // There are no clients, so the script's actions count as operations.
   const operations = shape.actions.length + shape.deaths.length;
-  return { ...outcome, operations, measures: { counts: countsOf(plan as MemberPlan, times) } };
+  return { ...outcome, operations, measures: { counts: collectCounts(plan as MemberPlan, times) } };
 }
 
-function actOn(process: MemberProcess | undefined, { kind, forMs }: MemberAction): void {
+function applyAction(process: MemberProcess | undefined, { kind, forMs }: MemberAction): void {
   if (kind === "pause") process?.pauseAfterSend(forMs);
   else if (kind === "meta") process?.changeMeta();
   else process?.leave();
 }
 
 /** Returns the counts of a run, keyed by the name of its failure detector. */
-function countsOf(plan: MemberPlan, times: DetectionTimes): Counts {
+function collectCounts(plan: MemberPlan, times: DetectionTimes): Counts {
   const { detector, profile } = plan.shape;
-  const { detectMs } = planBounds(plan);
-  const { probeIntervalMs } = membershipSettings(profile);
-  const shares = times.allDeadMs.reduce((sum, ms) => sum + ms / detectMs, 0);
-  return { [detector]: { ...times.counts(), intervalsMs: probeIntervalMs, boundShares: shares } };
+  const { detectMs } = computeMemberPlanBounds(plan);
+  const { probeIntervalMs } = resolveMembershipSettings(profile);
+  const boundFractions = times.allDeadMs.reduce((sum, ms) => sum + ms / detectMs, 0);
+  return {
+    [detector]: { ...times.sumCounts(), intervalsMs: probeIntervalMs, boundShares: boundFractions },
+  };
 }
 
 /**
  * Averages the detection times over the detected deaths, also as a fraction of their upper bound.
  */
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   return Object.fromEntries(
-    Object.entries(counts as Record<string, Record<string, number>>).map(([detector, it]) => {
-      const found = Math.max(1, it.found!);
+    Object.entries(counts as Record<string, Record<string, number>>).map(([detector, sums]) => {
+      const found = Math.max(1, sums.found!);
       return [
         detector,
         {
-          deaths: it.deaths!,
-          foundByAll: it.found!,
-          firstSuspectMs: it.suspectedMs! / found,
-          firstDeadMs: it.firstDeadMs! / found,
-          allDeadMs: it.allDeadMs! / found,
-          shareOfBound: it.boundShares! / found,
+          deaths: sums.deaths!,
+          foundByAll: sums.found!,
+          firstSuspectMs: sums.suspectedMs! / found,
+          firstDeadMs: sums.firstDeadMs! / found,
+          allDeadMs: sums.allDeadMs! / found,
+          shareOfBound: sums.boundShares! / found,
         },
       ];
     }),
@@ -172,17 +181,17 @@ interface Death {
 class DetectionTimes {
   readonly #deaths = new Map<NodeId, Death>();
 
-  died(node: NodeId, atMs: number): void {
+  recordDeath(node: NodeId, atMs: number): void {
     const [observers, firstMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
     this.#deaths.set(node, { atMs, observers, firstMs, deadAt: new Map() });
   }
 
   /** Sets the number of observers that should detect each death. */
-  observedBy(observers: number): void {
+  setObserverCount(observers: number): void {
     for (const death of this.#deaths.values()) death.observers = observers;
   }
 
-  see(observer: NodeId, event: MembershipEvent): void {
+  recordEvent(observer: NodeId, event: MembershipEvent): void {
     if (event.kind !== "suspect" && event.kind !== "dead") return;
     const death = this.#deaths.get(event.node);
     if (death === undefined || death.deadAt.size === death.observers) return;
@@ -191,9 +200,10 @@ class DetectionTimes {
   }
 
   /** Returns sums over the deaths that all observers detected. */
-  counts(): Counts {
+  sumCounts(): Counts {
     const found = [...this.#deaths.values()].filter((it) => it.deadAt.size === it.observers);
-    const sum = (of: (death: Death) => number) => found.reduce((total, it) => total + of(it), 0);
+    const sum = (select: (death: Death) => number) =>
+      found.reduce((total, it) => total + select(it), 0);
     return {
       deaths: this.#deaths.size,
       found: found.length,
@@ -226,5 +236,5 @@ export const membershipScenario: Scenario = {
   ],
   draw: drawMemberPlan,
   run,
-  figures,
+  computeMetrics,
 };

@@ -27,113 +27,122 @@ import { checkRegular } from "../../checking/regular.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkProcessErrors } from "../checkers/liveness.ts";
+import { countLinearizableKeys } from "../checkers/metrics.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
-import { byTimeAndSession, inOneCentre, READ_ONLY_MODE, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { countKeyOrders } from "../judges/figures.ts";
-import { judgeProcesses } from "../judges/liveness.ts";
+import {
+  DEFAULT_CLUSTER_SHAPE,
+  NO_REPAIR_READ_MODE,
+  placeInOneDc,
+  sortByTimeAndSession,
+} from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const SESSIONS = 4;
 /** The number of keys written by each session. */
-const KEYS_EACH = 2;
+const KEYS_PER_SESSION = 2;
 const PACE_MS = 300;
 const STATES_MAX = 1_000_000;
 
-const STORY_NODES = 3;
-const STORY_KEY = "half-written";
+const SCRIPT_NODES = 3;
+const SCRIPT_KEY = "half-written";
 /** The end of the script. By this time the second put has also finished. */
-const STORY_MS = 9000;
+const SCRIPT_END_MS = 9000;
 /** The script needs this deadline for the put, and attempts that time out before the clog ends. */
-const STORY_TIMEOUT_MS = 6000;
-const STORY_ATTEMPT_MS = 100;
+const SCRIPT_TIMEOUT_MS = 6000;
+const SCRIPT_ATTEMPT_TIMEOUT_MS = 100;
 const CLOG_END_MS = 1500;
 /**
  * How long all datagrams are dropped: the maximum time for a datagram, a sync and a second
  * datagram.
  */
-const DEAF_MS = 60;
+const TOTAL_LOSS_MS = 60;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const nodes = drawNodes(random.split("shape"), STORY_NODES);
+  const nodes = drawNodes(random.split("shape"), SCRIPT_NODES);
   const ids = nodes.map(({ id }) => id);
   const [writer, reader] = [SESSIONS, SESSIONS + 1];
   const drawn = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
-    kinds: USUAL_FAULTS,
+    kinds: DEFAULT_FAULT_KINDS,
     deadMax: 1,
     everyMs: 1500,
   });
-  const later = drawn.map((fault) => ({ ...fault, atMs: fault.atMs + STORY_MS }));
-  const chaosMs = STORY_MS + virtualMs;
+  const shiftedFaults = drawn.map((fault) => ({ ...fault, atMs: fault.atMs + SCRIPT_END_MS }));
+  const chaosMs = SCRIPT_END_MS + virtualMs;
   return {
     nodes,
-    faults: [...storyFaults(ids, writer, reader), ...later],
+    faults: [...createScriptedFaults(ids, writer, reader), ...shiftedFaults],
     operations: [
-      ...storyOperations(writer, reader),
+      ...createScriptedOperations(writer, reader),
       ...drawOperations(random.split("operations"), chaosMs),
     ],
     chaosMs,
-    shape: shapeOf(ids),
-    isCalm: true,
+    shape: createClusterConfig(ids),
+    isBuggifyDisabled: true,
   };
 }
 
-function shapeOf(ids: readonly string[]): SimulatedCluster {
+function createClusterConfig(ids: readonly string[]): SimulatedCluster {
   return {
-    ringNodes: inOneCentre(ids),
-    ...USUAL_CLUSTER,
+    ringNodes: placeInOneDc(ids),
+    ...DEFAULT_CLUSTER_SHAPE,
     partitions: 8,
     // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
-      replicas: { dc1: STORY_NODES },
+      replicas: { dc1: SCRIPT_NODES },
       requestMemory: 64,
     }),
-    ask: {
+    requestSettings: {
       read: { count: 2 },
       write: { count: 2 },
-      mode: READ_ONLY_MODE,
+      mode: NO_REPAIR_READ_MODE,
     },
-    timeoutMs: STORY_TIMEOUT_MS,
-    attemptTimeoutMs: STORY_ATTEMPT_MS,
+    timeoutMs: SCRIPT_TIMEOUT_MS,
+    attemptTimeoutMs: SCRIPT_ATTEMPT_TIMEOUT_MS,
     valueBytes: 64,
   };
 }
 
 /** Returns the faults of the script, for its three nodes. */
-function storyFaults(nodes: readonly string[], writer: number, reader: number): SimulatedFault[] {
+function createScriptedFaults(
+  nodes: readonly string[],
+  writer: number,
+  reader: number,
+): SimulatedFault[] {
   const [n1, n2, n3] = nodes as [string, string, string];
-  const writing = `client-s${writer}`;
-  const reading = `client-s${reader}`;
-  const alone = { atMs: 1000, forMs: 4000 };
-  const first = { atMs: 1700, forMs: 1300 };
-  const second = { atMs: 3600, forMs: 1300 };
+  const writerClient = `client-s${writer}`;
+  const readerClient = `client-s${reader}`;
+  const writerIsolation = { atMs: 1000, forMs: 4000 };
+  const firstRead = { atMs: 1700, forMs: 1300 };
+  const secondRead = { atMs: 3600, forMs: 1300 };
   return [
-    { kind: "one-way", from: writing, to: n2, ...alone },
-    { kind: "one-way", from: writing, to: n3, ...alone },
-    { kind: "clog", from: writing, to: n1, atMs: 1000, forMs: CLOG_END_MS - 1000 },
+    { kind: "one-way", from: writerClient, to: n2, ...writerIsolation },
+    { kind: "one-way", from: writerClient, to: n3, ...writerIsolation },
+    { kind: "clog", from: writerClient, to: n1, atMs: 1000, forMs: CLOG_END_MS - 1000 },
     {
       kind: "flaky",
       lossPercent: 100,
       duplicatePercent: 0,
       reorderPercent: 0,
       atMs: CLOG_END_MS - 5,
-      forMs: DEAF_MS,
+      forMs: TOTAL_LOSS_MS,
     },
-    { kind: "partition", group: [n3], ...first },
-    { kind: "one-way", from: reading, to: n3, ...first },
-    { kind: "partition", group: [n1], ...second },
-    { kind: "one-way", from: reading, to: n1, ...second },
+    { kind: "partition", group: [n3], ...firstRead },
+    { kind: "one-way", from: readerClient, to: n3, ...firstRead },
+    { kind: "partition", group: [n1], ...secondRead },
+    { kind: "one-way", from: readerClient, to: n1, ...secondRead },
   ];
 }
 
-function storyOperations(writer: number, reader: number): PlannedOperation[] {
-  const key = STORY_KEY;
+function createScriptedOperations(writer: number, reader: number): PlannedOperation[] {
+  const key = SCRIPT_KEY;
   return [
     { session: writer, atMs: 100, f: "put", key },
     { session: writer, atMs: 600, f: "get", key },
@@ -146,18 +155,18 @@ function storyOperations(writer: number, reader: number): PlannedOperation[] {
 function drawOperations(random: RandomStream, untilMs: number): PlannedOperation[] {
   const operations: PlannedOperation[] = [];
   for (let session = 0; session < SESSIONS; session++) {
-    for (let atMs = STORY_MS; atMs < untilMs; atMs += 1 + random.nextBelow(2 * PACE_MS)) {
+    for (let atMs = SCRIPT_END_MS; atMs < untilMs; atMs += 1 + random.nextBelow(2 * PACE_MS)) {
       const isWrite = random.nextBelow(3) === 0;
       const owner = isWrite ? session : random.nextBelow(SESSIONS);
-      const key = `k${owner}-${random.nextBelow(KEYS_EACH)}`;
+      const key = `k${owner}-${random.nextBelow(KEYS_PER_SESSION)}`;
       operations.push({ session, atMs, f: "get", key });
       if (isWrite) operations.push({ session, atMs, f: "put", key });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-export const plainQuorum = clusterScenario({
+export const plainQuorum = createClusterScenario({
   name: "plain-quorum",
   description: "strict quorums without read repair: regular, but not linearizable",
   bugs: [
@@ -171,19 +180,22 @@ export const plainQuorum = clusterScenario({
     },
     { name: "read-first-answer", description: "a read returns the response of a single replica" },
   ],
-  envelope: { n: STORY_NODES, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
+  envelope: { n: SCRIPT_NODES, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
-  habitsOf: () => () => ({}),
-  judge: ({ history, final, world }) => {
+  getOverrides: () => () => ({}),
+  check: ({ history, final, world }) => {
     // This scenario does not report lost updates as a metric.
     const { lostUpdates: _, ...lost } = checkLostWrites(history, { conflicts: "siblings", final });
     const verdicts = [
       checkRegular(history, { values: "siblings" }),
       checkSiblings(history, { final }),
       lost,
-      judgeProcesses(world),
+      checkProcessErrors(world),
     ];
-    return { verdicts, counts: { linearizable: { ...countKeyOrders(history, STATES_MAX) } } };
+    return {
+      verdicts,
+      counts: { linearizable: { ...countLinearizableKeys(history, STATES_MAX) } },
+    };
   },
-  figures: ({ linearizable = {} }) => ({ linearizable }),
+  computeMetrics: ({ linearizable = {} }) => ({ linearizable }),
 });

@@ -6,25 +6,25 @@ import { checkRegular } from "../../checking/regular.ts";
 import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import type { ClusterPlan } from "../cluster/plan.ts";
-import { byTimeAndSession, inOneCentre, USUAL_CLUSTER } from "../cluster/plan.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
+import { DEFAULT_CLUSTER_SHAPE, placeInOneDc, sortByTimeAndSession } from "../cluster/plan.ts";
 import type { PlannedOperation } from "../scenario.ts";
-import { drawFaults, USUAL_FAULTS } from "../world/nemesis.ts";
+import { DEFAULT_FAULT_KINDS, drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
-import { judgeOrder } from "./linearizable.ts";
+import { checkCasLinearizability } from "./linearizable.ts";
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(own, 3 + own.nextBelow(7));
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(shapeRandom, 3 + shapeRandom.nextBelow(7));
   const ids = nodes.map(({ id }) => id);
   const faults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs: virtualMs,
-    kinds: [...USUAL_FAULTS, "blackout"],
+    kinds: [...DEFAULT_FAULT_KINDS, "blackout"],
     deadMax: nodes.length,
-    everyMs: 300 + own.nextBelow(2000),
+    everyMs: 300 + shapeRandom.nextBelow(2000),
   });
   return {
     nodes,
@@ -32,18 +32,18 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     faults,
     operations: drawOperations(random.split("operations"), virtualMs),
     shape: {
-      ringNodes: inOneCentre(ids),
-      ...USUAL_CLUSTER,
+      ringNodes: placeInOneDc(ids),
+      ...DEFAULT_CLUSTER_SHAPE,
       keyspace: createKeyspace({
         name: "data",
         replicas: { dc1: 3 },
         conflicts: "linearizable",
       }),
       // A linearizable keyspace does not accept consistency levels.
-      ask: { read: {}, write: {}, mode: READ_MODE },
+      requestSettings: { read: {}, write: {}, mode: READ_MODE },
       timeoutMs: 3000,
       attemptTimeoutMs: 350,
-      valueBytes: own.nextBelow(4) * 300,
+      valueBytes: shapeRandom.nextBelow(4) * 300,
     },
   };
 }
@@ -59,10 +59,10 @@ function drawOperations(random: RandomStream, untilMs: number): PlannedOperation
       operations.push({ session, atMs, f, key: `k${random.nextBelow(keys)}` });
     }
   }
-  return byTimeAndSession(operations);
+  return sortByTimeAndSession(operations);
 }
 
-export const registerScenario = clusterScenario({
+export const registerScenario = createClusterScenario({
   name: "register",
   description: "one linearizable register per key, with majority quorums, on 3 to 9 nodes",
   bugs: [
@@ -75,7 +75,7 @@ export const registerScenario = clusterScenario({
     { name: "silent-read", description: "the response to a completed read is never sent" },
     { name: "blind-store", description: "a replica replaces a newer value with an older one" },
   ],
-  plantedAs: {
+  bugAliases: {
     "ack-before-sync": "consensus-early-answer",
     "no-write-back": "consensus-stale-get",
     "small-quorum": "consensus-minority",
@@ -84,10 +84,14 @@ export const registerScenario = clusterScenario({
   },
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
-  judge: ({ history, auditMs, world }) => {
+  check: ({ history, auditMs, world }) => {
     // Regularity is weaker and fast to check; it distinguishes an ordering error from a lost write.
     const regular = checkRegular(history, { values: "one" });
-    const others = [regular, judgeProcesses(world), judgeLiveness(history, auditMs)];
-    return { verdicts: [judgeOrder(history), ...others] };
+    const otherVerdicts = [
+      regular,
+      checkProcessErrors(world),
+      checkRequestLiveness(history, auditMs),
+    ];
+    return { verdicts: [checkCasLinearizability(history), ...otherVerdicts] };
   },
 });

@@ -18,26 +18,26 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import { createPolicy } from "../../versioning/policy.ts";
+import { checkScenarioClaims } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import {
+  buildTimeCounts,
+  computeScenarioMetrics,
+  countHints,
+  countLatencies,
+  countRepair,
+  countSuccessfulRequests,
+} from "../checkers/metrics.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import { drawReadsAndWrites } from "../cluster/draw-operations.ts";
-import { quickProfile } from "../cluster/draw-shape.ts";
+import { createFastSwimProfile } from "../cluster/draw-shape.ts";
 import {
   type ClusterPlan,
-  inOneCentre,
+  DEFAULT_CLUSTER_SHAPE,
+  placeInOneDc,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import { judgeClaims } from "../judges/claims.ts";
-import {
-  answerTimes,
-  countAnswered,
-  countHints,
-  countRepair,
-  figuresOf,
-  timeCounts,
-} from "../judges/figures.ts";
-import { judgeConvergence } from "../judges/promises.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawNodes } from "../world/stores.ts";
 
@@ -48,31 +48,34 @@ const SESSIONS = 10;
 const PACE_MIN_MS = 250;
 const PACE_SPREAD_MS = 500;
 const TIMEOUT_MS = 3000;
-const ATTEMPT_MS = 500;
+const ATTEMPT_TIMEOUT_MS = 500;
 /** The start of the load. By this time all nodes are serving requests. */
-const START_MS = 1000;
-const FIRST_MS = 2000;
-const EVERY_MS = 4000;
+const LOAD_START_MS = 1000;
+const FIRST_RESTART_MS = 2000;
+const RESTART_INTERVAL_MS = 4000;
 const DOWN_MS = 2000;
 
 function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const nodes = drawNodes(random.split("shape"), NODES);
   // Long runs have more than one round.
-  const restarts = Math.max(NODES, Math.floor((virtualMs - FIRST_MS) / EVERY_MS));
+  const restarts = Math.max(
+    NODES,
+    Math.floor((virtualMs - FIRST_RESTART_MS) / RESTART_INTERVAL_MS),
+  );
   const faults = Array.from({ length: restarts }, (_, i) => {
-    const atMs = FIRST_MS + i * EVERY_MS;
+    const atMs = FIRST_RESTART_MS + i * RESTART_INTERVAL_MS;
     return { kind: "restart", node: nodes[i % NODES]!.id, atMs, forMs: DOWN_MS } as const;
   });
-  const chaosMs = FIRST_MS + restarts * EVERY_MS;
+  const chaosMs = FIRST_RESTART_MS + restarts * RESTART_INTERVAL_MS;
   return {
     nodes,
     faults,
     chaosMs,
-    shape: shapeOf(nodes.map(({ id }) => id)),
-    isCalm: true,
+    shape: createClusterConfig(nodes.map(({ id }) => id)),
+    isBuggifyDisabled: true,
     operations: drawReadsAndWrites(random.split("operations"), {
       sessions: [...Array(SESSIONS).keys()],
-      fromMs: START_MS,
+      fromMs: LOAD_START_MS,
       untilMs: chaosMs,
       keys: KEYS,
       paceMinMs: PACE_MIN_MS,
@@ -82,17 +85,17 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   };
 }
 
-function shapeOf(ids: readonly string[]): SimulatedCluster {
+function createClusterConfig(ids: readonly string[]): SimulatedCluster {
   const level = { level: "QUORUM" } as const;
   return {
-    ringNodes: inOneCentre(ids),
-    ...USUAL_CLUSTER,
-    membership: quickProfile(0),
+    ringNodes: placeInOneDc(ids),
+    ...DEFAULT_CLUSTER_SHAPE,
+    membership: createFastSwimProfile(0),
     // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({ name: "data", replicas: { dc1: REPLICAS }, requestMemory: 64 }),
-    ask: { read: level, write: level, mode: READ_MODE },
+    requestSettings: { read: level, write: level, mode: READ_MODE },
     timeoutMs: TIMEOUT_MS,
-    attemptTimeoutMs: ATTEMPT_MS,
+    attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 200,
     antiEntropy: { intervalMs: 10_000, confirmMs: 200 },
   };
@@ -116,13 +119,15 @@ async function countEpochs({ nodes, final }: ClusterRun, shape: SimulatedCluster
   return epochs;
 }
 
-function judgeRestarts({ history, catchUps }: ClusterRun): Verdict {
-  const { asked, answered } = countAnswered(history, () => true);
-  return judgeClaims("restarts", asked, [
+function checkRestarts({ history, catchUps }: ClusterRun): Verdict {
+  const { asked, answered } = countSuccessfulRequests(history, () => true);
+  return checkScenarioClaims("restarts", asked, [
     { holds: answered === asked, message: `${asked - answered} of ${asked} requests failed` },
-    ...catchUps.map(({ back, doneMs = Number.POSITIVE_INFINITY }) => ({
-      holds: doneMs < EVERY_MS - DOWN_MS,
-      message: `replicas took too long to catch up after ${back.nodes[0]} restarted: ${doneMs} ms`,
+    ...catchUps.map(({ nodeReturn, doneMs = Number.POSITIVE_INFINITY }) => ({
+      holds: doneMs < RESTART_INTERVAL_MS - DOWN_MS,
+      message:
+        "replicas took too long to catch up after " +
+        `${nodeReturn.nodes[0]} restarted: ${doneMs} ms`,
     })),
   ]);
 }
@@ -132,8 +137,12 @@ function judgeRestarts({ history, catchUps }: ClusterRun): Verdict {
  * per shutdown is tolerated, because a node that has not detected the shutdown yet may still send a
  * write to the stopped node.
  */
-function judgeOrderlyStops({ catchUps }: ClusterRun, repaired: number, epochs: number): Verdict {
-  return judgeClaims("order", catchUps.length, [
+function checkGracefulShutdowns(
+  { catchUps }: ClusterRun,
+  repaired: number,
+  epochs: number,
+): Verdict {
+  return checkScenarioClaims("order", catchUps.length, [
     {
       holds: repaired <= catchUps.length,
       message: `${repaired} keys had to be repaired after ${catchUps.length} graceful shutdowns`,
@@ -145,21 +154,21 @@ function judgeOrderlyStops({ catchUps }: ClusterRun, repaired: number, epochs: n
   ]);
 }
 
-function countsOf({ history, catchUps, world, auditMs }: ClusterRun) {
-  const answers = history.filter(({ type, time }) => type === "ok" && time < auditMs * 1e6);
-  const gapsMs = answers.slice(1).map(({ time }, i) => (time - answers[i]!.time) / 1e6);
+function collectCounts({ history, catchUps, world, auditMs }: ClusterRun) {
+  const responses = history.filter(({ type, time }) => type === "ok" && time < auditMs * 1e6);
+  const gapsMs = responses.slice(1).map(({ time }, i) => (time - responses[i]!.time) / 1e6);
   return {
     restarts: catchUps.length,
-    ...countAnswered(history, () => true),
-    answerMs: answerTimes(history, () => true),
-    longestGapMs: timeCounts([Math.max(...gapsMs)]),
+    ...countSuccessfulRequests(history, () => true),
+    answerMs: countLatencies(history, () => true),
+    longestGapMs: buildTimeCounts([Math.max(...gapsMs)]),
     hints: countHints(world.nodeEvents),
-    caughtUpMs: timeCounts(catchUps.map(({ doneMs }) => doneMs)),
+    caughtUpMs: buildTimeCounts(catchUps.map(({ doneMs }) => doneMs)),
     repair: countRepair(world.nodeEvents, 0, auditMs),
   };
 }
 
-export const rollingRestart = comparingScenario({
+export const rollingRestart = createComparisonScenario({
   name: "rolling-restart",
   description: "all nodes restart one after the other under load, and no request fails",
   bugs: [
@@ -174,7 +183,7 @@ export const rollingRestart = comparingScenario({
   ],
   envelope: { n: REPLICAS, diskLosses: 0, machinesDownAtOnce: 1 },
   draw,
-  settingsOf: ({ shape, faults }) => [
+  listSettings: ({ shape, faults }) => [
     { name: "stopped", shape, faults },
     {
       name: "killed",
@@ -182,19 +191,19 @@ export const rollingRestart = comparingScenario({
       faults: faults.map((it) => ({ ...it, kind: "kill" }) as SimulatedFault),
     },
   ],
-  judge: async (name, run, { shape }) => {
+  check: async (name, run, { shape }) => {
     const { history, final } = run;
-    const counts = countsOf(run);
+    const counts = collectCounts(run);
     const epochsTaken = await countEpochs(run, shape);
     const verdicts = [
-      judgeRestarts(run),
-      ...(name === "stopped" ? [judgeOrderlyStops(run, counts.repair.keys, epochsTaken)] : []),
-      judgeConvergence(run),
+      checkRestarts(run),
+      ...(name === "stopped" ? [checkGracefulShutdowns(run, counts.repair.keys, epochsTaken)] : []),
+      checkReplicaConvergence(run),
       checkRegular(history, { values: "siblings" }),
       checkLostWrites(history, { conflicts: "siblings", final }),
       checkSiblings(history, { final }),
     ];
     return { verdicts, counts: { ...counts, epochsTaken } };
   },
-  figures: figuresOf,
+  computeMetrics: computeScenarioMetrics,
 });

@@ -15,28 +15,28 @@
 //    its loss. The old keys are still read during the next period, and again at the end.
 
 import { createKeyspace } from "../../keyspace.ts";
-import { idealShare, movedShare, movesBetween } from "../../ring/plan.ts";
+import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import type { ReplicationRule, RingNode } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
-import { withNearClocks } from "../cluster/draw-faults.ts";
+import { divideOrZero } from "../checkers/claims.ts";
+import { checkClusterGuarantees, checkRingChanges } from "../checkers/guarantees.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
+import { limitClockSkew } from "../cluster/draw-faults.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
 import {
-  type AskMode,
-  byTime,
   type ClusterPlan,
-  isRegular,
-  type RingChangeAsked,
-  ringOfCluster,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
+  type PlannedRingChange,
+  planClusterRing,
+  type SessionRequestSettings,
   type SimulatedCluster,
-  USUAL_CLUSTER,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { share } from "../judges/claims.ts";
-import { judgeChanges, judgeCluster } from "../judges/promises.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, Scenario } from "../scenario.ts";
+import type { Scenario, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -50,15 +50,15 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 const NODES_MIN = 5;
 const NODES_SPREAD = 4;
 /** The maximum number of nodes that a change adds or removes. */
-const MOVING_MAX = 2;
+const CHANGED_NODES_MAX = 2;
 /** An anti-entropy interval that is longer than a run. */
-const SELDOM_MS = 600_000;
+const RARE_ANTI_ENTROPY_MS = 600_000;
 /** How long clients write the same keys before they switch to new ones. */
-const AT_WORK_MS = 4000;
+const KEY_PERIOD_MS = 4000;
 /** The approximate time for which replicas are partitioned away before a change. */
-const CUT_MS = 1500;
+const PARTITION_MS = 1500;
 /** The times at which ring changes are requested, as fractions of the run. */
-const CHANGES_AT: readonly number[] = [0.1, 0.35, 0.6];
+const CHANGE_TIME_FRACTIONS: readonly number[] = [0.1, 0.35, 0.6];
 
 const BUGS: Scenario["bugs"] = [
   {
@@ -77,61 +77,75 @@ const BUGS: Scenario["bugs"] = [
 ];
 
 /** @param isScaleOut true if the first change adds nodes, false if it removes nodes */
-function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): ClusterPlan {
-  const own = random.split("shape");
-  const nodes = drawNodes(random.split("nodes"), NODES_MIN + own.nextBelow(NODES_SPREAD));
-  const ringNodes = drawPlaces(own, nodes);
-  const replicas = drawReplicas(own, ringNodes);
-  const few = withoutSome(own, ringNodes, replicas);
-  const bare: SimulatedCluster = {
-    ...USUAL_CLUSTER,
-    ringNodes: isOut ? few : ringNodes,
-    partitions: 16 + 16 * own.nextBelow(2),
+function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number): ClusterPlan {
+  const shapeRandom = random.split("shape");
+  const nodes = drawNodes(random.split("nodes"), NODES_MIN + shapeRandom.nextBelow(NODES_SPREAD));
+  const ringNodes = drawTopology(shapeRandom, nodes);
+  const replicas = drawReplicas(shapeRandom, ringNodes);
+  const reducedNodes = removeRandomNodes(shapeRandom, ringNodes, replicas);
+  const baseCluster: SimulatedCluster = {
+    ...DEFAULT_CLUSTER_SHAPE,
+    ringNodes: isScaleOut ? reducedNodes : ringNodes,
+    partitions: 16 + 16 * shapeRandom.nextBelow(2),
     // `requestMemory` is the number of request ids kept per key to detect retries.
     keyspace: createKeyspace({
       name: "data",
       replicas,
       requestMemory: 64,
-      conflicts: own.nextBelow(4) === 0 ? "lww" : "dvv",
-      quorum: own.nextBelow(5) === 0 ? "sloppy" : "strict",
+      conflicts: shapeRandom.nextBelow(4) === 0 ? "lww" : "dvv",
+      quorum: shapeRandom.nextBelow(5) === 0 ? "sloppy" : "strict",
     }),
-    ask: drawAsk(own, replicas),
-    ...(own.nextBelow(2) === 0 ? { hints: { countMax: 0 } } : {}),
-    antiEntropy: { intervalMs: own.nextBelow(3) === 0 ? 3000 : SELDOM_MS, confirmMs: 200 },
+    requestSettings: drawRequestMode(shapeRandom, replicas),
+    ...(shapeRandom.nextBelow(2) === 0 ? { hints: { countMax: 0 } } : {}),
+    antiEntropy: {
+      intervalMs: shapeRandom.nextBelow(3) === 0 ? 3000 : RARE_ANTI_ENTROPY_MS,
+      confirmMs: 200,
+    },
   };
   const drawn = drawFaults(random.split("faults"), {
     nodes: nodes.map(({ id }) => id),
     chaosMs: virtualMs,
     kinds: KINDS,
-    deadMax: 1 + own.nextBelow(3),
-    everyMs: 400 + own.nextBelow(1000),
+    deadMax: 1 + shapeRandom.nextBelow(3),
+    everyMs: 400 + shapeRandom.nextBelow(1000),
   });
-  const faults = bare.keyspace.conflicts === "lww" ? withNearClocks(drawn) : drawn;
+  const faults = baseCluster.keyspace.conflicts === "lww" ? limitClockSkew(drawn) : drawn;
   const operations = drawOperations(random.split("operations"), {
     // No scans, because a scan would also return the keys of other periods.
-    untilMs: virtualMs + ASK_AFTER_MS,
+    untilMs: virtualMs + CLIENT_GRACE_MS,
     hasDeletes: true,
     hasScans: false,
   }).map((operation, i) => {
-    const spell = Math.floor(operation.atMs / AT_WORK_MS);
-    const isLate = operation.f === "get" && i % 2 === 0 && spell > 0;
-    return { ...operation, key: `${operation.key}.${isLate ? spell - 1 : spell}` };
+    const period = Math.floor(operation.atMs / KEY_PERIOD_MS);
+    const readsPreviousPeriod = operation.f === "get" && i % 2 === 0 && period > 0;
+    return { ...operation, key: `${operation.key}.${readsPreviousPeriod ? period - 1 : period}` };
   });
-  const ringChanges = CHANGES_AT.map((share, i): RingChangeAsked => {
-    const members = i === 0 ? (isOut ? ringNodes : few) : withoutSome(own, ringNodes, replicas);
-    const atMs = Math.floor(virtualMs * (share + 0.1 * own.nextDouble()));
-    return { atMs, members: members.map(({ id }) => id), ...drawTwist(own, i, ringNodes) };
+  const ringChanges = CHANGE_TIME_FRACTIONS.map((fraction, i): PlannedRingChange => {
+    const members =
+      i === 0
+        ? isScaleOut
+          ? ringNodes
+          : reducedNodes
+        : removeRandomNodes(shapeRandom, ringNodes, replicas);
+    const atMs = Math.floor(virtualMs * (fraction + 0.1 * shapeRandom.nextDouble()));
+    return {
+      atMs,
+      members: members.map(({ id }) => id),
+      ...drawChangeOptions(shapeRandom, i, ringNodes),
+    };
   });
-  const ring = ringOfCluster(bare, random.split("ring"));
+  const ring = planClusterRing(baseCluster, random.split("ring"));
   const lists = new PreferenceLists(ring, replicas);
-  const trials = ringChanges.flatMap(({ atMs }) => drawTrial(own, atMs, virtualMs, lists));
+  const soleCopyFaults = ringChanges.flatMap(({ atMs }) =>
+    drawSoleCopyFaults(shapeRandom, atMs, virtualMs, lists),
+  );
   return {
     nodes,
     chaosMs: virtualMs,
     operations,
     ringChanges,
-    faults: byTime([...faults, ...trials]),
-    shape: { ...bare, ringNodes, ring },
+    faults: sortFaultsByTime([...faults, ...soleCopyFaults]),
+    shape: { ...baseCluster, ringNodes, ring },
   };
 }
 
@@ -139,25 +153,25 @@ function drawScale(isOut: boolean, random: RandomStream, virtualMs: number): Clu
  * Partitions away all but one replica of some keys, before a ring change and possibly overlapping
  * it. The remaining replica is killed when the change begins.
  */
-function drawTrial(
+function drawSoleCopyFaults(
   random: RandomStream,
   changeMs: number,
   untilMs: number,
   lists: PreferenceLists,
 ): SimulatedFault[] {
   const { nodes } = lists.at(random.nextBelow(lists.ring.tokens.length));
-  const keeper = nodes[random.nextBelow(nodes.length)]!;
-  const group = nodes.filter((node) => node !== keeper);
-  const forMs = CUT_MS / 2 + random.nextBelow(CUT_MS);
-  const deadMs = Math.min(2 * CUT_MS, untilMs - changeMs);
+  const soleReplica = nodes[random.nextBelow(nodes.length)]!;
+  const group = nodes.filter((node) => node !== soleReplica);
+  const forMs = PARTITION_MS / 2 + random.nextBelow(PARTITION_MS);
+  const downtimeMs = Math.min(2 * PARTITION_MS, untilMs - changeMs);
   return [
-    { kind: "partition", atMs: Math.max(1, changeMs - CUT_MS), forMs, group },
-    { kind: "kill", atMs: changeMs, forMs: deadMs, node: keeper },
+    { kind: "partition", atMs: Math.max(1, changeMs - PARTITION_MS), forMs, group },
+    { kind: "kill", atMs: changeMs, forMs: downtimeMs, node: soleReplica },
   ];
 }
 
 /** Places the nodes in one or two data centres, and in racks. */
-function drawPlaces(random: RandomStream, nodes: ClusterPlan["nodes"]): RingNode[] {
+function drawTopology(random: RandomStream, nodes: ClusterPlan["nodes"]): RingNode[] {
   const centres = 1 + (random.nextBelow(3) === 0 ? 1 : 0);
   return nodes.map(({ id }, i) => {
     const capacity = 1 + random.nextBelow(2);
@@ -174,27 +188,27 @@ function drawReplicas(random: RandomStream, nodes: readonly RingNode[]): Replica
 }
 
 /** Removes some nodes, but leaves enough for all replicas. */
-function withoutSome(
+function removeRandomNodes(
   random: RandomStream,
   nodes: readonly RingNode[],
   replicas: ReplicationRule,
 ): readonly RingNode[] {
-  const left = [...nodes];
-  for (let i = random.nextBelow(MOVING_MAX); i < MOVING_MAX; i++) {
-    const { id, dc } = left[random.nextBelow(left.length)]!;
-    if (left.filter((node) => node.dc === dc).length <= replicas[dc]!) continue;
-    left.splice(
-      left.findIndex((node) => node.id === id),
+  const remaining = [...nodes];
+  for (let i = random.nextBelow(CHANGED_NODES_MAX); i < CHANGED_NODES_MAX; i++) {
+    const { id, dc } = remaining[random.nextBelow(remaining.length)]!;
+    if (remaining.filter((node) => node.dc === dc).length <= replicas[dc]!) continue;
+    remaining.splice(
+      remaining.findIndex((node) => node.id === id),
       1,
     );
   }
-  return left;
+  return remaining;
 }
 
 /**
  * Draws the read and write settings. In most seeds the quorums overlap; in at least half, W is 1.
  */
-function drawAsk(random: RandomStream, replicas: ReplicationRule): AskMode {
+function drawRequestMode(random: RandomStream, replicas: ReplicationRule): SessionRequestSettings {
   const n = Object.values(replicas).reduce((sum, count) => sum + count, 0);
   const write = random.nextBelow(2) === 0 ? 1 : 1 + random.nextBelow(n);
   const read = random.nextBelow(4) === 0 ? 1 : n - write + 1;
@@ -211,20 +225,20 @@ function drawAsk(random: RandomStream, replicas: ReplicationRule): AskMode {
 }
 
 /** Randomly changes the weight of one node, and randomly aborts a change other than the first. */
-function drawTwist(
+function drawChangeOptions(
   random: RandomStream,
   change: number,
   nodes: readonly RingNode[],
-): Pick<RingChangeAsked, "capacities" | "givenUpAfterMs"> {
+): Pick<PlannedRingChange, "capacities" | "abortAfterMs"> {
   const capacities: Record<NodeId, number> = {};
   if (random.nextBelow(2) === 0) {
     capacities[nodes[random.nextBelow(nodes.length)]!.id] = 1 + random.nextBelow(4);
   }
-  const isGivenUp = change > 0 && random.nextBelow(4) === 0;
-  return { capacities, ...(isGivenUp ? { givenUpAfterMs: random.nextBelow(1500) } : {}) };
+  const isAborted = change > 0 && random.nextBelow(4) === 0;
+  return { capacities, ...(isAborted ? { abortAfterMs: random.nextBelow(1500) } : {}) };
 }
 
-function countsOf({ rings, taken, world }: ClusterRun): Counts {
+function collectCounts({ rings, transferred, world }: ClusterRun): Counts {
   let [moved, ideal, changes] = [0, 0, 0];
   const inOrder = [...new Map(rings.map((ring) => [ring.epoch, ring])).values()];
   inOrder.sort((a, b) => a.epoch - b.epoch);
@@ -232,20 +246,20 @@ function countsOf({ rings, taken, world }: ClusterRun): Counts {
     const before = inOrder[i - 1];
     if (before === undefined) return;
     changes++;
-    moved += movedShare(movesBetween(before, ring));
+    moved += movedShare(computeRingMoves(before, ring));
     ideal += idealShare(before.nodes, ring.nodes);
   });
-  const sums = { changes, movedShare: moved, idealShare: ideal, ...timesOf(world) };
-  return { ...sums, keysTaken: taken.keys, bytesTaken: taken.bytes };
+  const sums = { changes, movedShare: moved, idealShare: ideal, ...measureChangeTimes(world) };
+  return { ...sums, keysTaken: transferred.keys, bytesTaken: transferred.bytes };
 }
 
 /**
  * Counts the completed and the aborted ring changes, and sums the duration of the completed ones in
  * seconds: from when the first node learns of the change until the first node learns of its end.
  */
-function timesOf({ nodeEvents: told }: World): Counts {
+function measureChangeTimes({ nodeEvents: events }: World): Counts {
   const steps = new Map<number, { readonly step: string; readonly atMs: number }>();
-  for (const { event } of told) {
+  for (const { event } of events) {
     if (event.kind === "plan" && !steps.has(event.epoch)) steps.set(event.epoch, event);
   }
   let [secondsToSettle, settled, givenUp] = [0, 0, 0];
@@ -259,7 +273,7 @@ function timesOf({ nodeEvents: told }: World): Counts {
   return { secondsToSettle, settled, givenUp };
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const {
     movedShare: moved = 0,
     idealShare: ideal = 0,
@@ -271,13 +285,13 @@ function figures(counts: Counts): Figures {
     ...others,
     movedShare: moved,
     idealShare: ideal,
-    movedAgainstIdeal: share(moved, ideal),
-    secondsToSettle: share(secondsToSettle, settled),
+    movedAgainstIdeal: divideOrZero(moved, ideal),
+    secondsToSettle: divideOrZero(secondsToSettle, settled),
   };
 }
 
-function scenarioOf(name: string, description: string, isOut: boolean): Scenario {
-  return clusterScenario({
+function createScaleScenario(name: string, description: string, isScaleOut: boolean): Scenario {
+  return createClusterScenario({
     name,
     description,
     bugs: BUGS,
@@ -288,23 +302,23 @@ function scenarioOf(name: string, description: string, isOut: boolean): Scenario
       "a node has all that it takes over",
     ],
     envelope: { diskLosses: 0, membershipChanges: 3 },
-    draw: (random, virtualMs) => drawScale(isOut, random, virtualMs),
-    judge: (run, plan) => {
-      const claims = { areReadsRegular: isRegular(plan.shape) };
-      const verdicts = [...judgeCluster(run, plan, claims), judgeChanges(run, plan)];
-      return { verdicts, counts: countsOf(run) };
+    draw: (random, virtualMs) => drawScale(isScaleOut, random, virtualMs),
+    check: (run, plan) => {
+      const claims = { areReadsRegular: guaranteesRegularReads(plan.shape) };
+      const verdicts = [...checkClusterGuarantees(run, plan, claims), checkRingChanges(run, plan)];
+      return { verdicts, counts: collectCounts(run) };
     },
-    figures,
+    computeMetrics,
   });
 }
 
-export const scaleOut = scenarioOf(
+export const scaleOut = createScaleScenario(
   "scale-out",
   "nodes join, are replaced or get new weights, under load and faults: no write is lost",
   true,
 );
 
-export const scaleIn = scenarioOf(
+export const scaleIn = createScaleScenario(
   "scale-in",
   "nodes leave, are replaced or get new weights, under load and faults: no write is lost",
   false,

@@ -15,30 +15,30 @@ import { READ_MODE } from "../../client/options.ts";
 import { createKeyspace } from "../../keyspace.ts";
 import type { RandomStream } from "../../runtime.ts";
 import type { PolicyName } from "../../versioning/policy.ts";
+import { checkScenarioClaims } from "../checkers/claims.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { comparingScenario } from "../cluster/cluster-scenario.ts";
+import { createComparisonScenario } from "../cluster/cluster-scenario.ts";
 import {
   type ClusterPlan,
-  inOneCentre,
+  DEFAULT_CLUSTER_SHAPE,
+  placeInOneDc,
   type SimulatedCluster,
-  USUAL_CLUSTER,
 } from "../cluster/plan.ts";
-import type { SessionHabits } from "../cluster/session.ts";
-import { judgeClaims } from "../judges/claims.ts";
+import type { SessionOverrides } from "../cluster/session.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, PlannedOperation } from "../scenario.ts";
+import type { PlannedOperation, ScenarioMetrics } from "../scenario.ts";
 import { drawNodes } from "../world/stores.ts";
 
 const NODES = 3;
 const KEY = "set";
 /** The numbers 0 to 98 are put once each. */
 const NUMBERS = 99;
-const EVERY_MS = 100;
+const PUT_INTERVAL_MS = 100;
 
 const POLICIES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 
 /** The state of the key after all puts, summed over seeds; `computeMetrics` takes the means. */
-interface Left {
+interface FinalSiblings {
   readonly runs: number;
   readonly puts: number;
   readonly siblings: number;
@@ -48,31 +48,31 @@ interface Left {
 
 function draw(random: RandomStream): ClusterPlan {
   const nodes = drawNodes(random.split("shape"), NODES);
-  const ringNodes = inOneCentre(nodes.map(({ id }) => id));
+  const ringNodes = placeInOneDc(nodes.map(({ id }) => id));
   const operations = Array.from({ length: NUMBERS }, (_, i): PlannedOperation => {
-    return { session: i % 2, atMs: (1 + i) * EVERY_MS, f: "put", key: KEY };
+    return { session: i % 2, atMs: (1 + i) * PUT_INTERVAL_MS, f: "put", key: KEY };
   });
   return {
     nodes,
     faults: [],
     operations,
-    chaosMs: (2 + NUMBERS) * EVERY_MS,
-    shape: shapeOf(ringNodes, "dvv"),
-    isCalm: true,
+    chaosMs: (2 + NUMBERS) * PUT_INTERVAL_MS,
+    shape: createClusterConfig(ringNodes, "dvv"),
+    isBuggifyDisabled: true,
   };
 }
 
-function shapeOf(
+function createClusterConfig(
   ringNodes: SimulatedCluster["ringNodes"],
   conflicts: PolicyName,
 ): SimulatedCluster {
   const quorum = { level: "QUORUM" } as const;
   return {
     ringNodes,
-    ...USUAL_CLUSTER,
+    ...DEFAULT_CLUSTER_SHAPE,
     partitions: 8,
     keyspace: createKeyspace({ name: "data", replicas: { dc1: NODES }, conflicts }),
-    ask: { read: quorum, write: quorum, mode: READ_MODE },
+    requestSettings: { read: quorum, write: quorum, mode: READ_MODE },
     timeoutMs: 5000,
     attemptTimeoutMs: 2000,
     valueBytes: 0,
@@ -80,53 +80,53 @@ function shapeOf(
 }
 
 /** Returns the n-th number (1-based) of client 0 (even numbers) or client 1 (odd numbers). */
-function numberOf(client: number, n: number): number {
+function computeNthNumber(client: number, n: number): number {
   return n === 1 ? client : 102 - 2 * n - client;
 }
 
-function numbersIn(sets: readonly string[]): Set<number> {
+function parseNumbers(sets: readonly string[]): Set<number> {
   return new Set(sets.flatMap((set) => set.split(",").map(Number)));
 }
 
 /** Makes each put return the key's values. The next put writes their union, plus one new number. */
-function counterHabits(session: string): SessionHabits {
+function createSetWriterBehaviour(session: string): SessionOverrides {
   return {
     wantsValues: true,
     nextValue: (writes, seen) => {
-      const number = numberOf(Number(session.slice(1)), writes);
-      return [...numbersIn(seen), number].join();
+      const number = computeNthNumber(Number(session.slice(1)), writes);
+      return [...parseNumbers(seen), number].join();
     },
   };
 }
 
 /** Summarises the final values on the first replica; all replicas are equal at the end. */
-function leftIn({ history, final }: ClusterRun): Left {
+function summarizeFinalSiblings({ history, final }: ClusterRun): FinalSiblings {
   const siblings = final.get(KEY)?.[0]?.siblings ?? [];
   const puts = history.filter(({ f, type }) => f === "put" && type === "ok").length;
-  return { runs: 1, puts, siblings: siblings.length, numbers: numbersIn(siblings).size };
+  return { runs: 1, puts, siblings: siblings.length, numbers: parseNumbers(siblings).size };
 }
 
-function judgeLeft({ puts, siblings, numbers }: Left): Verdict {
-  const last = Math.min(2, puts);
+function checkFinalSiblings({ puts, siblings, numbers }: FinalSiblings): Verdict {
+  const expectedSiblings = Math.min(2, puts);
   const message =
     `after ${puts} puts, ${siblings} siblings with ${numbers} distinct numbers remain, ` +
-    `expected ${last} siblings with ${puts} numbers`;
-  const holds = siblings === last && numbers === puts;
-  return judgeClaims("explosion", puts, [{ holds, message }]);
+    `expected ${expectedSiblings} siblings with ${puts} numbers`;
+  const holds = siblings === expectedSiblings && numbers === puts;
+  return checkScenarioClaims("explosion", puts, [{ holds, message }]);
 }
 
 /** Computes the means per run, for each conflict policy. */
-function figures(counts: Counts): Figures {
-  const lefts = Object.entries(counts as unknown as Record<string, Left>);
+function computeMetrics(counts: Counts): ScenarioMetrics {
+  const byPolicy = Object.entries(counts as unknown as Record<string, FinalSiblings>);
   return Object.fromEntries(
-    lefts.map(([policy, { runs, ...left }]) => {
-      const means = Object.entries(left).map(([name, sum]) => [name, sum / runs] as const);
+    byPolicy.map(([policy, { runs, ...finalSiblings }]) => {
+      const means = Object.entries(finalSiblings).map(([name, sum]) => [name, sum / runs] as const);
       return [policy, Object.fromEntries(means)];
     }),
   );
 }
 
-export const siblingExplosion = comparingScenario({
+export const siblingExplosion = createComparisonScenario({
   name: "sibling-explosion",
   description:
     "two clients alternately write one key; compares the siblings under dvv, vector-clock and lww",
@@ -138,16 +138,22 @@ export const siblingExplosion = comparingScenario({
   ],
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
-  settingsOf: ({ shape }) =>
+  listSettings: ({ shape }) =>
     POLICIES.map((name) => {
-      return { name, shape: shapeOf(shape.ringNodes, name), habitsOf: counterHabits };
+      return {
+        name,
+        shape: createClusterConfig(shape.ringNodes, name),
+        getOverrides: createSetWriterBehaviour,
+      };
     }),
-  judge: (policy, run) => {
-    const left = leftIn(run);
+  check: (policy, run) => {
+    const finalSiblings = summarizeFinalSiblings(run);
     // The other policies are expected to keep too many or too few values, so they are not checked.
-    const isRight = policy === "dvv";
-    const verdicts = isRight ? [judgeLeft(left), checkSiblings(run.history, run)] : [];
-    return { verdicts, counts: { ...left } };
+    const isChecked = policy === "dvv";
+    const verdicts = isChecked
+      ? [checkFinalSiblings(finalSiblings), checkSiblings(run.history, run)]
+      : [];
+    return { verdicts, counts: { ...finalSiblings } };
   },
-  figures,
+  computeMetrics,
 });

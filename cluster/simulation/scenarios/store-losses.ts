@@ -22,23 +22,23 @@ import { createKeyspace } from "../../keyspace.ts";
 import { PreferenceLists } from "../../ring/preference-list.ts";
 import { positionOf } from "../../ring/ring.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
-import { ASK_AFTER_MS, type ClusterRun } from "../cluster/cluster-run.ts";
-import { clusterScenario } from "../cluster/cluster-scenario.ts";
+import { divideOrZero } from "../checkers/claims.ts";
+import { checkReplicaConvergence } from "../checkers/guarantees.ts";
+import { checkProcessErrors, checkRequestLiveness } from "../checkers/liveness.ts";
+import { CLIENT_GRACE_MS, type ClusterRun } from "../cluster/cluster-run.ts";
+import { createClusterScenario } from "../cluster/cluster-scenario.ts";
 import { drawOperations } from "../cluster/draw-operations.ts";
-import { FOUNDED_MS } from "../cluster/loss-guard.ts";
+import { BOOTSTRAP_END_MS } from "../cluster/loss-guard.ts";
 import {
-  byTime,
   type ClusterPlan,
-  isRegular,
-  ringOfCluster,
+  DEFAULT_CLUSTER_SHAPE,
+  guaranteesRegularReads,
+  planClusterRing,
   type SimulatedCluster,
-  USUAL_CLUSTER,
+  sortFaultsByTime,
 } from "../cluster/plan.ts";
-import { share } from "../judges/claims.ts";
-import { judgeLiveness, judgeProcesses } from "../judges/liveness.ts";
-import { judgeConvergence } from "../judges/promises.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures, Scenario } from "../scenario.ts";
+import type { Scenario, ScenarioMetrics } from "../scenario.ts";
 import type { SimulatedFault } from "../world/faults.ts";
 import { drawFaults } from "../world/nemesis.ts";
 import { drawNodes } from "../world/stores.ts";
@@ -54,7 +54,7 @@ const KINDS: readonly SimulatedFault["kind"][] = [
  * The workload for corrupting every disk. Each node needs many keys, and enough data that they are
  * not all in the log tails, which are never corrupted.
  */
-const WIDE = { keys: 120, valueBytes: 4000 };
+const LARGE_WORKLOAD = { keys: 120, valueBytes: 4000 };
 
 type DiskFault = Extract<SimulatedFault, { readonly kind: Loss }>;
 
@@ -65,7 +65,7 @@ const SLOT_MS = 300;
  * The faults for each kind of loss. Corruption is injected while the node is down, so that the node
  * detects it at startup.
  */
-const LOSE: Readonly<Record<Loss, Lose>> = {
+const LOSS_FAULTS: Readonly<Record<Loss, CreateLossFaults>> = {
   "disk-loss": (node, atMs, forMs) => [{ kind: "disk-loss", node, atMs, forMs }],
   corruption: (node, atMs, forMs) => [
     { kind: "kill", node, atMs, forMs },
@@ -94,26 +94,26 @@ const DAMAGE_BUGS: Scenario["bugs"] = [
   { name: "damage-is-nothing", description: "a corrupt record is treated as absent" },
 ];
 
-function drawOf(loss: Loss) {
+function createPlanGenerator(loss: Loss) {
   return (random: RandomStream, virtualMs: number): ClusterPlan => {
-    const own = random.split("shape");
-    const nodes = drawNodes(random.split("nodes"), 3 + own.nextBelow(4));
+    const shapeRandom = random.split("shape");
+    const nodes = drawNodes(random.split("nodes"), 3 + shapeRandom.nextBelow(4));
     const ids = nodes.map(({ id }) => id);
-    const n = ids.length >= 5 && own.nextBelow(2) === 0 ? 5 : 3;
+    const n = ids.length >= 5 && shapeRandom.nextBelow(2) === 0 ? 5 : 3;
     const majority = (n + 1) / 2;
-    const write = own.nextBelow(3) === 0 ? n : majority;
-    const bare: SimulatedCluster = {
+    const write = shapeRandom.nextBelow(3) === 0 ? n : majority;
+    const baseCluster: SimulatedCluster = {
       ringNodes: ids.map((id, i) => ({ id, capacity: 1, rack: `r${i % 3}`, dc: "dc1" })),
-      ...USUAL_CLUSTER,
+      ...DEFAULT_CLUSTER_SHAPE,
       // `requestMemory` is the number of request ids kept per key to detect retries.
       keyspace: createKeyspace({ name: "data", replicas: { dc1: n }, requestMemory: 64 }),
-      ask: {
+      requestSettings: {
         read: { count: n - write + 1 },
         write: { count: write },
         mode: {
-          fanOut: own.nextBelow(2) === 0 ? "all" : "r",
-          digests: own.nextBelow(2) === 0,
-          repair: own.nextBelow(2) === 0 ? "background" : "off",
+          fanOut: shapeRandom.nextBelow(2) === 0 ? "all" : "r",
+          digests: shapeRandom.nextBelow(2) === 0,
+          repair: shapeRandom.nextBelow(2) === 0 ? "background" : "off",
           hedge: false,
         },
       },
@@ -121,45 +121,45 @@ function drawOf(loss: Loss) {
       attemptTimeoutMs: 400,
       valueBytes: 500,
       antiEntropy: {
-        intervalMs: 5000 + own.nextBelow(10_000),
+        intervalMs: 5000 + shapeRandom.nextBelow(10_000),
         confirmMs: 200,
         scrub: { bytesPerSecond: 1e6, restMs: 2000 },
       },
     };
-    const ring = ringOfCluster(bare, random.split("ring"));
-    const lists = new PreferenceLists(ring, bare.keyspace.replicas);
-    const isEverywhere = loss === "corruption" && own.nextBelow(3) === 0;
+    const ring = planClusterRing(baseCluster, random.split("ring"));
+    const lists = new PreferenceLists(ring, baseCluster.keyspace.replicas);
+    const isEverywhere = loss === "corruption" && shapeRandom.nextBelow(3) === 0;
     const operations = drawOperations(random.split("operations"), {
-      untilMs: virtualMs + ASK_AFTER_MS,
+      untilMs: virtualMs + CLIENT_GRACE_MS,
       hasDeletes: true,
       hasScans: true,
-      ...(isEverywhere ? { keys: WIDE.keys } : {}),
+      ...(isEverywhere ? { keys: LARGE_WORKLOAD.keys } : {}),
     });
     const holders = operations.map(({ key }) => lists.of(positionOf(Buffer.from(key))).nodes);
-    const times = { fromMs: FOUNDED_MS, untilMs: virtualMs };
+    const times = { fromMs: BOOTSTRAP_END_MS, untilMs: virtualMs };
     const plan = { nodes, chaosMs: virtualMs };
     if (isEverywhere) {
       const faults = drawDamageEverywhere(random.split("everywhere"), { nodes: ids, ...times });
-      const { valueBytes } = WIDE;
-      return { ...plan, faults, operations, shape: { ...bare, ring, valueBytes } };
+      const { valueBytes } = LARGE_WORKLOAD;
+      return { ...plan, faults, operations, shape: { ...baseCluster, ring, valueBytes } };
     }
     // Half of the remaining seeds have random losses, and half have the scripted worst cases.
     const faults =
-      own.nextBelow(2) === 0
+      shapeRandom.nextBelow(2) === 0
         ? drawChaos(random.split("faults"), loss, ids, virtualMs)
-        : drawLossStories(random.split("stories"), {
+        : drawScriptedLosses(random.split("stories"), {
             nodes: ids,
             holders,
             copies: write,
             ...times,
-            lose: LOSE[loss],
+            createLossFaults: LOSS_FAULTS[loss],
           });
     return {
       ...plan,
       copies: write,
-      faults: byTime(faults),
+      faults: sortFaultsByTime(faults),
       operations,
-      shape: { ...bare, ring },
+      shape: { ...baseCluster, ring },
     };
   };
 }
@@ -171,22 +171,26 @@ function drawChaos(
   chaosMs: number,
 ): SimulatedFault[] {
   const settings = { nodes, chaosMs, deadMax: 1 };
-  const others = drawFaults(random.split("others"), { ...settings, kinds: KINDS, everyMs: 2500 });
+  const otherFaults = drawFaults(random.split("others"), {
+    ...settings,
+    kinds: KINDS,
+    everyMs: 2500,
+  });
   const losses = drawFaults(random.split("losses"), { ...settings, kinds: [loss], everyMs: 1000 });
-  if (loss === "disk-loss") return [...others, ...losses];
+  if (loss === "disk-loss") return [...otherFaults, ...losses];
   // Restart each corrupted node: a running node with its data in memory detects corruption late,
   // which would delay all later losses.
   const bySlot = new Map(losses.map((it) => [Math.floor(it.atMs / SLOT_MS), it as DiskFault]));
-  const found = [...bySlot].flatMap(([slot, { node }]) => {
-    return LOSE.corruption(node, slot * SLOT_MS, SLOT_MS / 2);
+  const corruptions = [...bySlot].flatMap(([slot, { node }]) => {
+    return LOSS_FAULTS.corruption(node, slot * SLOT_MS, SLOT_MS / 2);
   });
-  return [...others, ...found];
+  return [...otherFaults, ...corruptions];
 }
 
 /** Returns the faults that make a replica lose its data and restart after `forMs`. */
-type Lose = (node: NodeId, atMs: number, forMs: number) => readonly SimulatedFault[];
+type CreateLossFaults = (node: NodeId, atMs: number, forMs: number) => readonly SimulatedFault[];
 
-interface StoryParts {
+interface LossScriptOptions {
   readonly nodes: readonly NodeId[];
   /** For each operation, the replicas of its key. */
   readonly holders: readonly (readonly NodeId[])[];
@@ -194,63 +198,72 @@ interface StoryParts {
   readonly copies: number;
   readonly fromMs: number;
   readonly untilMs: number;
-  readonly lose: Lose;
+  readonly createLossFaults: CreateLossFaults;
 }
 
 /** The time between the starts of two scripts; each script takes less than this. */
-const EVERY_MS = 7500;
+const SCRIPT_INTERVAL_MS = 7500;
 /** How long the replicas outside the write quorum are partitioned away. */
-const LACKING_MS = 1500;
+const STALE_PARTITION_MS = 1500;
 /** How long the rest of the write quorum is partitioned away afterwards. */
-const AWAY_MS = 5000;
-const UNDER_WAY_MS = 100;
+const QUORUM_PARTITION_MS = 5000;
+const IN_FLIGHT_LOSS_DELAY_MS = 100;
 /**
  * The delay of a late write; shorter than the time after which a client tries another coordinator.
  */
-const LATE_MS = 350;
-const NEVER_MS = 3000;
+const WRITE_DELAY_MS = 350;
+const LINK_DOWN_MS = 3000;
 
-function drawLossStories(random: RandomStream, parts: StoryParts): SimulatedFault[] {
-  const { nodes, holders, copies, fromMs, untilMs, lose } = parts;
+function drawScriptedLosses(random: RandomStream, options: LossScriptOptions): SimulatedFault[] {
+  const { nodes, holders, copies, fromMs, untilMs, createLossFaults } = options;
   const faults: SimulatedFault[] = [];
-  for (let atMs = fromMs; atMs + EVERY_MS <= untilMs; atMs += EVERY_MS) {
-    const of = holders[random.nextBelow(holders.length)]!;
-    const loser = of[0]!;
-    const keepers = of.slice(1, copies);
-    const lacking = of.slice(copies);
-    const strangers = nodes.filter((node) => !of.includes(node));
-    const isUnderWay = strangers.length > 0 && random.nextBelow(2) === 0;
-    const coordinator = strangers[random.nextBelow(Math.max(1, strangers.length))]!;
-    const story = isUnderWay
-      ? underWay(coordinator, keepers, lacking, atMs)
-      : outOfReach(keepers, lacking, atMs);
-    const loseAtMs = atMs + (isUnderWay ? UNDER_WAY_MS : LACKING_MS - 100);
-    faults.push(...story, ...lose(loser, loseAtMs, isUnderWay ? 50 : 150));
+  for (let atMs = fromMs; atMs + SCRIPT_INTERVAL_MS <= untilMs; atMs += SCRIPT_INTERVAL_MS) {
+    const replicas = holders[random.nextBelow(holders.length)]!;
+    const victim = replicas[0]!;
+    const quorumPeers = replicas.slice(1, copies);
+    const staleReplicas = replicas.slice(copies);
+    const nonReplicas = nodes.filter((node) => !replicas.includes(node));
+    const isInFlight = nonReplicas.length > 0 && random.nextBelow(2) === 0;
+    const coordinator = nonReplicas[random.nextBelow(Math.max(1, nonReplicas.length))]!;
+    const script = isInFlight
+      ? createInFlightFaults(coordinator, quorumPeers, staleReplicas, atMs)
+      : createUnreachableFaults(quorumPeers, staleReplicas, atMs);
+    const loseAtMs = atMs + (isInFlight ? IN_FLIGHT_LOSS_DELAY_MS : STALE_PARTITION_MS - 100);
+    faults.push(...script, ...createLossFaults(victim, loseAtMs, isInFlight ? 50 : 150));
   }
   return faults;
 }
 
-function outOfReach(
-  keepers: readonly NodeId[],
-  lacking: readonly NodeId[],
+function createUnreachableFaults(
+  quorumPeers: readonly NodeId[],
+  staleReplicas: readonly NodeId[],
   atMs: number,
 ): SimulatedFault[] {
-  if (lacking.length === 0) return [];
+  if (staleReplicas.length === 0) return [];
   return [
-    { kind: "partition", group: lacking, atMs, forMs: LACKING_MS },
-    { kind: "partition", group: keepers, atMs: atMs + LACKING_MS, forMs: AWAY_MS },
+    { kind: "partition", group: staleReplicas, atMs, forMs: STALE_PARTITION_MS },
+    {
+      kind: "partition",
+      group: quorumPeers,
+      atMs: atMs + STALE_PARTITION_MS,
+      forMs: QUORUM_PARTITION_MS,
+    },
   ];
 }
 
-function underWay(
+function createInFlightFaults(
   from: NodeId,
-  keepers: readonly NodeId[],
-  lacking: readonly NodeId[],
+  quorumPeers: readonly NodeId[],
+  staleReplicas: readonly NodeId[],
   atMs: number,
 ): SimulatedFault[] {
   return [
-    ...keepers.map((to): SimulatedFault => ({ kind: "clog", from, to, atMs, forMs: LATE_MS })),
-    ...lacking.map((to): SimulatedFault => ({ kind: "one-way", from, to, atMs, forMs: NEVER_MS })),
+    ...quorumPeers.map(
+      (to): SimulatedFault => ({ kind: "clog", from, to, atMs, forMs: WRITE_DELAY_MS }),
+    ),
+    ...staleReplicas.map(
+      (to): SimulatedFault => ({ kind: "one-way", from, to, atMs, forMs: LINK_DOWN_MS }),
+    ),
   ];
 }
 
@@ -259,15 +272,19 @@ const BITS_MAX = 60;
  * The time between two rounds of corruption. Stores recover faster than this, except for writes
  * made shortly before the previous round.
  */
-const AGAIN_MS = 4000;
+const CORRUPTION_INTERVAL_MS = 4000;
 
 /** Corrupts the disks of most nodes repeatedly. Some nodes keep running, and others restart. */
 function drawDamageEverywhere(
   random: RandomStream,
-  { nodes, fromMs, untilMs }: Pick<StoryParts, "nodes" | "fromMs" | "untilMs">,
+  { nodes, fromMs, untilMs }: Pick<LossScriptOptions, "nodes" | "fromMs" | "untilMs">,
 ): SimulatedFault[] {
   const faults: SimulatedFault[] = [];
-  for (let atMs = fromMs + AGAIN_MS / 2; atMs < untilMs; atMs += AGAIN_MS) {
+  for (
+    let atMs = fromMs + CORRUPTION_INTERVAL_MS / 2;
+    atMs < untilMs;
+    atMs += CORRUPTION_INTERVAL_MS
+  ) {
     for (const [i, node] of nodes.entries()) {
       if (random.nextBelow(5) === 0) continue;
       const bits = 1 + random.nextBelow(BITS_MAX);
@@ -278,7 +295,7 @@ function drawDamageEverywhere(
   return faults;
 }
 
-function countsOf({ world }: ClusterRun): Counts {
+function collectCounts({ world }: ClusterRun): Counts {
   const counts = {
     losses: (world.counts.byKind()["disk-loss"] ?? 0) + (world.counts.byKind().corruption ?? 0),
     damageFound: 0,
@@ -294,19 +311,20 @@ function countsOf({ world }: ClusterRun): Counts {
     msUntilWhole: 0,
   };
   /** The start time of each node's current rebuild. */
-  const lacking = new Map<NodeId, number>();
+  const rebuildStartsMs = new Map<NodeId, number>();
   for (const { node, event } of world.nodeEvents) {
     if (event.kind === "damage") counts.damageFound++;
     else if (event.kind === "scrub") counts.scrubFindings += event.findings;
     else if (event.kind === "store-set-aside") counts.storesSetAside++;
     else if (event.kind === "salvage") counts.keysSalvaged += event.keys;
     else if (event.kind !== "rebuild") continue;
-    else if (event.phase === "begin") lacking.set(node, lacking.get(node) ?? event.atMs);
+    else if (event.phase === "begin")
+      rebuildStartsMs.set(node, rebuildStartsMs.get(node) ?? event.atMs);
     else {
       const { keys, bytes, readsRefused, isCertain, atMs } = event;
-      const sinceMs = lacking.get(node)!;
-      lacking.delete(node);
-      if (sinceMs < FOUNDED_MS) continue;
+      const sinceMs = rebuildStartsMs.get(node)!;
+      rebuildStartsMs.delete(node);
+      if (sinceMs < BOOTSTRAP_END_MS) continue;
       counts.rebuilds++;
       counts.uncertain += isCertain ? 0 : 1;
       counts.keysTaken += keys;
@@ -318,13 +336,13 @@ function countsOf({ world }: ClusterRun): Counts {
   return counts;
 }
 
-function figures(counts: Counts): Figures {
+function computeMetrics(counts: Counts): ScenarioMetrics {
   const { msUntilWhole = 0, rebuilds = 0, ...rest } = counts as Readonly<Record<string, number>>;
-  return { ...rest, rebuilds, meanMsUntilWhole: Math.round(share(msUntilWhole, rebuilds)) };
+  return { ...rest, rebuilds, meanMsUntilWhole: Math.round(divideOrZero(msUntilWhole, rebuilds)) };
 }
 
-function scenarioOf(name: Loss, description: string): Scenario {
-  return clusterScenario({
+function createLossScenario(name: Loss, description: string): Scenario {
+  return createClusterScenario({
     name,
     description,
     bugs: name === "corruption" ? [...BUGS, ...DAMAGE_BUGS] : BUGS,
@@ -334,29 +352,29 @@ function scenarioOf(name: Loss, description: string): Scenario {
       lossesUntilWhole: "W-1 of the replicas of a key",
       membershipChanges: 0,
     },
-    draw: drawOf(name),
-    judge: (run, { shape }) => {
+    draw: createPlanGenerator(name),
+    check: (run, { shape }) => {
       const { history, final, world, auditMs } = run;
       const verdicts = [
         checkLostWrites(history, { conflicts: "siblings", final }),
         checkSiblings(history, { final }),
-        ...(isRegular(shape) ? [checkRegular(history, { values: "siblings" })] : []),
-        judgeConvergence(run),
-        judgeLiveness(history, auditMs),
-        judgeProcesses(world),
+        ...(guaranteesRegularReads(shape) ? [checkRegular(history, { values: "siblings" })] : []),
+        checkReplicaConvergence(run),
+        checkRequestLiveness(history, auditMs),
+        checkProcessErrors(world),
       ];
-      return { verdicts, counts: countsOf(run) };
+      return { verdicts, counts: collectCounts(run) };
     },
-    figures,
+    computeMetrics,
   });
 }
 
-export const diskLoss = scenarioOf(
+export const diskLoss = createLossScenario(
   "disk-loss",
   "nodes repeatedly lose their disks and are rebuilt, while reads stay regular",
 );
 
-export const corruptionScenario = scenarioOf(
+export const corruptionScenario = createLossScenario(
   "corruption",
   "bits flip on disks: the corruption is detected and repaired, and never returned to clients",
 );

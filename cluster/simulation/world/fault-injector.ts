@@ -26,28 +26,28 @@ interface FaultTarget {
 export function scheduleFaults(target: FaultTarget, faults: readonly SimulatedFault[]): void {
   for (const fault of faults) {
     let isAllowed = true;
-    later(target, fault.atMs, () => {
+    scheduleAt(target, fault.atMs, () => {
       isAllowed = target.allows?.(fault) ?? true;
       if (!isAllowed) return;
       target.onFault(fault, "begin");
-      begin(target, fault);
+      beginFault(target, fault);
     });
     if (!("forMs" in fault)) continue;
-    later(target, fault.atMs + fault.forMs, () => {
+    scheduleAt(target, fault.atMs + fault.forMs, () => {
       if (!isAllowed) return;
       target.onFault(fault, "end");
-      end(target, fault);
+      endFault(target, fault);
     });
   }
 }
 
 /** Schedules a callback at an absolute virtual time. */
-function later({ scheduler }: FaultTarget, atMs: number, callback: () => void): void {
+function scheduleAt({ scheduler }: FaultTarget, atMs: number, callback: () => void): void {
   // Round, because converting the current time from ms to µs may give a value slightly in the past.
   scheduler.schedule(Math.round(atMs * 1000) - scheduler.nowUs, callback);
 }
 
-function begin(target: FaultTarget, fault: SimulatedFault): void {
+function beginFault(target: FaultTarget, fault: SimulatedFault): void {
   const { network } = target;
   switch (fault.kind) {
     case "flaky":
@@ -55,7 +55,7 @@ function begin(target: FaultTarget, fault: SimulatedFault): void {
       return;
     case "partition":
     case "ring":
-      cut(target, fault, 1);
+      adjustPartition(target, fault, 1);
       return;
     case "one-way":
       network.link(fault.from, fault.to).oneWayCuts++;
@@ -64,7 +64,7 @@ function begin(target: FaultTarget, fault: SimulatedFault): void {
       clogNode(target, fault);
       return;
     case "full-disk":
-      machineOf(target, fault.node).limitDisk(fault.freeBytes);
+      getMachine(target, fault.node).limitDisk(fault.freeBytes);
       return;
     case "noise":
       sendNoise(target, fault);
@@ -82,32 +82,32 @@ function begin(target: FaultTarget, fault: SimulatedFault): void {
       for (const machine of target.machines.values()) machine.addDiskSlowness(fault.factor - 1);
       return;
     case "clock-jump":
-      machineOf(target, fault.node).wallClock.jump(fault.byMs * 1000);
+      getMachine(target, fault.node).wallClock.jump(fault.byMs * 1000);
       return;
     case "corruption":
-      machineOf(target, fault.node).corruptDisk(fault.bits, fault.share);
+      getMachine(target, fault.node).corruptDisk(fault.bits, fault.share);
       return;
     case "kill-in-write":
-      machineOf(target, fault.node).killInWrite(fault.changes, fault.writtenPercent / 100);
+      getMachine(target, fault.node).killInWrite(fault.changes, fault.writtenPercent / 100);
       return;
     case "restart":
-      machineOf(target, fault.node).stop();
+      getMachine(target, fault.node).stop();
       return;
     case "kill":
-      machineOf(target, fault.node).kill();
+      getMachine(target, fault.node).kill();
       return;
     case "power-loss":
-      machineOf(target, fault.node).losePower();
+      getMachine(target, fault.node).losePower();
       return;
     case "disk-loss":
-      machineOf(target, fault.node).loseDisk();
+      getMachine(target, fault.node).loseDisk();
       return;
     case "blackout":
       for (const machine of target.machines.values()) machine.losePower();
   }
 }
 
-function end(target: FaultTarget, fault: SimulatedFault): void {
+function endFault(target: FaultTarget, fault: SimulatedFault): void {
   const { network } = target;
   switch (fault.kind) {
     case "flaky":
@@ -115,10 +115,10 @@ function end(target: FaultTarget, fault: SimulatedFault): void {
       return;
     case "partition":
     case "ring":
-      cut(target, fault, -1);
+      adjustPartition(target, fault, -1);
       return;
     case "full-disk":
-      machineOf(target, fault.node).limitDisk(Number.POSITIVE_INFINITY);
+      getMachine(target, fault.node).limitDisk(Number.POSITIVE_INFINITY);
       return;
     case "one-way":
       network.link(fault.from, fault.to).oneWayCuts--;
@@ -134,7 +134,7 @@ function end(target: FaultTarget, fault: SimulatedFault): void {
     case "restart":
     case "power-loss":
     case "disk-loss":
-      machineOf(target, fault.node).recover();
+      getMachine(target, fault.node).recover();
       return;
     case "blackout":
       for (const machine of target.machines.values()) machine.recover();
@@ -158,20 +158,25 @@ function addFlaky(target: FaultTarget, fault: FlakyFault, by: 1 | -1): void {
   }
 }
 
-function cut(target: FaultTarget, fault: PartitionFault | RingFault, by: 1 | -1): void {
-  for (const [a, b] of fault.kind === "ring" ? farApart(fault) : acrossTheCut(target, fault)) {
+function adjustPartition(target: FaultTarget, fault: PartitionFault | RingFault, by: 1 | -1): void {
+  for (const [a, b] of fault.kind === "ring"
+    ? listDistantPairs(fault)
+    : listPartitionedPairs(target, fault)) {
     target.network.link(a, b).partitions += by;
     target.network.link(b, a).partitions += by;
   }
 }
 
-function acrossTheCut(target: FaultTarget, { group, bridge }: PartitionFault): [NodeId, NodeId][] {
+function listPartitionedPairs(
+  target: FaultTarget,
+  { group, bridge }: PartitionFault,
+): [NodeId, NodeId][] {
   const others = [...target.machines.keys()].filter((node) => !group.includes(node));
   const outside = others.filter((node) => node !== bridge);
   return group.flatMap((inside) => outside.map((other): [NodeId, NodeId] => [inside, other]));
 }
 
-function farApart({ order, reach }: RingFault): [NodeId, NodeId][] {
+function listDistantPairs({ order, reach }: RingFault): [NodeId, NodeId][] {
   const pairs: [NodeId, NodeId][] = [];
   for (let i = 0; i < order.length; i++) {
     for (let k = i + reach + 1; k < order.length; k++) {
@@ -199,11 +204,11 @@ function sendNoise(target: FaultTarget, { node, datagrams, atMs, forMs }: NoiseF
     const noise = Uint8Array.from({ length }, (_, at) => Math.imul(atMs + i, 2 * at + 1) >>> 7);
     if (length > 0) noise[0] = (atMs + i) % 64;
     target.scheduler.schedule((forMs * 1000 * i) / datagrams, () => {
-      machineOf(target, node).receiveNoise(noise);
+      getMachine(target, node).receiveNoise(noise);
     });
   }
 }
 
-function machineOf(target: FaultTarget, node: NodeId): SimulatedMachine {
+function getMachine(target: FaultTarget, node: NodeId): SimulatedMachine {
   return target.machines.get(node)!;
 }

@@ -4,15 +4,15 @@
 import type { NodeId } from "../../runtime.ts";
 
 /** A subset of keys: those whose hash modulo `divisor` equals `remainder`. */
-export type KeyShare = readonly [remainder: number, divisor: number];
+export type KeySubset = readonly [remainder: number, divisor: number];
 
-interface Spell {
+interface FaultPeriod {
   readonly atMs: number;
   readonly forMs: number;
 }
 
 /** All links, including those of clients, lose, duplicate and reorder messages. */
-export interface FlakyFault extends Spell {
+export interface FlakyFault extends FaultPeriod {
   readonly kind: "flaky";
   readonly lossPercent: number;
   readonly duplicatePercent: number;
@@ -20,67 +20,67 @@ export interface FlakyFault extends Spell {
 }
 
 /** Nodes in `group` and nodes outside it cannot reach each other; `bridge` can reach both sides. */
-export interface PartitionFault extends Spell {
+export interface PartitionFault extends FaultPeriod {
   readonly kind: "partition";
   readonly group: readonly NodeId[];
   readonly bridge?: NodeId;
 }
 
 /** The nodes form a circle in `order`; each reaches only those at most `reach` positions away. */
-export interface RingFault extends Spell {
+export interface RingFault extends FaultPeriod {
   readonly kind: "ring";
   readonly order: readonly NodeId[];
   readonly reach: number;
 }
 
 /** Messages from `from` do not reach `to`. */
-interface OneWayFault extends Spell {
+interface OneWayFault extends FaultPeriod {
   readonly kind: "one-way";
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
 /** Messages on this link arrive after the end of the fault. */
-interface ClogFault extends Spell {
+interface ClogFault extends FaultPeriod {
   readonly kind: "clog";
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
 /** Messages to and from this node arrive after the end of the fault. */
-export interface NodeClogFault extends Spell {
+export interface NodeClogFault extends FaultPeriod {
   readonly kind: "clog-node";
   readonly node: NodeId;
 }
 
-export interface SlowFault extends Spell {
+export interface SlowFault extends FaultPeriod {
   readonly kind: "slow-node";
   readonly node: NodeId;
   readonly factor: number;
 }
 
 /** Every sync takes `factor` times as long on all nodes, as if they shared their storage. */
-interface SlowDiskFault extends Spell {
+interface SlowDiskFault extends FaultPeriod {
   readonly kind: "slow-disk";
   readonly factor: number;
 }
 
 /** The disk has only `freeBytes` of free space until the end of the fault. */
-interface FullDiskFault extends Spell {
+interface FullDiskFault extends FaultPeriod {
   readonly kind: "full-disk";
   readonly node: NodeId;
   readonly freeBytes: number;
 }
 
 /** The node receives malformed datagrams. */
-export interface NoiseFault extends Spell {
+export interface NoiseFault extends FaultPeriod {
   readonly kind: "noise";
   readonly node: NodeId;
   readonly datagrams: number;
 }
 
 /** The process is killed at `atMs`, and a new process starts after `forMs`. */
-export interface DeathFault extends Spell {
+export interface CrashFault extends FaultPeriod {
   readonly kind: "kill" | "power-loss" | "disk-loss";
   readonly node: NodeId;
 }
@@ -89,18 +89,18 @@ export interface DeathFault extends Spell {
  * The process begins a graceful shutdown at `atMs`, and a new process starts after `forMs`. If the
  * old process is still shutting down by then, it is killed.
  */
-interface RestartFault extends Spell {
+interface RestartFault extends FaultPeriod {
   readonly kind: "restart";
   readonly node: NodeId;
 }
 
 /** All machines lose power at the same time, and restart after `forMs`. */
-interface BlackoutFault extends Spell {
+interface BlackoutFault extends FaultPeriod {
   readonly kind: "blackout";
 }
 
 /** The process is killed during the n-th disk modification after `atMs`, where n is `changes`. */
-interface WriteDeathFault extends Spell {
+interface CrashInWriteFault extends FaultPeriod {
   readonly kind: "kill-in-write";
   readonly node: NodeId;
   readonly changes: number;
@@ -123,7 +123,7 @@ interface CorruptionFault {
   readonly node: NodeId;
   readonly bits: number;
   /** Corrupts only the records of these keys. Default: anything on the disk. */
-  readonly share?: KeyShare;
+  readonly share?: KeySubset;
 }
 
 export type SimulatedFault =
@@ -137,10 +137,10 @@ export type SimulatedFault =
   | SlowDiskFault
   | FullDiskFault
   | NoiseFault
-  | DeathFault
+  | CrashFault
   | RestartFault
   | BlackoutFault
-  | WriteDeathFault
+  | CrashInWriteFault
   | ClockFault
   | CorruptionFault;
 

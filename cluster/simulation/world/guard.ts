@@ -36,14 +36,16 @@ import zlib from "node:zlib";
 export class StrayCallError extends Error {
   readonly code = "SIMULATION_STRAY_CALL";
 
-  constructor(what: string) {
-    super(`${what} was called in a simulation; use the Runtime (cluster/runtime.ts) instead`);
+  constructor(functionName: string) {
+    super(
+      `${functionName} was called in a simulation; use the Runtime (cluster/runtime.ts) instead`,
+    );
     this.name = "StrayCallError";
   }
 }
 
 /** The state of one isolated run: the error of its first forbidden call, if any. */
-interface Guarded {
+interface IsolatedRun {
   stray: StrayCallError | undefined;
 }
 
@@ -56,28 +58,31 @@ interface Forbidden {
   readonly isPure?: (count: number) => boolean;
 }
 
-const guarded = new AsyncLocalStorage<Guarded>();
-const laterForReal = globalThis.setImmediate;
+const isolatedRuns = new AsyncLocalStorage<IsolatedRun>();
+const realSetImmediate = globalThis.setImmediate;
 
 /**
  * Waits for one tick of the real event loop, which drains the microtask queue. The scheduler needs
  * this, but cannot call `setImmediate` itself during a simulation.
  */
-export function realTurn(): Promise<void> {
+export function waitForEventLoopTick(): Promise<void> {
   return new Promise((resolve) => {
-    laterForReal(resolve);
+    realSetImmediate(resolve);
   });
 }
 
 /** Forbids all functions that a module exports and that `isSelected` accepts, except classes. */
-function allOf(owner: object, isMeant: (name: string) => boolean = () => true): Forbidden {
+function forbidModuleFunctions(
+  owner: object,
+  isSelected: (name: string) => boolean = () => true,
+): Forbidden {
   const isFunction = (name: string): boolean => typeof Reflect.get(owner, name) === "function";
   const names = Object.keys(owner).filter((name) => /^[a-z]/.test(name) && isFunction(name));
-  return { owner, names: names.filter(isMeant) };
+  return { owner, names: names.filter(isSelected) };
 }
 
 /** The functions of node:crypto that use randomness or threads. */
-const CHANCE_OR_THREAD =
+const NONDETERMINISTIC_CRYPTO =
   /^random|^generate|^getRandom|^(pbkdf2|scrypt|hkdf|argon2|checkPrime)(?!.*Sync)/;
 
 const FORBIDDEN: readonly Forbidden[] = [
@@ -90,15 +95,15 @@ const FORBIDDEN: readonly Forbidden[] = [
   { owner: process.hrtime, names: ["bigint"], prefix: "process.hrtime." },
   { owner: process, names: ["hrtime"], prefix: "process." },
   { owner: Object.getPrototypeOf(globalThis.crypto), names: ["getRandomValues", "randomUUID"] },
-  allOf(crypto, (name) => CHANCE_OR_THREAD.test(name)),
+  forbidModuleFunctions(crypto, (name) => NONDETERMINISTIC_CRYPTO.test(name)),
   { owner: timers, names: ["setTimeout", "setInterval", "setImmediate"] },
-  allOf(timersPromises),
+  forbidModuleFunctions(timersPromises),
   { owner: Object.getPrototypeOf(timersPromises.scheduler), names: ["wait", "yield"] },
-  allOf(fs),
-  allOf(fs.promises),
-  allOf(zlib, (name) => name !== "crc32" && !name.endsWith("Sync")),
-  allOf(childProcess),
-  allOf(dns),
+  forbidModuleFunctions(fs),
+  forbidModuleFunctions(fs.promises),
+  forbidModuleFunctions(zlib, (name) => name !== "crc32" && !name.endsWith("Sync")),
+  forbidModuleFunctions(childProcess),
+  forbidModuleFunctions(dns),
   { owner: threads, names: ["Worker", "MessageChannel"] },
   // The class cannot be replaced, since modules have imported it; instead its methods throw.
   { owner: sqlite.DatabaseSync.prototype, names: ["open", "exec", "prepare"], prefix: "sqlite." },
@@ -108,82 +113,82 @@ const FORBIDDEN: readonly Forbidden[] = [
 ];
 
 /** Runs the work without access to the real system. Throws StrayCallError if it attempts any. */
-export async function whileForbidden(work: () => Promise<void>): Promise<void> {
-  const run: Guarded = { stray: undefined };
-  const kept: (() => void)[] = [];
+export async function runIsolated(work: () => Promise<void>): Promise<void> {
+  const run: IsolatedRun = { stray: undefined };
+  const restorers: (() => void)[] = [];
   for (const { owner, names, prefix = "", isPure = () => false } of FORBIDDEN) {
     for (const name of names) {
       const original = Reflect.getOwnPropertyDescriptor(owner, name);
       if (original === undefined) continue; // Missing in older versions of Node.
-      kept.push(() => Reflect.defineProperty(owner, name, original));
+      restorers.push(() => Reflect.defineProperty(owner, name, original));
       // Use `Reflect.get`, because some properties are getters that load their value lazily.
-      const value = refusing(Reflect.get(owner, name), `${prefix}${name}`, isPure);
+      const value = wrapForbidden(Reflect.get(owner, name), `${prefix}${name}`, isPure);
       const enumerable = original.enumerable === true;
       Reflect.defineProperty(owner, name, { value, enumerable, configurable: true });
     }
   }
   syncBuiltinESMExports();
   try {
-    await guarded.run(run, work);
+    await isolatedRuns.run(run, work);
   } finally {
-    for (const restore of kept) restore();
+    for (const restore of restorers) restore();
     syncBuiltinESMExports();
   }
   if (run.stray !== undefined) throw run.stray;
 }
 
 /** Wraps a function so that it throws when called by code under simulation. */
-function refusing(
-  original: (...given: unknown[]) => unknown,
+function wrapForbidden(
+  original: (...args: unknown[]) => unknown,
   name: string,
   isPure: (count: number) => boolean,
 ): unknown {
-  const admit = (count: number): void => {
-    const run = guarded.getStore();
+  const checkCall = (count: number): void => {
+    const run = isolatedRuns.getStore();
     if (run === undefined || isPure(count)) return;
     const error = new StrayCallError(name);
     run.stray ??= error;
     throw error;
   };
   return new Proxy(original, {
-    apply(target, self, given) {
-      admit(given.length);
-      return Reflect.apply(target, self, given);
+    apply(target, self, args) {
+      checkCall(args.length);
+      return Reflect.apply(target, self, args);
     },
-    construct(target, given, newTarget) {
-      admit(given.length);
-      return Reflect.construct(target, given, newTarget);
+    construct(target, args, newTarget) {
+      checkCall(args.length);
+      return Reflect.construct(target, args, newTarget);
     },
   });
 }
 
 const EVENT = "unhandledRejection";
-const watched = new AsyncLocalStorage<(error: unknown) => void>();
+const rejectionHandlers = new AsyncLocalStorage<(error: unknown) => void>();
 
 /** Runs the work, and reports the reason of each unhandled rejection in it. */
-export async function tellingRejections(
-  tell: (error: unknown) => void,
+export async function runReportingRejections(
+  report: (error: unknown) => void,
   work: () => Promise<void>,
 ): Promise<void> {
-  const others = process.listeners(EVENT);
+  const previousListeners = process.listeners(EVENT);
   const onRejection = (error: unknown, promise: Promise<unknown>): void => {
-    const own = watched.getStore();
-    if (own !== undefined) {
-      own(error);
+    const handler = rejectionHandlers.getStore();
+    if (handler !== undefined) {
+      handler(error);
       return;
     }
     // Without this listener, the rejection would have terminated the process.
-    if (others.length === 0) throw error;
-    for (const other of others) other.call(process, error, promise);
+    if (previousListeners.length === 0) throw error;
+    for (const listener of previousListeners) listener.call(process, error, promise);
   };
   process.removeAllListeners(EVENT);
   process.on(EVENT, onRejection);
   try {
-    await watched.run(tell, work);
+    await rejectionHandlers.run(report, work);
     // Node reports unhandled rejections only once the microtask queue is empty.
-    await realTurn();
+    await waitForEventLoopTick();
   } finally {
     process.removeListener(EVENT, onRejection);
-    for (const other of others) process.on(EVENT, other);
+    for (const listener of previousListeners) process.on(EVENT, listener);
   }
 }

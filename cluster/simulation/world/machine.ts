@@ -6,11 +6,15 @@
 
 import assert from "node:assert";
 import { isDeepStrictEqual } from "node:util";
-import { LOG_HEADER_BYTES, LogWindow, recordLength } from "../../../engines/storage/log-file.ts";
+import {
+  LOG_HEADER_BYTES,
+  LogWindow,
+  readRecordLength,
+} from "../../../engines/storage/log-file.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { keyLengthAt, RECORD_HEADER_BYTES } from "../../../engines/storage/record.ts";
 import type { NodeId, NodeProbes, RandomStream, Runtime } from "../../runtime.ts";
-import type { FaultCounts, KeyShare } from "./faults.ts";
+import type { FaultCounts, KeySubset } from "./faults.ts";
 import { drawDelayUs, type SimulatedNetwork, SYNC_DELAY } from "./network.ts";
 import type { Scheduler } from "./scheduler.ts";
 import { hashBytes } from "./trace.ts";
@@ -29,7 +33,7 @@ export interface Process {
  */
 export type Boot = (runtime: Runtime, watch: (work: Promise<unknown>) => void) => Process;
 
-interface MachineParts {
+interface MachineOptions {
   readonly id: NodeId;
   readonly scheduler: Scheduler;
   readonly network: SimulatedNetwork;
@@ -52,9 +56,9 @@ export class SimulatedMachine {
   readonly id: NodeId;
   readonly disk = new MemoryDisk();
   readonly wallClock: WallClock;
-  readonly #parts: MachineParts;
+  readonly #options: MachineOptions;
   /** Incremented whenever a process starts or ends, so it is odd while a process is running. */
-  #run = 0;
+  #generation = 0;
   /** The number of processes started so far. */
   starts = 0;
   /** Whether the machine is switched off, so that the end of a fault does not start it. */
@@ -66,16 +70,16 @@ export class SimulatedMachine {
   #isStopping = false;
   #onDatagram: ((from: NodeId, datagram: Uint8Array) => void) | undefined;
 
-  constructor(parts: MachineParts) {
-    this.#parts = parts;
-    this.id = parts.id;
-    const chance = parts.random.split("skew");
-    this.wallClock = new WallClock(chance, parts.counts, parts.skewMaxMs);
-    parts.network.attach(parts.id, (from, datagram) => this.#receive(from, datagram));
+  constructor(options: MachineOptions) {
+    this.#options = options;
+    this.id = options.id;
+    const skewRandom = options.random.split("skew");
+    this.wallClock = new WallClock(skewRandom, options.counts, options.skewMaxMs);
+    options.network.attach(options.id, (from, datagram) => this.#receive(from, datagram));
   }
 
   get isRunning(): boolean {
-    return this.#run % 2 === 1;
+    return this.#generation % 2 === 1;
   }
 
   /** Whether the process is in a graceful shutdown. */
@@ -86,14 +90,14 @@ export class SimulatedMachine {
   /** Starts a process, which may die before it is ready. */
   start(): void {
     assert(!this.isRunning, "a process is already running on this machine (invariant I2)");
-    this.#run++;
+    this.#generation++;
     this.starts++;
-    this.#parts.onEvent(MachineEvent.start, this.starts);
-    const run = this.#run;
+    this.#options.onEvent(MachineEvent.start, this.starts);
+    const generation = this.#generation;
     const watch = (work: Promise<unknown>): void => {
-      work.catch((error) => this.#failed(run, error));
+      work.catch((error) => this.#handleError(generation, error));
     };
-    this.#process = this.#parts.boot(this.#runtime(), watch);
+    this.#process = this.#options.boot(this.#createRuntime(), watch);
     watch(this.#process.start());
   }
 
@@ -101,15 +105,15 @@ export class SimulatedMachine {
   stop(): void {
     if (!this.isRunning || this.#isStopping) return;
     this.#isStopping = true;
-    const run = this.#run;
-    const stopped = (): void => {
-      if (run !== this.#run) return;
-      this.#parts.counts.add("restart");
+    const generation = this.#generation;
+    const onStopped = (): void => {
+      if (generation !== this.#generation) return;
+      this.#options.counts.add("restart");
       this.#end();
       this.disk.kill();
     };
-    const failed = (error: unknown): void => this.#failed(run, error);
-    (this.#process?.stop?.() ?? Promise.resolve()).then(stopped).catch(failed);
+    const onFailed = (error: unknown): void => this.#handleError(generation, error);
+    (this.#process?.stop?.() ?? Promise.resolve()).then(onStopped).catch(onFailed);
   }
 
   get isOff(): boolean {
@@ -141,14 +145,14 @@ export class SimulatedMachine {
   }
 
   receiveNoise(datagram: Uint8Array): void {
-    if (this.#receive("nobody", datagram)) this.#parts.counts.add("noise");
+    if (this.#receive("nobody", datagram)) this.#options.counts.add("noise");
   }
 
   /** Ends any crash fault on the machine, and starts a process if none is running. */
   recover(): void {
     if (this.#isOff) return;
     if (this.#isStopping) this.kill();
-    if (this.isRunning) this.#diedInWrite();
+    if (this.isRunning) this.#handleCrashInWrite();
     this.disk.crashAt(Number.POSITIVE_INFINITY);
     if (!this.isRunning) this.start();
   }
@@ -156,7 +160,7 @@ export class SimulatedMachine {
   /** Kills the process; all its writes survive. */
   kill(): void {
     if (!this.isRunning) return;
-    this.#parts.counts.add("kill");
+    this.#options.counts.add("kill");
     this.#end();
     this.disk.kill();
   }
@@ -166,79 +170,80 @@ export class SimulatedMachine {
     if (!this.isRunning) return;
     this.#end();
     const before = this.disk.files();
-    this.disk.losePower(this.#parts.random.split(`power ${this.starts}`));
-    this.#parts.counts.add(isDeepStrictEqual(before, this.disk.files()) ? "kill" : "power-loss");
+    this.disk.losePower(this.#options.random.split(`power ${this.starts}`));
+    this.#options.counts.add(isDeepStrictEqual(before, this.disk.files()) ? "kill" : "power-loss");
   }
 
   /** Kills the process and empties its disk. If the disk was empty, this counts as a kill. */
   loseDisk(): void {
-    if (this.disk.files().size > 0) this.#parts.counts.add("disk-loss");
-    else if (this.isRunning) this.#parts.counts.add("kill");
+    if (this.disk.files().size > 0) this.#options.counts.add("disk-loss");
+    else if (this.isRunning) this.#options.counts.add("kill");
     if (this.isRunning) this.#end();
     this.disk.wipe();
   }
 
   /** Flips bits in the machine's files; if `keys` is given, only in the records of those keys. */
-  corruptDisk(bits: number, share?: KeyShare): void {
-    const random = this.#parts.random.split(`corruption ${this.#corruptions++}`);
+  corruptDisk(bits: number, keys?: KeySubset): void {
+    const random = this.#options.random.split(`corruption ${this.#corruptions++}`);
     const changed =
-      share === undefined
-        ? rotAnywhere(this.disk, random, bits)
-        : rotShare(this.disk, random, bits, share);
-    if (changed > 0) this.#parts.counts.add("corruption");
+      keys === undefined
+        ? corruptAnywhere(this.disk, random, bits)
+        : corruptKeys(this.disk, random, bits, keys);
+    if (changed > 0) this.#options.counts.add("corruption");
   }
 
   /** Kills the process during the n-th modification of its disk from now on. */
-  killInWrite(n: number, writtenShare: number): void {
-    if (this.isRunning) this.disk.crashAt(n, writtenShare);
+  killInWrite(n: number, writtenFraction: number): void {
+    if (this.isRunning) this.disk.crashAt(n, writtenFraction);
   }
 
   /** Reports unexpected errors, except those of a dead process or of a kill during a write. */
-  #failed(run: number, error: unknown): void {
-    if (run === this.#run && !this.#diedInWrite()) this.#parts.onError(error);
+  #handleError(generation: number, error: unknown): void {
+    if (generation === this.#generation && !this.#handleCrashInWrite())
+      this.#options.onError(error);
   }
 
   /**
    * Ends the process if a `killInWrite` fault has fired, regardless of how the process handled the
    * disk error. Returns whether it had fired.
    */
-  #diedInWrite(): boolean {
+  #handleCrashInWrite(): boolean {
     if (!this.disk.hasCrashed) return false;
-    this.#parts.counts.add("kill-in-write");
+    this.#options.counts.add("kill-in-write");
     this.#end();
     this.disk.kill();
     return true;
   }
 
   #end(): void {
-    this.#parts.onEvent(MachineEvent.death, this.starts);
-    this.#run++;
+    this.#options.onEvent(MachineEvent.death, this.starts);
+    this.#generation++;
     this.#isStopping = false;
     this.#onDatagram = undefined;
   }
 
   #receive(from: NodeId, datagram: Uint8Array): boolean {
-    if (this.isRunning) this.#diedInWrite();
+    if (this.isRunning) this.#handleCrashInWrite();
     if (this.#onDatagram === undefined) return false;
-    this.#parts.onEvent(MachineEvent.datagram, hashBytes(datagram));
-    this.#guarded(() => this.#onDatagram?.(from, datagram));
+    this.#options.onEvent(MachineEvent.datagram, hashBytes(datagram));
+    this.#runCatchingErrors(() => this.#onDatagram?.(from, datagram));
     return true;
   }
 
-  #guarded(callback: () => void): void {
-    const run = this.#run;
+  #runCatchingErrors(callback: () => void): void {
+    const generation = this.#generation;
     try {
       callback();
     } catch (error) {
-      this.#failed(run, error);
+      this.#handleError(generation, error);
     }
   }
 
-  #runtime(): Runtime {
-    const { id, scheduler, network, random, probes, counts } = this.#parts;
-    const run = this.#run;
-    const own = random.split(this.starts);
-    const latency = own.split("disk");
+  #createRuntime(): Runtime {
+    const { id, scheduler, network, random, probes, counts } = this.#options;
+    const generation = this.#generation;
+    const processRandom = random.split(this.starts);
+    const latency = processRandom.split("disk");
     return {
       nodeId: id,
       clock: {
@@ -248,22 +253,22 @@ export class SimulatedMachine {
       timers: {
         after: (delayMs, callback) => {
           const handle = scheduler.schedule(delayMs * 1000, () => {
-            if (run !== this.#run || this.#diedInWrite()) return;
-            this.#parts.onEvent(MachineEvent.timer, 0);
-            this.#guarded(callback);
+            if (generation !== this.#generation || this.#handleCrashInWrite()) return;
+            this.#options.onEvent(MachineEvent.timer, 0);
+            this.#runCatchingErrors(callback);
           });
           return () => scheduler.cancel(handle);
         },
       },
-      random: own.split("node"),
+      random: processRandom.split("node"),
       files: this.disk.mount({
         onFull: () => counts.add("full-disk"),
         settle: (_kind, bytes, done) => {
           const delayUs = drawDelayUs(latency, SYNC_DELAY) * this.#diskSlowness;
           if (this.#diskSlowness > 1) counts.add("slow-disk");
           scheduler.schedule(delayUs, () => {
-            if (run !== this.#run) return;
-            this.#parts.onEvent(MachineEvent.sync, bytes);
+            if (generation !== this.#generation) return;
+            this.#options.onEvent(MachineEvent.sync, bytes);
             done();
           });
         },
@@ -272,10 +277,11 @@ export class SimulatedMachine {
         send: (to, datagram) => {
           // A process killed during a disk write is already dead, although the current event has
           // not ended.
-          if (run === this.#run && !this.disk.hasCrashed) network.send(id, to, datagram);
+          if (generation === this.#generation && !this.disk.hasCrashed)
+            network.send(id, to, datagram);
         },
         onDatagram: (handler) => {
-          if (run === this.#run) this.#onDatagram = handler;
+          if (generation === this.#generation) this.#onDatagram = handler;
         },
       },
       probes,
@@ -294,7 +300,7 @@ class WallClock {
   #offsetUs: number;
   readonly #driftPpm: number;
   /** A jump counts as a fault only when the clock is read after it. */
-  #jumpedUnseen = false;
+  #hasUnreadJump = false;
 
   /** @param skewMaxMs 0 makes the clock exact */
   constructor(random: RandomStream, counts: FaultCounts, skewMaxMs = SKEW_MAX_MS) {
@@ -306,15 +312,15 @@ class WallClock {
 
   jump(byUs: number): void {
     this.#offsetUs += byUs;
-    this.#jumpedUnseen = true;
+    this.#hasUnreadJump = true;
   }
 
   /** The clock's time in milliseconds since 1970. */
   readMs(nowUs: number): number {
-    if (this.#jumpedUnseen) this.#counts.add("clock-jump");
-    this.#jumpedUnseen = false;
-    const passedUs = nowUs * (1 + this.#driftPpm / 1e6);
-    return (START_US + Math.floor(passedUs) + this.#offsetUs) / 1000;
+    if (this.#hasUnreadJump) this.#counts.add("clock-jump");
+    this.#hasUnreadJump = false;
+    const elapsedUs = nowUs * (1 + this.#driftPpm / 1e6);
+    return (START_US + Math.floor(elapsedUs) + this.#offsetUs) / 1000;
   }
 }
 
@@ -322,15 +328,15 @@ class WallClock {
  * The size of the log tail that is never corrupted, because corruption there looks like a torn
  * write after a crash and cannot be detected. It exceeds the size of any group commit.
  */
-const LOG_END_BYTES = 8 * 1024;
-const LOG_OF_DATA = /\/keyspaces\/.*\/data\/(\d+)\.(log|snap)$/;
+const LOG_TAIL_BYTES = 8 * 1024;
+const DATA_FILE_PATTERN = /\/keyspaces\/.*\/data\/(\d+)\.(log|snap)$/;
 
 /** Flips bits anywhere except in log tails. Returns the number of flipped bits. */
-function rotAnywhere(disk: MemoryDisk, random: RandomStream, bits: number): number {
-  const bytesOf = (file: string, sizeBytes: number): number => {
-    return file.endsWith(".log") ? Math.max(0, sizeBytes - LOG_END_BYTES) : sizeBytes;
+function corruptAnywhere(disk: MemoryDisk, random: RandomStream, bits: number): number {
+  const countCorruptibleBytes = (file: string, sizeBytes: number): number => {
+    return file.endsWith(".log") ? Math.max(0, sizeBytes - LOG_TAIL_BYTES) : sizeBytes;
   };
-  return disk.rot(random, bits, "", bytesOf).length;
+  return disk.rot(random, bits, "", countCorruptibleBytes).length;
 }
 
 /**
@@ -338,8 +344,13 @@ function rotAnywhere(disk: MemoryDisk, random: RandomStream, bits: number): numb
  * be corrupted at once without corrupting any key on all of them. Returns the number of flipped
  * bits.
  */
-function rotShare(disk: MemoryDisk, random: RandomStream, bits: number, share: KeyShare): number {
-  const records = recordsOf(disk, share);
+function corruptKeys(
+  disk: MemoryDisk,
+  random: RandomStream,
+  bits: number,
+  keys: KeySubset,
+): number {
+  const records = findRecords(disk, keys);
   let changed = 0;
   for (let i = 0; i < bits && records.length > 0; i++) {
     const { file, offset, length } = records[random.nextBelow(records.length)]!;
@@ -349,29 +360,29 @@ function rotShare(disk: MemoryDisk, random: RandomStream, bits: number, share: K
   return changed;
 }
 
-interface RecordPlace {
+interface RecordLocation {
   readonly file: string;
   readonly offset: number;
   readonly length: number;
 }
 
-function recordsOf(disk: MemoryDisk, [remainder, divisor]: KeyShare): RecordPlace[] {
-  const found: RecordPlace[] = [];
+function findRecords(disk: MemoryDisk, [remainder, divisor]: KeySubset): RecordLocation[] {
+  const found: RecordLocation[] = [];
   const files = disk.files();
   const copy = new MemoryDisk(files).mount();
   for (const file of files.keys()) {
-    const id = Number(LOG_OF_DATA.exec(file)?.[1] ?? 0);
+    const id = Number(DATA_FILE_PATTERN.exec(file)?.[1] ?? 0);
     if (id === 0) continue;
     const window = new LogWindow(copy.openSync(file, "read"));
-    const end = window.sizeBytes - (file.endsWith(".log") ? LOG_END_BYTES : 0);
+    const end = window.sizeBytes - (file.endsWith(".log") ? LOG_TAIL_BYTES : 0);
     for (let offset = LOG_HEADER_BYTES; offset < end; ) {
-      const length = recordLength(window, id, offset);
+      const length = readRecordLength(window, id, offset);
       if (length > 0) {
         const at = window.locate(offset, length) + RECORD_HEADER_BYTES;
         const { bytes } = window.buffer;
         const key = bytes.subarray(at, at + keyLengthAt(window.buffer, at - RECORD_HEADER_BYTES));
-        const isOurs = key.length > 0 && hashBytes(key) % divisor === remainder;
-        if (isOurs && offset + length <= end) found.push({ file, offset, length });
+        const isSelected = key.length > 0 && hashBytes(key) % divisor === remainder;
+        if (isSelected && offset + length <= end) found.push({ file, offset, length });
       }
       offset += Math.max(4, length);
     }

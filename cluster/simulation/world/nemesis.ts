@@ -22,18 +22,18 @@ export interface ChaosSettings {
   readonly everyMs: number;
 }
 
-const LONGEST_MS = 3000;
+const DURATION_SPREAD_MS = 3000;
 const BITS_MAX = 100;
 /** The time that a starting process needs to open its files. */
-const OPENING_MS = 1000;
+const STARTUP_MS = 1000;
 
 /** The kinds of faults that kill a process. A new process starts when the fault ends. */
-export const DEATHS: ReadonlySet<SimulatedFault["kind"]> = new Set([
+export const CRASH_FAULT_KINDS: ReadonlySet<SimulatedFault["kind"]> = new Set([
   ...(["kill", "kill-in-write", "power-loss", "disk-loss", "blackout"] as const),
 ]);
 
 /** The kinds of faults that lose no acknowledged write at STORE_DURABILITY. */
-export const USUAL_FAULTS: readonly SimulatedFault["kind"][] = [
+export const DEFAULT_FAULT_KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "one-way", "clog", "slow-node", "slow-disk"] as const),
   ...(["kill", "kill-in-write", "power-loss"] as const),
 ];
@@ -41,19 +41,20 @@ export const USUAL_FAULTS: readonly SimulatedFault["kind"][] = [
 export function drawFaults(random: RandomStream, settings: ChaosSettings): SimulatedFault[] {
   const { nodes, chaosMs, kinds, everyMs } = settings;
   const swarm = random.split("kinds");
-  const on = kinds.filter((kind) => swarm.split(kind).nextBelow(4) > 0);
-  if (on.length === 0) return [];
+  const enabledKinds = kinds.filter((kind) => swarm.split(kind).nextBelow(4) > 0);
+  if (enabledKinds.length === 0) return [];
   const faults: SimulatedFault[] = [];
   const downUntil: { node: NodeId; untilMs: number }[] = [];
   for (let atMs = 1 + random.nextBelow(everyMs); atMs < chaosMs; ) {
-    const kind = on[random.nextBelow(on.length)]!;
-    const forMs = Math.min(50 + random.nextBelow(LONGEST_MS), chaosMs - atMs);
+    const kind = enabledKinds[random.nextBelow(enabledKinds.length)]!;
+    const forMs = Math.min(50 + random.nextBelow(DURATION_SPREAD_MS), chaosMs - atMs);
     const node = nodes[random.nextBelow(nodes.length)]!;
-    const dying = dyingOf(kind, node, nodes);
+    const crashed = listCrashedNodes(kind, node, nodes);
     const down = downUntil.filter(({ untilMs }) => untilMs >= atMs);
-    const isFree = !down.some((it) => dying.includes(it.node));
-    if (dying.length === 0 || (isFree && down.length < settings.deadMax)) {
-      for (const each of dying) downUntil.push({ node: each, untilMs: atMs + forMs });
+    const areTargetsUp = !down.some((it) => crashed.includes(it.node));
+    if (crashed.length === 0 || (areTargetsUp && down.length < settings.deadMax)) {
+      for (const crashedNode of crashed)
+        downUntil.push({ node: crashedNode, untilMs: atMs + forMs });
       faults.push(drawFault(random, kind, { atMs, forMs, node, nodes }));
     }
     atMs += 1 + random.nextBelow(2 * everyMs);
@@ -65,9 +66,9 @@ export function drawFaults(random: RandomStream, settings: ChaosSettings): Simul
  * Removes the full-disk faults during which the machine would restart. A process that has no free
  * space for its files exits at startup, and only an operator would start it again.
  */
-export function withRoomToStart(faults: readonly SimulatedFault[]): SimulatedFault[] {
+export function dropFullDisksAtStartup(faults: readonly SimulatedFault[]): SimulatedFault[] {
   return faults.filter((fault) => {
-    return fault.kind !== "full-disk" || !faults.some((other) => isDeathWithin(other, fault));
+    return fault.kind !== "full-disk" || !faults.some((other) => isCrashWithin(other, fault));
   });
 }
 
@@ -75,26 +76,26 @@ export function withRoomToStart(faults: readonly SimulatedFault[]): SimulatedFau
  * Whether `fault` crashes the node during the given period. A restart shortly before the period
  * also counts, because a starting node opens and creates files.
  */
-function isDeathWithin(
+function isCrashWithin(
   fault: SimulatedFault,
   { node, atMs, forMs }: { readonly node: NodeId; readonly atMs: number; readonly forMs: number },
 ): boolean {
-  if (!DEATHS.has(fault.kind) || !("forMs" in fault)) return false;
-  const isOurs = fault.kind === "blackout" || ("node" in fault && fault.node === node);
-  return isOurs && fault.atMs <= atMs + forMs && fault.atMs + fault.forMs + OPENING_MS >= atMs;
+  if (!CRASH_FAULT_KINDS.has(fault.kind) || !("forMs" in fault)) return false;
+  const affectsNode = fault.kind === "blackout" || ("node" in fault && fault.node === node);
+  return affectsNode && fault.atMs <= atMs + forMs && fault.atMs + fault.forMs + STARTUP_MS >= atMs;
 }
 
 /** Returns the nodes that are down during the fault. */
-function dyingOf(
+function listCrashedNodes(
   kind: SimulatedFault["kind"],
   node: NodeId,
   nodes: readonly NodeId[],
 ): readonly NodeId[] {
   if (kind === "blackout") return nodes;
-  return DEATHS.has(kind) ? [node] : [];
+  return CRASH_FAULT_KINDS.has(kind) ? [node] : [];
 }
 
-interface Frame {
+interface FaultContext {
   readonly atMs: number;
   readonly forMs: number;
   readonly node: NodeId;
@@ -104,9 +105,9 @@ interface Frame {
 function drawFault(
   random: RandomStream,
   kind: SimulatedFault["kind"],
-  frame: Frame,
+  context: FaultContext,
 ): SimulatedFault {
-  const { atMs, forMs, node, nodes } = frame;
+  const { atMs, forMs, node, nodes } = context;
   const other =
     nodes[(nodes.indexOf(node) + 1 + random.nextBelow(nodes.length - 1)) % nodes.length]!;
   switch (kind) {

@@ -58,7 +58,7 @@ class Link implements LinkState {
   /**
    * Draws the additional delay to another data centre. Jitter is squared, so long delays are rare.
    */
-  wayUs(): number {
+  drawWanDelayUs(): number {
     if (this.distance === undefined) return 0;
     const { oneWayMs, jitterMs } = this.distance;
     return Math.round(1000 * (oneWayMs + jitterMs * this.random.nextDouble() ** 2));
@@ -66,13 +66,13 @@ class Link implements LinkState {
 }
 
 /** The distance between two nodes or clients; undefined within one data centre. */
-export type DistanceOf = (from: NodeId, to: NodeId) => Distance | undefined;
+export type DistanceLookup = (from: NodeId, to: NodeId) => Distance | undefined;
 
 /**
  * Returns the delay of a datagram in microseconds, excluding distance and faults, or undefined to
  * use the default, which models machines in one rack.
  */
-export type DelayOf = (
+export type DelayModel = (
   from: NodeId,
   to: NodeId,
   datagram: Uint8Array,
@@ -86,8 +86,8 @@ export class SimulatedNetwork {
   readonly #scheduler: Scheduler;
   readonly #random: RandomStream;
   readonly #counts: FaultCounts;
-  readonly #distanceOf: DistanceOf;
-  readonly #delayOf: DelayOf;
+  readonly #getDistance: DistanceLookup;
+  readonly #getDelayUs: DelayModel;
   readonly #links = new Map<NodeId, Map<NodeId, Link>>();
   readonly #receivers = new Map<NodeId, { receive: Receiver; kind: EventKind }>();
   readonly #slowness = new Map<NodeId, number>();
@@ -97,14 +97,14 @@ export class SimulatedNetwork {
     scheduler: Scheduler,
     random: RandomStream,
     counts: FaultCounts,
-    distanceOf: DistanceOf = () => undefined,
-    delayOf: DelayOf = () => undefined,
+    getDistance: DistanceLookup = () => undefined,
+    getDelayUs: DelayModel = () => undefined,
   ) {
     this.#scheduler = scheduler;
     this.#random = random;
     this.#counts = counts;
-    this.#distanceOf = distanceOf;
-    this.#delayOf = delayOf;
+    this.#getDistance = getDistance;
+    this.#getDelayUs = getDelayUs;
   }
 
   /** Registers a node. Pass `plain` as `kind` if `receive` leaves no pending promises. */
@@ -118,11 +118,11 @@ export class SimulatedNetwork {
 
   /** Adds to the multiplier for the node's delays; a negative value reverts this. */
   addSlowness(node: NodeId, times: number): void {
-    this.#slowness.set(node, this.#slownessOf(node) + times);
+    this.#slowness.set(node, this.#getSlowness(node) + times);
   }
 
   /** Returns the multiplier for all delays of the node. */
-  #slownessOf(node: NodeId): number {
+  #getSlowness(node: NodeId): number {
     return this.#slowness.get(node) ?? 1;
   }
 
@@ -138,12 +138,12 @@ export class SimulatedNetwork {
       this.#counts.add(link.partitions > 0 ? "partition" : "one-way");
       return;
     }
-    if (this.#happens(link, link.lossPercent)) {
+    if (this.#drawChance(link, link.lossPercent)) {
       this.#counts.add("loss");
       return;
     }
     this.#deliver(link, from, to, datagram);
-    if (copies === "any" && this.#happens(link, link.duplicatePercent)) {
+    if (copies === "any" && this.#drawChance(link, link.duplicatePercent)) {
       this.#counts.add("duplicate");
       this.#deliver(link, from, to, datagram);
     }
@@ -153,18 +153,18 @@ export class SimulatedNetwork {
    * Returns true with the given probability. At 0 percent it draws no random number, so that other
    * random decisions stay the same.
    */
-  #happens(link: Link, percent: number): boolean {
+  #drawChance(link: Link, percent: number): boolean {
     return percent > 0 && link.random.nextBelow(100) < percent;
   }
 
   #deliver(link: Link, from: NodeId, to: NodeId, datagram: Uint8Array): void {
-    const slowness = Math.max(this.#slownessOf(from), this.#slownessOf(to));
-    const ownUs = this.#delayOf(from, to, datagram, link.random);
-    let delayUs = (ownUs ?? drawDelayUs(link.random, LAN_DELAY)) * slowness;
+    const slowness = Math.max(this.#getSlowness(from), this.#getSlowness(to));
+    const customDelayUs = this.#getDelayUs(from, to, datagram, link.random);
+    let delayUs = (customDelayUs ?? drawDelayUs(link.random, LAN_DELAY)) * slowness;
     if (slowness > 1) this.#counts.add("slow-node");
-    const isHeldBack = this.#happens(link, link.reorderPercent);
+    const isHeldBack = this.#drawChance(link, link.reorderPercent);
     if (isHeldBack) delayUs *= 10;
-    delayUs += link.wayUs();
+    delayUs += link.drawWanDelayUs();
     const clogUs = link.cloggedUntilUs - this.#scheduler.nowUs;
     if (clogUs > 0) {
       this.#counts.add("clog");
@@ -172,10 +172,10 @@ export class SimulatedNetwork {
     }
     const receiver = this.#receivers.get(to);
     if (receiver === undefined) return;
-    const number = ++link.sent;
+    const sequence = ++link.sent;
     const arrive = (): void => {
-      if (isHeldBack && number < link.lastDelivered) this.#counts.add("reorder");
-      link.lastDelivered = Math.max(link.lastDelivered, number);
+      if (isHeldBack && sequence < link.lastDelivered) this.#counts.add("reorder");
+      link.lastDelivered = Math.max(link.lastDelivered, sequence);
       if (receiver.receive(from, datagram)) this.delivered++;
     };
     this.#scheduler.schedule(delayUs, arrive, receiver.kind);
@@ -189,7 +189,7 @@ export class SimulatedNetwork {
     }
     let link = links.get(to);
     if (link === undefined) {
-      link = new Link(this.#random.split(`${from}>${to}`), this.#distanceOf(from, to));
+      link = new Link(this.#random.split(`${from}>${to}`), this.#getDistance(from, to));
       links.set(to, link);
     }
     return link;
@@ -206,8 +206,8 @@ export const SYNC_DELAY: DelayTable = [60, 80, 90, 100, 110, 120, 135, 160, 220,
 
 export function drawDelayUs(random: RandomStream, table: DelayTable): number {
   assert(table.length >= 2, "a delay table must have at least two quantiles");
-  const place = random.nextDouble() * (table.length - 1);
-  const below = Math.floor(place);
+  const position = random.nextDouble() * (table.length - 1);
+  const below = Math.floor(position);
   const low = table[below]!;
-  return Math.round(low + (table[below + 1]! - low) * (place - below));
+  return Math.round(low + (table[below + 1]! - low) * (position - below));
 }

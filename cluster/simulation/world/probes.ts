@@ -1,7 +1,7 @@
 import type { NodeProbes, RandomStream } from "../../runtime.ts";
 
 /** A buggify site is enabled in one run in four, and then fires on one call in four. */
-const ONE_IN = 4;
+const BUGGIFY_ONE_IN = 4;
 
 /**
  * The simulation's hooks into nodes: `buggify` takes rare code paths at random (as in
@@ -13,7 +13,7 @@ export class Probes implements NodeProbes {
   /** The random stream of each buggify site; false if the site is disabled in this run. */
   readonly #sites = new Map<string, RandomStream | false>();
   readonly #marks = new Map<string, number>();
-  #isCalm = false;
+  #isBuggifyDisabled = false;
 
   /** @param planted the name of the deliberate bug to enable, if any */
   constructor(random: RandomStream, planted?: string) {
@@ -22,19 +22,19 @@ export class Probes implements NodeProbes {
   }
 
   /** Disables all buggify sites, so that pending work can complete. */
-  calm(): void {
-    this.#isCalm = true;
+  disableBuggify(): void {
+    this.#isBuggifyDisabled = true;
   }
 
   buggify(site: string): boolean {
-    if (this.#isCalm) return false;
-    let chance = this.#sites.get(site);
-    if (chance === undefined) {
-      const own = this.#random.split(site);
-      chance = own.nextBelow(ONE_IN) === 0 ? own : false;
-      this.#sites.set(site, chance);
+    if (this.#isBuggifyDisabled) return false;
+    let siteRandom = this.#sites.get(site);
+    if (siteRandom === undefined) {
+      const stream = this.#random.split(site);
+      siteRandom = stream.nextBelow(BUGGIFY_ONE_IN) === 0 ? stream : false;
+      this.#sites.set(site, siteRandom);
     }
-    if (chance === false || chance.nextBelow(ONE_IN) !== 0) return false;
+    if (siteRandom === false || siteRandom.nextBelow(BUGGIFY_ONE_IN) !== 0) return false;
     this.mark(`buggify ${site}`);
     return true;
   }

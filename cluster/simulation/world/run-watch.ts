@@ -20,23 +20,23 @@ export class RunInterrupted extends Error {
   }
 }
 
-const watched = new AsyncLocalStorage<RunWatch>();
+const currentWatch = new AsyncLocalStorage<RunWatch>();
 
-export function whileWatched<T>(watch: RunWatch, work: () => Promise<T>): Promise<T> {
-  return watched.run(watch, work);
+export function runWithWatch<T>(watch: RunWatch, work: () => Promise<T>): Promise<T> {
+  return currentWatch.run(watch, work);
 }
 
 /** The number of events between two calls to the `RunWatch`. */
-const BEAT = 1024;
+const POLL_INTERVAL_EVENTS = 1024;
 
 /** Polls the current context's `RunWatch`, if any. Throws RunInterrupted if it requests a stop. */
-export class RunBeat {
-  readonly #watch = watched.getStore();
+export class RunWatchPoller {
+  readonly #watch = currentWatch.getStore();
   #events = 0;
 
   /** Call this after each event. */
   tick(virtualMs: number): void {
-    if (++this.#events % BEAT !== 0 || this.#watch === undefined) return;
+    if (++this.#events % POLL_INTERVAL_EVENTS !== 0 || this.#watch === undefined) return;
     this.#watch.onTime(virtualMs);
     if (this.#watch.isInterrupted()) throw new RunInterrupted();
   }

@@ -14,7 +14,7 @@
 
 import assert from "node:assert";
 import type { RandomStream } from "../../runtime.ts";
-import { realTurn } from "./guard.ts";
+import { waitForEventLoopTick } from "./guard.ts";
 
 /** A handle consists of the event's sequence number and, in the lowest bits, its slot. */
 const SLOT_BITS = 20;
@@ -25,15 +25,15 @@ export type EventKind = "promises" | "plain";
 export class Scheduler {
   readonly #random: RandomStream;
   #times = new Float64Array(1024);
-  #ties = new Int32Array(1024);
-  #numbers = new Float64Array(1024);
+  #tieBreakers = new Int32Array(1024);
+  #sequences = new Float64Array(1024);
   readonly #callbacks: ((() => void) | undefined)[] = [];
   readonly #mayLeavePromises: boolean[] = [];
   readonly #freeSlots: number[] = [];
   /** A binary heap of slots, ordered by time, tie-breaker and sequence number. */
   #heap = new Int32Array(1024);
   #size = 0;
-  #lastNumber = 0;
+  #lastSequence = 0;
   #nowUs = 0;
   events = 0;
 
@@ -60,18 +60,18 @@ export class Scheduler {
     assert(slot < SLOTS, `at most ${SLOTS} events can be pending at a time`);
     if (slot >= this.#times.length) this.#grow();
     this.#times[slot] = this.#nowUs + Math.round(delayUs);
-    this.#ties[slot] = this.#random.nextInt32();
-    this.#numbers[slot] = ++this.#lastNumber;
+    this.#tieBreakers[slot] = this.#random.nextInt32();
+    this.#sequences[slot] = ++this.#lastSequence;
     this.#callbacks[slot] = callback;
     this.#mayLeavePromises[slot] = kind === "promises";
-    this.#rise(this.#size++, slot);
-    return this.#lastNumber * SLOTS + slot;
+    this.#siftUp(this.#size++, slot);
+    return this.#lastSequence * SLOTS + slot;
   }
 
   /** Does nothing when the event has already run or was cancelled. */
   cancel(handle: number): void {
     const slot = handle % SLOTS;
-    if (this.#numbers[slot] !== Math.floor(handle / SLOTS)) return;
+    if (this.#sequences[slot] !== Math.floor(handle / SLOTS)) return;
     // The slot remains in the heap until its time.
     this.#callbacks[slot] = undefined;
   }
@@ -82,16 +82,16 @@ export class Scheduler {
    */
   async run(untilUs: number, isDone: () => boolean = () => false): Promise<void> {
     while (this.#size > 0 && this.#times[this.#heap[0]!]! <= untilUs) {
-      const slot = this.#take();
+      const slot = this.#popMin();
       const callback = this.#callbacks[slot];
       this.#release(slot);
       if (callback === undefined) continue;
       assert(this.#times[slot]! >= this.#nowUs, "time must not run backwards (invariant I1)");
       this.#nowUs = this.#times[slot]!;
       this.events++;
-      const settles = this.#mayLeavePromises[slot]!;
+      const mayLeavePromises = this.#mayLeavePromises[slot]!;
       callback();
-      if (settles) await realTurn();
+      if (mayLeavePromises) await waitForEventLoopTick();
       if (isDone()) return;
     }
     this.#nowUs = Math.max(this.#nowUs, untilUs);
@@ -99,18 +99,19 @@ export class Scheduler {
 
   #release(slot: number): void {
     this.#callbacks[slot] = undefined;
-    this.#numbers[slot] = 0;
+    this.#sequences[slot] = 0;
     this.#freeSlots.push(slot);
   }
 
   #isBefore(a: number, b: number): boolean {
     const times = this.#times;
     if (times[a] !== times[b]) return times[a]! < times[b]!;
-    if (this.#ties[a] !== this.#ties[b]) return this.#ties[a]! < this.#ties[b]!;
-    return this.#numbers[a]! < this.#numbers[b]!;
+    if (this.#tieBreakers[a] !== this.#tieBreakers[b])
+      return this.#tieBreakers[a]! < this.#tieBreakers[b]!;
+    return this.#sequences[a]! < this.#sequences[b]!;
   }
 
-  #rise(from: number, slot: number): void {
+  #siftUp(from: number, slot: number): void {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
@@ -122,7 +123,7 @@ export class Scheduler {
     this.#heap[at] = slot;
   }
 
-  #take(): number {
+  #popMin(): number {
     const heap = this.#heap;
     const first = heap[0]!;
     const moved = heap[--this.#size]!;
@@ -144,12 +145,12 @@ export class Scheduler {
     const times = new Float64Array(capacity);
     times.set(this.#times);
     this.#times = times;
-    const ties = new Int32Array(capacity);
-    ties.set(this.#ties);
-    this.#ties = ties;
-    const numbers = new Float64Array(capacity);
-    numbers.set(this.#numbers);
-    this.#numbers = numbers;
+    const tieBreakers = new Int32Array(capacity);
+    tieBreakers.set(this.#tieBreakers);
+    this.#tieBreakers = tieBreakers;
+    const sequences = new Float64Array(capacity);
+    sequences.set(this.#sequences);
+    this.#sequences = sequences;
     const heap = new Int32Array(capacity);
     heap.set(this.#heap);
     this.#heap = heap;

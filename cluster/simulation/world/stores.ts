@@ -18,7 +18,7 @@ const DATA_DIR = "/data";
 const KIB = 1024;
 const CACHE_BYTES = 1024 * KIB;
 /** The mean time between two opportunities for a compaction of a store. */
-const COMPACT_EVERY_MS = 3000;
+const COMPACTION_INTERVAL_MS = 3000;
 
 /** Draws nodes with the names n1, n2 and so on, each with its own engine. */
 export function drawNodes(random: RandomStream, count: number): SeedPlan["nodes"] {
@@ -36,7 +36,7 @@ export async function loadEngines(nodes: SeedPlan["nodes"]): Promise<Map<NodeId,
 }
 
 /** The location of a store on a machine that may have several. */
-interface StorePlace {
+interface StoreLocation {
   readonly dir: string;
   readonly durability: Durability;
 }
@@ -50,7 +50,7 @@ export async function openStore(
   module: EngineModule,
   runtime: Runtime,
   watch: (work: Promise<unknown>) => void,
-  { dir = DATA_DIR, durability = STORE_DURABILITY }: Partial<StorePlace> = {},
+  { dir = DATA_DIR, durability = STORE_DURABILITY }: Partial<StoreLocation> = {},
 ): Promise<Engine> {
   const random = runtime.random.split("store").split(dir);
   const engine = await module.open(
@@ -61,17 +61,17 @@ export async function openStore(
       writeGrouping: "tick",
       cacheBytes: CACHE_BYTES,
       clock: { now: () => runtime.clock.nowMs() * 1e6 },
-      settings: random.nextBelow(4) === 0 ? {} : smallLimits(module.name, random),
+      settings: random.nextBelow(4) === 0 ? {} : drawSmallLimits(module.name, random),
       onEvent: ({ kind, phase }) => {
         if (phase === "end") runtime.probes.mark(`${module.name} ${kind}`);
       },
     }),
   );
-  if (module.supports.compact) compactNowAndThen(engine, runtime, random, watch);
+  if (module.supports.compact) scheduleRandomCompactions(engine, runtime, random, watch);
   return engine;
 }
 
-function smallLimits(engine: string, random: RandomStream): EngineOptions["settings"] {
+function drawSmallLimits(engine: string, random: RandomStream): EngineOptions["settings"] {
   switch (engine) {
     case "hashlog":
       return { segmentSizeBytes: 64 * KIB, spacePercentMax: 125 + random.nextBelow(200) };
@@ -99,25 +99,25 @@ function smallLimits(engine: string, random: RandomStream): EngineOptions["setti
 }
 
 /** A full, corrupt or closed store may reject a compaction; that is not a bug. */
-const REFUSALS: ReadonlySet<string> = new Set([
+const EXPECTED_ERROR_CODES: ReadonlySet<string> = new Set([
   ...["ENGINE_NO_SPACE", "ENGINE_CORRUPTION", "ENGINE_CLOSED"],
 ]);
 
-function unlessRefused(error: unknown): void {
-  if (!(error instanceof EngineError) || !REFUSALS.has(error.code)) throw error;
+function rethrowUnexpected(error: unknown): void {
+  if (!(error instanceof EngineError) || !EXPECTED_ERROR_CODES.has(error.code)) throw error;
 }
 
-function compactNowAndThen(
+function scheduleRandomCompactions(
   engine: Engine,
   runtime: Runtime,
   random: RandomStream,
   watch: (work: Promise<unknown>) => void,
 ): void {
-  const delayMs = COMPACT_EVERY_MS / 2 + random.nextBelow(COMPACT_EVERY_MS);
+  const delayMs = COMPACTION_INTERVAL_MS / 2 + random.nextBelow(COMPACTION_INTERVAL_MS);
   runtime.timers.after(delayMs, () => {
     if (runtime.probes.buggify("a store is compacted")) {
-      watch((async () => engine.compact())().catch(unlessRefused));
+      watch((async () => engine.compact())().catch(rethrowUnexpected));
     }
-    compactNowAndThen(engine, runtime, random, watch);
+    scheduleRandomCompactions(engine, runtime, random, watch);
   });
 }

@@ -44,10 +44,10 @@ export const WAN_NAMES = Object.keys(REGIONS) as WanName[];
  * Returns the distances of a preset for two or three data centres, which are assigned to its
  * regions in order.
  */
-export function wanOf(name: WanName, dcs: readonly string[]): Distances {
+export function createPresetWan(name: WanName, dcs: readonly string[]): Distances {
   assert(dcs.length === 2 || dcs.length === 3, "a WAN preset requires two or three data centres");
   const { roundTripsMs, jitterMs } = REGIONS[name];
-  return distancesOf(dcs, (from, to) => {
+  return buildDistances(dcs, (from, to) => {
     // The indices of the pairs (0, 1), (0, 2) and (1, 2) add up to 1, 2 and 3.
     return { oneWayMs: roundTripsMs[from + to - 1]! / 2, jitterMs };
   });
@@ -58,28 +58,28 @@ const ONE_WAY_MAX_MS = 120;
 /** Draws random distances. The delay in one direction is 25% longer than in the other. */
 export function drawWan(random: RandomStream, dcs: readonly string[]): Distances {
   const jitterMs = random.nextBelow(20);
-  const there = dcs.map(() => dcs.map(() => 1 + random.nextBelow(ONE_WAY_MAX_MS)));
-  return distancesOf(dcs, (from, to) => {
-    const oneWayMs = there[Math.min(from, to)]![Math.max(from, to)]!;
+  const delaysMs = dcs.map(() => dcs.map(() => 1 + random.nextBelow(ONE_WAY_MAX_MS)));
+  return buildDistances(dcs, (from, to) => {
+    const oneWayMs = delaysMs[Math.min(from, to)]![Math.max(from, to)]!;
     return { oneWayMs: from < to ? oneWayMs : Math.ceil(1.25 * oneWayMs), jitterMs };
   });
 }
 
 /** Returns the longest round-trip time, including the maximum jitter. */
-export function roundTripMaxMs(distances: Distances): number {
-  const longest = (from: string): number[] =>
-    Object.entries(distances[from]!).map(([to, there]) => {
-      const back = distances[to]![from]!;
-      return there.oneWayMs + there.jitterMs + back.oneWayMs + back.jitterMs;
+export function computeRoundTripMaxMs(distances: Distances): number {
+  const listRoundTripsMs = (from: string): number[] =>
+    Object.entries(distances[from]!).map(([to, outbound]) => {
+      const inbound = distances[to]![from]!;
+      return outbound.oneWayMs + outbound.jitterMs + inbound.oneWayMs + inbound.jitterMs;
     });
-  return Math.max(0, ...Object.keys(distances).flatMap(longest));
+  return Math.max(0, ...Object.keys(distances).flatMap(listRoundTripsMs));
 }
 
-function distancesOf(
+function buildDistances(
   dcs: readonly string[],
-  of: (from: number, to: number) => Distance,
+  getDistance: (from: number, to: number) => Distance,
 ): Distances {
-  const rowOf = (from: number): Record<string, Distance> =>
-    Object.fromEntries(dcs.flatMap((dc, to) => (to === from ? [] : [[dc, of(from, to)]])));
-  return Object.fromEntries(dcs.map((dc, from) => [dc, rowOf(from)]));
+  const buildRow = (from: number): Record<string, Distance> =>
+    Object.fromEntries(dcs.flatMap((dc, to) => (to === from ? [] : [[dc, getDistance(from, to)]])));
+  return Object.fromEntries(dcs.map((dc, from) => [dc, buildRow(from)]));
 }

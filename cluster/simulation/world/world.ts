@@ -14,11 +14,11 @@ import type { NodeEvent } from "../../node-parts.ts";
 import type { NodeId, RandomStream } from "../../runtime.ts";
 import { scheduleFaults } from "./fault-injector.ts";
 import { FaultCounts, type SimulatedFault } from "./faults.ts";
-import { tellingRejections, whileForbidden } from "./guard.ts";
+import { runIsolated, runReportingRejections } from "./guard.ts";
 import { type Boot, SimulatedMachine } from "./machine.ts";
-import { type DelayOf, type DistanceOf, SimulatedNetwork } from "./network.ts";
+import { type DelayModel, type DistanceLookup, SimulatedNetwork } from "./network.ts";
 import { Probes } from "./probes.ts";
-import { RunBeat } from "./run-watch.ts";
+import { RunWatchPoller } from "./run-watch.ts";
 import { Scheduler } from "./scheduler.ts";
 import { hashBytes, RunTrace } from "./trace.ts";
 
@@ -27,20 +27,20 @@ const FAULT_BEGINS = 16;
 const FAULT_ENDS = 17;
 const CLIENT = 18;
 
-interface WorldParts {
+interface WorldOptions {
   readonly random: RandomStream;
   readonly nodes: readonly NodeId[];
   readonly faults: readonly SimulatedFault[];
   readonly boot: Boot;
   /** Machines that are off until they are switched on. */
-  readonly standBy?: readonly NodeId[];
+  readonly standbyNodes?: readonly NodeId[];
   /** Whether a fault may begin. Default: always. */
   readonly allows?: (fault: SimulatedFault) => boolean;
   /** The name of the deliberate bug to enable, if any. */
   readonly planted?: string | undefined;
   /** Default: all nodes and clients are in one data centre. */
-  readonly distanceOf?: DistanceOf | undefined;
-  readonly delayOf?: DelayOf;
+  readonly getDistance?: DistanceLookup | undefined;
+  readonly getDelayUs?: DelayModel;
   /** The maximum initial offset of clocks. Default: half a second. */
   readonly skewMaxMs?: number;
 }
@@ -64,18 +64,24 @@ export class World {
   readonly faults: readonly SimulatedFault[];
   /** All events reported by nodes, in chronological order. */
   readonly nodeEvents: { readonly node: NodeId; readonly event: NodeEvent }[] = [];
-  readonly #allows: WorldParts["allows"];
+  readonly #allows: WorldOptions["allows"];
   readonly #encoder = new TextEncoder();
   #isEnded = false;
 
-  constructor(parts: WorldParts) {
-    const { random, nodes, faults, boot, standBy = [], planted } = parts;
-    this.#allows = parts.allows;
+  constructor(options: WorldOptions) {
+    const { random, nodes, faults, boot, standbyNodes = [], planted } = options;
+    this.#allows = options.allows;
     this.faults = faults;
     this.scheduler = new Scheduler(random.split("ties"));
-    const chance = random.split("network");
-    const { distanceOf, delayOf } = parts;
-    this.network = new SimulatedNetwork(this.scheduler, chance, this.counts, distanceOf, delayOf);
+    const networkRandom = random.split("network");
+    const { getDistance, getDelayUs } = options;
+    this.network = new SimulatedNetwork(
+      this.scheduler,
+      networkRandom,
+      this.counts,
+      getDistance,
+      getDelayUs,
+    );
     this.probes = new Probes(random.split("probes"), planted);
     for (const [index, id] of nodes.entries()) {
       const machine = new SimulatedMachine({
@@ -86,11 +92,11 @@ export class World {
         probes: this.probes,
         counts: this.counts,
         boot,
-        skewMaxMs: parts.skewMaxMs,
+        skewMaxMs: options.skewMaxMs,
         onError: (error) => this.#onError(id, error),
         onEvent: (kind, payload) => this.trace.add(this.scheduler.nowUs, index, kind, payload),
       });
-      if (standBy.includes(id)) machine.switchOff();
+      if (standbyNodes.includes(id)) machine.switchOff();
       this.machines.set(id, machine);
     }
     this.#schedule(faults);
@@ -98,9 +104,9 @@ export class World {
 
   /** The number of started processes. */
   get starts(): number {
-    let starts = 0;
-    for (const machine of this.machines.values()) starts += machine.starts;
-    return starts;
+    let total = 0;
+    for (const machine of this.machines.values()) total += machine.starts;
+    return total;
   }
 
   get nowMs(): number {
@@ -108,8 +114,8 @@ export class World {
   }
 
   /** Adds an action of a client to the trace. */
-  noteClient(text: string): void {
-    this.#note(CLIENT, text);
+  traceClientAction(text: string): void {
+    this.#addToTrace(CLIENT, text);
   }
 
   /**
@@ -117,27 +123,27 @@ export class World {
    * `isDone`. Throws RunInterrupted if the `RunWatch` interrupts the run.
    */
   async run(chaosMs: number, quietMs: number, isDone?: () => boolean): Promise<void> {
-    const beat = new RunBeat();
-    const isOver = (): boolean => {
-      beat.tick(this.nowMs);
+    const poller = new RunWatchPoller();
+    const shouldStopQuiet = (): boolean => {
+      poller.tick(this.nowMs);
       return this.#isEnded || (isDone?.() ?? false);
     };
-    const goesOn = (): boolean => {
-      beat.tick(this.nowMs);
+    const shouldStopChaos = (): boolean => {
+      poller.tick(this.nowMs);
       return this.#isEnded;
     };
-    const live = async (): Promise<void> => {
-      this.scheduler.schedule(chaosMs * 1000, () => this.probes.calm(), "plain");
+    const runPhases = async (): Promise<void> => {
+      this.scheduler.schedule(chaosMs * 1000, () => this.probes.disableBuggify(), "plain");
       for (const machine of this.machines.values()) {
         // Each start is an event, so that its promises settle before the next one.
         if (!machine.isOff) this.scheduler.schedule(0, () => machine.start());
         this.scheduler.schedule(chaosMs * 1000, () => machine.recover());
       }
-      await this.scheduler.run(chaosMs * 1000, goesOn);
-      await this.scheduler.run((chaosMs + quietMs) * 1000, isOver);
+      await this.scheduler.run(chaosMs * 1000, shouldStopChaos);
+      await this.scheduler.run((chaosMs + quietMs) * 1000, shouldStopQuiet);
     };
-    const tell = (error: unknown): void => this.#onError("unknown node", error);
-    await whileForbidden(() => tellingRejections(tell, live));
+    const reportRejection = (error: unknown): void => this.#onError("unknown node", error);
+    await runIsolated(() => runReportingRejections(reportRejection, runPhases));
   }
 
   /** Adds faults, whose times are relative to now. */
@@ -160,23 +166,23 @@ export class World {
         allows: this.#allows,
         onFault: (fault, phase) => {
           const kind = phase === "begin" ? FAULT_BEGINS : FAULT_ENDS;
-          this.#note(kind, JSON.stringify(fault));
+          this.#addToTrace(kind, JSON.stringify(fault));
         },
       },
       faults,
     );
   }
 
-  #note(kind: number, text: string): void {
+  #addToTrace(kind: number, text: string): void {
     this.trace.add(this.scheduler.nowUs, 0, kind, hashBytes(this.#encoder.encode(text)));
   }
 
   #onError(node: NodeId, error: unknown): void {
-    this.errors.push({ node, atMs: this.nowMs, message: errorText(error) });
+    this.errors.push({ node, atMs: this.nowMs, message: formatErrorWithStack(error) });
   }
 }
 
 /** Formats an error, with its stack trace if it has one. */
-export function errorText(error: unknown): string {
+export function formatErrorWithStack(error: unknown): string {
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }

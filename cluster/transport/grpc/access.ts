@@ -2,8 +2,8 @@
 //
 // Steps:
 //  1. A connection takes one of the port's connection slots (`Port`).
-//  2. Each call passes an interceptor (`guardOf`), which checks the caller's role before the
-//     request is read, and ends a request that does not arrive completely in time.
+//  2. Each call passes an interceptor (`createAccessInterceptor`), which checks the caller's role
+//     before the request is read, and ends a request that does not arrive completely in time.
 //  3. All calls share a memory limit for partly received messages (`IncomingMessages`).
 //
 // A caller has a role: `read`, `write` or `admin`. Each role includes the ones before it, and is
@@ -14,7 +14,8 @@
 // Invariants:
 //  I1. At most `connectionsMax` connections are open. At the limit, a new connection replaces the
 //      oldest one that has not made a call. If all have made a call, the new one is closed at once.
-//  I2. A connection that makes no call within FIRST_CALL_MS is closed, whatever else it has sent.
+//  I2. A connection that makes no call within FIRST_CALL_TIMEOUT_MS is closed, whatever else it has
+//      sent.
 //  I3. Clients may use only a fraction of the slots. When those are taken, a further client is
 //      refused, and its connection counts as one that has not made a call.
 //  I4. A token is compared with all known tokens by hash, in time independent of what was sent.
@@ -40,13 +41,13 @@ import {
   status,
 } from "@grpc/grpc-js";
 import { ClusterError } from "../../errors.ts";
-import type { HeldBytes } from "../../replication/request-table.ts";
+import type { WriteMemoryLimit } from "../../replication/request-table.ts";
 import type { NodeTimers } from "../../runtime.ts";
 import { CHANNEL_OPTIONS, type Secrets } from "./dial.ts";
-import { statusOf } from "./status.ts";
+import { toGrpcStatus } from "./status.ts";
 
-const FIRST_CALL_MS = 10_000;
-const CLIENTS_SHARE = 7 / 8;
+const FIRST_CALL_TIMEOUT_MS = 10_000;
+const CLIENT_SLOT_FRACTION = 7 / 8;
 
 /** The certificate and key of a node or client, and the CA certificate, all in PEM format. */
 export interface Identity {
@@ -56,7 +57,7 @@ export interface Identity {
 }
 
 /** Creates the TLS credentials that a client, or another node, presents to a node. */
-export function clientCredentials({ ca, cert, key }: Identity): ChannelCredentials {
+export function createClientCredentials({ ca, cert, key }: Identity): ChannelCredentials {
   return ChannelCredentials.createSsl(Buffer.from(ca), Buffer.from(key), Buffer.from(cert));
 }
 
@@ -78,7 +79,7 @@ export class Port {
    * The connections that have not made a call yet, oldest first, each with a callback that cancels
    * its timeout.
    */
-  readonly #silent = new Map<string, () => void>();
+  readonly #awaitingFirstCall = new Map<string, () => void>();
   readonly #sockets = new Map<string, net.Socket>();
   /** Peers that have made a call as clients. */
   readonly #clients = new Set<string>();
@@ -88,9 +89,11 @@ export class Port {
     this.#connectionsMax = connectionsMax;
     if (identity === undefined) this.#server = net.createServer(onConnection);
     else {
-      const wants = { requestCert: true, rejectUnauthorized: true, ALPNProtocols: ["h2"] };
-      const server = tls.createServer({ ...identity, ...wants }, onConnection);
-      server.on("tlsClientError", (error, socket) => onRefused(nameOf(socket), error.message));
+      const tlsOptions = { requestCert: true, rejectUnauthorized: true, ALPNProtocols: ["h2"] };
+      const server = tls.createServer({ ...identity, ...tlsOptions }, onConnection);
+      server.on("tlsClientError", (error, socket) =>
+        onRefused(formatPeerName(socket), error.message),
+      );
       this.#server = server;
     }
     // With TLS, this event fires before the handshake and carries the underlying TCP socket.
@@ -106,8 +109,8 @@ export class Port {
     const host = address.slice(0, at).replace(/^\[|\]$/g, "");
     return new Promise((resolve, reject) => {
       this.#server.once("error", () => {
-        const cure = "check whether another process is using it, or choose another address";
-        reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${address}: ${cure}`));
+        const advice = "check whether another process is using it, or choose another address";
+        reject(new ClusterError("CLUSTER_SETTINGS", `cannot listen on ${address}: ${advice}`));
       });
       this.#server.listen(Number(address.slice(at + 1)), host, () => {
         resolve((this.#server.address() as net.AddressInfo).port);
@@ -121,21 +124,24 @@ export class Port {
 
   /** Whether the peer has made a call as a node rather than as a client. */
   isNode(peer: string): boolean {
-    return this.#sockets.has(peer) && !this.#silent.has(peer) && !this.#clients.has(peer);
+    return (
+      this.#sockets.has(peer) && !this.#awaitingFirstCall.has(peer) && !this.#clients.has(peer)
+    );
   }
 
-  /** Records that a node has started a call. gRPC names peers the same way as `nameOf`. */
-  takeNode(peer: string): void {
-    this.#silent.get(peer)?.();
+  /** Records that a node has started a call. gRPC names peers the same way as `formatPeerName`. */
+  admitNode(peer: string): void {
+    this.#awaitingFirstCall.get(peer)?.();
   }
 
   /** Records that a client has started a call. Returns false if no client slot is free (I3). */
-  takeClient(peer: string): boolean {
+  admitClient(peer: string): boolean {
     if (this.#sockets.has(peer) && !this.#clients.has(peer)) {
-      if (this.#clients.size >= Math.ceil(CLIENTS_SHARE * this.#connectionsMax)) return false;
+      if (this.#clients.size >= Math.ceil(CLIENT_SLOT_FRACTION * this.#connectionsMax))
+        return false;
       this.#clients.add(peer);
     }
-    this.#silent.get(peer)?.();
+    this.#awaitingFirstCall.get(peer)?.();
     return true;
   }
 
@@ -146,34 +152,34 @@ export class Port {
 
   #admit(socket: net.Socket): void {
     if (this.#sockets.size >= this.#connectionsMax) {
-      const [oldest] = this.#silent.keys();
+      const [oldest] = this.#awaitingFirstCall.keys();
       if (oldest === undefined) {
         socket.destroy();
         return;
       }
       this.#sockets.get(oldest)!.destroy();
       this.#sockets.delete(oldest);
-      this.#silent.get(oldest)!();
+      this.#awaitingFirstCall.get(oldest)!();
     }
-    const peer = nameOf(socket);
-    const stopWaiting = this.#timers.after(FIRST_CALL_MS, () => socket.destroy());
-    const hear = (): void => {
-      this.#silent.delete(peer);
+    const peer = formatPeerName(socket);
+    const stopWaiting = this.#timers.after(FIRST_CALL_TIMEOUT_MS, () => socket.destroy());
+    const endWait = (): void => {
+      this.#awaitingFirstCall.delete(peer);
       stopWaiting();
     };
-    this.#silent.set(peer, hear);
+    this.#awaitingFirstCall.set(peer, endWait);
     this.#sockets.set(peer, socket);
     socket.on("close", () => {
       // A later connection may have the same name by now.
       if (this.#sockets.get(peer) !== socket) return;
-      hear();
+      endWait();
       this.#sockets.delete(peer);
       this.#clients.delete(peer);
     });
   }
 }
 
-function nameOf({
+function formatPeerName({
   remoteAddress,
   remotePort,
 }: Pick<net.Socket, "remoteAddress" | "remotePort">): string {
@@ -189,7 +195,7 @@ const CALL_WINDOW_BYTES = 4 * 1024 * 1024;
 /** Streams of frames are always read (link.ts), so they get the same window at both ends. */
 const FRAMES_WINDOW_BYTES = CHANNEL_OPTIONS["grpc-node.flow_control_window"];
 
-interface GrpcServerInside {
+interface GrpcServerInternals {
   readonly commonServerOptions?: ServerOptions;
   readonly http2Servers?: ReadonlyMap<Http2Server, unknown>;
 }
@@ -203,12 +209,12 @@ interface GrpcServerInside {
 export class Http2Sessions {
   /** Passes an accepted connection to the gRPC server. */
   readonly serve: (socket: Socket) => void;
-  /** The HTTP/2 sessions by peer (`nameOf`). */
+  /** The HTTP/2 sessions by peer (`formatPeerName`). */
   readonly #sessions = new Map<string, ServerHttp2Session>();
 
   /** @param callsMax the maximum number of open calls per connection */
   constructor(server: Server, callsMax: number) {
-    const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInside;
+    const { commonServerOptions, http2Servers } = server as unknown as GrpcServerInternals;
     assert(
       commonServerOptions && http2Servers,
       "private fields of the grpc-js server have changed: see access.ts",
@@ -224,11 +230,11 @@ export class Http2Sessions {
     // The port has already decrypted TLS.
     const plain = ServerCredentials.createInsecure();
     this.serve = server.createConnectionInjector(plain).injectConnection;
-    for (const http2Server of http2Servers.keys()) http2Server.on("session", this.#open);
+    for (const http2Server of http2Servers.keys()) http2Server.on("session", this.#onSession);
   }
 
   /** Raises a session's window to FRAMES_WINDOW_BYTES, once its peer has opened a frame stream. */
-  widen(peer: string): void {
+  widenWindow(peer: string): void {
     const session = this.#sessions.get(peer);
     // The session may end while its first call is being read.
     if (session === undefined || session.destroyed) return;
@@ -236,10 +242,10 @@ export class Http2Sessions {
     session.settings({ initialWindowSize: FRAMES_WINDOW_BYTES });
   }
 
-  readonly #open = (session: ServerHttp2Session): void => {
+  readonly #onSession = (session: ServerHttp2Session): void => {
     // Node.js replenishes this window as soon as bytes arrive, so the session itself never blocks.
     session.setLocalWindowSize(FRAMES_WINDOW_BYTES);
-    const peer = nameOf(session.socket);
+    const peer = formatPeerName(session.socket);
     this.#sessions.set(peer, session);
     session.on("close", () => {
       if (this.#sessions.get(peer) === session) this.#sessions.delete(peer);
@@ -251,11 +257,11 @@ const CHANNEL = "http2.server.stream.created";
 /** The HTTP/2 error (RFC 9113, section 7) that gRPC clients see as RESOURCE_EXHAUSTED. */
 const ENHANCE_YOUR_CALM = 0xb;
 /** The header of a gRPC message: a compression flag and a four-byte length. */
-const HEAD_BYTES = 5;
+const HEADER_BYTES = 5;
 
 /** The part of a Node.js HTTP/2 stream that is used here. */
 interface Http2Stream {
-  readonly session?: { readonly socket: Parameters<typeof nameOf>[0] };
+  readonly session?: { readonly socket: Parameters<typeof formatPeerName>[0] };
   on(event: "data", take: (chunk: Uint8Array) => void): unknown;
   on(event: "close", end: () => void): unknown;
   close(code: number): void;
@@ -274,52 +280,52 @@ interface Http2Stream {
  * which Node.js publishes on a diagnostics channel.
  */
 export class IncomingMessages {
-  readonly #bytes: HeldBytes;
+  readonly #bytes: WriteMemoryLimit;
   readonly #port: Pick<Port, "has" | "isNode">;
 
-  constructor(bytes: HeldBytes, port: Pick<Port, "has" | "isNode">) {
+  constructor(bytes: WriteMemoryLimit, port: Pick<Port, "has" | "isNode">) {
     this.#bytes = bytes;
     this.#port = port;
-    subscribe(CHANNEL, this.#watch);
+    subscribe(CHANNEL, this.#onStream);
   }
 
   close(): void {
-    unsubscribe(CHANNEL, this.#watch);
+    unsubscribe(CHANNEL, this.#onStream);
   }
 
-  readonly #watch = (told: unknown): void => {
-    const { stream } = told as { readonly stream: Http2Stream };
-    const peer = stream.session && nameOf(stream.session.socket);
+  readonly #onStream = (event: unknown): void => {
+    const { stream } = event as { readonly stream: Http2Stream };
+    const peer = stream.session && formatPeerName(stream.session.socket);
     // The channel also announces streams of other servers in this process.
     if (peer === undefined || !this.#port.has(peer)) return;
-    let headBytes = 0;
+    let headerBytes = 0;
     let length = 0;
-    let leftBytes = 0;
+    let remainingBytes = 0;
     let heldBytes = 0;
-    const giveBack = (): void => {
-      this.#bytes.give(heldBytes);
+    const release = (): void => {
+      this.#bytes.release(heldBytes);
       heldBytes = 0;
     };
     stream.on("data", (chunk) => {
       for (let at = 0; at < chunk.length; ) {
-        if (headBytes < HEAD_BYTES) {
-          length = headBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
+        if (headerBytes < HEADER_BYTES) {
+          length = headerBytes++ === 0 ? 0 : length * 256 + chunk[at]!;
           at++;
-          leftBytes = length;
+          remainingBytes = length;
         } else {
-          const part = Math.min(leftBytes, chunk.length - at);
+          const part = Math.min(remainingBytes, chunk.length - at);
           at += part;
-          leftBytes -= part;
+          remainingBytes -= part;
         }
-        if (headBytes < HEAD_BYTES || leftBytes > 0) continue;
-        headBytes = 0;
-        if (heldBytes > 0) giveBack();
+        if (headerBytes < HEADER_BYTES || remainingBytes > 0) continue;
+        headerBytes = 0;
+        if (heldBytes > 0) release();
       }
-      if (headBytes < HEAD_BYTES || heldBytes > 0) return;
-      if (this.#bytes.tryTake(length, !this.#port.isNode(peer))) heldBytes = length;
+      if (headerBytes < HEADER_BYTES || heldBytes > 0) return;
+      if (this.#bytes.tryReserve(length, !this.#port.isNode(peer))) heldBytes = length;
       else stream.close(ENHANCE_YOUR_CALM);
     });
-    stream.on("close", giveBack);
+    stream.on("close", release);
   };
 }
 
@@ -366,8 +372,8 @@ export class Access {
   constructor(tokens: string | undefined, hasCertificates: boolean) {
     this.#tokens = tokens === undefined ? undefined : parseTokens(tokens);
     this.#hasCertificates = hasCertificates;
-    const isProved = hasCertificates || tokens === undefined;
-    this.secrets = isProved ? {} : proofsOf(tokens);
+    const needsNoProof = hasCertificates || tokens === undefined;
+    this.secrets = needsNoProof ? {} : computeProofs(tokens);
   }
 
   /**
@@ -379,8 +385,8 @@ export class Access {
   }
 
   /** Returns why the caller is refused, or undefined if it has the needed role or a higher one. */
-  whyNot(caller: Caller, needed: Role): Refusal | undefined {
-    const role = this.roleOf(caller);
+  checkRole(caller: Caller, needed: Role): Refusal | undefined {
+    const role = this.findRole(caller);
     if (role === undefined) {
       const details =
         this.#tokens === undefined
@@ -394,53 +400,53 @@ export class Access {
   }
 
   /** Returns a refusal unless the caller proves that it is the node that it claims to be. */
-  whyNotNode(caller: Caller, node: string): Refusal | undefined {
-    if (!this.#hasCertificates) return this.#whyNoProof(caller);
-    const { CN, OU } = subjectOf(caller);
+  checkNode(caller: Caller, node: string): Refusal | undefined {
+    if (!this.#hasCertificates) return this.#checkProof(caller);
+    const { CN, OU } = getCertificateSubject(caller);
     if (OU === NODE_ROLE && CN === node) return undefined;
     const details =
       `the certificate does not belong to node ${node}: ` + "create one with `ringbench certs`";
     return { code: status.UNAUTHENTICATED, details };
   }
 
-  #whyNoProof({ metadata }: Caller): Refusal | undefined {
+  #checkProof({ metadata }: Caller): Refusal | undefined {
     const proofs = Object.entries(this.secrets);
-    const isRight = proofs.map(([name, due]) => {
+    const matches = proofs.map(([name, expected]) => {
       const [given = ""] = metadata.get(name);
-      return timingSafeEqual(hashOf(String(given)), hashOf(due));
+      return timingSafeEqual(sha256(String(given)), sha256(expected));
     });
-    if (proofs.length === 0 || isRight.includes(true)) return undefined;
+    if (proofs.length === 0 || matches.includes(true)) return undefined;
     const details =
       "the caller is not a node of this cluster: use the same token file on all nodes";
     return { code: status.UNAUTHENTICATED, details };
   }
 
   /** Returns the caller's role, or undefined for an unknown caller. */
-  roleOf(caller: Caller): Role | undefined {
-    if (this.#tokens !== undefined) return this.#roleOfToken(caller.metadata);
+  findRole(caller: Caller): Role | undefined {
+    if (this.#tokens !== undefined) return this.#findTokenRole(caller.metadata);
     if (!this.#hasCertificates) return "admin";
-    return ROLES.find((role) => role === subjectOf(caller).OU);
+    return ROLES.find((role) => role === getCertificateSubject(caller).OU);
   }
 
-  #roleOfToken(metadata: Metadata): Role | undefined {
+  #findTokenRole(metadata: Metadata): Role | undefined {
     const [given = ""] = metadata.get("authorization");
-    const hash = hashOf(String(given).replace(/^Bearer /, ""));
+    const hash = sha256(String(given).replace(/^Bearer /, ""));
     let role: Role | undefined;
     for (const token of this.#tokens!) if (timingSafeEqual(token.hash, hash)) role = token.role;
     return role;
   }
 }
 
-function proofsOf(tokens: string): Secrets {
+function computeProofs(tokens: string): Secrets {
   const lines = tokens
     .trimEnd()
     .split("\n")
     .map((line) => line.trimEnd());
-  const proofOf = (text: string) => hashOf(`of a node\n${text}`).toString("hex");
-  return { [PROOF]: proofOf(tokens), [PROOF_OF_LINES]: proofOf(lines.join("\n")) };
+  const computeProof = (text: string) => sha256(`of a node\n${text}`).toString("hex");
+  return { [PROOF]: computeProof(tokens), [PROOF_OF_LINES]: computeProof(lines.join("\n")) };
 }
 
-function subjectOf(caller: Caller): { readonly CN?: string; readonly OU?: string } {
+function getCertificateSubject(caller: Caller): { readonly CN?: string; readonly OU?: string } {
   const { subject } = caller.getAuthContext()?.sslPeerCertificate ?? {};
   return (subject ?? {}) as { readonly CN?: string; readonly OU?: string };
 }
@@ -449,21 +455,22 @@ function parseTokens(text: string): Token[] {
   const lines = text.split("\n").map((line) => line.trim());
   return lines.flatMap((line, i) => {
     if (line === "" || line.startsWith("#")) return [];
-    const [token = "", role = "", more] = line.split(/\s+/);
+    const [token = "", role = "", extra] = line.split(/\s+/);
     const isRole = (ROLES as readonly string[]).includes(role);
-    if (token.length >= TOKEN_LENGTH_MIN && isRole && more === undefined) {
-      return [{ hash: hashOf(token), role: role as Role }];
+    if (token.length >= TOKEN_LENGTH_MIN && isRole && extra === undefined) {
+      return [{ hash: sha256(token), role: role as Role }];
     }
-    const cure = `expected \`TOKEN ROLE\`, with a token of at least ${TOKEN_LENGTH_MIN} characters`;
+    const advice =
+      "expected `TOKEN ROLE`, with a token of at least " + `${TOKEN_LENGTH_MIN} characters`;
     const message =
-      `line ${i + 1} of the token file: ${cure} and one of ` + `the roles ${ROLES.join(", ")}`;
+      `line ${i + 1} of the token file: ${advice} and one of ` + `the roles ${ROLES.join(", ")}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   });
 }
 
 const TOKEN_LENGTH_MIN = 16;
 
-function hashOf(token: string): Buffer {
+function sha256(token: string): Buffer {
   return createHash("sha256").update(token).digest();
 }
 
@@ -474,30 +481,30 @@ export const CLUSTER_KEY = "ringbench-cluster";
  * Returns an error message if a call is addressed to another cluster. Returns undefined if it is
  * addressed to this cluster, or to any cluster ("").
  */
-export function whyNotHere(cluster: string, asked: string): string | undefined {
-  if (asked === "" || asked === cluster) return undefined;
-  const cure = `restart cluster ${asked}, or connect to this cluster as ${cluster}@HOST:PORT`;
-  return `this address belongs to cluster ${cluster}, not ${asked}: ${cure}`;
+export function checkClusterName(cluster: string, requested: string): string | undefined {
+  if (requested === "" || requested === cluster) return undefined;
+  const advice = `restart cluster ${requested}, or connect to this cluster as ${cluster}@HOST:PORT`;
+  return `this address belongs to cluster ${cluster}, not ${requested}: ${advice}`;
 }
 
-const REQUEST_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 const TOO_SLOW = {
   code: status.DEADLINE_EXCEEDED,
-  details: `the request was not fully received within ${REQUEST_MS / 1000} s`,
+  details: `the request was not fully received within ${REQUEST_TIMEOUT_MS / 1000} s`,
 };
 
 /** The status for a client when all client slots are taken (I3). */
-export const CROWDED = {
+export const TOO_MANY_CLIENTS = {
   code: status.RESOURCE_EXHAUSTED,
   details:
     "too many clients are connected, and the remaining connections are reserved for nodes: " +
     "try another node, or retry later",
 };
 /** Calls to this service are authenticated from their greeting metadata instead (server.ts). */
-const PEER = "/ringbench.v1.Peer/";
+const PEER_PATH_PREFIX = "/ringbench.v1.Peer/";
 
 /** The role that each method requires. Other services are open to every caller. */
-const ROLE_OF: Readonly<Record<string, Role>> = {
+const REQUIRED_ROLES: Readonly<Record<string, Role>> = {
   "KeyValue/Get": "read",
   "KeyValue/Scan": "read",
   "KeyValue/Put": "write",
@@ -518,33 +525,38 @@ interface GuardParts {
   /** The name of this cluster. If undefined, the node accepts calls addressed to any cluster. */
   readonly cluster?: string;
   readonly timers: NodeTimers;
-  readonly port: Pick<Port, "takeClient">;
+  readonly port: Pick<Port, "admitClient">;
 }
 
 /** Creates the interceptor of step 2. */
-export function guardOf({ access, cluster, timers, port }: GuardParts): ServerInterceptor {
-  const whyElsewhere = (metadata: Metadata) => {
-    const [asked = ""] = metadata.get(CLUSTER_KEY);
-    const why = cluster === undefined ? undefined : whyNotHere(cluster, String(asked));
-    return why === undefined ? undefined : statusOf(new ClusterError("CLUSTER_REFUSED", why));
+export function createAccessInterceptor({
+  access,
+  cluster,
+  timers,
+  port,
+}: GuardParts): ServerInterceptor {
+  const checkCluster = (metadata: Metadata) => {
+    const [requested = ""] = metadata.get(CLUSTER_KEY);
+    const why = cluster === undefined ? undefined : checkClusterName(cluster, String(requested));
+    return why === undefined ? undefined : toGrpcStatus(new ClusterError("CLUSTER_REFUSED", why));
   };
   return ({ path, requestStream }, call) => {
-    const hasPlace = path.startsWith(PEER) || port.takeClient(call.getPeer());
-    const role = ROLE_OF[path.replace("/ringbench.v1.", "")];
+    const hasSlot = path.startsWith(PEER_PATH_PREFIX) || port.admitClient(call.getPeer());
+    const role = REQUIRED_ROLES[path.replace("/ringbench.v1.", "")];
     // Frames between nodes skip the checks below, which would cost time for each of them.
-    if (role === undefined && requestStream && hasPlace) return call as ServerInterceptingCall;
+    if (role === undefined && requestStream && hasSlot) return call as ServerInterceptingCall;
     let stopWaiting = (): void => {};
     const listener = new ServerListenerBuilder()
       .withOnReceiveMetadata((metadata, next) => {
         const caller = { metadata, getAuthContext: () => call.getAuthContext() };
-        const refusal = role && (access.whyNot(caller, role) ?? whyElsewhere(metadata));
-        const why = hasPlace ? refusal : CROWDED;
+        const refusal = role && (access.checkRole(caller, role) ?? checkCluster(metadata));
+        const why = hasSlot ? refusal : TOO_MANY_CLIENTS;
         if (why !== undefined) {
           call.sendStatus(why);
           return;
         }
         if (!requestStream) {
-          stopWaiting = timers.after(REQUEST_MS, () => call.sendStatus(TOO_SLOW));
+          stopWaiting = timers.after(REQUEST_TIMEOUT_MS, () => call.sendStatus(TOO_SLOW));
         }
         next(metadata);
       })

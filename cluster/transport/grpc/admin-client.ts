@@ -14,9 +14,9 @@ import { CLUSTER_ERROR_CODES, ClusterError, type ClusterErrorCode } from "../../
 import { CLUSTER_KEY } from "./access.ts";
 import type { ChangeProto, ChangeResponse, StatusResponse } from "./admin-service.ts";
 import { PROTO } from "./definition.ts";
-import { CHANNEL_OPTIONS, secretsOf } from "./dial.ts";
+import { CHANNEL_OPTIONS, createTokenSecrets } from "./dial.ts";
 import { splitAddress } from "./network.ts";
-import { whyUnreached } from "./status.ts";
+import { describeUnreachable } from "./status.ts";
 
 const SERVICE = PROTO["ringbench.v1.Admin"] as ServiceDefinition;
 const TIMEOUT_MS = 30_000;
@@ -31,14 +31,14 @@ export class AdminClient {
    * @param target `HOST:PORT`, or `CLUSTER@HOST:PORT` to have nodes of other clusters refuse calls
    */
   constructor(
-    place: string,
+    target: string,
     wallMs: () => number,
     credentials: ChannelCredentials = grpcCredentials.createInsecure(),
     token?: string,
   ) {
-    const { cluster, address } = splitAddress(place);
+    const { cluster, address } = splitAddress(target);
     if (cluster !== "") this.#metadata.set(CLUSTER_KEY, cluster);
-    for (const [name, secret] of Object.entries(secretsOf(token))) {
+    for (const [name, secret] of Object.entries(createTokenSecrets(token))) {
       this.#metadata.set(name, secret);
     }
     this.#address = address;
@@ -47,23 +47,23 @@ export class AdminClient {
   }
 
   status(): Promise<StatusResponse> {
-    return this.#ask("Status", {});
+    return this.#call("Status", {});
   }
 
   ring(): Promise<{ readonly ring: string }> {
-    return this.#ask("Ring", {});
+    return this.#call("Ring", {});
   }
 
   change(request: Partial<ChangeProto>): Promise<ChangeResponse> {
-    return this.#ask("Change", request);
+    return this.#call("Change", request);
   }
 
   repair(): Promise<object> {
-    return this.#ask("Repair", {});
+    return this.#call("Repair", {});
   }
 
   snapshot(name: string): Promise<object> {
-    return this.#ask("Snapshot", { name });
+    return this.#call("Snapshot", { name });
   }
 
   close(): void {
@@ -73,7 +73,7 @@ export class AdminClient {
   /**
    * Rejects with the node's ClusterError, or with CLUSTER_UNAVAILABLE if the node does not respond.
    */
-  #ask<Response>(name: string, request: object): Promise<Response> {
+  #call<Response>(name: string, request: object): Promise<Response> {
     const method = SERVICE[name] as MethodDefinition<object, Response>;
     const { path, requestSerialize, responseDeserialize } = method;
     const deadline = this.#wallMs() + TIMEOUT_MS;
@@ -87,19 +87,19 @@ export class AdminClient {
         { deadline },
         (error, response) => {
           if (error === null) resolve(response!);
-          else reject(this.#errorOf(error));
+          else reject(this.#toClusterError(error));
         },
       );
     });
   }
 
-  #errorOf({ code, metadata, details }: ServiceError): ClusterError {
-    const given = String(metadata.get("ringbench-code")[0] ?? "");
-    const isKnown = (CLUSTER_ERROR_CODES as readonly string[]).includes(given);
-    if (isKnown) return new ClusterError(given as ClusterErrorCode, details);
-    const what = given === "" ? details : `${given}: ${details}`;
-    const isUnreached = code === status.UNAVAILABLE;
-    const message = `${this.#address}: ${isUnreached ? whyUnreached(what) : what}`;
+  #toClusterError({ code, metadata, details }: ServiceError): ClusterError {
+    const remoteCode = String(metadata.get("ringbench-code")[0] ?? "");
+    const isKnown = (CLUSTER_ERROR_CODES as readonly string[]).includes(remoteCode);
+    if (isKnown) return new ClusterError(remoteCode as ClusterErrorCode, details);
+    const reason = remoteCode === "" ? details : `${remoteCode}: ${details}`;
+    const isUnreachable = code === status.UNAVAILABLE;
+    const message = `${this.#address}: ${isUnreachable ? describeUnreachable(reason) : reason}`;
     const isRefused = [status.UNAUTHENTICATED, status.PERMISSION_DENIED].includes(code);
     return new ClusterError(isRefused ? "CLUSTER_REFUSED" : "CLUSTER_UNAVAILABLE", message);
   }

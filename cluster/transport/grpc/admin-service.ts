@@ -6,7 +6,7 @@ import type { ChangeRequest } from "../../ownership/change-plan.ts";
 import { encodeRing } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { NodeAddress } from "./definition.ts";
-import { statusOf } from "./status.ts";
+import { toGrpcStatus } from "./status.ts";
 
 export interface AdminParts {
   readonly node: ClusterNode;
@@ -23,7 +23,7 @@ export interface AdminParts {
 }
 
 /** A joining node. This and the following types mirror the messages of ringbench.proto. */
-export interface NewcomerProto {
+export interface JoiningNodeProto {
   readonly id: string;
   readonly dataCentre: string;
   readonly rack: string;
@@ -31,9 +31,9 @@ export interface NewcomerProto {
 }
 
 export interface ChangeProto {
-  readonly join: readonly NewcomerProto[];
+  readonly join: readonly JoiningNodeProto[];
   readonly leave: readonly string[];
-  readonly replace: Readonly<Record<string, NewcomerProto>>;
+  readonly replace: Readonly<Record<string, JoiningNodeProto>>;
   readonly weights: Readonly<Record<string, number>>;
   /** Nodes that are permanently down, and that the change does not wait for. */
   readonly gone: readonly string[];
@@ -73,10 +73,10 @@ export interface StatusResponse {
   readonly compactionFailures: readonly string[];
 }
 
-export function adminHandlers(parts: AdminParts) {
+export function createAdminHandlers(parts: AdminParts) {
   const { node, drain, snapshot } = parts;
   return {
-    status: unary(() => statusOfNode(parts)),
+    status: unary(() => getNodeStatus(parts)),
     ring: unary(async () => ({ ring: encodeRing(node.ownership.ring) })),
     change: unary((request: ChangeProto) => change(node, request)),
     repair: unary(async () => {
@@ -98,19 +98,19 @@ function unary<Request, Response>(run: (request: Request) => Promise<Response>) 
   return (call: ServerUnaryCall<Request, Response>, done: sendUnaryData<Response>): void => {
     run(call.request).then(
       (response) => done(null, response),
-      (error: unknown) => done(statusOf(error)),
+      (error: unknown) => done(toGrpcStatus(error)),
     );
   };
 }
 
-export async function statusOfNode(
+export async function getNodeStatus(
   parts: Omit<AdminParts, "drain" | "snapshot">,
 ): Promise<StatusResponse> {
   const { node, nodeId, cluster, addresses, reaches } = parts;
   const { epoch, step, waitsFor } = await node.changeStatus();
   const byId = new Map(addresses().map(({ id, address }) => [id, address]));
   const { openRequests, hints, storedBytes, lacking } = node.stats();
-  const others = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
+  const otherNodes = node.ownership.ring.nodes.map(({ id }) => id).filter((id) => id !== nodeId);
   return {
     cluster,
     node: nodeId,
@@ -127,7 +127,7 @@ export async function statusOfNode(
       return `${awaited} is ${why}${says === undefined ? "" : `: ${says}`}`;
     }),
     pendingHints: hints.pending,
-    unreached: others.filter((id) => !reaches(id)),
+    unreached: otherNodes.filter((id) => !reaches(id)),
     compactionFailures: parts.compactionFailures(),
   };
 }
@@ -137,12 +137,12 @@ async function change(node: ClusterNode, request: ChangeProto): Promise<ChangeRe
     await node.abandonChange();
     return { moved: 0, ideal: 0, warnings: [] };
   }
-  const preview = await node.changeRing(requestOf(request), { dryRun: request.dryRun });
+  const preview = await node.changeRing(toChangeRequest(request), { dryRun: request.dryRun });
   const { movedShare, idealShare, losses } = preview;
   return { moved: movedShare, ideal: idealShare, warnings: losses };
 }
 
-function requestOf(request: ChangeProto): ChangeRequest {
+function toChangeRequest(request: ChangeProto): ChangeRequest {
   const { join, leave, replace, weights, gone, force } = request;
   return {
     leave,
@@ -154,12 +154,12 @@ function requestOf(request: ChangeProto): ChangeRequest {
     }),
     replace: Object.entries(replace).map(([old, by]) => {
       const { id, dataCentre, rack, capacity } = by;
-      const given = {
+      const overrides = {
         ...(dataCentre === "" ? {} : { dc: dataCentre }),
         ...(rack === "" ? {} : { rack }),
         ...(capacity === 0 ? {} : { capacity }),
       };
-      return { old, by: { id, ...given } };
+      return { old, by: { id, ...overrides } };
     }),
   };
 }

@@ -8,7 +8,7 @@ import { ClusterError } from "../../errors.ts";
 import { createKeyspace, type Keyspace } from "../../keyspace.ts";
 import { decodeOwnership, encodeOwnership, type Ownership } from "../../ownership/ownership.ts";
 import type { Turns } from "../local.ts";
-import { dialWith, secretsOf } from "./dial.ts";
+import { createDialler, createTokenSecrets } from "./dial.ts";
 import { GrpcNetwork, type GrpcNetworkParts, splitAddress } from "./network.ts";
 
 export interface ConnectOptions
@@ -55,15 +55,15 @@ export async function connect(
     ...runtime,
     self,
     turns,
-    dial: dialWith(credentials, secretsOf(token)),
+    dial: createDialler(credentials, createTokenSecrets(token)),
     onRefused: () => {},
     ...(onPeer === undefined ? {} : { onPeer }),
     onWelcome: welcomed.resolve,
   });
   try {
-    await meetAny(addresses, ({ cluster, address }) => {
+    await connectToAny(addresses, ({ cluster, address }) => {
       self.cluster = cluster;
-      return network.meet(address);
+      return network.connect(address);
     });
     const { ownership, keyspaces, isReadOnly }: Welcome = decodeWelcome(await welcomed.promise);
     const { cluster, ring } = ownership;
@@ -85,21 +85,21 @@ export async function connect(
   }
 }
 
-async function meetAny(
+async function connectToAny(
   addresses: readonly string[],
-  meet: (place: ReturnType<typeof splitAddress>) => Promise<unknown>,
+  connectTo: (target: ReturnType<typeof splitAddress>) => Promise<unknown>,
 ): Promise<void> {
   const reasons: ClusterError[] = [];
   for (const address of addresses) {
     try {
-      await meet(splitAddress(address));
+      await connectTo(splitAddress(address));
       return;
     } catch (error) {
       reasons.push(error as ClusterError);
     }
   }
   const code =
-    reasons.find((each) => each.code === "CLUSTER_REFUSED")?.code ?? "CLUSTER_UNAVAILABLE";
+    reasons.find((reason) => reason.code === "CLUSTER_REFUSED")?.code ?? "CLUSTER_UNAVAILABLE";
   throw new ClusterError(code, reasons.map(({ message }) => message).join("; "));
 }
 

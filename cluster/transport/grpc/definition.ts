@@ -4,7 +4,7 @@
 import path from "node:path";
 import type { MethodDefinition, ServiceDefinition } from "@grpc/grpc-js";
 import { loadSync, type Options } from "@grpc/proto-loader";
-import { messageError } from "../../errors.ts";
+import { createMessageError } from "../../errors.ts";
 import type { Level } from "../../replication/consistency.ts";
 import type { NodeId } from "../../runtime.ts";
 
@@ -26,43 +26,43 @@ interface Long {
 
 type BatchMethod = MethodDefinition<BatchRequest, BatchResponse>;
 
-let exact: ServiceDefinition | undefined;
+let exactService: ServiceDefinition | undefined;
 
 /**
  * Returns the method definition with exact 64-bit integers. It is loaded on demand: parsing the
  * file again takes a tenth of a process's startup time, and most processes never receive a batch
  * from a third-party client.
  */
-function exactMethod(name: string): BatchMethod {
-  exact ??= loadSync(PROTO_FILE, OPTIONS)["ringbench.v1.KeyValue"] as ServiceDefinition;
-  return exact[name] as BatchMethod;
+function getExactMethod(name: string): BatchMethod {
+  exactService ??= loadSync(PROTO_FILE, OPTIONS)["ringbench.v1.KeyValue"] as ServiceDefinition;
+  return exactService[name] as BatchMethod;
 }
 
 for (const name of ["Batch", "Session"]) {
   const method = (PROTO["ringbench.v1.KeyValue"] as ServiceDefinition)[name] as BatchMethod;
   method.requestDeserialize = (bytes) => {
-    const request = exactMethod(name).requestDeserialize(bytes);
-    takeIds(request.operations);
+    const request = getExactMethod(name).requestDeserialize(bytes);
+    normalizeIds(request.operations);
     return request;
   };
   method.responseDeserialize = (bytes) => {
-    const response = exactMethod(name).responseDeserialize(bytes);
-    takeIds(response.results);
+    const response = getExactMethod(name).responseDeserialize(bytes);
+    normalizeIds(response.results);
     return response;
   };
 }
 
-function takeIds(all: readonly { id: unknown }[]): void {
-  for (const each of all) {
-    const id = each.id as Long;
+function normalizeIds(items: readonly { id: unknown }[]): void {
+  for (const item of items) {
+    const id = item.id as Long;
     const high = id.high >>> 0;
-    each.id = high < 2 ** 21 ? high * 2 ** 32 + (id.low >>> 0) : id.toString();
+    item.id = high < 2 ** 21 ? high * 2 ** 32 + (id.low >>> 0) : id.toString();
   }
 }
 type FrameMethod = MethodDefinition<Partial<FrameFields>, FrameFields>;
 
 const service = PROTO["ringbench.v1.Peer"] as ServiceDefinition;
-const whole = service.Link as FrameMethod;
+const linkMethod = service.Link as FrameMethod;
 
 export interface NodeAddress {
   readonly id: NodeId;
@@ -79,35 +79,35 @@ export interface FrameFields {
 }
 
 export function encodeFields(fields: Partial<FrameFields>): Buffer {
-  return whole.requestSerialize(fields);
+  return linkMethod.requestSerialize(fields);
 }
 
 /** @throws ClusterError CLUSTER_MESSAGE */
 export function decodeFields(frame: Uint8Array): FrameFields {
   try {
-    return whole.responseDeserialize(frame as Buffer);
+    return linkMethod.responseDeserialize(frame as Buffer);
   } catch (error) {
-    throw messageError(0, `a frame that protobuf cannot decode: ${(error as Error).message}`);
+    throw createMessageError(0, `a frame that protobuf cannot decode: ${(error as Error).message}`);
   }
 }
 
 /** The service `Peer`, with frames as bytes, which link.ts encodes and decodes. */
 export const PEER_SERVICE = {
-  Link: withBytes(whole),
-  Ask: withBytes(service.Ask as FrameMethod),
+  Link: withRawFrames(linkMethod),
+  Ask: withRawFrames(service.Ask as FrameMethod),
 } as const;
 
-function asItIs(frame: Buffer): Buffer {
+function identity(frame: Buffer): Buffer {
   return frame;
 }
 
-function withBytes(method: FrameMethod): MethodDefinition<Buffer, Buffer> {
+function withRawFrames(method: FrameMethod): MethodDefinition<Buffer, Buffer> {
   return {
     ...method,
-    requestSerialize: asItIs,
-    requestDeserialize: asItIs,
-    responseSerialize: asItIs,
-    responseDeserialize: asItIs,
+    requestSerialize: identity,
+    requestDeserialize: identity,
+    responseSerialize: identity,
+    responseDeserialize: identity,
   };
 }
 
@@ -123,13 +123,13 @@ export interface AnsweredByProto {
   readonly dataCentres: readonly string[];
 }
 
-interface Asked {
+interface RequestBase {
   /** Empty for the only keyspace of the cluster. */
   readonly keyspace: string;
   readonly consistency: ConsistencyProto | null;
 }
 
-export interface GetRequest extends Asked {
+export interface GetRequest extends RequestBase {
   readonly key: Buffer;
 }
 
@@ -139,7 +139,7 @@ export interface GetResponse {
   readonly answeredBy: AnsweredByProto;
 }
 
-export interface PutRequest extends Asked {
+export interface PutRequest extends RequestBase {
   readonly key: Buffer;
   readonly value: Buffer;
   /** Empty if the write has no context. */
@@ -165,7 +165,7 @@ export interface CompareAndSetResponse {
   readonly answeredBy: AnsweredByProto;
 }
 
-export interface ScanRequest extends Asked {
+export interface ScanRequest extends RequestBase {
   readonly from: Buffer;
   readonly to?: Buffer;
   /** 0 for the default. */

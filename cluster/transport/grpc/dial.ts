@@ -9,7 +9,7 @@ import {
 import { ClusterError } from "../../errors.ts";
 import { PEER_SERVICE } from "./definition.ts";
 
-export interface Dialled {
+export interface DialledStream {
   readonly stream: ClientDuplexStream<Buffer, Buffer>;
   /** Closes the connection of the stream. */
   readonly close: () => void;
@@ -52,18 +52,21 @@ export type Secrets = Readonly<Record<string, string>>;
  * Returns the metadata that carries a token.
  * @throws ClusterError CLUSTER_SETTINGS if gRPC cannot send the token; the message omits the token
  */
-export function secretsOf(token: string | undefined): Secrets {
+export function createTokenSecrets(token: string | undefined): Secrets {
   if (token === undefined) return {};
   // A token from a file or an environment variable may end in a space or a line break.
-  const bare = token.trim();
-  if (/^[!-~]*$/.test(bare)) return { authorization: `Bearer ${bare}` };
-  const what = "the token contains characters other than visible ASCII";
-  const cure = "generate a new token, and add it to the token file";
-  throw new ClusterError("CLUSTER_SETTINGS", `${what}, which cannot be sent in a request: ${cure}`);
+  const trimmed = token.trim();
+  if (/^[!-~]*$/.test(trimmed)) return { authorization: `Bearer ${trimmed}` };
+  const problem = "the token contains characters other than visible ASCII";
+  const advice = "generate a new token, and add it to the token file";
+  throw new ClusterError(
+    "CLUSTER_SETTINGS",
+    `${problem}, which cannot be sent in a request: ${advice}`,
+  );
 }
 
-export function dialWith(credentials: ChannelCredentials, secrets: Secrets = {}) {
-  return (address: string, greeting: Metadata): Dialled => {
+export function createDialler(credentials: ChannelCredentials, secrets: Secrets = {}) {
+  return (address: string, greeting: Metadata): DialledStream => {
     for (const [name, secret] of Object.entries(secrets)) greeting.set(name, secret);
     const client = new Client(address, credentials, {
       ...CHANNEL_OPTIONS,

@@ -13,15 +13,15 @@ import type { NodeId, NodeTimers } from "../../runtime.ts";
 import { NODE_NAME } from "../../wire/bytes.ts";
 import { decodeMessage } from "../../wire/codec.ts";
 import { Kind } from "../../wire/message.ts";
-import { CLUSTER_KEY, whyNotHere } from "./access.ts";
-import type { Dialled } from "./dial.ts";
+import { CLUSTER_KEY, checkClusterName } from "./access.ts";
+import type { DialledStream } from "./dial.ts";
 import { type Greeting, Link, type LinkEvents } from "./link.ts";
-import { whyUnreached } from "./status.ts";
+import { describeUnreachable } from "./status.ts";
 
-const CONNECT_MS = 3000;
+const CONNECT_TIMEOUT_MS = 3000;
 
 /** These statuses mean that the other end is temporarily unavailable, not that it refused. */
-const TEMPORARY: ReadonlySet<number> = new Set([status.UNAVAILABLE, status.CANCELLED]);
+const TEMPORARY_STATUSES: ReadonlySet<number> = new Set([status.UNAVAILABLE, status.CANCELLED]);
 
 const NOT_FOR_CLIENTS = "the client's role does not permit this message";
 
@@ -29,7 +29,7 @@ export interface HandshakeParts extends LinkEvents {
   readonly self: Greeting;
   readonly timers: NodeTimers;
   /** Opens a stream of frames to an address. */
-  readonly dial: (address: string, greeting: Metadata) => Dialled;
+  readonly dial: (address: string, greeting: Metadata) => DialledStream;
   readonly onOpen: (link: Link) => void;
   readonly onLost: (link: Link) => void;
   /** Called when either end has refused the other. */
@@ -38,7 +38,7 @@ export interface HandshakeParts extends LinkEvents {
 
 export class Handshake {
   readonly #parts: HandshakeParts;
-  #clients = 0;
+  #clientCount = 0;
 
   constructor(parts: HandshakeParts) {
     this.#parts = parts;
@@ -52,17 +52,17 @@ export class Handshake {
   open(address: string, wanted: NodeId | undefined): Promise<Link> {
     const { self, dial, timers, onOpen, onLost, onRefused } = this.#parts;
     const opened = Promise.withResolvers<Link>();
-    const { stream, close } = dial(address, metadataOf(self));
+    const { stream, close } = dial(address, encodeGreeting(self));
     let link: Link | undefined;
     const fail = (code: "CLUSTER_REFUSED" | "CLUSTER_UNAVAILABLE", why: string): void => {
       if (code === "CLUSTER_REFUSED") onRefused(address, why);
       opened.reject(new ClusterError(code, `${address}: ${why}`));
       stream.cancel();
     };
-    const stopWaiting = timers.after(CONNECT_MS, () => {
+    const stopWaiting = timers.after(CONNECT_TIMEOUT_MS, () => {
       fail(
         "CLUSTER_UNAVAILABLE",
-        `no response within ${CONNECT_MS} ms: check that a node is running at this address`,
+        `no response within ${CONNECT_TIMEOUT_MS} ms: check that a node is running at this address`,
       );
     });
     stream.on("metadata", (metadata: Metadata) => {
@@ -97,7 +97,8 @@ export class Handshake {
     stream.on("status", ({ code, details }: { code: status; details: string }) => {
       stopWaiting();
       if (link !== undefined) onLost(link);
-      else if (TEMPORARY.has(code)) fail("CLUSTER_UNAVAILABLE", whyUnreached(details));
+      else if (TEMPORARY_STATUSES.has(code))
+        fail("CLUSTER_UNAVAILABLE", describeUnreachable(details));
       else fail("CLUSTER_REFUSED", details);
       close();
     });
@@ -113,13 +114,13 @@ export class Handshake {
   accept(stream: ServerDuplexStream<Buffer, Buffer>, isReadOnly: boolean): void {
     const { self, onOpen, onLost, onRefused } = this.#parts;
     const greeting = readGreeting(stream.metadata);
-    const why = typeof greeting === "string" ? greeting : whyStrangers(self, greeting);
+    const why = typeof greeting === "string" ? greeting : findMismatch(self, greeting);
     if (typeof greeting === "string" || why !== undefined) {
       onRefused(stream.getPeer(), why!);
       stream.emit("error", { code: status.FAILED_PRECONDITION, details: why });
       return;
     }
-    stream.sendMetadata(metadataOf(self));
+    stream.sendMetadata(encodeGreeting(self));
     const isClient = greeting.address === "";
     const { onDatagram } = this.#parts;
     const events: LinkEvents = {
@@ -129,17 +130,17 @@ export class Handshake {
         else stream.emit("error", { code: status.PERMISSION_DENIED, details: NOT_FOR_CLIENTS });
       },
     };
-    const node = isClient ? `client:${++this.#clients}` : greeting.node;
+    const node = isClient ? `client:${++this.#clientCount}` : greeting.node;
     const other = { ...greeting, node };
     const link = new Link(stream, { other, isDialledHere: false, isReadOnly }, events);
     stream.on("data", (frame: Buffer) => link.receive(frame));
     let isLost = false;
-    const lose = (): void => {
+    const onEnd = (): void => {
       link.end();
       if (!isLost) onLost(link);
       isLost = true;
     };
-    for (const event of ["end", "cancelled", "error", "close"]) stream.on(event, lose);
+    for (const event of ["end", "cancelled", "error", "close"]) stream.on(event, onEnd);
     onOpen(link);
   }
 }
@@ -147,7 +148,7 @@ export class Handshake {
 /** The protocol version, which must be the same at both ends. */
 const PROTOCOL = 1;
 
-export function metadataOf(greeting: Greeting): Metadata {
+export function encodeGreeting(greeting: Greeting): Metadata {
   const metadata = new Metadata();
   metadata.set("ringbench-protocol", String(PROTOCOL));
   metadata.set(CLUSTER_KEY, greeting.cluster);
@@ -159,26 +160,26 @@ export function metadataOf(greeting: Greeting): Metadata {
 
 /** Returns the greeting, or an error message if it is invalid. */
 export function readGreeting(metadata: Metadata): Greeting | string {
-  const text = (name: string): string => String(metadata.get(`ringbench-${name}`)[0] ?? "");
-  const protocol = text("protocol");
+  const readField = (name: string): string => String(metadata.get(`ringbench-${name}`)[0] ?? "");
+  const protocol = readField("protocol");
   if (protocol !== String(PROTOCOL)) {
-    const theirs = protocol === "" ? "none" : protocol;
+    const peerProtocol = protocol === "" ? "none" : protocol;
     return (
-      `the peer's protocol version is ${theirs}, expected ${PROTOCOL}: run the same version of ` +
-      "ringbench everywhere"
+      `the peer's protocol version is ${peerProtocol}, expected ${PROTOCOL}: run the same ` +
+      "version of ringbench everywhere"
     );
   }
-  const node = text("node");
-  const sinceMs = Number(text("since"));
+  const node = readField("node");
+  const sinceMs = Number(readField("since"));
   if (!NODE_NAME.test(node) || !Number.isSafeInteger(sinceMs))
     return "the peer's greeting has no valid node name or start time";
-  return { cluster: text("cluster"), node, address: text("address"), sinceMs };
+  return { cluster: readField("cluster"), node, address: readField("address"), sinceMs };
 }
 
 /** Returns why two processes must not connect to each other, or undefined if they may. */
-function whyStrangers(own: Greeting, other: Greeting): string | undefined {
+function findMismatch(own: Greeting, other: Greeting): string | undefined {
   if (other.address === "") {
-    const why = whyNotHere(own.cluster, other.cluster);
+    const why = checkClusterName(own.cluster, other.cluster);
     if (why !== undefined) return why;
   } else if (own.cluster !== other.cluster && other.cluster !== "") {
     return (
@@ -202,10 +203,10 @@ const WRITES: ReadonlySet<number | undefined> = new Set([Kind.put, Kind.compareA
 function mayClientSend(datagram: Uint8Array, isReadOnly: boolean): boolean {
   const [kind] = datagram;
   if (READS.has(kind)) return true;
-  return WRITES.has(kind) ? !isReadOnly : kind === Kind.plan && isRingQuestion(datagram);
+  return WRITES.has(kind) ? !isReadOnly : kind === Kind.plan && isRingRequest(datagram);
 }
 
-function isRingQuestion(datagram: Uint8Array): boolean {
+function isRingRequest(datagram: Uint8Array): boolean {
   try {
     const message = decodeMessage(datagram);
     return message.kind === Kind.plan && decodeOwnershipMessage(message.payload).kind === "ask";

@@ -16,11 +16,11 @@
 import type { Metadata, ServerDuplexStream, ServerUnaryCall, sendUnaryData } from "@grpc/grpc-js";
 import { KEY_BYTES_MAX } from "../../../engines/engine.ts";
 import { NO_LEVEL, READ_MODE, TIMEOUT_MS_MAX } from "../../client/options.ts";
-import type { TryOrder } from "../../consensus/request.ts";
+import type { RetryInfo } from "../../consensus/request.ts";
 import { ClusterError, type ClusterErrorCode, type WriteFate } from "../../errors.ts";
 import { type Keyspace, keepsSiblings } from "../../keyspace.ts";
 import type { ClusterNode } from "../../node.ts";
-import { type Consistency, toReadable } from "../../replication/consistency.ts";
+import { type Consistency, toReadConsistency } from "../../replication/consistency.ts";
 import type { Runtime } from "../../runtime.ts";
 import { encodeContext } from "../../versioning/codec.ts";
 import type { RequestId } from "../../versioning/dvv-set.ts";
@@ -50,27 +50,30 @@ import type {
   WriteResponse,
 } from "./definition.ts";
 import { CHANNEL_OPTIONS } from "./dial.ts";
-import { shorten, statusOf } from "./status.ts";
+import { toGrpcStatus, truncateErrorText } from "./status.ts";
 
 /** How many operations of a session run concurrently. Further operations wait in the stream. */
 const SESSION_OPERATIONS_MAX = 4096;
 /** How long a request without a deadline may take, in ms. */
-const TIMEOUT_MS = 5000;
-const PAGE_KEYS = 100;
-const TRIES_MAX = 4;
+const DEFAULT_TIMEOUT_MS = 5000;
+const DEFAULT_PAGE_KEYS = 100;
+const ATTEMPTS_MAX = 4;
 /** The backoff before the second attempt, in ms; it doubles for each later attempt. */
 const BACKOFF_MS = 20;
-const TRIED_AGAIN: ReadonlySet<ClusterErrorCode> = new Set(["CLUSTER_EPOCH", "CLUSTER_OVERLOADED"]);
-const TOO_LATE = new ClusterError(
+const RETRYABLE_CODES: ReadonlySet<ClusterErrorCode> = new Set([
+  "CLUSTER_EPOCH",
+  "CLUSTER_OVERLOADED",
+]);
+const SCAN_TIMEOUT_ERROR = new ClusterError(
   "CLUSTER_TIMEOUT",
   "the scan timed out: request fewer keys, or use a longer deadline",
 );
-const CLIENT_BOUND = Number.MAX_SAFE_INTEGER;
+const CLIENT_ID_BOUND = Number.MAX_SAFE_INTEGER;
 /**
  * The context of a read that found nothing. Protobuf cannot distinguish empty bytes from an absent
  * field, and a delete without a context would remove values that were written after that read.
  */
-const NOTHING_SEEN = encodeContext({ entries: [], timeMs: 0, timeCounter: 0 }).slice();
+const EMPTY_CONTEXT = encodeContext({ entries: [], timeMs: 0, timeCounter: 0 }).slice();
 
 interface KeyValueParts {
   readonly keyspaces: readonly Pick<Keyspace, "name" | "conflicts">[];
@@ -85,14 +88,14 @@ export class KeyValueService {
   readonly #parts: KeyValueParts;
   /** The client id of this service. Replicas see all of its callers as one client. */
   readonly #client: number;
-  #lastWrite = 0;
-  #open = 0;
+  #nextWriteNumber = 0;
+  #openRequests = 0;
   /** The sequence numbers of the writes in flight, in ascending order. */
   readonly #openWrites = new Set<number>();
 
   constructor(parts: KeyValueParts) {
     this.#parts = parts;
-    this.#client = 1 + parts.runtime.random.nextBelow(CLIENT_BOUND);
+    this.#client = 1 + parts.runtime.random.nextBelow(CLIENT_ID_BOUND);
   }
 
   /** Returns the gRPC handlers of the service's methods. */
@@ -105,11 +108,11 @@ export class KeyValueService {
         this.#compareAndSet(request, timeoutMs),
       ),
       scan: this.#unary(async (request: ScanRequest, timeoutMs, metadata) => {
-        const { bytesMax } = answerSizeOf(metadata);
+        const { bytesMax } = readResponseLimit(metadata);
         return fitPage(await this.#scan(request, timeoutMs), bytesMax);
       }),
       batch: this.#unary(async ({ operations }: BatchRequest, timeoutMs, metadata) => {
-        const size = answerSizeOf(metadata);
+        const size = readResponseLimit(metadata);
         const results = await Promise.all(operations.map((op) => this.#run(op, timeoutMs)));
         return { results: fitResults(results, size) };
       }),
@@ -121,17 +124,17 @@ export class KeyValueService {
     run: (request: Request, timeoutMs: number, metadata: Metadata) => Promise<Response>,
   ) {
     return (call: ServerUnaryCall<Request, Response>, done: sendUnaryData<Response>): void => {
-      run(call.request, this.#timeLeft(call.getDeadline()), call.metadata).then(
+      run(call.request, this.#computeRemainingMs(call.getDeadline()), call.metadata).then(
         (response) => done(null, response),
-        (error: unknown) => done(statusOf(error)),
+        (error: unknown) => done(toGrpcStatus(error)),
       );
     };
   }
 
   /** Returns the time until a call's deadline, in ms. */
-  #timeLeft(deadline: Date | number): number {
+  #computeRemainingMs(deadline: Date | number): number {
     const atMs = Number(deadline);
-    if (atMs === Number.POSITIVE_INFINITY) return TIMEOUT_MS;
+    if (atMs === Number.POSITIVE_INFINITY) return DEFAULT_TIMEOUT_MS;
     // Some clients express "no deadline" as a deadline in the far future.
     return Math.min(TIMEOUT_MS_MAX, Math.max(1, atMs - this.#parts.runtime.clock.wallMs()));
   }
@@ -141,14 +144,14 @@ export class KeyValueService {
    * as few messages as possible.
    */
   #session(stream: ServerDuplexStream<BatchRequest, BatchResponse>): void {
-    let answerSize: AnswerSize;
+    let responseLimit: ResponseLimit;
     try {
-      answerSize = answerSizeOf(stream.metadata);
+      responseLimit = readResponseLimit(stream.metadata);
     } catch (error) {
-      stream.emit("error", statusOf(error));
+      stream.emit("error", toGrpcStatus(error));
       return;
     }
-    const { bytesMax } = answerSize;
+    const { bytesMax } = responseLimit;
     let open = 0;
     let results: OperationResultProto[] = [];
     let bytes = 0;
@@ -166,29 +169,29 @@ export class KeyValueService {
     };
     const answer = (found: OperationResultProto): void => {
       let result = found;
-      let size = resultBytes(found);
+      let size = estimateResultBytes(found);
       if (size > bytesMax) {
-        result = fitResults([found], answerSize)[0]!;
-        size = resultBytes(result);
+        result = fitResults([found], responseLimit)[0]!;
+        size = estimateResultBytes(result);
       }
       if (bytes + size > bytesMax) send();
       bytes += size;
       if (results.push(result) === 1) queueMicrotask(flush);
     };
-    const goOn = (): void => {
+    const resume = (): void => {
       if (open < SESSION_OPERATIONS_MAX && !isFull) stream.resume();
     };
     stream.on("drain", () => {
       isFull = false;
-      goOn();
+      resume();
     });
     stream.on("data", ({ operations }: BatchRequest) => {
       for (const operation of operations) {
         open++;
-        void this.#run(operation, TIMEOUT_MS).then((result) => {
+        void this.#run(operation, DEFAULT_TIMEOUT_MS).then((result) => {
           open--;
           answer(result);
-          goOn();
+          resume();
         });
       }
       if (open >= SESSION_OPERATIONS_MAX || isFull) stream.pause();
@@ -216,29 +219,29 @@ export class KeyValueService {
       );
     } catch (error) {
       if (!(error instanceof ClusterError)) {
-        const message = shorten(String(error));
+        const message = truncateErrorText(String(error));
         return { id, failure: { code: "INTERNAL", message, mayBeDone: true } };
       }
       const { code, fate } = error;
-      const message = shorten(error.message);
+      const message = truncateErrorText(error.message);
       return { id, failure: { code, message, mayBeDone: fate === "unknown" } };
     }
   }
 
   async #get(request: GetRequest, timeoutMs: number): Promise<GetResponse> {
-    const { values, context, answeredBy } = await this.#ask<AnswerMessage>({
-      ...this.#asked(request.keyspace, timeoutMs),
+    const { values, context, answeredBy } = await this.#request<AnswerMessage>({
+      ...this.#createCommonFields(request.keyspace, timeoutMs),
       kind: Kind.get,
       mode: READ_MODE,
-      key: plain(request.key),
-      consistency: consistencyOf(request.consistency),
+      key: toPlainBytes(request.key),
+      consistency: toConsistency(request.consistency),
     });
-    const seen = context ?? (this.#keepsSiblings(request.keyspace) ? NOTHING_SEEN : undefined);
-    return { values, context: seen, answeredBy: protoOf(answeredBy) };
+    const seen = context ?? (this.#keepsSiblings(request.keyspace) ? EMPTY_CONTEXT : undefined);
+    return { values, context: seen, answeredBy: toAnsweredByProto(answeredBy) };
   }
 
   #put({ value, ...request }: PutRequest, timeoutMs: number): Promise<WriteResponse> {
-    return this.#change(request, plain(value), timeoutMs);
+    return this.#putOrDelete(request, toPlainBytes(value), timeoutMs);
   }
 
   /**
@@ -247,125 +250,127 @@ export class KeyValueService {
    */
   async #delete(request: DeleteRequest, timeoutMs: number): Promise<WriteResponse> {
     if (request.context.length > 0 || !this.#keepsSiblings(request.keyspace)) {
-      return this.#change(request, undefined, timeoutMs);
+      return this.#putOrDelete(request, undefined, timeoutMs);
     }
     const { clock } = this.#parts.runtime;
     const endMs = clock.nowMs() + timeoutMs;
-    const { context = [] } = await this.#ask<AnswerMessage>({
-      ...this.#asked(request.keyspace, timeoutMs),
+    const { context = [] } = await this.#request<AnswerMessage>({
+      ...this.#createCommonFields(request.keyspace, timeoutMs),
       kind: Kind.get,
       mode: READ_MODE,
-      key: plain(request.key),
-      consistency: toReadable(consistencyOf(request.consistency)),
+      key: toPlainBytes(request.key),
+      consistency: toReadConsistency(toConsistency(request.consistency)),
     });
     const leftMs = Math.max(1, endMs - clock.nowMs());
-    return this.#change({ ...request, context: Buffer.from(context) }, undefined, leftMs);
+    return this.#putOrDelete({ ...request, context: Buffer.from(context) }, undefined, leftMs);
   }
 
   /** @param value undefined for a delete */
-  async #change(
+  async #putOrDelete(
     { keyspace, key, context, consistency }: DeleteRequest,
     value: Uint8Array | undefined,
     timeoutMs: number,
   ): Promise<WriteResponse> {
-    const asked = this.#asked(keyspace, timeoutMs);
+    const fields = this.#createCommonFields(keyspace, timeoutMs);
     const { answeredBy } = await this.#write((id, order) => ({
-      ...asked,
+      ...fields,
       kind: Kind.put,
-      key: plain(key),
+      key: toPlainBytes(key),
       value,
       id,
       ...order,
       wantsValues: false,
-      context: context.length === 0 ? undefined : plain(context),
-      consistency: consistencyOf(consistency),
+      context: context.length === 0 ? undefined : toPlainBytes(context),
+      consistency: toConsistency(consistency),
     }));
-    return { answeredBy: protoOf(answeredBy) };
+    return { answeredBy: toAnsweredByProto(answeredBy) };
   }
 
   async #compareAndSet(
     { keyspace, key, expected, value }: CompareAndSetRequest,
     timeoutMs: number,
   ): Promise<CompareAndSetResponse> {
-    const asked = this.#asked(keyspace, timeoutMs);
+    const fields = this.#createCommonFields(keyspace, timeoutMs);
     const { isSwapped, values, answeredBy } = await this.#write((id, order) => ({
-      ...asked,
+      ...fields,
       kind: Kind.compareAndSet,
-      key: plain(key),
+      key: toPlainBytes(key),
       id,
       ...order,
-      expected: expected && plain(expected),
-      value: value && plain(value),
+      expected: expected && toPlainBytes(expected),
+      value: value && toPlainBytes(value),
     }));
     const found = isSwapped ? undefined : values[0];
-    return { isSwapped, found, answeredBy: protoOf(answeredBy) };
+    return { isSwapped, found, answeredBy: toAnsweredByProto(answeredBy) };
   }
 
   async #scan(request: ScanRequest, timeoutMs: number): Promise<ScanResponse> {
     const { keyspace, from, to, limit, consistency } = request;
-    const { entries, next, answeredBy } = await this.#ask<ManyAnswerMessage>({
-      ...this.#asked(keyspace, timeoutMs),
+    const { entries, next, answeredBy } = await this.#request<ManyAnswerMessage>({
+      ...this.#createCommonFields(keyspace, timeoutMs),
       kind: Kind.scan,
-      limit: limit || PAGE_KEYS,
-      from: plain(from),
-      to: to && plain(to),
-      consistency: consistencyOf(consistency),
+      limit: limit || DEFAULT_PAGE_KEYS,
+      from: toPlainBytes(from),
+      to: to && toPlainBytes(to),
+      consistency: toConsistency(consistency),
     });
-    return { entries, next, answeredBy: protoOf(answeredBy) };
+    return { entries, next, answeredBy: toAnsweredByProto(answeredBy) };
   }
 
   /** Returns the fields common to all messages. Epoch 0 means that the sender has no ring. */
-  #asked(keyspace: string, timeoutMs: number) {
-    return { attempt: 0, epoch: 0, keyspace: this.#keyspace(keyspace), timeoutMs };
+  #createCommonFields(keyspace: string, timeoutMs: number) {
+    return { attempt: 0, epoch: 0, keyspace: this.#resolveKeyspace(keyspace), timeoutMs };
   }
 
   /** Sends a write under a new id, which counts as in flight until the write ends. */
   async #write(
-    messageOf: (id: RequestId, order: TryOrder) => ClientMessage,
+    createMessage: (id: RequestId, order: RetryInfo) => ClientMessage,
   ): Promise<AnswerMessage> {
-    const number = this.#lastWrite++;
+    const number = this.#nextWriteNumber++;
     this.#openWrites.add(number);
     const [openFrom = number] = this.#openWrites;
     try {
       // No second attempt is sent unless the first is rejected, so the first runs alone.
       const order = { openFrom, aloneMs: TIMEOUT_MS_MAX };
-      return await this.#ask(messageOf({ client: this.#client, number }, order));
+      return await this.#request(createMessage({ client: this.#client, number }, order));
     } finally {
       this.#openWrites.delete(number);
     }
   }
 
   /** Performs steps 2 and 3 (see the top of this file). Rejects with ClusterError. */
-  async #ask<Answer extends ClientAnswer>(message: ClientMessage): Promise<Answer> {
-    if (this.#open === this.#parts.requestsMax) {
-      const text = `${this.#open} requests are already in flight: try another node, or retry later`;
+  async #request<Answer extends ClientAnswer>(message: ClientMessage): Promise<Answer> {
+    if (this.#openRequests === this.#parts.requestsMax) {
+      const text =
+        `${this.#openRequests} requests are already in flight: ` +
+        "try another node, or retry later";
       throw new ClusterError("CLUSTER_OVERLOADED", text);
     }
-    this.#open++;
+    this.#openRequests++;
     try {
-      return (await this.#answered(message)) as Answer;
+      return (await this.#requestWithRetries(message)) as Answer;
     } finally {
-      this.#open--;
+      this.#openRequests--;
     }
   }
 
-  async #answered(message: ClientMessage): Promise<ClientAnswer> {
+  async #requestWithRetries(message: ClientMessage): Promise<ClientAnswer> {
     const { clock, random, timers } = this.#parts.runtime;
     const endMs = clock.nowMs() + message.timeoutMs;
     let fate: WriteFate = "not-done";
-    let asked = message;
+    let fields = message;
     for (let tries = 1; ; tries++) {
-      const answer = await this.#tryOnce(asked);
+      const answer = await this.#tryOnce(fields);
       const { error } = answer;
       if (error === undefined) return answer;
       if (error.fate === "unknown") fate = "unknown";
       const pauseMs = BACKOFF_MS * 2 ** (tries - 1) * (0.5 + 0.5 * random.nextDouble());
       const timeoutMs = endMs - clock.nowMs() - pauseMs;
-      if (!TRIED_AGAIN.has(error.code) || tries === TRIES_MAX || timeoutMs <= 0) {
+      if (!RETRYABLE_CODES.has(error.code) || tries === ATTEMPTS_MAX || timeoutMs <= 0) {
         throw new ClusterError(error.code, error.text, { fate });
       }
       await new Promise<void>((resolve) => void timers.after(pauseMs, resolve));
-      asked = { ...message, timeoutMs, ...("id" in message && { aloneMs: 0 }) };
+      fields = { ...message, timeoutMs, ...("id" in message && { aloneMs: 0 }) };
     }
   }
 
@@ -382,7 +387,7 @@ export class KeyValueService {
       // enforces the deadlines of all other requests.
       const stopWaiting =
         message.kind === Kind.scan
-          ? this.#parts.runtime.timers.after(message.timeoutMs, () => reject(TOO_LATE))
+          ? this.#parts.runtime.timers.after(message.timeoutMs, () => reject(SCAN_TIMEOUT_ERROR))
           : undefined;
       node.ask(message, (answer) => {
         stopWaiting?.();
@@ -392,14 +397,14 @@ export class KeyValueService {
   }
 
   #keepsSiblings(given: string): boolean {
-    const name = this.#keyspace(given);
+    const name = this.#resolveKeyspace(given);
     for (const keyspace of this.#parts.keyspaces) {
       if (keyspace.name === name) return keepsSiblings(keyspace);
     }
     return false;
   }
 
-  #keyspace(name: string): string {
+  #resolveKeyspace(name: string): string {
     const { keyspaces } = this.#parts;
     if (name !== "") return name;
     if (keyspaces.length === 1) return keyspaces[0]!.name;
@@ -414,11 +419,11 @@ export class KeyValueService {
  * Returns a plain Uint8Array view of the same bytes. Hot code is optimised for plain arrays only,
  * and `slice` of a Buffer does not copy.
  */
-function plain(buffer: Buffer): Uint8Array {
+function toPlainBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }
 
-function consistencyOf(given: ConsistencyProto | null): Consistency {
+function toConsistency(given: ConsistencyProto | null): Consistency {
   if (given === null) return NO_LEVEL;
   const { level, count, primaries } = given;
   return {
@@ -428,7 +433,7 @@ function consistencyOf(given: ConsistencyProto | null): Consistency {
   };
 }
 
-function protoOf({ primaries, fallbacks, dcs }: AnsweredBy): AnsweredByProto {
+function toAnsweredByProto({ primaries, fallbacks, dcs }: AnsweredBy): AnsweredByProto {
   return { primaries, fallbacks, dataCentres: dcs };
 }
 
@@ -450,26 +455,26 @@ const FAILURE_BYTES = 512;
  * client may have raised its limit. If the client has declared its limit, only the read that does
  * not fit fails. Size estimates are slightly above the real protobuf sizes.
  */
-interface AnswerSize {
+interface ResponseLimit {
   /** The maximum size of one message, in bytes. */
   readonly bytesMax: number;
   /** Whether the caller declared the limit, so that a larger message is certain to be rejected. */
-  readonly isTold: boolean;
+  readonly isDeclared: boolean;
 }
 
 /** Returns the caller's size limit. @throws ClusterError CLUSTER_SETTINGS */
-function answerSizeOf(metadata: Metadata): AnswerSize {
+function readResponseLimit(metadata: Metadata): ResponseLimit {
   const [given] = metadata.get(SIZE_KEY);
-  if (given === undefined) return { bytesMax: DEFAULT_BYTES_MAX, isTold: false };
-  if (given === "-1") return { bytesMax: SENT_BYTES_MAX, isTold: true };
+  if (given === undefined) return { bytesMax: DEFAULT_BYTES_MAX, isDeclared: false };
+  if (given === "-1") return { bytesMax: SENT_BYTES_MAX, isDeclared: true };
   if (/^\d+$/.test(String(given))) {
-    return { bytesMax: Math.min(Number(given), SENT_BYTES_MAX), isTold: true };
+    return { bytesMax: Math.min(Number(given), SENT_BYTES_MAX), isDeclared: true };
   }
-  const cure =
+  const advice =
     "use the size in bytes of the largest message that the client accepts, or -1 for any size";
   throw new ClusterError(
     "CLUSTER_SETTINGS",
-    `invalid value "${given}" for metadata ${SIZE_KEY}: ${cure}`,
+    `invalid value "${given}" for metadata ${SIZE_KEY}: ${advice}`,
   );
 }
 
@@ -478,9 +483,9 @@ function answerSizeOf(metadata: Metadata): AnswerSize {
  */
 function fitPage(page: ScanResponse, bytesMax: number): ScanResponse {
   const { entries } = page;
-  let bytes = namesBytes(page) + KEY_BYTES_MAX + FIELD_BYTES;
+  let bytes = estimateAnsweredByBytes(page) + KEY_BYTES_MAX + FIELD_BYTES;
   for (let i = 0; i < entries.length; i++) {
-    bytes += FIELD_BYTES + partBytes(entries[i]!.key) + valuesBytes(entries[i]!);
+    bytes += FIELD_BYTES + estimateFieldBytes(entries[i]!.key) + estimateValuesBytes(entries[i]!);
     if (bytes > bytesMax && i > 0) {
       return { ...page, entries: entries.slice(0, i), next: entries[i]!.key };
     }
@@ -494,61 +499,74 @@ function fitPage(page: ScanResponse, bytesMax: number): ScanResponse {
  */
 function fitResults(
   results: readonly OperationResultProto[],
-  { bytesMax, isTold }: AnswerSize,
+  { bytesMax, isDeclared }: ResponseLimit,
 ): readonly OperationResultProto[] {
-  if (!isTold) return results;
-  let left = bytesMax;
-  for (const each of results) left -= isLarge(each) ? FAILURE_BYTES : resultBytes(each);
-  return results.map((each) => {
-    if (!isLarge(each)) return each;
-    const more = resultBytes(each) - FAILURE_BYTES;
-    if (more > left) return tooLarge(each, bytesMax);
-    left -= more;
-    return each;
+  if (!isDeclared) return results;
+  let remainingBytes = bytesMax;
+  for (const result of results)
+    remainingBytes -= isLarge(result) ? FAILURE_BYTES : estimateResultBytes(result);
+  return results.map((result) => {
+    if (!isLarge(result)) return result;
+    const extraBytes = estimateResultBytes(result) - FAILURE_BYTES;
+    if (extraBytes > remainingBytes) return createTooLargeFailure(result, bytesMax);
+    remainingBytes -= extraBytes;
+    return result;
   });
 }
 
-function resultBytes({ get, write, compareAndSet, failure }: OperationResultProto): number {
-  if (get) return RESULT_BYTES + namesBytes(get) + valuesBytes(get);
-  if (write) return RESULT_BYTES + namesBytes(write);
+function estimateResultBytes({ get, write, compareAndSet, failure }: OperationResultProto): number {
+  if (get) return RESULT_BYTES + estimateAnsweredByBytes(get) + estimateValuesBytes(get);
+  if (write) return RESULT_BYTES + estimateAnsweredByBytes(write);
   if (failure) return FAILURE_BYTES + 3 * failure.message.length;
-  return RESULT_BYTES + namesBytes(compareAndSet!) + partBytes(compareAndSet!.found);
+  return (
+    RESULT_BYTES +
+    estimateAnsweredByBytes(compareAndSet!) +
+    estimateFieldBytes(compareAndSet!.found)
+  );
 }
 
 function isLarge(result: OperationResultProto): boolean {
   const { get, compareAndSet } = result;
   // A compare-and-set that swapped has no value, so its result is always returned.
-  return (get ?? compareAndSet?.found) !== undefined && resultBytes(result) > FAILURE_BYTES;
+  return (get ?? compareAndSet?.found) !== undefined && estimateResultBytes(result) > FAILURE_BYTES;
 }
 
-function tooLarge(result: OperationResultProto, bytesMax: number): OperationResultProto {
-  const what =
-    `the result has ${resultBytes(result)} bytes, and does not fit in ` +
+function createTooLargeFailure(
+  result: OperationResultProto,
+  bytesMax: number,
+): OperationResultProto {
+  const problem =
+    `the result has ${estimateResultBytes(result)} bytes, and does not fit in ` +
     `a response of at most ${bytesMax} bytes`;
-  const cure =
+  const advice =
     "request fewer keys at once, or raise the client's option " +
     `grpc.max_receive_message_length and declare the new limit in the metadata ${SIZE_KEY}`;
-  const failure = { code: "CLUSTER_LIMIT", message: `${what}: ${cure}`, mayBeDone: false };
+  const failure = { code: "CLUSTER_LIMIT", message: `${problem}: ${advice}`, mayBeDone: false };
   return { id: result.id, failure };
 }
 
-function valuesBytes({ values, context }: Pick<GetResponse, "values" | "context">): number {
-  let bytes = partBytes(context);
-  for (const value of values) bytes += partBytes(value);
+function estimateValuesBytes({ values, context }: Pick<GetResponse, "values" | "context">): number {
+  let bytes = estimateFieldBytes(context);
+  for (const value of values) bytes += estimateFieldBytes(value);
   return bytes;
 }
 
-function partBytes(part: Uint8Array | undefined): number {
+function estimateFieldBytes(part: Uint8Array | undefined): number {
   return part === undefined ? 0 : FIELD_BYTES + part.length;
 }
 
-function namesBytes({ answeredBy }: Pick<GetResponse, "answeredBy">): number {
+function estimateAnsweredByBytes({ answeredBy }: Pick<GetResponse, "answeredBy">): number {
   const { primaries, fallbacks, dataCentres } = answeredBy;
-  return FIELD_BYTES + listBytes(primaries) + listBytes(fallbacks) + listBytes(dataCentres);
+  return (
+    FIELD_BYTES +
+    estimateNameListBytes(primaries) +
+    estimateNameListBytes(fallbacks) +
+    estimateNameListBytes(dataCentres)
+  );
 }
 
 /** Names of nodes and data centres are ASCII. */
-function listBytes(names: readonly string[]): number {
+function estimateNameListBytes(names: readonly string[]): number {
   let bytes = 0;
   for (const name of names) bytes += FIELD_BYTES + name.length;
   return bytes;

@@ -8,7 +8,7 @@
 //  I3. At most UNREAD_BYTES_MAX plus one frame are buffered here for a peer that does not read; the
 //      next frame ends the stream.
 
-import { ClusterError, messageError } from "../../errors.ts";
+import { ClusterError, createMessageError } from "../../errors.ts";
 import type { NodeId } from "../../runtime.ts";
 import { decodeFields, encodeFields, type FrameFields } from "./definition.ts";
 import { QueueDelay } from "./queue-delay.ts";
@@ -63,7 +63,7 @@ export class Link implements LinkEnds {
   readonly #delay = new QueueDelay();
   #credit = WINDOW_BYTES;
   /** Bytes that were handled here, but not yet granted back to the other end as credit. */
-  #handled = 0;
+  #handledBytes = 0;
   #unreadBytes = 0;
   #isOpen = true;
 
@@ -108,11 +108,11 @@ export class Link implements LinkEnds {
         if (waitedMs < 0) waitedMs = sentMs === 0 ? 0 : this.#delay.measure(sentMs, nowMs);
         onDatagram(other.node, datagram, waitedMs);
       });
-      this.#handled += read.datagramBytes;
-      const hadRoom = this.#credit > 0;
+      this.#handledBytes += read.datagramBytes;
+      const hadCredit = this.#credit > 0;
       this.#credit = Math.min(WINDOW_BYTES, this.#credit + read.credit);
       if (read.hasFields) onFields(decodeFields(frame), this);
-      if (!hadRoom && this.#credit > 0) onRoom(this);
+      if (!hadCredit && this.#credit > 0) onRoom(this);
       const grant = this.#takeGrant(WINDOW_BYTES / 2);
       if (grant > 0) this.#write(encodeFrame([], 0, grant));
     } catch (error) {
@@ -145,9 +145,9 @@ export class Link implements LinkEnds {
    * amount of credit.
    */
   #takeGrant(least: number): number {
-    if (this.#handled < least) return 0;
-    const grant = this.#handled;
-    this.#handled = 0;
+    if (this.#handledBytes < least) return 0;
+    const grant = this.#handledBytes;
+    this.#handledBytes = 0;
     return grant;
   }
 }
@@ -207,7 +207,7 @@ function writeVarint(bytes: Uint8Array, start: number, value: number): number {
 }
 
 /** The contents of a frame other than its datagrams. */
-interface FrameParts {
+interface FrameSummary {
   /** The size of all datagrams together. */
   readonly datagramBytes: number;
   readonly credit: number;
@@ -224,7 +224,7 @@ interface FrameParts {
 export function decodeFrame(
   frame: Uint8Array,
   take: (datagram: Uint8Array, sentMs: number) => void,
-): FrameParts {
+): FrameSummary {
   // Views of a plain array are cheaper than those of the Buffer that gRPC passes.
   const { buffer, byteOffset } = frame;
   const bytes = new Uint8Array(buffer, byteOffset, frame.length);
@@ -247,7 +247,7 @@ export function decodeFrame(
       readBytes(reader);
       hasFields = true;
     } else {
-      throw messageError(reader.at, `a frame with unknown field tag ${tag}`);
+      throw createMessageError(reader.at, `a frame with unknown field tag ${tag}`);
     }
   }
   return { datagramBytes, credit, hasFields };
@@ -264,7 +264,7 @@ interface Reader {
 function readBytes(reader: Reader): Uint8Array {
   const length = readVarint(reader);
   const end = reader.at + length;
-  if (end > reader.bytes.length) throw messageError(reader.at, "a truncated frame");
+  if (end > reader.bytes.length) throw createMessageError(reader.at, "a truncated frame");
   const part = new Uint8Array(reader.buffer, reader.byteOffset + reader.at, length);
   reader.at = end;
   return part;
@@ -276,7 +276,7 @@ function readVarint(reader: Reader): number {
   let scale = 1;
   for (let length = 1; length <= VARINT_BYTES_MAX; length++) {
     const byte = bytes[reader.at++];
-    if (byte === undefined) throw messageError(reader.at, "a truncated frame");
+    if (byte === undefined) throw createMessageError(reader.at, "a truncated frame");
     value += (byte & 127) * scale;
     if (byte < 128) {
       if (value > Number.MAX_SAFE_INTEGER) break;
@@ -284,5 +284,5 @@ function readVarint(reader: Reader): number {
     }
     scale *= 128;
   }
-  throw messageError(reader.at, "a frame with an out-of-range varint");
+  throw createMessageError(reader.at, "a frame with an out-of-range varint");
 }

@@ -31,8 +31,8 @@ const RETRY_MAX_MS = 2000;
  * The range of queued datagrams in which sending is delayed to batch more. Fewer than `min` do not
  * indicate load, and `max` already fill their frames well.
  */
-const GATHERED = { min: 4, max: 128 };
-const GATHER_TURNS_MAX = 3;
+const BATCH_DATAGRAMS = { min: 4, max: 128 };
+const BATCH_TICKS_MAX = 3;
 
 type Handler = Parameters<NodeNetwork["onDatagram"]>[0];
 
@@ -45,7 +45,7 @@ export interface GrpcNetworkParts
   /** On a node: creates the first message to a client. */
   readonly welcome?: (isReadOnly: boolean) => string;
   /** Called when a node becomes reachable or unreachable; may report the same state repeatedly. */
-  readonly onPeer?: (node: NodeId, isThere: boolean) => void;
+  readonly onPeer?: (node: NodeId, isReachable: boolean) => void;
   /** On a client: receives the first message from a node. */
   readonly onWelcome?: (text: string) => void;
 }
@@ -54,14 +54,14 @@ export class GrpcNetwork implements NodeNetwork {
   readonly #parts: GrpcNetworkParts;
   readonly #handshake: Handshake;
   readonly #peers = new Map<NodeId, Peer>();
-  readonly #book = new AddressBook();
+  readonly #addressBook = new AddressBook();
   readonly #links = new Set<Link>();
   /** Peers with datagrams to send in the next tick. */
-  #due: Peer[] = [];
+  #peersToFlush: Peer[] = [];
   /** The number of datagrams queued since the last flush: now, and at the previous tick. */
-  #gathered = 0;
-  #gatheredBefore = 0;
-  #gatherTurns = 0;
+  #queuedCount = 0;
+  #previousQueuedCount = 0;
+  #batchTicks = 0;
   #handler: Handler = () => {};
   #isClosed = false;
 
@@ -72,21 +72,21 @@ export class GrpcNetwork implements NodeNetwork {
       onDatagram: (from, datagram, waitedMs) => {
         if (!this.#isClosed) this.#handler(from, datagram, waitedMs);
       },
-      onFields: (fields, link) => this.#learn(fields, link),
+      onFields: (fields, link) => this.#applyFields(fields, link),
       onRoom: (link) => this.#peers.get(link.other.node)?.flush(),
-      onOpen: (link) => this.#adopt(link),
-      onLost: (link) => this.#lose(link),
+      onOpen: (link) => this.#onLinkOpen(link),
+      onLost: (link) => this.#onLinkLost(link),
     });
     const { node: id, address, sinceMs } = parts.self;
-    if (address !== "") this.#book.learn([{ id, address, sinceMs }]);
+    if (address !== "") this.#addressBook.applyFields([{ id, address, sinceMs }]);
   }
 
   get addresses(): readonly NodeAddress[] {
-    return this.#book.all();
+    return this.#addressBook.list();
   }
 
-  addressOf(node: NodeId): string | undefined {
-    return this.#book.of(node);
+  getAddress(node: NodeId): string | undefined {
+    return this.#addressBook.get(node);
   }
 
   onDatagram(handler: Handler): void {
@@ -94,29 +94,29 @@ export class GrpcNetwork implements NodeNetwork {
   }
 
   /** Whether there is a stream to the node. If not, starts to open one, except during a backoff. */
-  reaches(node: NodeId): boolean {
-    const peer = this.#peers.get(node) ?? this.#newPeer(node);
-    if (peer.link === undefined && !peer.isDialled) this.#dial(peer, node);
+  checkConnection(node: NodeId): boolean {
+    const peer = this.#peers.get(node) ?? this.#createPeer(node);
+    if (peer.link === undefined && !peer.isDialling) this.#dial(peer, node);
     return peer.link !== undefined;
   }
 
   send(to: NodeId, datagram: Uint8Array): void {
-    const peer = this.#peers.get(to) ?? this.#newPeer(to);
-    if (peer.link === undefined && !peer.isDialled && !this.#dial(peer, to)) return;
+    const peer = this.#peers.get(to) ?? this.#createPeer(to);
+    if (peer.link === undefined && !peer.isDialling && !this.#dial(peer, to)) return;
     peer.push(datagram);
-    this.#gathered++;
-    if (peer.isDue) return;
-    peer.isDue = true;
-    if (this.#due.push(peer) === 1) this.#parts.turns.nextTurn(this.#gather);
+    this.#queuedCount++;
+    if (peer.isFlushScheduled) return;
+    peer.isFlushScheduled = true;
+    if (this.#peersToFlush.push(peer) === 1) this.#parts.turns.nextTurn(this.#batchOrFlush);
   }
 
   /** Adds addresses of nodes that are not connected yet. */
-  learn(addresses: readonly NodeAddress[]): void {
-    this.#learn({ addresses });
+  applyFields(addresses: readonly NodeAddress[]): void {
+    this.#applyFields({ addresses });
   }
 
   /** Connects to the node at an address, and returns its id. Rejects like `Handshake.open`. */
-  async meet(address: string): Promise<NodeId> {
+  async connect(address: string): Promise<NodeId> {
     const { other } = await this.#handshake.open(address, undefined);
     return other.node;
   }
@@ -137,31 +137,31 @@ export class GrpcNetwork implements NodeNetwork {
    * Performs step 1. These ticks do not block on I/O, so they delay an idle process by
    * microseconds.
    */
-  readonly #gather = (): void => {
-    const count = this.#gathered;
-    const isGrowing = count >= GATHERED.min && count > this.#gatheredBefore;
-    if (!isGrowing || count >= GATHERED.max || this.#gatherTurns === GATHER_TURNS_MAX) {
+  readonly #batchOrFlush = (): void => {
+    const count = this.#queuedCount;
+    const isGrowing = count >= BATCH_DATAGRAMS.min && count > this.#previousQueuedCount;
+    if (!isGrowing || count >= BATCH_DATAGRAMS.max || this.#batchTicks === BATCH_TICKS_MAX) {
       this.#flush();
       return;
     }
-    this.#gatheredBefore = count;
-    this.#gatherTurns++;
-    this.#parts.turns.nextTurn(this.#gather);
+    this.#previousQueuedCount = count;
+    this.#batchTicks++;
+    this.#parts.turns.nextTurn(this.#batchOrFlush);
   };
 
   #flush(): void {
-    this.#gathered = 0;
-    this.#gatheredBefore = 0;
-    this.#gatherTurns = 0;
-    const due = this.#due;
-    this.#due = [];
+    this.#queuedCount = 0;
+    this.#previousQueuedCount = 0;
+    this.#batchTicks = 0;
+    const due = this.#peersToFlush;
+    this.#peersToFlush = [];
     for (const peer of due) {
-      peer.isDue = false;
+      peer.isFlushScheduled = false;
       peer.flush();
     }
   }
 
-  #newPeer(node: NodeId): Peer {
+  #createPeer(node: NodeId): Peer {
     const peer = new Peer();
     this.#peers.set(node, peer);
     return peer;
@@ -172,19 +172,19 @@ export class GrpcNetwork implements NodeNetwork {
    * caller then drops the datagram.
    */
   #dial(peer: Peer, node: NodeId): boolean {
-    const address = this.#book.of(node);
+    const address = this.#addressBook.get(node);
     const { clock, random } = this.#parts;
-    if (this.#isClosed || address === undefined || clock.nowMs() < peer.retryMs) return false;
-    peer.isDialled = true;
+    if (this.#isClosed || address === undefined || clock.nowMs() < peer.retryAtMs) return false;
+    peer.isDialling = true;
     this.#handshake.open(address, node).then(
       () => {
-        peer.isDialled = false;
+        peer.isDialling = false;
         peer.failures = 0;
       },
       () => {
-        peer.isDialled = false;
+        peer.isDialling = false;
         const pauseMs = Math.min(RETRY_MAX_MS, RETRY_MS * 2 ** peer.failures++);
-        peer.retryMs = clock.nowMs() + pauseMs * (0.5 + 0.5 * random.nextDouble());
+        peer.retryAtMs = clock.nowMs() + pauseMs * (0.5 + 0.5 * random.nextDouble());
         if (peer.link !== undefined) return;
         peer.drop();
         if (!this.#isClosed) this.#parts.onPeer?.(node, false);
@@ -194,7 +194,7 @@ export class GrpcNetwork implements NodeNetwork {
   }
 
   /** Registers a new link, and resolves simultaneous opens (step 3). */
-  #adopt(link: Link): void {
+  #onLinkOpen(link: Link): void {
     const { self, welcome } = this.#parts;
     const { other } = link;
     this.#links.add(link);
@@ -202,28 +202,28 @@ export class GrpcNetwork implements NodeNetwork {
       link.end();
       return;
     }
-    const peer = this.#peers.get(other.node) ?? this.#newPeer(other.node);
+    const peer = this.#peers.get(other.node) ?? this.#createPeer(other.node);
     const current = peer.link;
     const isRace =
       current !== undefined &&
       current.isDialledHere !== link.isDialledHere &&
       current.other.sinceMs === other.sinceMs;
     const isOursLower = self.node < other.node;
-    const stays = isRace && current.isDialledHere === isOursLower;
+    const keepsCurrent = isRace && current.isDialledHere === isOursLower;
     const isClient = other.address === "";
     link.tell({
       addresses: this.addresses,
       ...(isClient && welcome !== undefined ? { welcome: welcome(link.isReadOnly) } : {}),
     });
-    if (!isClient) this.#learn({ addresses: [{ ...other, id: other.node }] }, link);
-    const loser = stays ? link : current;
+    if (!isClient) this.#applyFields({ addresses: [{ ...other, id: other.node }] }, link);
+    const loser = keepsCurrent ? link : current;
     if (current === undefined) this.#parts.onPeer?.(other.node, true);
-    if (!stays) peer.link = link;
+    if (!keepsCurrent) peer.link = link;
     if (loser?.isDialledHere) loser.end();
     peer.flush();
   }
 
-  #lose(link: Link): void {
+  #onLinkLost(link: Link): void {
     this.#links.delete(link);
     const { node, address } = link.other;
     const peer = this.#peers.get(node);
@@ -235,13 +235,13 @@ export class GrpcNetwork implements NodeNetwork {
   }
 
   /** Adds addresses, and forwards the new ones to all other peers. */
-  #learn({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
+  #applyFields({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
     if (welcome) this.#parts.onWelcome?.(welcome);
     // Addresses of nodes are accepted from nodes only.
     if (from?.other.address === "") return;
-    const news = this.#book.learn(addresses ?? []);
-    if (news.length === 0) return;
-    for (const link of this.#links) if (link !== from) link.tell({ addresses: news });
+    const updates = this.#addressBook.applyFields(addresses ?? []);
+    if (updates.length === 0) return;
+    for (const link of this.#links) if (link !== from) link.tell({ addresses: updates });
   }
 }
 
@@ -263,22 +263,22 @@ export function splitAddress(text: string): { readonly cluster: string; readonly
 class AddressBook {
   readonly #byNode = new Map<NodeId, NodeAddress>();
 
-  of(node: NodeId): string | undefined {
+  get(node: NodeId): string | undefined {
     return this.#byNode.get(node)?.address;
   }
 
-  all(): NodeAddress[] {
+  list(): NodeAddress[] {
     return [...this.#byNode.values()];
   }
 
   /** Adds addresses, and returns those that are new. Malformed addresses are ignored. */
-  learn(addresses: readonly NodeAddress[]): NodeAddress[] {
-    const news = addresses.filter((each) => {
-      if (!NODE_NAME.test(each.id) || !ADDRESS.test(each.address)) return false;
-      const known = this.#byNode.get(each.id);
-      return known === undefined || each.sinceMs > known.sinceMs;
+  applyFields(addresses: readonly NodeAddress[]): NodeAddress[] {
+    const updates = addresses.filter((entry) => {
+      if (!NODE_NAME.test(entry.id) || !ADDRESS.test(entry.address)) return false;
+      const known = this.#byNode.get(entry.id);
+      return known === undefined || entry.sinceMs > known.sinceMs;
     });
-    for (const each of news) this.#byNode.set(each.id, each);
-    return news;
+    for (const entry of updates) this.#byNode.set(entry.id, entry);
+    return updates;
   }
 }

@@ -2,7 +2,7 @@
 //
 // Invariants:
 //  I1. Datagrams are held only while a stream is being opened, or while the other end grants no
-//      credit. Beyond WAITING_BYTES, and while the peer is unreachable, they are dropped, which
+//      credit. Beyond QUEUED_BYTES_MAX, and while the peer is unreachable, they are dropped, which
 //      datagram semantics allow.
 //  I2. A datagram that is too large for a gRPC message is dropped too: it would end the stream, and
 //      all other datagrams on the stream would be lost.
@@ -10,25 +10,25 @@
 import { CHANNEL_OPTIONS } from "./dial.ts";
 import type { Link } from "./link.ts";
 
-const WAITING_BYTES = 32 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
 /** Leaves headroom for small datagrams in the same frame. */
 const DATAGRAM_BYTES_MAX = CHANNEL_OPTIONS["grpc.max_send_message_length"] - 1024 * 1024;
 
 export class Peer {
   link: Link | undefined;
   /** Whether this process is opening a stream. */
-  isDialled = false;
+  isDialling = false;
   /** No stream is opened before this time. */
-  retryMs = 0;
+  retryAtMs = 0;
   failures = 0;
   dropped = 0;
   /** Whether the peer is in the network's list of peers to flush. */
-  isDue = false;
+  isFlushScheduled = false;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
 
   push(datagram: Uint8Array): void {
-    if (this.#waitingBytes > WAITING_BYTES || datagram.length > DATAGRAM_BYTES_MAX) {
+    if (this.#waitingBytes > QUEUED_BYTES_MAX || datagram.length > DATAGRAM_BYTES_MAX) {
       this.dropped++;
       return;
     }

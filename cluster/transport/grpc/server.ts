@@ -14,15 +14,15 @@ import {
 } from "@grpc/grpc-js";
 import { ReflectionService } from "@grpc/reflection";
 import { HealthImplementation } from "grpc-health-check";
-import { HeldBytes } from "../../replication/request-table.ts";
+import { WriteMemoryLimit } from "../../replication/request-table.ts";
 import {
   type Access,
-  CROWDED,
-  guardOf,
+  createAccessInterceptor,
   Http2Sessions,
   IncomingMessages,
   Port,
   type PortParts,
+  TOO_MANY_CLIENTS,
 } from "./access.ts";
 import { PEER_SERVICE, PROTO } from "./definition.ts";
 import { CHANNEL_OPTIONS } from "./dial.ts";
@@ -35,7 +35,7 @@ const ADMIN = "ringbench.v1.Admin";
 /** The maximum number of open calls per connection. */
 const CALLS_MAX = 4096;
 /** Idle connections are closed after this time; clients connect again when they need to. */
-const IDLE_MS = 300_000;
+const IDLE_TIMEOUT_MS = 300_000;
 
 // Failures are reported as errors or statuses, so grpc-js need not log them as well.
 setLogVerbosity(logVerbosity.NONE);
@@ -44,7 +44,7 @@ const STREAMS_ONLY =
   "this node accepts replica requests only on streams: set " +
   "`replicaCalls` to the same value on all nodes";
 
-const STARTING = {
+const NOT_SERVING_STATUS = {
   code: status.UNAVAILABLE,
   details: "the node is starting or stopping: use another node for now",
 };
@@ -72,12 +72,12 @@ export class GrpcServer {
     const { access } = parts;
     this.#access = access;
     this.#port = new Port({ ...parts, onConnection: (socket) => this.#sessions.serve(socket) });
-    this.#incoming = new IncomingMessages(new HeldBytes(parts.messageBytesMax), this.#port);
+    this.#incoming = new IncomingMessages(new WriteMemoryLimit(parts.messageBytesMax), this.#port);
     this.#server = new Server({
       ...CHANNEL_OPTIONS,
       "grpc.max_concurrent_streams": CALLS_MAX,
-      "grpc.max_connection_idle_ms": IDLE_MS,
-      interceptors: [guardOf({ ...parts, port: this.#port })],
+      "grpc.max_connection_idle_ms": IDLE_TIMEOUT_MS,
+      interceptors: [createAccessInterceptor({ ...parts, port: this.#port })],
     });
     this.#sessions = new Http2Sessions(this.#server, CALLS_MAX);
     this.#health.addToServer(this.#server);
@@ -90,29 +90,32 @@ export class GrpcServer {
   }
 
   /** @param unary handles replica requests that arrive as unary calls; undefined to refuse them */
-  servePeers(network: Pick<GrpcNetwork, "accept">, unary?: Pick<UnaryNetwork, "answer">): void {
+  servePeers(network: Pick<GrpcNetwork, "accept">, unary?: Pick<UnaryNetwork, "handleCall">): void {
     const access = this.#access;
     const Link = (stream: ServerDuplexStream<Buffer, Buffer>): void => {
       const greeting = readGreeting(stream.metadata);
       const isNode = typeof greeting !== "string" && greeting.address !== "";
-      const why = isNode ? access.whyNotNode(stream, greeting.node) : access.whyNot(stream, "read");
-      if (isNode && why === undefined) this.#port.takeNode(stream.getPeer());
+      const why = isNode
+        ? access.checkNode(stream, greeting.node)
+        : access.checkRole(stream, "read");
+      if (isNode && why === undefined) this.#port.admitNode(stream.getPeer());
       if (why !== undefined) stream.emit("error", why);
-      else if (!isNode && !this.#port.takeClient(stream.getPeer())) stream.emit("error", CROWDED);
-      else if (!isNode && !this.#isServing) stream.emit("error", STARTING);
+      else if (!isNode && !this.#port.admitClient(stream.getPeer()))
+        stream.emit("error", TOO_MANY_CLIENTS);
+      else if (!isNode && !this.#isServing) stream.emit("error", NOT_SERVING_STATUS);
       else {
-        this.#sessions.widen(stream.getPeer());
-        network.accept(stream, !isNode && access.roleOf(stream) === "read");
+        this.#sessions.widenWindow(stream.getPeer());
+        network.accept(stream, !isNode && access.findRole(stream) === "read");
       }
     };
     const Ask = (call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>): void => {
       const greeting = readGreeting(call.metadata);
       const node = typeof greeting === "string" ? "" : greeting.node;
-      const why = access.whyNotNode(call, node);
-      if (why === undefined) this.#port.takeNode(call.getPeer());
+      const why = access.checkNode(call, node);
+      if (why === undefined) this.#port.admitNode(call.getPeer());
       if (why !== undefined) done(why);
       else if (unary === undefined) done({ code: status.UNIMPLEMENTED, details: STREAMS_ONLY });
-      else unary.answer(call, done);
+      else unary.handleCall(call, done);
     };
     this.#server.addService(PEER_SERVICE, { Link, Ask });
   }

@@ -25,34 +25,38 @@ const STATUS: Readonly<Record<ClusterErrorCode, status>> = {
 };
 
 /** Rewrites the gRPC error of a call that reached no node, and adds advice. */
-export function whyUnreached(details: string): string {
+export function describeUnreachable(details: string): string {
   if (!/^(No connection|Name resolution)/.test(details)) return details;
   const [text] = details.split(/\.? Resolution note:/);
-  const what = text!.replace(/^No connection established\. Last error: (Error: )?/, "");
-  return `${what}: check that a node is listening at this address, and whether it requires TLS`;
+  const reason = text!.replace(/^No connection established\. Last error: (Error: )?/, "");
+  return `${reason}: check that a node is listening at this address, and whether it requires TLS`;
 }
 
 /** Statuses are sent as headers, which many clients limit to 8 KiB in total. */
 const TEXT_LENGTH_MAX = 2000;
 
 /** Limits the length of an error message, which may quote the entire request. */
-export function shorten(text: string): string {
+export function truncateErrorText(text: string): string {
   return text.length > TEXT_LENGTH_MAX ? `${text.slice(0, TEXT_LENGTH_MAX)}...` : text;
 }
 
 /** Converts any error, including unexpected ones, because no request may crash a node. */
-export function statusOf(
+export function toGrpcStatus(
   error: unknown,
 ): Pick<StatusObject, "code" | "details"> & Partial<StatusObject> {
   const metadata = new Metadata();
   if (error instanceof EngineError || error instanceof RingError) {
     metadata.set("ringbench-code", error.code);
-    return { code: status.FAILED_PRECONDITION, details: shorten(error.message), metadata };
+    return {
+      code: status.FAILED_PRECONDITION,
+      details: truncateErrorText(error.message),
+      metadata,
+    };
   }
   if (!(error instanceof ClusterError)) {
-    return { code: status.INTERNAL, details: shorten(String(error)) };
+    return { code: status.INTERNAL, details: truncateErrorText(String(error)) };
   }
   metadata.set("ringbench-code", error.code);
   metadata.set("ringbench-fate", error.fate);
-  return { code: STATUS[error.code], details: shorten(error.message), metadata };
+  return { code: STATUS[error.code], details: truncateErrorText(error.message), metadata };
 }

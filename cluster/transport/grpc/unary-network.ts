@@ -15,10 +15,10 @@ import type { NodeId, NodeNetwork } from "../../runtime.ts";
 import { Kind } from "../../wire/message.ts";
 import { PEER_SERVICE } from "./definition.ts";
 import { CHANNEL_OPTIONS, type Secrets } from "./dial.ts";
-import { metadataOf, readGreeting } from "./handshake.ts";
+import { encodeGreeting, readGreeting } from "./handshake.ts";
 import { decodeFrame, encodeFrame, type Greeting } from "./link.ts";
 
-const QUESTIONS: ReadonlySet<number | undefined> = new Set([
+const REQUEST_KINDS: ReadonlySet<number | undefined> = new Set([
   ...[Kind.read, Kind.coordinate, Kind.merge, Kind.scanPart],
 ]);
 
@@ -28,7 +28,7 @@ type Done = sendUnaryData<Buffer>;
 export interface UnaryNetworkParts {
   readonly self: Greeting;
   readonly streams: NodeNetwork;
-  readonly addressOf: (node: NodeId) => string | undefined;
+  readonly getAddress: (node: NodeId) => string | undefined;
   readonly credentials: ChannelCredentials;
   readonly secrets: Secrets;
 }
@@ -51,9 +51,9 @@ export class UnaryNetwork implements NodeNetwork {
 
   send(to: NodeId, datagram: Uint8Array): void {
     const kind = datagram[0]!;
-    const number = numberOf(datagram);
-    if (QUESTIONS.has(kind) && number !== 0) {
-      this.#ask(to, datagram);
+    const number = readRequestNumber(datagram);
+    if (REQUEST_KINDS.has(kind) && number !== 0) {
+      this.#sendRequest(to, datagram);
       return;
     }
     const call = `${to} ${kind - 1} ${number}`;
@@ -67,11 +67,11 @@ export class UnaryNetwork implements NodeNetwork {
   }
 
   /** Implements the method `Ask` of the service `Peer`. */
-  answer(call: ServerUnaryCall<Buffer, Buffer>, done: Done): void {
+  handleCall(call: ServerUnaryCall<Buffer, Buffer>, done: Done): void {
     const greeting = readGreeting(call.metadata);
     if (typeof greeting === "string") return;
     decodeFrame(call.request, (datagram) => {
-      this.#calls.set(`${greeting.node} ${datagram[0]} ${numberOf(datagram)}`, done);
+      this.#calls.set(`${greeting.node} ${datagram[0]} ${readRequestNumber(datagram)}`, done);
       this.#handler(greeting.node, datagram);
     });
   }
@@ -80,13 +80,13 @@ export class UnaryNetwork implements NodeNetwork {
     for (const client of this.#clients.values()) client.close();
   }
 
-  #ask(to: NodeId, datagram: Uint8Array): void {
-    const { self, addressOf, credentials, secrets } = this.#parts;
-    const address = addressOf(to);
+  #sendRequest(to: NodeId, datagram: Uint8Array): void {
+    const { self, getAddress, credentials, secrets } = this.#parts;
+    const address = getAddress(to);
     if (address === undefined) return;
     const client = this.#clients.get(to) ?? new Client(address, credentials, CHANNEL_OPTIONS);
     this.#clients.set(to, client);
-    const metadata = metadataOf(self);
+    const metadata = encodeGreeting(self);
     for (const [name, secret] of Object.entries(secrets)) metadata.set(name, secret);
     const { path, requestSerialize, responseDeserialize } = PEER_SERVICE.Ask;
     client.makeUnaryRequest(
@@ -97,14 +97,14 @@ export class UnaryNetwork implements NodeNetwork {
       metadata,
       (error, frame) => {
         // An error counts as a lost datagram.
-        if (error === null) decodeFrame(frame!, (answer) => this.#handler(to, answer));
+        if (error === null) decodeFrame(frame!, (response) => this.#handler(to, response));
       },
     );
   }
 }
 
 /** Reads the request number: the varint after the kind. */
-function numberOf(datagram: Uint8Array): number {
+function readRequestNumber(datagram: Uint8Array): number {
   let number = 0;
   let scale = 1;
   for (let at = 1; at < datagram.length; at++) {

@@ -12,11 +12,11 @@
 // the data.
 
 import type { CompactionPolicy } from "../policy.ts";
-import { bytesOf, choiceOf } from "./tables.ts";
+import { createCompactionChoice, sumTableBytes } from "./tables.ts";
 import { tiered } from "./tiered.ts";
 
 /** Returns the total size of the runs at which they are merged into a level of `levelBytes`. */
-export function fullRunsBytes(levelBytes: number, sizeRatio: number): number {
+export function computeRunMergeThresholdBytes(levelBytes: number, sizeRatio: number): number {
   return (2 * levelBytes) / sizeRatio;
 }
 
@@ -27,10 +27,13 @@ export const lazyLeveled: CompactionPolicy = {
     const { levels, level0Trigger, sizeRatio } = tree;
     const used = levels.flatMap((tables, level) => (level > 0 && tables.length > 0 ? [level] : []));
     const deepest = used.at(-1) ?? 1;
-    if (used.length > 1) return choiceOf(levels[used[0]!]!, deepest);
+    if (used.length > 1) return createCompactionChoice(levels[used[0]!]!, deepest);
     const runs = levels[0]!;
-    const isEnough = bytesOf(runs) >= fullRunsBytes(bytesOf(levels[deepest]!), sizeRatio);
-    if (runs.length >= level0Trigger && isEnough) return choiceOf(runs, deepest);
+    const hasReachedThreshold =
+      sumTableBytes(runs) >=
+      computeRunMergeThresholdBytes(sumTableBytes(levels[deepest]!), sizeRatio);
+    if (runs.length >= level0Trigger && hasReachedThreshold)
+      return createCompactionChoice(runs, deepest);
     return tiered.plan(tree);
   },
 };

@@ -14,12 +14,12 @@
 
 import { compareKeys } from "../../storage/keys.ts";
 import type { CompactionPolicy, PolicyTable, PolicyTree } from "../policy.ts";
-import { bytesOf, choiceOf } from "./tables.ts";
+import { createCompactionChoice, sumTableBytes } from "./tables.ts";
 
 /** The maximum number of tables that one plan picks from a level other than level 0. */
-const TABLES_AT_ONCE = 8;
+const TABLES_PER_PLAN_MAX = 8;
 /** While a deeper level needs compaction, level 0 may exceed its trigger by this many tables. */
-const LEVEL0_MORE = 4;
+const LEVEL0_EXTRA_TABLES = 4;
 
 export const leveled: CompactionPolicy = {
   name: "leveled",
@@ -27,53 +27,56 @@ export const leveled: CompactionPolicy = {
   runs: 11,
   plan: (tree) => {
     const { levels, level0Trigger } = tree;
-    const targets = targetsOf(tree);
+    const targets = computeTargetSizes(tree);
     const deepest = targets.length - 1;
-    if (deepest > 0 && bytesOf(levels[deepest]!) >= targets[deepest]!) {
-      return choiceOf(levels[deepest]!, deepest + 1);
+    if (deepest > 0 && sumTableBytes(levels[deepest]!) >= targets[deepest]!) {
+      return createCompactionChoice(levels[deepest]!, deepest + 1);
     }
     let fromLevel = 0;
     let best = 1;
     for (let level = 1; level < deepest; level++) {
-      const score = bytesOf(levels[level]!) / targets[level]!;
+      const score = sumTableBytes(levels[level]!) / targets[level]!;
       if (score < best) continue;
       best = score;
       fromLevel = level;
     }
-    if (levels[0]!.length >= level0Trigger + (fromLevel === 0 ? 0 : LEVEL0_MORE)) {
-      return choiceOf(levels[0]!, 1);
+    if (levels[0]!.length >= level0Trigger + (fromLevel === 0 ? 0 : LEVEL0_EXTRA_TABLES)) {
+      return createCompactionChoice(levels[0]!, 1);
     }
     if (fromLevel === 0) return undefined;
     const tables = levels[fromLevel]!;
     const below = levels[fromLevel + 1]!;
-    if (below.length === 0) return choiceOf(tables, fromLevel + 1);
-    const excessBytes = bytesOf(tables) - targets[fromLevel]!;
-    return choiceOf(cheapest(tables, below, excessBytes), fromLevel + 1);
+    if (below.length === 0) return createCompactionChoice(tables, fromLevel + 1);
+    const excessBytes = sumTableBytes(tables) - targets[fromLevel]!;
+    return createCompactionChoice(pickCheapestTables(tables, below, excessBytes), fromLevel + 1);
   },
   debtBytes: (tree) => {
     const { levels, level0Trigger } = tree;
-    let excess = levels[0]!.length >= level0Trigger ? bytesOf(levels[0]!) : 0;
-    for (const [level, target] of targetsOf(tree).entries()) {
-      if (level > 0) excess += Math.max(0, bytesOf(levels[level]!) - target);
+    let excess = levels[0]!.length >= level0Trigger ? sumTableBytes(levels[0]!) : 0;
+    for (const [level, target] of computeTargetSizes(tree).entries()) {
+      if (level > 0) excess += Math.max(0, sumTableBytes(levels[level]!) - target);
     }
     return excess;
   },
 };
 
 /** Returns the size at which the deepest level moves down. */
-function largestBytes(level: number, { levels, levelBaseBytes, sizeRatio }: PolicyTree): number {
+function computeMaxLevelBytes(
+  level: number,
+  { levels, levelBaseBytes, sizeRatio }: PolicyTree,
+): number {
   if (level === levels.length - 1) return Number.POSITIVE_INFINITY;
   return levelBaseBytes * sizeRatio ** (level - 1);
 }
 
 /** Returns the target sizes, indexed by level, from level 1 to the deepest non-empty level. */
-function targetsOf(tree: PolicyTree): number[] {
+function computeTargetSizes(tree: PolicyTree): number[] {
   const { levels, levelBaseBytes, sizeRatio } = tree;
   const deepest = levels.findLastIndex((tables) => tables.length > 0);
   const targets: number[] = [];
   if (deepest < 1) return targets;
-  targets[deepest] = largestBytes(deepest, tree);
-  let bytes = bytesOf(levels[deepest]!);
+  targets[deepest] = computeMaxLevelBytes(deepest, tree);
+  let bytes = sumTableBytes(levels[deepest]!);
   for (let level = deepest - 1; level > 0; level--) {
     bytes /= sizeRatio;
     // A smaller target would not justify a separate level.
@@ -87,7 +90,7 @@ function targetsOf(tree: PolicyTree): number[] {
  * until they add up to `excessBytes`. No two picked tables overlap the same table in the next
  * level, so each can be merged independently.
  */
-function cheapest(
+function pickCheapestTables(
   tables: readonly PolicyTable[],
   below: readonly PolicyTable[],
   excessBytes: number,
@@ -95,12 +98,12 @@ function cheapest(
   const chosen: PolicyTable[] = [];
   const taken = new Set<PolicyTable>();
   let bytes = 0;
-  for (const { table, overlapped } of byCost(tables, below)) {
-    if (chosen.length === TABLES_AT_ONCE || (chosen.length > 0 && bytes >= excessBytes)) break;
-    if (overlapped.some((each) => taken.has(each))) continue;
+  for (const { table, overlapped } of sortByMergeCost(tables, below)) {
+    if (chosen.length === TABLES_PER_PLAN_MAX || (chosen.length > 0 && bytes >= excessBytes)) break;
+    if (overlapped.some((lower) => taken.has(lower))) continue;
     // A table that overlaps nothing can be moved without being rewritten.
     if (overlapped.length === 0) return [table];
-    for (const each of overlapped) taken.add(each);
+    for (const lower of overlapped) taken.add(lower);
     bytes += table.bytes;
     chosen.push(table);
   }
@@ -108,14 +111,14 @@ function cheapest(
 }
 
 /** Pairs each table with the tables it overlaps in the next level, cheapest merge first. */
-function byCost(tables: readonly PolicyTable[], below: readonly PolicyTable[]) {
+function sortByMergeCost(tables: readonly PolicyTable[], below: readonly PolicyTable[]) {
   let first = 0;
   const costs = tables.map((table) => {
     while (first < below.length && compareKeys(below[first]!.largest, table.smallest) < 0) first++;
     let end = first;
     while (end < below.length && compareKeys(below[end]!.smallest, table.largest) <= 0) end++;
     const overlapped = below.slice(first, end);
-    return { table, overlapped, cost: bytesOf(overlapped) / table.bytes };
+    return { table, overlapped, cost: sumTableBytes(overlapped) / table.bytes };
   });
   return costs.sort((left, right) => left.cost - right.cost);
 }

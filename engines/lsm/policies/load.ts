@@ -2,26 +2,26 @@
 // module is imported once, before a store is opened with it.
 
 import { EngineError } from "../../errors.ts";
-import { absoluteModule, importUserModule, missingFile } from "../../user-module.ts";
+import { describeMissingFile, importUserModule, toAbsoluteSpecifier } from "../../user-module.ts";
 import type { CompactionPolicy } from "../policy.ts";
 import { lazyLeveled } from "./lazy-leveled.ts";
 import { leveled } from "./leveled.ts";
 import { tiered } from "./tiered.ts";
 
 export const DEFAULT_POLICY = leveled;
-const OWN = [leveled, tiered, lazyLeveled];
+const BUILT_IN_POLICIES = [leveled, tiered, lazyLeveled];
 const RUNS_MAX = 20;
 
-const known = new Map(OWN.map((policy) => [policy.name, policy]));
+const known = new Map(BUILT_IN_POLICIES.map((policy) => [policy.name, policy]));
 
 /** Returns the names of the built-in policies. */
-export function policyNames(): readonly string[] {
-  return OWN.map(({ name }) => name);
+export function listPolicyNames(): readonly string[] {
+  return BUILT_IN_POLICIES.map(({ name }) => name);
 }
 
 /** Returns a built-in policy, or a policy that `loadPolicy` has already loaded. */
-export function knownPolicy(name: string): CompactionPolicy | undefined {
-  return known.get(absoluteModule(name));
+export function findLoadedPolicy(name: string): CompactionPolicy | undefined {
+  return known.get(toAbsoluteSpecifier(name));
 }
 
 /**
@@ -38,30 +38,31 @@ export async function loadPolicy(name: string): Promise<CompactionPolicy | undef
   });
   if (exports === undefined) return undefined;
   const policy = checkPolicy(exports.policy ?? exports.default, name);
-  known.set(absoluteModule(name), policy);
+  known.set(toAbsoluteSpecifier(name), policy);
   return policy;
 }
 
 function checkPolicy(candidate: unknown, module: string): CompactionPolicy {
   const { name, runs, plan } = (candidate ?? {}) as Partial<CompactionPolicy>;
-  const refuse = (what: string): EngineError => {
+  const createError = (what: string): EngineError => {
     const message = `compaction module ${module} does not export a valid CompactionPolicy: ${what}`;
     return new EngineError("ENGINE_OPTION", `${message}; export the policy as \`policy\``);
   };
-  if (typeof plan !== "function") throw refuse("`plan` is not a function");
-  if (typeof name !== "string" || name === "") throw refuse("`name` is missing");
-  const isCount = Number.isInteger(runs) && runs! >= 1 && runs! <= RUNS_MAX;
-  if (!isCount)
-    throw refuse(
+  if (typeof plan !== "function") throw createError("`plan` is not a function");
+  if (typeof name !== "string" || name === "") throw createError("`name` is missing");
+  const isValidRuns = Number.isInteger(runs) && runs! >= 1 && runs! <= RUNS_MAX;
+  if (!isValidRuns)
+    throw createError(
       `\`runs\` must be an integer from 1 to ${RUNS_MAX} (rule P4 in docs/own-policy.md)`,
     );
   return candidate as CompactionPolicy;
 }
 
 /** Creates the error for a name that matches neither a built-in policy nor a module. */
-export function unknownPolicy(name: string): EngineError {
-  const known = `use ${policyNames().join(", ")}, or the path or package name of a custom policy`;
-  const missing = missingFile(name);
+export function createUnknownPolicyError(name: string): EngineError {
+  const known =
+    `use ${listPolicyNames().join(", ")}, or the path or ` + "package name of a custom policy";
+  const missing = describeMissingFile(name);
   const why = missing === undefined ? `; ${known}` : `: ${missing}`;
   const what = `setting compaction of engine lsm: unknown policy "${name}"`;
   return new EngineError("ENGINE_OPTION", `${what}${why}`);

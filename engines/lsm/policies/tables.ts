@@ -2,10 +2,13 @@
 
 import type { CompactionChoice, PolicyTable } from "../policy.ts";
 
-export function bytesOf(tables: readonly PolicyTable[]): number {
+export function sumTableBytes(tables: readonly PolicyTable[]): number {
   return tables.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-export function choiceOf(tables: readonly PolicyTable[], toLevel: number): CompactionChoice {
+export function createCompactionChoice(
+  tables: readonly PolicyTable[],
+  toLevel: number,
+): CompactionChoice {
   return { tables: tables.map(({ id }) => id), toLevel };
 }

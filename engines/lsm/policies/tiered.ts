@@ -13,7 +13,7 @@
 // less.
 
 import type { CompactionPolicy, PolicyTable } from "../policy.ts";
-import { choiceOf } from "./tables.ts";
+import { createCompactionChoice } from "./tables.ts";
 
 /** Runs are similar if the older one is at most this many times the sum of the newer ones. */
 const TIER_RATIO = 1.5;
@@ -26,28 +26,28 @@ export const tiered: CompactionPolicy = {
   onlyRuns: true,
   plan: ({ levels, level0Trigger }) => {
     const runs = levels[0]!;
-    let similar = similarRuns(runs, level0Trigger, TIER_RATIO);
+    let similar = findSimilarRuns(runs, level0Trigger, TIER_RATIO);
     for (let ratio = TIER_RATIO; !similar && runs.length > RUNS_MAX; ratio *= TIER_RATIO) {
-      similar = similarRuns(runs, 2, ratio);
+      similar = findSimilarRuns(runs, 2, ratio);
     }
-    return similar && choiceOf(similar, 0);
+    return similar && createCompactionChoice(similar, 0);
   },
 };
 
 /**
- * Returns the newest sequence of at least `least` adjacent runs in which each run is at most
+ * Returns the newest sequence of at least `minCount` adjacent runs in which each run is at most
  * `ratio` times the total size of the newer runs in the sequence.
  */
-function similarRuns(
+function findSimilarRuns(
   runs: readonly PolicyTable[],
-  least: number,
+  minCount: number,
   ratio: number,
 ): readonly PolicyTable[] | undefined {
-  for (let first = 0; first + least <= runs.length; first++) {
+  for (let first = 0; first + minCount <= runs.length; first++) {
     let sum = runs[first]!.bytes;
     let end = first + 1;
     while (end < runs.length && runs[end]!.bytes <= sum * ratio) sum += runs[end++]!.bytes;
-    if (end - first >= least) return runs.slice(first, end);
+    if (end - first >= minCount) return runs.slice(first, end);
   }
   return undefined;
 }

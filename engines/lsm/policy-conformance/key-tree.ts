@@ -7,8 +7,8 @@
 
 import { MemoryDisk } from "../../storage/memory-disk.ts";
 import type { CompactionPlan, PlanPart } from "../compaction-plan.ts";
-import { BlockCache, noTableCounters, Table } from "../table.ts";
-import { type Placed, TreeVersion } from "../version.ts";
+import { BlockCache, createTableCounters, Table } from "../table.ts";
+import { type LeveledTable, TreeVersion } from "../version.ts";
 
 /** The simulated sizes of keys and records. They do not affect how entries are merged. */
 export interface KeyTreeSizes {
@@ -57,12 +57,12 @@ export class KeyTree {
       fresh.set(key, 2 * ++this.sequence + (isDelete ? 0 : 1));
     }
     for (const [key, entry] of fresh) this.#newest.set(key, entry);
-    const table = this.#write(sorted(fresh), this.sequence);
-    this.version = this.version.edited(new Set(), [{ level: 0, table }]);
+    const table = this.#write(sortByKey(fresh), this.sequence);
+    this.version = this.version.applyEdit(new Set(), [{ level: 0, table }]);
   }
 
   /** Executes a plan as the store would. Describes the first incorrect read afterwards, if any. */
-  follow(plan: CompactionPlan): string | undefined {
+  executePlan(plan: CompactionPlan): string | undefined {
     const inputs = plan.groups.flat();
     const keys = new Set<number>();
     for (const table of inputs) for (const key of this.#entries.get(table)!.keys()) keys.add(key);
@@ -72,7 +72,7 @@ export class KeyTree {
     const parts = isByRange ? [plan] : (plan.parts ?? [plan]);
     for (const part of parts) this.#merge(plan, part);
     for (const key of keys) {
-      const problem = this.#misread(key);
+      const problem = this.#checkRead(key);
       if (problem !== undefined) return problem;
     }
     return undefined;
@@ -81,8 +81,8 @@ export class KeyTree {
   #merge({ isMove, toLevel, splits, older }: CompactionPlan, { groups }: PlanPart): void {
     const inputs = groups.flat();
     const outputs = isMove ? inputs : this.#mergeTables(inputs, older.flat(), splits);
-    const placed: Placed[] = outputs.map((table) => ({ level: toLevel, table }));
-    this.version = this.version.edited(new Set(inputs), placed);
+    const placed: LeveledTable[] = outputs.map((table) => ({ level: toLevel, table }));
+    this.version = this.version.applyEdit(new Set(inputs), placed);
     if (!isMove) for (const table of inputs) this.#entries.delete(table);
   }
 
@@ -94,12 +94,12 @@ export class KeyTree {
       }
     }
     for (const [key, entry] of merged) {
-      const hidesNothing =
-        isDelete(entry) && !older.some((table) => table.covers(this.#bytesOf(key)));
-      if (hidesNothing) merged.delete(key);
+      const isObsoleteDelete =
+        isDelete(entry) && !older.some((table) => table.covers(this.#encodeKey(key)));
+      if (isObsoleteDelete) merged.delete(key);
     }
-    const entries = [...sorted(merged)];
-    const newest = Math.max(...inputs.map(({ facts }) => facts.maxSequence));
+    const entries = [...sortByKey(merged)];
+    const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = splits ? TABLE_ENTRIES : Math.max(1, entries.length);
     return Array.from({ length: Math.ceil(entries.length / size) }, (_, i) =>
       this.#write(new Map(entries.slice(i * size, (i + 1) * size)), newest),
@@ -109,24 +109,24 @@ export class KeyTree {
   #write(entries: Entries, maxSequence: number): Table {
     const keys = [...entries.keys()];
     const deleteCount = [...entries.values()].filter(isDelete).length;
-    const facts = {
-      ...NO_FACTS,
+    const metadata = {
+      ...PLACEHOLDER_METADATA,
       id: ++this.#lastId,
       sizeBytes: (this.#putBytes / 10) * (10 * keys.length - 9 * deleteCount),
       keyCount: keys.length,
       entryCount: keys.length,
       deleteCount,
       maxSequence,
-      smallest: this.#bytesOf(keys[0]!),
-      largest: this.#bytesOf(keys.at(-1)!),
+      smallest: this.#encodeKey(keys[0]!),
+      largest: this.#encodeKey(keys.at(-1)!),
     };
-    const table = new Table(NO_FILE, facts, NO_CACHE, noTableCounters());
+    const table = new Table(NO_FILE, metadata, NO_CACHE, createTableCounters());
     this.#entries.set(table, entries);
     return table;
   }
 
   /** Looks up the key and describes the problem if the result is not its newest version. */
-  #misread(key: number): string | undefined {
+  #checkRead(key: number): string | undefined {
     const newest = this.#newest.get(key)!;
     const found = this.#find(key);
     if (found === newest || (found === undefined && isDelete(newest))) return undefined;
@@ -138,7 +138,7 @@ export class KeyTree {
   }
 
   /** Encodes a key as a 16-bit number, left-padded with `PREFIX` bytes to the key length. */
-  #bytesOf(key: number): Uint8Array {
+  #encodeKey(key: number): Uint8Array {
     const known = this.#keys[key];
     if (known !== undefined) return known;
     const bytes = new Uint8Array(this.#keyBytes).fill(PREFIX);
@@ -154,7 +154,7 @@ export class KeyTree {
       if (found !== undefined) return found;
     }
     for (const i of deeper.keys()) {
-      const table = this.version.tableOf(i + 1, this.#bytesOf(key));
+      const table = this.version.findTable(i + 1, this.#encodeKey(key));
       const found = table && this.#entries.get(table)!.get(key);
       if (found !== undefined) return found;
     }
@@ -166,7 +166,7 @@ function isDelete(entry: number): boolean {
   return entry % 2 === 0;
 }
 
-function sorted(entries: Entries): Entries {
+function sortByKey(entries: Entries): Entries {
   const keys = Uint16Array.from(entries.keys()).sort();
   const ascending = new Map<number, number>();
   for (const key of keys) ascending.set(key, entries.get(key)!);
@@ -181,7 +181,7 @@ const KEYS: Uint8Array[][] = [];
 
 const NO_FILE = new MemoryDisk().mount().openSync("/none", "create");
 const NO_CACHE = new BlockCache(0);
-const NO_FACTS = {
+const PLACEHOLDER_METADATA = {
   indexOffset: 0,
   indexLength: 0,
   filterOffset: 0,

@@ -23,7 +23,7 @@ export const POLICY_RULES = {
 export type PolicyRule = keyof typeof POLICY_RULES;
 
 /** Thrown when a policy violates a rule; the message describes how. */
-export class RuleBreak extends ConformanceFailure {
+export class PolicyRuleViolation extends ConformanceFailure {
   readonly rule: PolicyRule;
 
   constructor(rule: PolicyRule, message: string) {
@@ -36,8 +36,8 @@ export class RuleBreak extends ConformanceFailure {
 /** The outcome of each rule. A rule without an entry has passed. */
 export type Findings = ReadonlyMap<PolicyRule, Outcome>;
 
-/** Describes a violation of `spacePercentMax`. `share` is the result of `spareShare`. */
-export function describeShare(share: number): string {
-  const percent = Math.round(100 * share);
+/** Describes a violation of `spacePercentMax`. `usedFraction` is the result of `spareShare`. */
+export function describeSpaceViolation(usedFraction: number): string {
+  const percent = Math.round(100 * usedFraction);
   return `unmerged data uses ${percent} % of the space allowed for it, but no compaction is due`;
 }

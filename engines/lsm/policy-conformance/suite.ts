@@ -6,7 +6,7 @@
 import type { Outcome } from "../../conformance/suite.ts";
 import type { CompactionPolicy } from "../policy.ts";
 import type { Findings, PolicyRule } from "./rules.ts";
-import { surviveCrashes } from "./store.ts";
+import { runPolicyCrashCycles } from "./store.ts";
 import { growTrees } from "./trees.ts";
 
 interface PolicyCase {
@@ -16,34 +16,37 @@ interface PolicyCase {
   readonly topic: "trees" | "store";
 }
 
-const trees = (rule: PolicyRule, requirement: string): PolicyCase => {
+const createTreesCase = (rule: PolicyRule, requirement: string): PolicyCase => {
   return { name: `trees: ${requirement}`, rule, topic: "trees" };
 };
-const store = (rule: PolicyRule, requirement: string): PolicyCase => {
+const createStoreCase = (rule: PolicyRule, requirement: string): PolicyCase => {
   return { name: `store: ${requirement}`, rule, topic: "store" };
 };
 
 export const POLICY_CASES: readonly PolicyCase[] = [
-  trees("plan", "thousands of them get an answer"),
-  trees("P1", "plans name tables of one level, each once"),
-  trees("P2", "merged tables of level 0 are neighbours in age"),
-  trees("P3", "plans end when writes do"),
-  trees("P4", "level 0 has no more tables than declared"),
-  trees("onlyRuns", "a policy with only runs leaves the other levels alone"),
-  trees("debtBytes", "the estimate of what is left to merge is a number"),
-  trees("spacePercentMax", "what is not yet merged fits into its space"),
-  trees("keys", "each merge keeps the newest value of each key"),
-  store("keys", "40 losses of power cost no acknowledged write"),
-  store("plan", "each plan gets an answer"),
-  store("P1", "plans name tables of one level, each once"),
-  store("P2", "merged tables of level 0 are neighbours in age"),
-  store("P3", "plans end when writes do"),
-  store("P4", "level 0 has no more tables than declared, after the last one"),
-  store("spacePercentMax", "what is not yet merged fits into its space, after each of them"),
+  createTreesCase("plan", "thousands of them get an answer"),
+  createTreesCase("P1", "plans name tables of one level, each once"),
+  createTreesCase("P2", "merged tables of level 0 are neighbours in age"),
+  createTreesCase("P3", "plans end when writes do"),
+  createTreesCase("P4", "level 0 has no more tables than declared"),
+  createTreesCase("onlyRuns", "a policy with only runs leaves the other levels alone"),
+  createTreesCase("debtBytes", "the estimate of what is left to merge is a number"),
+  createTreesCase("spacePercentMax", "what is not yet merged fits into its space"),
+  createTreesCase("keys", "each merge keeps the newest value of each key"),
+  createStoreCase("keys", "40 losses of power cost no acknowledged write"),
+  createStoreCase("plan", "each plan gets an answer"),
+  createStoreCase("P1", "plans name tables of one level, each once"),
+  createStoreCase("P2", "merged tables of level 0 are neighbours in age"),
+  createStoreCase("P3", "plans end when writes do"),
+  createStoreCase("P4", "level 0 has no more tables than declared, after the last one"),
+  createStoreCase(
+    "spacePercentMax",
+    "what is not yet merged fits into its space, after each of them",
+  ),
 ];
 
 /** Runs the cases against one policy, and caches the findings of each topic. */
-export class PolicyTrial {
+export class PolicyCaseRunner {
   readonly #policy: CompactionPolicy;
   readonly #compaction: string;
   readonly #seed: number;
@@ -57,13 +60,13 @@ export class PolicyTrial {
   }
 
   async run({ topic, rule }: PolicyCase): Promise<Outcome> {
-    const findings = this.#findings.get(topic) ?? (await this.#find(topic));
+    const findings = this.#findings.get(topic) ?? (await this.#runTopic(topic));
     this.#findings.set(topic, findings);
     return findings.get(rule) ?? { outcome: "passed" };
   }
 
-  async #find(topic: PolicyCase["topic"]): Promise<Findings> {
+  async #runTopic(topic: PolicyCase["topic"]): Promise<Findings> {
     if (topic === "trees") return growTrees(this.#policy, this.#seed);
-    return surviveCrashes(this.#policy, this.#compaction, this.#seed);
+    return runPolicyCrashCycles(this.#policy, this.#compaction, this.#seed);
   }
 }

@@ -10,9 +10,9 @@ import { describeError } from "../../conformance/expect.ts";
 import type { Outcome } from "../../conformance/suite.ts";
 import {
   type CompactionPlan,
+  computeSpareUsage,
   type PlanSettings,
   planCompaction,
-  spareShare,
 } from "../compaction-plan.ts";
 import {
   brokenRule,
@@ -23,35 +23,41 @@ import {
 import { completeLsmSettings, type LsmSettings } from "../settings.ts";
 import { KeyTree } from "./key-tree.ts";
 import { LOADS, type Load } from "./loads.ts";
-import { describeShare, type Findings, POLICY_RULES, type PolicyRule, RuleBreak } from "./rules.ts";
+import {
+  describeSpaceViolation,
+  type Findings,
+  POLICY_RULES,
+  type PolicyRule,
+  PolicyRuleViolation,
+} from "./rules.ts";
 
 const TREES = 2000;
 const FLUSHES = 30;
 /** Every thirtieth tree gets this many flushes, and therefore more levels. */
-const FLUSHES_MANY = 150;
+const LARGE_TREE_FLUSHES = 150;
 /** Stop after this many failed trees: further trees would add little and may be slow. */
-const BROKEN_MAX = 200;
+const FAILED_TREES_MAX = 200;
 
 /** Returns the outcome of each rule. A failure reports where the rule was first violated. */
 export function growTrees(policy: CompactionPolicy, seed: number): Findings {
   const findings = new Map<PolicyRule, Outcome>();
   let broken = 0;
-  for (let number = 1; number <= TREES && broken < BROKEN_MAX; number++) {
+  for (let number = 1; number <= TREES && broken < FAILED_TREES_MAX; number++) {
     const random = new CaseRandom(seed * TREES + number);
     const [name, load] = LOADS[number % LOADS.length]!;
-    const growth = new Growth(policy, load, random);
+    const grower = new TreeGrower(policy, load, random);
     try {
-      if (number % 3 === 0) growth.wander();
-      growth.grow(number % 30 === 0 ? FLUSHES_MANY : FLUSHES);
+      if (number % 3 === 0) grower.randomiseShape();
+      grower.grow(number % 30 === 0 ? LARGE_TREE_FLUSHES : FLUSHES);
     } catch (error) {
-      if (!(error instanceof RuleBreak)) throw error;
+      if (!(error instanceof PolicyRuleViolation)) throw error;
       broken++;
-      const at = `seed ${seed}, tree ${number} of ${name}, flush ${growth.flushes}`;
+      const at = `seed ${seed}, tree ${number} of ${name}, flush ${grower.flushes}`;
       const message = `${at}: ${error.message}`;
       if (!findings.has(error.rule)) findings.set(error.rule, { outcome: "failed", message });
     }
   }
-  if (broken < BROKEN_MAX) return findings;
+  if (broken < FAILED_TREES_MAX) return findings;
   const reason = "inconclusive: too many trees were abandoned because they violated another rule";
   for (const rule of Object.keys(POLICY_RULES) as PolicyRule[]) {
     if (!findings.has(rule)) findings.set(rule, { outcome: "not-applicable", reason });
@@ -63,7 +69,7 @@ export function growTrees(policy: CompactionPolicy, seed: number): Findings {
 const PUT_BYTES = [100, 10_000, 400_000, 5_000_000];
 const KEY_BYTES = [2, 8, 24, 200];
 
-class Growth {
+class TreeGrower {
   readonly #tree: KeyTree;
   readonly #load: Load;
   readonly #random: CaseRandom;
@@ -71,11 +77,11 @@ class Growth {
   readonly #settings: PlanSettings & Pick<LsmSettings, "spacePercentMax">;
   readonly #memtableWrites: number;
   /** A flush happens during this many out of four merges, on average. */
-  readonly #pace: number;
+  readonly #flushesPerFourMerges: number;
   /** The tree most recently passed to the policy. `#choice` is the policy's result. */
-  #asked: PolicyTree | undefined;
+  #lastPolicyInput: PolicyTree | undefined;
   #choice: CompactionChoice | undefined;
-  #hasWandered = false;
+  #hasRandomShape = false;
   flushes = 0;
 
   constructor(policy: CompactionPolicy, load: Load, random: CaseRandom) {
@@ -83,13 +89,13 @@ class Growth {
     this.#random = random;
     this.#policy = policy;
     this.#memtableWrites = 4 + random.below(12);
-    this.#pace = random.below(4);
+    this.#flushesPerFourMerges = random.below(4);
     const putBytes = random.pick(PUT_BYTES);
     this.#tree = new KeyTree({ keyBytes: random.pick(KEY_BYTES), putBytes });
     const memtableBytes = this.#memtableWrites * putBytes;
     const sizeRatio = 4 + random.below(17);
     this.#settings = {
-      policy: this.#watched(policy),
+      policy: this.#wrapPolicy(policy),
       memtableBytes,
       levelBaseBytes: memtableBytes * (2 + random.below(15)),
       sizeRatio,
@@ -100,13 +106,13 @@ class Growth {
   }
 
   /** Gives the tree a random legal shape, as another policy might have left it. */
-  wander(): void {
-    this.#hasWandered = true;
-    const settings = { ...this.#settings, policy: wanderer(this.#random) };
+  randomiseShape(): void {
+    this.#hasRandomShape = true;
+    const settings = { ...this.#settings, policy: createRandomPolicy(this.#random) };
     for (let steps = this.#random.below(24); steps > 0; steps--) {
-      if (this.#hasRoom) this.#flush();
+      if (this.#acceptsWrites) this.#flush();
       const plan = planCompaction(this.#tree.version, settings);
-      if (plan !== undefined) this.#follow(plan);
+      if (plan !== undefined) this.#executePlan(plan);
     }
   }
 
@@ -114,23 +120,23 @@ class Growth {
   grow(flushes: number): void {
     let plans = 0;
     for (let left = flushes; ; ) {
-      const plan = this.#next();
-      const comes = plan === undefined || this.#random.below(4) < this.#pace;
+      const plan = this.#planNext();
+      const shouldFlush = plan === undefined || this.#random.below(4) < this.#flushesPerFourMerges;
       if (plan === undefined) {
-        this.#expectRest();
+        this.#checkIdleTree();
         if (left === 0) return;
       } else if (++plans > this.#plansMax) {
-        throw new RuleBreak(
+        throw new PolicyRuleViolation(
           "P3",
           `compaction has not finished after ${plans} plans since the last flush`,
         );
       }
-      if (comes && left > 0 && this.#hasRoom) {
+      if (shouldFlush && left > 0 && this.#acceptsWrites) {
         this.#flush();
         left--;
         plans = 0;
       }
-      if (plan !== undefined) this.#follow(plan);
+      if (plan !== undefined) this.#executePlan(plan);
     }
   }
 
@@ -144,57 +150,63 @@ class Growth {
   }
 
   /** Whether level 0 is below the size at which writes stall (back-pressure.ts). */
-  get #hasRoom(): boolean {
+  get #acceptsWrites(): boolean {
     return this.#tree.version.levels[0]!.length < 2 * Math.max(12, this.#policy.runs + 1);
   }
 
   /** Returns the plan that the store would derive from the policy's choice. */
-  #next(): CompactionPlan | undefined {
+  #planNext(): CompactionPlan | undefined {
     const { version } = this.#tree;
     let plan: CompactionPlan | undefined;
     try {
       plan = planCompaction(version, this.#settings);
     } catch (error) {
-      const levels = version.levels.map((tables) => tables.map(({ facts }) => facts));
+      const levels = version.levels.map((tables) => tables.map(({ metadata }) => metadata));
       const broken = this.#choice && brokenRule(levels, this.#choice);
-      if (broken === undefined) throw new RuleBreak("plan", describeError(causeOf(error)));
-      throw new RuleBreak(broken.startsWith("P1") ? "P1" : "P2", broken.slice("P1: ".length));
+      if (broken === undefined)
+        throw new PolicyRuleViolation("plan", describeError(unwrapCause(error)));
+      throw new PolicyRuleViolation(
+        broken.startsWith("P1") ? "P1" : "P2",
+        broken.slice("P1: ".length),
+      );
     }
-    if (plan !== undefined) this.#expectFitting(plan);
+    if (plan !== undefined) this.#checkPlan(plan);
     return plan;
   }
 
-  #expectFitting({ toLevel }: CompactionPlan): void {
+  #checkPlan({ toLevel }: CompactionPlan): void {
     if (this.#policy.onlyRuns === true && toLevel > 0) {
-      throw new RuleBreak("onlyRuns", `a plan writes to level ${toLevel}`);
+      throw new PolicyRuleViolation("onlyRuns", `a plan writes to level ${toLevel}`);
     }
     let debtBytes: number;
     try {
-      debtBytes = this.#policy.debtBytes?.(this.#asked!) ?? 0;
+      debtBytes = this.#policy.debtBytes?.(this.#lastPolicyInput!) ?? 0;
     } catch (error) {
-      throw new RuleBreak("debtBytes", describeError(error));
+      throw new PolicyRuleViolation("debtBytes", describeError(error));
     }
-    if (!(debtBytes >= 0)) throw new RuleBreak("debtBytes", `\`debtBytes\` returned ${debtBytes}`);
+    if (!(debtBytes >= 0))
+      throw new PolicyRuleViolation("debtBytes", `\`debtBytes\` returned ${debtBytes}`);
   }
 
-  #expectRest(): void {
+  #checkIdleTree(): void {
     const { version } = this.#tree;
     const { runs } = this.#policy;
     const count = version.levels[0]!.length;
     if (count > runs) {
-      throw new RuleBreak(
+      throw new PolicyRuleViolation(
         "P4",
         `level 0 has ${count} tables and \`runs\` is ${runs}, but no compaction is due`,
       );
     }
     // The policy is not required to merge data that another policy spread over many levels.
-    const share = this.#hasWandered ? 0 : spareShare(version, this.#settings);
-    if (share > 1) throw new RuleBreak("spacePercentMax", describeShare(share));
+    const usedFraction = this.#hasRandomShape ? 0 : computeSpareUsage(version, this.#settings);
+    if (usedFraction > 1)
+      throw new PolicyRuleViolation("spacePercentMax", describeSpaceViolation(usedFraction));
   }
 
-  #follow(plan: CompactionPlan): void {
-    const problem = this.#tree.follow(plan);
-    if (problem !== undefined) throw new RuleBreak("keys", problem);
+  #executePlan(plan: CompactionPlan): void {
+    const problem = this.#tree.executePlan(plan);
+    if (problem !== undefined) throw new PolicyRuleViolation("keys", problem);
   }
 
   /** An upper bound on the number of plans that a tree of this size needs. */
@@ -203,10 +215,10 @@ class Growth {
   }
 
   /** Wraps the policy to record its latest input and result. */
-  #watched(policy: CompactionPolicy): CompactionPolicy {
+  #wrapPolicy(policy: CompactionPolicy): CompactionPolicy {
     const { name, runs, onlyRuns = false } = policy;
     const plan = (tree: PolicyTree) => {
-      this.#asked = tree;
+      this.#lastPolicyInput = tree;
       this.#choice = undefined;
       this.#choice = policy.plan(tree);
       return this.#choice;
@@ -216,7 +228,7 @@ class Growth {
 }
 
 /** Creates a policy that makes random choices, constrained only by rules P1 and P2. */
-function wanderer(random: CaseRandom): CompactionPolicy {
+function createRandomPolicy(random: CaseRandom): CompactionPolicy {
   const plan = ({ levels }: PolicyTree): CompactionChoice | undefined => {
     const used = levels.flatMap((tables, level) => (tables.length > 0 ? [level] : []));
     if (used.length === 0) return undefined;
@@ -230,6 +242,6 @@ function wanderer(random: CaseRandom): CompactionPolicy {
   return { name: "wanderer", runs: 20, plan };
 }
 
-function causeOf(error: unknown): unknown {
+function unwrapCause(error: unknown): unknown {
   return error instanceof Error ? (error.cause ?? error) : error;
 }

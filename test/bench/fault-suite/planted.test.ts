@@ -31,7 +31,7 @@ interface Planted extends PlantedBug {
 }
 
 const LOG = "storage/log-writer.ts";
-const TORN = "if (last !== undefined) cutLog(last.memtable.log.file, last.endOffset);";
+const TORN = "if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);";
 const CLOSING = "\n    } finally {\n      await this.closeFiles()";
 const VERIFY =
   "checksumWords(buffer.words, word + 1, (length >>> 2) - 1, seed) === buffer.words[word]! &&";

@@ -7,7 +7,7 @@ import {
   predictTree,
   predictWriteAmplification,
 } from "../../../bench/measure/tree-model.ts";
-import { falsePositiveRate } from "../../../engines/lsm/filter.ts";
+import { estimateFalsePositiveRate } from "../../../engines/lsm/filter.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
@@ -48,7 +48,7 @@ test.each([
 ])(
   "a Bloom filter with 512-bit blocks and %d bits per key has a false positive rate of %d",
   (bits, rate) => {
-    expect(falsePositiveRate("bloom", 1e6, bits) / rate).toBeCloseTo(1, 1);
+    expect(estimateFalsePositiveRate("bloom", 1e6, bits) / rate).toBeCloseTo(1, 1);
   },
 );
 

@@ -5,7 +5,7 @@ import { ProgressDisplay } from "../../../bench/cli/terminal/progress-display.ts
 import { type EstimatedRun, estimatePhases, estimatePlanMs } from "../../../bench/run/estimate.ts";
 import type { BenchEvent } from "../../../bench/run/events.ts";
 import { type Schedule, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
-import { realTurn } from "../../../cluster/simulation/world/guard.ts";
+import { waitForEventLoopTick } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { clusterOf, runOf } from "./runs.ts";
 
@@ -32,7 +32,7 @@ class FakeClock {
   }
 
   async run(work: Promise<unknown>): Promise<void> {
-    for (await realTurn(); this.#sleepers.length > 0; await realTurn()) {
+    for (await waitForEventLoopTick(); this.#sleepers.length > 0; await waitForEventLoopTick()) {
       const next = this.#sleepers.sort((a, b) => a.untilMs - b.untilMs).shift()!;
       this.nowMs = next.untilMs;
       next.wake();

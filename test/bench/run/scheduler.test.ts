@@ -6,7 +6,7 @@ import {
   stopAfter,
   type Trial,
 } from "../../../bench/run/scheduler.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { ENVIRONMENT, makeRow } from "../../reports/fixture.ts";
 
@@ -72,7 +72,7 @@ test("the stopping rule receives the round count and time, and ends the schedule
 test("trials of one group start each run together, even if one trial is slow", async () => {
   const { scheduler, log, createTrial } = setUp();
   const demand = { group: "", bytes: 0 };
-  const trials = [createTrial("slow", turn), createTrial("fast")];
+  const trials = [createTrial("slow", yieldToEventLoop), createTrial("fast")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
   expect(log).toEqual(["fast fill", "slow fill", "fast read", "slow read"]);
 });

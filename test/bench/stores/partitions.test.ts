@@ -8,7 +8,7 @@ import os from "node:os";
 import path from "node:path";
 import { ChannelCredentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { newAuthority, signCredential } from "../../../cluster/server/certificates.ts";
+import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -36,7 +36,7 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
     fs.writeFileSync(path.join(dir, name), text);
     return path.join(dir, name);
   };
-  const authority = await newAuthority("c", wallClockMs(), 1);
+  const authority = await createAuthority("c", wallClockMs(), 1);
   const ca = write("ca.pem", authority.cert);
   const sign = (name: string, role: string, hosts: string[]) => {
     return signCredential(authority, { name, role, hosts }, wallClockMs(), 1);

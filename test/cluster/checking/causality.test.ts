@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { causalHistory } from "../../../cluster/checking/causality.ts";
+import { buildCausalHistory } from "../../../cluster/checking/causality.ts";
 import { historyOf } from "./build.ts";
 
 /** For each put of key x the values in its past, itself last. */
 function pasts(text: string): Record<string, string[]> {
-  const { writes } = causalHistory(historyOf(text)).get("x")!;
+  const { writes } = buildCausalHistory(historyOf(text)).get("x")!;
   const entries = writes.map(({ value, past }) => {
     return [value ?? "delete", [...past.ids()].map((id) => writes[id]!.value ?? "delete")];
   });
@@ -51,14 +51,16 @@ describe("refuses", () => {
     ["a put without a value", "a?put:x a!", "HISTORY_VALUE", 1],
     ["an end without a beginning", "a?put:x=1 a! a!", "HISTORY_COMPLETION", 3],
   ])("%s", (_, text, code, line) => {
-    expect(() => causalHistory(historyOf(text))).toThrow(expect.objectContaining({ code, line }));
+    expect(() => buildCausalHistory(historyOf(text))).toThrow(
+      expect.objectContaining({ code, line }),
+    );
   });
 });
 
 test("a history without pasts has the same writes and reads, and nothing that grows", () => {
   const text = "a?put:x=1 a! a?get:x a!=1>c b?cas:x=1,2 b! a?put:x=3<c a! a?get:x a!=2,3>d";
-  const whole = causalHistory(historyOf(text)).get("x")!;
-  const plain = causalHistory(historyOf(text), "without pasts").get("x")!;
+  const whole = buildCausalHistory(historyOf(text)).get("x")!;
+  const plain = buildCausalHistory(historyOf(text), "without pasts").get("x")!;
   const names = ({ writes, reads }: typeof whole) => ({
     writes: writes.map(({ past, ...rest }) => rest),
     reads: reads.map(({ past, writes: of, ...rest }) => ({ ...rest, of: of.map((it) => it?.id) })),

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Memo, OperationSet } from "../../../cluster/checking/configurations.ts";
+import { ConfigurationMemo, OperationSet } from "../../../cluster/checking/configurations.ts";
 import { Random } from "../../../workloads/random.ts";
 
 test("a set of operations keeps its bounds, and its hash depends on its members alone", () => {
@@ -39,7 +39,7 @@ test.each([
   ["one hash for everything", true],
 ])("a memo knows what it has seen: %s", (_, collide) => {
   const random = new Random(7);
-  const memo = new Memo();
+  const memo = new ConfigurationMemo();
   const seen = new Set<string>();
   const draw = () => [...new Set(Array.from({ length: 3 }, () => 45 * random.nextBelow(3)))].sort();
   for (let round = 0; round < (collide ? 3000 : 30_000); round++) {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { judgeLinearizability } from "../../../cluster/checking/linearizability.ts";
+import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import { parseHistory } from "../../../cluster/checking/parse-history.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { errorOf, judge, judgeTuples, log, REFUSALS, takeHistory } from "./judge-text.ts";
@@ -69,7 +69,7 @@ describe("jepsen-log", () => {
     expect(judge(log(...cas), "jepsen-log")).toBe(true);
     const zero = parseHistory(log(...cas).replaceAll("nil", "0"), "jepsen-log");
     const options = { model: "cas-register", initial: 0 } as const;
-    expect(judgeLinearizability(zero, options).linearizable).toBe(true);
+    expect(checkRecordedHistory(zero, options).linearizable).toBe(true);
   });
 
   describe("every layout that Jepsen and Maelstrom print", () => {

@@ -2,17 +2,17 @@
 
 import assert from "node:assert";
 import { HistoryError } from "../../../cluster/checking/history.ts";
-import { judgeLinearizability } from "../../../cluster/checking/linearizability.ts";
+import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import type { ModelName } from "../../../cluster/checking/models.ts";
 import { type HistoryFormat, parseHistory } from "../../../cluster/checking/parse-history.ts";
 
 export function judge(text: string, format: HistoryFormat, model: ModelName = "cas-register") {
-  return judgeLinearizability(parseHistory(text, format), { model }).linearizable;
+  return checkRecordedHistory(parseHistory(text, format), { model }).linearizable;
 }
 
 export function judgeTuples(text: string, format: HistoryFormat) {
   const history = parseHistory(text, format, { independent: true });
-  return judgeLinearizability(history, { model: "cas-register" });
+  return checkRecordedHistory(history, { model: "cas-register" });
 }
 
 export function errorOf(text: string, format: HistoryFormat, model: ModelName = "cas-register") {

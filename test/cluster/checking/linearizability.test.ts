@@ -3,17 +3,17 @@ import path from "node:path";
 import { describe, expect, test } from "vitest";
 import {
   checkLinearizability,
-  judgeLinearizability,
+  checkRecordedHistory,
 } from "../../../cluster/checking/linearizability.ts";
 import type { ModelName } from "../../../cluster/checking/models.ts";
 import {
   type OperationName,
   type RecordedEvent,
   type RecordedHistory,
-  recordedOperations,
+  toRecordedOperations,
 } from "../../../cluster/checking/operation.ts";
 import { type HistoryFormat, parseHistory } from "../../../cluster/checking/parse-history.ts";
-import { contradictionOf } from "../../../cluster/checking/zones.ts";
+import { findRegisterContradiction } from "../../../cluster/checking/zones.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bruteForce } from "./brute-force.ts";
 import { historyOf } from "./build.ts";
@@ -244,8 +244,8 @@ function randomHistory(random: Random, model: ModelName, areDistinct = false): R
   return {
     events,
     failedCasRan: random.nextBelow(2) === 0,
-    processesReturn: true,
-    answersRepeat: false,
+    reusesProcesses: true,
+    completionsRepeatValue: false,
   };
 }
 
@@ -264,8 +264,8 @@ describe("agrees with trying every order", () => {
             : model === "kv-append"
               ? "a"
               : 0;
-        const wanted = bruteForce(recordedOperations(history), model, initial);
-        const { linearizable } = judgeLinearizability(history, { model, initial });
+        const wanted = bruteForce(toRecordedOperations(history), model, initial);
+        const { linearizable } = checkRecordedHistory(history, { model, initial });
         expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(wanted);
         verdicts[`${wanted}`]++;
       }
@@ -278,9 +278,9 @@ describe("agrees with trying every order", () => {
     const verdicts = { true: 0, false: 0 };
     for (let seed = 1; seed <= count; seed++) {
       const history = randomHistory(new Random(seed), "register", true);
-      const operations = recordedOperations(history);
+      const operations = toRecordedOperations(history);
       const wanted = bruteForce(operations, "register");
-      const isRight = contradictionOf(operations, null)?.length === 0;
+      const isRight = findRegisterContradiction(operations, null)?.length === 0;
       expect(isRight, `seed ${seed}: ${JSON.stringify(history)}`).toBe(wanted);
       verdicts[`${wanted}`]++;
     }
@@ -309,11 +309,11 @@ describe("agrees with trying every order", () => {
         const history = {
           events,
           failedCasRan: false,
-          processesReturn: false,
-          answersRepeat: false,
+          reusesProcesses: false,
+          completionsRepeatValue: false,
         };
-        const wanted = bruteForce(recordedOperations(history), "cas-register");
-        const { linearizable } = judgeLinearizability(history, { model: "cas-register" });
+        const wanted = bruteForce(toRecordedOperations(history), "cas-register");
+        const { linearizable } = checkRecordedHistory(history, { model: "cas-register" });
         if (linearizable !== wanted) expect(linearizable, JSON.stringify(events)).toBe(wanted);
         judged++;
       }
@@ -340,7 +340,7 @@ describe.skipIf(!vectors)("published histories (skipped without RINGBENCH_VECTOR
       const [file, model, format, label] = line.split("\t");
       const text = fs.readFileSync(path.join(dir, file!), "utf8");
       const history = parseHistory(text, format as HistoryFormat);
-      const { linearizable } = judgeLinearizability(history, { model: model as ModelName });
+      const { linearizable } = checkRecordedHistory(history, { model: model as ModelName });
       expect(String(linearizable), file).toBe(label);
     }
     expect(lines.length).toBeGreaterThan(50);

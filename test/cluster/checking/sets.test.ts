@@ -2,7 +2,7 @@
 // linearizability.test.ts.
 
 import { expect, test } from "vitest";
-import { judgeLinearizability } from "../../../cluster/checking/linearizability.ts";
+import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import { parseHistory } from "../../../cluster/checking/parse-history.ts";
 import { errorOf, judge, log } from "./judge-text.ts";
 
@@ -26,7 +26,7 @@ test.each([
 
 test("a violation names what was lost, and its lines", () => {
   const history = parseHistory(log(...ADDS, "3 :ok :read #{0}"), "jepsen-log");
-  const { violations } = judgeLinearizability(history, { model: "set" });
+  const { violations } = checkRecordedHistory(history, { model: "set" });
   expect(violations).toEqual([
     {
       key: "",

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
 import { checkLinearizability } from "../../../cluster/checking/linearizability.ts";
-import { shortestViolation } from "../../../cluster/checking/shortest.ts";
+import { findMinimalViolation } from "../../../cluster/checking/shortest.ts";
 
 class Register {
   readonly events: HistoryEvent[] = [];
@@ -21,7 +21,7 @@ class Register {
 }
 
 const told = (events: readonly HistoryEvent[]) =>
-  shortestViolation(events).map(({ invoke, completion }) => `${invoke.f} ${completion?.value}`);
+  findMinimalViolation(events).map(({ invoke, completion }) => `${invoke.f} ${completion?.value}`);
 
 test("a stale read among a thousand operations needs the two writes, and no other read", () => {
   const register = new Register();

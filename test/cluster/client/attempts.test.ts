@@ -1,7 +1,7 @@
 // The numbers of a client's attempts.
 
 import { describe, expect, test } from "vitest";
-import { SLOTS, turnOf } from "../../../cluster/replication/request-table.ts";
+import { getRequestSequence, SLOTS } from "../../../cluster/replication/request-table.ts";
 import { Kind } from "../../../cluster/wire/message.ts";
 import { bytes, ended, FakeCluster } from "./fake-cluster.ts";
 
@@ -17,8 +17,10 @@ describe("another attempt is sent", () => {
     await cluster.advance(120);
     const numbers = cluster.asked.map(({ message }) => message.attempt);
     expect(cluster.asked.filter(({ message }) => message.kind === Kind.put)).toHaveLength(3);
-    expect(numbers.map(turnOf)).toEqual([...numbers.map(turnOf)].sort((a, b) => a - b));
-    expect(new Set(numbers.map(turnOf)).size).toBe(numbers.length);
+    expect(numbers.map(getRequestSequence)).toEqual(
+      [...numbers.map(getRequestSequence)].sort((a, b) => a - b),
+    );
+    expect(new Set(numbers.map(getRequestSequence)).size).toBe(numbers.length);
     expect(cluster.client.pending).toBe(51);
     // Any of them may answer; then all of them are closed.
     cluster.asked[51]!.answer();

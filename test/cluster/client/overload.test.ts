@@ -39,7 +39,7 @@ class BusyNode {
       const isNew = turns > TURNS;
       this.#freeMs += isNew ? READ_MS : TURN_MS;
       if (isNew) {
-        this.limit.waited(nowMs - sinceMs, nowMs);
+        this.limit.recordQueueDelay(nowMs - sinceMs, nowMs);
         if (!this.limit.tryEnter()) {
           asked.answer({ error: { code: "CLUSTER_OVERLOADED", text: "busy", fate: "not-done" } });
           continue;

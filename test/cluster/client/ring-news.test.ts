@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import {
-  CLUSTER,
+  DEFAULT_CLUSTER_NAME,
   foundingOwnership,
   type Ownership,
 } from "../../../cluster/ownership/ownership.ts";
@@ -15,7 +15,7 @@ const OLD = ["n1", "n2", "n3", "n4", "n5", "n6"].map((id) => ({ id }));
 function ownershipOf(ids: readonly string[], epoch: number): Ownership {
   const { strategy, nodes, tokens, owners } = ringOf(ids.map((id) => ({ id })));
   const ring = new Ring({ epoch, strategy, nodes, tokens, owners });
-  return foundingOwnership(CLUSTER, ring, ids.slice(0, 3));
+  return foundingOwnership(DEFAULT_CLUSTER_NAME, ring, ids.slice(0, 3));
 }
 
 test.each([2, 4])("of its old nodes one is left, which is no replica; %i attempts", async (max) => {

@@ -5,10 +5,10 @@ import { Acceptor, RecordTable, VoteRecord } from "../../../cluster/consensus/ac
 import { Ballot, NO_BALLOT } from "../../../cluster/consensus/ballot.ts";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
 import { EMPTY_STATE } from "../../../cluster/consensus/register-state.ts";
-import { Standing, VoterFile } from "../../../cluster/consensus/standing.ts";
 import type { VoteAnswer, VoteRequest } from "../../../cluster/consensus/vote-messages.ts";
+import { VoterEligibility, VoterFile } from "../../../cluster/consensus/voter-eligibility.ts";
 import type { NodeProbes, Runtime } from "../../../cluster/runtime.ts";
-import { keyText } from "../../../cluster/wire/bytes.ts";
+import { toMapKey } from "../../../cluster/wire/bytes.ts";
 import type { Engine } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -16,11 +16,11 @@ import { Random } from "../../../workloads/random.ts";
 import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const key = new Uint8Array([7]);
-const text = keyText(key);
+const text = toMapKey(key);
 const electorate = new Electorate({ voters: ["n1"] });
 const by = (number: number) => ({ id: { client: 1, number }, openFrom: number });
-const state = EMPTY_STATE.written(key, by(1)).encode();
-const other = EMPTY_STATE.written(key, by(2)).encode();
+const state = EMPTY_STATE.withWrite(key, by(1)).encode();
+const other = EMPTY_STATE.withWrite(key, by(2)).encode();
 const at = (counter: number, step: number) => new Ballot(counter, "n1", counter, step);
 
 const probes: NodeProbes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
@@ -62,13 +62,13 @@ function open(record?: VoteRecord) {
   const files = new MemoryDisk().mount();
   const random = new Random(1);
   const file = new VoterFile({ files, dir: "/voter", node: "n1", random, nowWallMs: 0 });
-  const standing = new Standing({ runtime, file, tell: () => {} });
+  const standing = new VoterEligibility({ runtime, file, send: () => {} });
   const acceptor = new Acceptor({
     runtime,
     records,
-    standing,
+    eligibility: standing,
     watch,
-    electorateOf: () => electorate,
+    getElectorate: () => electorate,
     answer: (_to, answer) => answers.push(answer),
     recover: () => {},
   });
@@ -176,14 +176,14 @@ describe("an acceptor", () => {
     acceptor.receive("n2", ask("prepare", at(8, 0)));
     acceptor.receive("n3", ask("accept", at(5, 1)));
     acceptor.receive("n2", ask("accept", at(8, 1), other));
-    expect(acceptor.recordNow(text, key)).toBeUndefined();
+    expect(acceptor.tryReadSync(text, key)).toBeUndefined();
     await settle();
     for (const { resolve } of engine.pending) resolve();
     await settle();
     expect(engine.pending).toHaveLength(2);
     expect(engine.stored).toEqual(new VoteRecord(at(8, 1), at(8, 1), other).encode());
     expect(answers.map(({ outcome }) => outcome).sort()).toEqual(["done", "done", "refused"]);
-    expect(await acceptor.keeps(text, key)).toBe(true);
+    expect(await acceptor.hasDurableRecord(text, key)).toBe(true);
   });
 
   test("abstains under another plan, and where its record is damaged", () => {
@@ -192,7 +192,7 @@ describe("an acceptor", () => {
     engine.stored = new Uint8Array([1, 0, 0, 0]);
     acceptor.receive("n2", ask("peek"));
     expect(answers.map(({ outcome }) => outcome)).toEqual(["noVote", "noVote"]);
-    expect(acceptor.recordNow(text, key)).toBeUndefined();
+    expect(acceptor.tryReadSync(text, key)).toBeUndefined();
   });
 });
 

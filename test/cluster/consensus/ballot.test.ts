@@ -47,7 +47,7 @@ describe("ballots", () => {
     for (let run = 0; run < 50; run++) {
       const source = new BallotSource("a", new Random(run));
       for (let i = 0; i < 20; i++) {
-        const own = source.above(3);
+        const own = source.createAbove(3);
         expect(own).toMatchObject({ counter: 4, node: "a", step: 0 });
         expect(compareBallots(own.nextStep(), own)).toBeGreaterThan(0);
         seen.add(JSON.stringify(own));

@@ -2,7 +2,10 @@
 
 import { checkLinearizability } from "../../../cluster/checking/linearizability.ts";
 import type { NodeId, RandomStream } from "../../../cluster/runtime.ts";
-import { judgeLiveness, judgeProcesses } from "../../../cluster/simulation/judges/liveness.ts";
+import {
+  checkProcessErrors,
+  checkRequestLiveness,
+} from "../../../cluster/simulation/checkers/liveness.ts";
 import type { SimulatedFault } from "../../../cluster/simulation/world/faults.ts";
 import { drawFaults } from "../../../cluster/simulation/world/nemesis.ts";
 import { drawNodes, loadEngines } from "../../../cluster/simulation/world/stores.ts";
@@ -85,7 +88,11 @@ export async function runChaos(
   const history = startSessions(world, nodes, options, random.split("clients"));
   await world.run(chaosMs, QUIET_MS);
   const order = checkLinearizability(history, { model: "cas-register", statesMax: 2_000_000 });
-  const verdicts = [order, judgeLiveness(history, chaosMs + CALM_MS), judgeProcesses(world)];
+  const verdicts = [
+    order,
+    checkRequestLiveness(history, chaosMs + CALM_MS),
+    checkProcessErrors(world),
+  ];
   const violations = verdicts.flatMap(({ checker, violations, undecided }) => [
     ...violations.map(({ message }) => `${checker}: ${message}`),
     ...undecided.map((key) => `${checker}: key ${key} is undecided`),

@@ -21,7 +21,7 @@ describe("a lost disk", () => {
         cluster.machine(node).loseDisk();
         await cluster.sleep(100);
         await cluster.restart(node);
-        await cluster.until(`${node} is whole`, () => cluster.registers(node).isWhole);
+        await cluster.until(`${node} is whole`, () => cluster.registers(node).isComplete);
       }
       for (const key of keys) expect(await cluster.get("n2", key)).toBe(`a-${key}`);
     });
@@ -77,7 +77,7 @@ describe("a lost disk", () => {
       expect(await cluster.get("n3", "only")).toBe("CLUSTER_TIMEOUT not-done");
       expect(await cluster.get("n3", "k0")).toBe("CLUSTER_TIMEOUT not-done");
       await cluster.restart("n2");
-      await cluster.until("n1 is whole", () => cluster.registers("n1").isWhole);
+      await cluster.until("n1 is whole", () => cluster.registers("n1").isComplete);
       cluster.machine("n2").kill();
       expect(await cluster.get("n3", "only")).toBe("c");
       expect(await cluster.get("n3", "k0")).toBe("b");
@@ -94,7 +94,7 @@ describe("a lost disk", () => {
         expect(await cluster.get(node, "k1")).toBe("CLUSTER_TIMEOUT not-done");
         expect(await cluster.put(node, "k1", "b")).toBe("CLUSTER_TIMEOUT not-done");
       }
-      expect(cluster.registers("n1").isWhole).toBe(false);
+      expect(cluster.registers("n1").isComplete).toBe(false);
     });
   });
 
@@ -104,7 +104,7 @@ describe("a lost disk", () => {
       cluster.machine("n1").loseDisk();
       await cluster.sleep(10);
       await cluster.restart("n1");
-      await cluster.until("n1 is whole", () => cluster.registers("n1").isWhole);
+      await cluster.until("n1 is whole", () => cluster.registers("n1").isComplete);
       cluster.machine("n2").kill();
       expect(await cluster.put("n1", "new", "x")).toBe("done");
       cluster.machine("n3").kill();
@@ -124,8 +124,8 @@ describe("a lost disk", () => {
       for (const key of KEYS) expect(await cluster.get("n1", key)).toBe(`a-${key}`);
       await cluster.sleep(3000);
       // Neither may take the word of the other for all that it lost.
-      for (const node of ["n1", "n4"]) expect(cluster.registers(node).isWhole).toBe(false);
-      for (const node of ["n2", "n5"]) expect(cluster.registers(node).isWhole).toBe(true);
+      for (const node of ["n1", "n4"]) expect(cluster.registers(node).isComplete).toBe(false);
+      for (const node of ["n2", "n5"]) expect(cluster.registers(node).isComplete).toBe(true);
       cluster.machine("n2").kill();
       cluster.machine("n3").kill();
       for (const key of KEYS) expect(await cluster.get("n5", key)).toBe(`a-${key}`);

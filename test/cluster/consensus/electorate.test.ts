@@ -84,7 +84,7 @@ describe("an electorate", () => {
         });
         for (let mask = 0; mask < 2 ** electorate.members.length; mask++) {
           const meetsAll = withIt.every((quorum) => (quorum & mask & ~own) !== 0);
-          const outlasts = electorate.outlasts(mask, index);
+          const outlasts = electorate.intersectsQuorumsWith(mask, index);
           expect(outlasts, `${mask} without ${index}`).toBe(meetsAll);
         }
       }
@@ -100,7 +100,7 @@ describe("an electorate", () => {
       const electorate = new Electorate({ voters, gone });
       // By the places of before.
       const placed = (mask: number): number =>
-        electorate.everybody.reduce((sum, name, i) => {
+        electorate.allNodes.reduce((sum, name, i) => {
           return sum | (((mask >>> i) & 1) << voters.indexOf(name));
         }, 0);
       const isForsaken = gone.length >= majority;
@@ -115,7 +115,7 @@ describe("an electorate", () => {
         const withIt = before.filter((quorum) => (quorum & own) !== 0);
         for (let mask = 0; mask < 2 ** count; mask++) {
           const meetsAll = withIt.every((quorum) => (quorum & placed(mask) & ~own) !== 0);
-          expect(electorate.outlasts(mask, index)).toBe(meetsAll);
+          expect(electorate.intersectsQuorumsWith(mask, index)).toBe(meetsAll);
         }
       }
     }
@@ -148,7 +148,7 @@ describe("an electorate", () => {
             ["n2", b],
             ["n3", c],
           ]);
-          rolls.add(electorate.roll({ diskOf: (node) => known.get(node)! }));
+          rolls.add(electorate.computeRoll({ getDiskId: (node) => known.get(node)! }));
         }
       }
     }

@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { EMPTY_STATE, type RegisterState } from "../../../cluster/consensus/register-state.ts";
-import { ONLY_TRY, RegisterRequest, type TryOrder } from "../../../cluster/consensus/request.ts";
+import { NO_RETRIES, RegisterRequest, type RetryInfo } from "../../../cluster/consensus/request.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
 import type { NodeProbes } from "../../../cluster/runtime.ts";
 import { bytesOf } from "./register-process.ts";
@@ -13,14 +13,14 @@ const NODES = ["n1", "n2", "n3"];
 const seed = 1;
 /** More clients than a register knows. */
 const MANY = 300;
-const RETRY: TryOrder = { openFrom: 1, aloneMs: 0 };
+const RETRY: RetryInfo = { openFrom: 1, aloneMs: 0 };
 const REFUSED = "CLUSTER_TIMEOUT not-done";
 
 /** What came of the put of "once", as one of client 9. */
 async function tryOnce(
   cluster: SmallCluster,
   node: string,
-  order: TryOrder,
+  order: RetryInfo,
   number = 1,
 ): Promise<string> {
   const value = bytesOf("once");
@@ -46,7 +46,7 @@ async function write(cluster: SmallCluster, count: number): Promise<void> {
 describe("a retry", () => {
   test("by a client that was forgotten since is refused, and not done again", async () => {
     const world = await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      expect(await tryOnce(cluster, "n1", ONLY_TRY)).toBe("done");
+      expect(await tryOnce(cluster, "n1", NO_RETRIES)).toBe("done");
       await write(cluster, MANY);
       // However far the clock of its coordinator is ahead.
       cluster.machine("n3").wallClock.jump(60_000_000);
@@ -89,7 +89,7 @@ class Tried {
     isPlanted: () => false,
   };
 
-  constructor(order: TryOrder) {
+  constructor(order: RetryInfo) {
     const change = { kind: "put", id: { client: 9, number: 1 }, value: undefined } as const;
     this.request = new RegisterRequest(change, order, this.nowMs);
   }
@@ -103,7 +103,7 @@ class Tried {
 function since(count: number, state: RegisterState = EMPTY_STATE, first = 1000): RegisterState {
   let last = state;
   for (let i = 0; i < count; i++) {
-    last = last.written(undefined, { id: { client: first + i, number: 1 }, openFrom: 1 });
+    last = last.withWrite(undefined, { id: { client: first + i, number: 1 }, openFrom: 1 });
   }
   return last;
 }
@@ -128,19 +128,23 @@ describe("a first try that waits for its turn", () => {
 
 describe("a try that was refused after it had offered its change", () => {
   test("goes on when nobody was forgotten since", () => {
-    const tried = new Tried(ONLY_TRY);
+    const tried = new Tried(NO_RETRIES);
     const before = since(300);
     expect(tried.isDoneOn(before)).toBe(true);
-    const again = before.written(undefined, { id: { client: 1299, number: 2 }, openFrom: 2 });
+    const again = before.withWrite(undefined, { id: { client: 1299, number: 2 }, openFrom: 2 });
     expect(tried.isDoneOn(again)).toBe(true);
     expect(tried.isDoneOn(since(1, again, 5000))).toBe(false);
   });
 
   test("does not know what came of it when others are forgotten", async () => {
-    const tried = new Tried(ONLY_TRY);
+    const tried = new Tried(NO_RETRIES);
     expect(tried.isDoneOn(EMPTY_STATE)).toBe(true);
     expect(tried.isDoneOn(since(257))).toBe(false);
-    tried.request.endUnknown({ buggify: () => false, mark: () => {}, isPlanted: () => false });
+    tried.request.failWithUnknownOutcome({
+      buggify: () => false,
+      mark: () => {},
+      isPlanted: () => false,
+    });
     const expected = { code: "CLUSTER_TIMEOUT", fate: "unknown" };
     await expect(tried.request.answer).rejects.toMatchObject(expected);
   });

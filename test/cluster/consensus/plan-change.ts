@@ -77,8 +77,8 @@ export class PlanChange {
     if (this.#toldStage.get(registers) !== stage) {
       this.#toldStage.set(registers, stage);
       if (isHandingOver) registers.handOver();
-      else registers.forget();
+      else registers.dropFormerKeys();
     }
-    return isHandingOver && registers.whyBusy() !== undefined ? undefined : stage;
+    return isHandingOver && registers.getBusyReason() !== undefined ? undefined : stage;
   }
 }

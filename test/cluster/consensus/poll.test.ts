@@ -9,7 +9,7 @@ import { type Poll, Polls } from "../../../cluster/consensus/poll.ts";
 import { PreparedBallots } from "../../../cluster/consensus/proposal.ts";
 import { EMPTY_STATE } from "../../../cluster/consensus/register-state.ts";
 import {
-  answerTo,
+  createVoteAnswer,
   decodeVoteMessage,
   type VoteAnswer,
 } from "../../../cluster/consensus/vote-messages.ts";
@@ -38,91 +38,91 @@ function open(electorate = new Electorate({ voters: ["n1", "n2", "n3"] })) {
   } as unknown as Runtime;
   const polls = new Polls({
     runtime,
-    electorateOf: () => plan.now,
-    askHere: () => sent.push("n1"),
+    getElectorate: () => plan.now,
+    deliverLocally: () => sent.push("n1"),
     send: (to, payload) => {
       expect(decodeVoteMessage(payload).kind).toBe("peek");
       sent.push(to);
     },
   });
   const listener = {
-    onAnswer: () => heard.push("answer"),
-    onRound: () => heard.push("round"),
-    onOtherPlan: () => heard.push("plan"),
+    onResponse: () => heard.push("answer"),
+    onResend: () => heard.push("round"),
+    onPlanChange: () => heard.push("plan"),
   };
   const question = { kind: "peek", key: new Uint8Array([1]), wantsState: false } as const;
-  const poll = polls.begin({ electorate, question }, listener);
+  const poll = polls.begin({ electorate, request: question }, listener);
   poll.start();
   return { poll, polls, sent, timers, heard, plan };
 }
 
 function done(poll: Poll, roll: number, accepted = NO_BALLOT, promised = accepted): VoteAnswer {
   const shown = accepted.counter === 0 ? undefined : state;
-  return answerTo(poll, "done", { roll, promised, accepted, state: shown });
+  return createVoteAnswer(poll, "done", { roll, promised, accepted, state: shown });
 }
 
 describe("a poll", () => {
   test("has a quorum when a majority answered with one roll", () => {
     const { poll } = open();
-    poll.take("n1", done(poll, 5));
-    poll.take("n2", done(poll, 6));
-    expect(poll.quorum()).toBe(0);
-    poll.take("n3", done(poll, 6));
-    expect(poll.quorum()).toBe(0b110);
-    expect(poll.agreeing(5)).toBe(0b001);
+    poll.handleResponse("n1", done(poll, 5));
+    poll.handleResponse("n2", done(poll, 6));
+    expect(poll.findQuorum()).toBe(0);
+    poll.handleResponse("n3", done(poll, 6));
+    expect(poll.findQuorum()).toBe(0b110);
+    expect(poll.findAgreeing(5)).toBe(0b001);
   });
 
   test("counts a member's newest answer, once, and nobody else's", () => {
     const { poll } = open();
-    poll.take("n1", done(poll, 5));
-    poll.take("n1", done(poll, 5));
-    poll.take("n9", done(poll, 5));
-    expect(poll.quorum()).toBe(0);
-    poll.take("n2", done(poll, 5));
-    expect(poll.quorum()).toBe(0b011);
-    poll.take("n2", answerTo(poll, "noVote"));
-    expect(poll.quorum()).toBe(0);
+    poll.handleResponse("n1", done(poll, 5));
+    poll.handleResponse("n1", done(poll, 5));
+    poll.handleResponse("n9", done(poll, 5));
+    expect(poll.findQuorum()).toBe(0);
+    poll.handleResponse("n2", done(poll, 5));
+    expect(poll.findQuorum()).toBe(0b011);
+    poll.handleResponse("n2", createVoteAnswer(poll, "noVote"));
+    expect(poll.findQuorum()).toBe(0);
   });
 
   test("stands at a ballot where just that was accepted and nothing above it promised", () => {
     const { poll } = open();
-    poll.take("n1", done(poll, 5, at(3)));
-    poll.take("n2", done(poll, 5, at(3), at(4)));
-    expect(poll.quorum()).toBe(0b011);
-    expect(poll.quorum(at(3))).toBe(0);
-    expect(poll.promised(0b011)).toEqual(at(4));
-    expect(poll.counter).toBe(4);
-    poll.take("n3", done(poll, 5, at(3)));
-    expect(poll.quorum(at(3))).toBe(0b101);
-    poll.take("n3", done(poll, 6, at(3)));
-    expect(poll.quorum(at(3))).toBe(0);
-    expect(poll.newest(0b011).accepted).toEqual(at(3));
+    poll.handleResponse("n1", done(poll, 5, at(3)));
+    poll.handleResponse("n2", done(poll, 5, at(3), at(4)));
+    expect(poll.findQuorum()).toBe(0b011);
+    expect(poll.findQuorum(at(3))).toBe(0);
+    expect(poll.findHighestPromise(0b011)).toEqual(at(4));
+    expect(poll.highestCounter).toBe(4);
+    poll.handleResponse("n3", done(poll, 5, at(3)));
+    expect(poll.findQuorum(at(3))).toBe(0b101);
+    poll.handleResponse("n3", done(poll, 6, at(3)));
+    expect(poll.findQuorum(at(3))).toBe(0);
+    expect(poll.findNewestAccepted(0b011).accepted).toEqual(at(3));
   });
 
   test("is lost when so many refused that no majority is left", () => {
     const { poll } = open();
-    const refused = answerTo(poll, "refused", { promised: at(9) });
-    poll.take("n1", refused);
-    expect(poll.isLost).toBe(false);
-    poll.take("n3", refused);
-    expect(poll.isLost).toBe(true);
-    expect(poll.counter).toBe(9);
+    const refused = createVoteAnswer(poll, "refused", { promised: at(9) });
+    poll.handleResponse("n1", refused);
+    expect(poll.isRejected).toBe(false);
+    poll.handleResponse("n3", refused);
+    expect(poll.isRejected).toBe(true);
+    expect(poll.highestCounter).toBe(9);
   });
 
   test("asks those again that did not answer, and all when they do not agree", () => {
     const { poll, polls, sent, timers, heard } = open();
     expect(sent.splice(0)).toEqual(["n2", "n3", "n1"]);
-    polls.take("n1", done(poll, 5));
-    polls.take("n2", answerTo(poll, "noVote"));
-    polls.take("n3", answerTo({ number: poll.number + 1 }, "done"));
+    polls.handleResponse("n1", done(poll, 5));
+    polls.handleResponse("n2", createVoteAnswer(poll, "noVote"));
+    polls.handleResponse("n3", createVoteAnswer({ number: poll.number + 1 }, "done"));
     timers.shift()!();
     expect(sent.splice(0)).toEqual(["n2", "n3"]);
-    polls.take("n2", done(poll, 6));
-    polls.take("n3", done(poll, 7));
+    polls.handleResponse("n2", done(poll, 6));
+    polls.handleResponse("n3", done(poll, 7));
     timers.shift()!();
     expect(sent.splice(0)).toEqual(["n2", "n3", "n1"]);
     poll.end();
-    polls.take("n1", done(poll, 7));
+    polls.handleResponse("n1", done(poll, 7));
     expect(timers).toEqual([]);
     expect(heard).toEqual(["answer", "answer", "round", "answer", "answer", "round"]);
   });
@@ -148,7 +148,7 @@ describe("a lead", () => {
     ["needs the state", 7, undefined, undefined],
   ])("%s", (_, plan, record, expected) => {
     const leads = new PreparedBallots();
-    leads.keep("k", mine, 7);
+    leads.store("k", mine, 7);
     expect(leads.take("l", 7, stands)).toBeUndefined();
     expect(leads.take("k", plan, record)).toEqual(expected);
     expect(leads.take("k", 7, stands)).toBeUndefined();
@@ -156,7 +156,7 @@ describe("a lead", () => {
 
   test("is forgotten when there are many younger ones", () => {
     const leads = new PreparedBallots();
-    for (let i = 0; i < 4097; i++) leads.keep(`k${i}`, mine, 7);
+    for (let i = 0; i < 4097; i++) leads.store(`k${i}`, mine, 7);
     expect(leads.take("k0", 7, stands)).toBeUndefined();
     expect(leads.take("k1", 7, stands)).toEqual(mine);
     expect(leads.take("k4096", 7, stands)).toEqual(mine);

@@ -2,7 +2,7 @@
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import { Registers } from "../../../cluster/consensus/registers.ts";
-import type { RegisterAnswer, TryOrder } from "../../../cluster/consensus/request.ts";
+import type { RegisterAnswer, RetryInfo } from "../../../cluster/consensus/request.ts";
 import { ClusterError, type WriteFate } from "../../../cluster/errors.ts";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
@@ -12,7 +12,7 @@ import type { RequestId } from "../../../cluster/versioning/dvv-set.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { decodeMessage, encodeMessage } from "./datagram.ts";
 
-export interface ClientRequest extends TryOrder {
+export interface ClientRequest extends RetryInfo {
   readonly id: RequestId;
   readonly f: "get" | "put" | "cas";
   readonly key: string;
@@ -71,7 +71,7 @@ export class RegisterProcess implements Process {
         replicas: { dc1: voters },
         conflicts: "linearizable",
       }),
-      votersOf: (key) => this.#votersOf(decoder.decode(key)),
+      getVoters: (key) => this.#votersOf(decoder.decode(key)),
       engine: await openStore(module, this.#runtime, watch),
       dir: "/voter",
       send: (to, payload) => network.send(to, payload),

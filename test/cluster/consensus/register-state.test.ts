@@ -13,18 +13,18 @@ function hexOf(state: RegisterState): string {
 }
 
 function outcomes(state: RegisterState, numbers: readonly number[], client = 7) {
-  return numbers.map((number) => state.outcomeOf({ client, number }));
+  return numbers.map((number) => state.findOutcome({ client, number }));
 }
 
 describe("the state of a register", () => {
   test("has the bytes that its description shows", () => {
-    const state = EMPTY_STATE.refused(by(11)).written(value, by(12, 11));
+    const state = EMPTY_STATE.withRefusal(by(11)).withWrite(value, by(12, 11));
     expect(hexOf(state)).toBe("0368690100070b020102");
     expect(hexOf(EMPTY_STATE)).toBe("000000");
   });
 
   test("remembers that a request was refused, and leaves the value", () => {
-    const state = EMPTY_STATE.written(value, by(12)).refused(by(13, 12));
+    const state = EMPTY_STATE.withWrite(value, by(12)).withRefusal(by(13, 12));
     const read = RegisterState.decode(state.encode());
     expect(outcomes(read, [12, 13, 14])).toEqual(["written", "refused", undefined]);
     expect(read.value).toEqual(value);
@@ -34,7 +34,7 @@ describe("the state of a register", () => {
     let state = EMPTY_STATE;
     // Three at a time, which end in the order of their numbers.
     for (let i = 0; i < 100; i++)
-      state = state.written(value, by(i ^ 1, Math.max(0, (i & ~1) - 2)));
+      state = state.withWrite(value, by(i ^ 1, Math.max(0, (i & ~1) - 2)));
     const read = RegisterState.decode(state.encode());
     expect(outcomes(read, [95, 96, 97, 98, 99, 100])).toEqual([
       "over",
@@ -43,25 +43,25 @@ describe("the state of a register", () => {
     ]);
     expect(state.encode().length).toBeLessThan(20);
     // What a late try says of its client changes nothing.
-    expect(outcomes(read.written(value, by(100, 0)), [95, 96])).toEqual(["over", "written"]);
+    expect(outcomes(read.withWrite(value, by(100, 0)), [95, 96])).toEqual(["over", "written"]);
   });
 
   test("takes the oldest of too many for over", () => {
     let state = EMPTY_STATE;
-    for (let i = 0; i < 1025; i++) state = state.written(value, by(i, 0));
+    for (let i = 0; i < 1025; i++) state = state.withWrite(value, by(i, 0));
     const read = RegisterState.decode(state.encode());
     expect(outcomes(read, [0, 1, 1024])).toEqual(["over", "written", "written"]);
   });
 
   test("forgets who was decided for longest ago, and counts them", () => {
     let state = EMPTY_STATE;
-    for (let client = 0; client < 256; client++) state = state.written(value, by(1, 1, client));
-    state = state.written(value, by(2, 2, 0));
-    expect(state.forgotten).toBe(0);
-    state = state.written(value, by(1, 1, 300)).written(value, by(1, 1, 301));
+    for (let client = 0; client < 256; client++) state = state.withWrite(value, by(1, 1, client));
+    state = state.withWrite(value, by(2, 2, 0));
+    expect(state.evictions).toBe(0);
+    state = state.withWrite(value, by(1, 1, 300)).withWrite(value, by(1, 1, 301));
     const read = RegisterState.decode(state.encode());
-    expect(read.forgotten).toBe(2);
-    expect([0, 1, 2, 3, 300, 301].map((client) => read.knows(client))).toEqual([
+    expect(read.evictions).toBe(2);
+    expect([0, 1, 2, 3, 300, 301].map((client) => read.hasClient(client))).toEqual([
       ...[true, false, false, true, true, true],
     ]);
     expect(outcomes(read, [1], 1)).toEqual([undefined]);
@@ -69,15 +69,19 @@ describe("the state of a register", () => {
 
   test("tells an empty value from none", () => {
     for (const it of [undefined, new Uint8Array(0), value]) {
-      const bytes = EMPTY_STATE.written(it, by(1)).encode();
+      const bytes = EMPTY_STATE.withWrite(it, by(1)).encode();
       expect(RegisterState.decode(bytes).value).toEqual(it);
     }
   });
 
   test("is read from what it wrote only", () => {
     let state = EMPTY_STATE;
-    for (let i = 0; i < 12; i++) state = state.written(value, by(i, i & ~3, i % 3));
-    const states = [EMPTY_STATE, state, EMPTY_STATE.refused(by(11)).written(value, by(12, 11))];
+    for (let i = 0; i < 12; i++) state = state.withWrite(value, by(i, i & ~3, i % 3));
+    const states = [
+      EMPTY_STATE,
+      state,
+      EMPTY_STATE.withRefusal(by(11)).withWrite(value, by(12, 11)),
+    ];
     fuzzMessages(states, (it) => it.encode(), RegisterState.decode);
   });
 });

@@ -6,7 +6,7 @@
 // was a read of it, and is written down as one.
 
 import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
-import type { TryOrder } from "../../../cluster/consensus/request.ts";
+import type { RetryInfo } from "../../../cluster/consensus/request.ts";
 import type { NodeId, RandomStream } from "../../../cluster/runtime.ts";
 import type { World } from "../../../cluster/simulation/world/world.ts";
 import { decodeMessage, encodeMessage } from "./datagram.ts";
@@ -29,7 +29,7 @@ export interface SessionsOptions {
 type Written = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
 
 interface Asked {
-  readonly request: Omit<ClientRequest, "attempt" | keyof TryOrder>;
+  readonly request: Omit<ClientRequest, "attempt" | keyof RetryInfo>;
   readonly invoke: Written;
   attempts: number;
   /** Attempts that ended with nothing done; an answer may come twice. */
@@ -174,7 +174,7 @@ class Session {
     this.#world.scheduler.cancel(asked.retry!);
     const event = this.#event(type, asked.invoke.f, asked.request.key, value);
     this.#history.push(event);
-    this.#world.noteClient(JSON.stringify(event));
+    this.#world.traceClientAction(JSON.stringify(event));
     if (type === "info") this.#process = this.#nextProcess();
     this.#asked = undefined;
     this.#pause();

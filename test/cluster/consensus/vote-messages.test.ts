@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { Ballot } from "../../../cluster/consensus/ballot.ts";
 import { EMPTY_STATE } from "../../../cluster/consensus/register-state.ts";
 import {
-  answerTo,
+  createVoteAnswer,
   decodeVoteMessage as decode,
   encodeVoteMessage as encode,
   type VoteMessage,
@@ -11,7 +11,7 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const key = new Uint8Array([1, 2, 3]);
 const ballot = new Ballot(9, "n1", 2 ** 48, 0);
-const state = EMPTY_STATE.written(key, { id: { client: 1, number: 2 }, openFrom: 1 }).encode();
+const state = EMPTY_STATE.withWrite(key, { id: { client: 1, number: 2 }, openFrom: 1 }).encode();
 const poll = { number: 1 };
 
 /** With the bytes of each, which nodes of other versions count on. */
@@ -27,20 +27,20 @@ const MESSAGES: readonly (readonly [VoteMessage, string])[] = [
     "0301020301020309026e3180808080808040010a04010203010001010102",
   ],
   [
-    answerTo(poll, "done", { roll: 5, promised: ballot, accepted: ballot, state }),
+    createVoteAnswer(poll, "done", { roll: 5, promised: ballot, accepted: ballot, state }),
     "0401010509026e31808080808080400009026e3180808080808040000b04010203010001010102",
   ],
-  [answerTo(poll, "refused", { promised: ballot }), "0401020009026e3180808080808040000000"],
-  [answerTo(poll, "noVote"), "04010300000000"],
+  [createVoteAnswer(poll, "refused", { promised: ballot }), "0401020009026e3180808080808040000000"],
+  [createVoteAnswer(poll, "noVote"), "04010300000000"],
   [{ kind: "hello", disk: 4 }, "0504"],
   [{ kind: "challenge", disk: 4, nonce: 0 }, "060400"],
   [{ kind: "join", disk: 2 ** 48, nonce: 5 }, "078080808080804005"],
   [{ kind: "welcome", disk: 4, own: 6, isSuccessor: true }, "08040601"],
   [{ kind: "list", number: 3, after: undefined }, "090300"],
   [{ kind: "list", number: 3, after: key }, "090304010203"],
-  [{ kind: "listed", number: 3, keys: [], next: undefined, isWhole: true }, "0a03000001"],
+  [{ kind: "listed", number: 3, keys: [], next: undefined, isComplete: true }, "0a03000001"],
   [
-    { kind: "listed", number: 3, keys: [key, key], next: key, isWhole: false },
+    { kind: "listed", number: 3, keys: [key, key], next: key, isComplete: false },
     "0a030203010203030102030401020300",
   ],
 ];

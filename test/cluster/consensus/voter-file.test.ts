@@ -1,6 +1,6 @@
 import assert from "node:assert";
 import { expect, test } from "vitest";
-import { VoterFile } from "../../../cluster/consensus/standing.ts";
+import { VoterFile } from "../../../cluster/consensus/voter-eligibility.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
@@ -15,7 +15,7 @@ function learnAndDie(disk: MemoryDisk, change: number): boolean {
   const file = open(disk);
   disk.crashAt(change);
   try {
-    file.learnDisk("b", 7);
+    file.recordDisk("b", 7);
     return false;
   } catch {
     return true;
@@ -34,10 +34,10 @@ test("I1: what the next process finds outlives a loss of power, wherever the las
     disk.kill();
     if (!learnAndDie(disk, change)) break;
     deaths++;
-    const known = open(disk).peer("b")?.disk;
+    const known = open(disk).getPeer("b")?.disk;
     if (known !== undefined) found++;
     disk.losePower();
-    expect(open(disk).peer("b")?.disk, `death in change ${change}`).toBe(known);
+    expect(open(disk).getPeer("b")?.disk, `death in change ${change}`).toBe(known);
   }
   expect(deaths).toBeGreaterThan(3);
   expect(found).toBeGreaterThan(0);
@@ -46,7 +46,7 @@ test("I1: what the next process finds outlives a loss of power, wherever the las
 test("a damaged file counts as none, and never gives another disk", () => {
   const disk = new MemoryDisk();
   const written = open(disk);
-  written.learnDisk("b", 7);
+  written.recordDisk("b", 7);
   const [name, sample] = [...disk.files()].find(([file]) => file.startsWith("/voter/"))!;
   fuzz({
     samples: [sample],
@@ -54,7 +54,7 @@ test("a damaged file counts as none, and never gives another disk", () => {
     takes(input) {
       const file = open(new MemoryDisk(new Map([[name, input]])));
       if (file.isNew) return false;
-      assert.deepStrictEqual([file.disk, file.peer("b")], [written.disk, written.peer("b")]);
+      assert.deepStrictEqual([file.disk, file.getPeer("b")], [written.disk, written.getPeer("b")]);
       return true;
     },
   });

@@ -11,7 +11,7 @@ function filled(): BroadcastQueue {
 }
 
 function names(queue: BroadcastQueue): string[] {
-  return queue.ordered().map(({ name }) => name);
+  return queue.listInSendOrder().map(({ name }) => name);
 }
 
 describe("the queue of rumours", () => {
@@ -50,7 +50,7 @@ describe("the queue of rumours", () => {
     [0, 10, 3, 4, 7].forEach((transmits, i) => {
       queue.add(`m${i}`, new Uint8Array(1), undefined, transmits);
     });
-    const transmits = queue.ordered().map((it) => it.transmits);
+    const transmits = queue.listInSendOrder().map((it) => it.transmits);
     expect(transmits.reverse()).toEqual([10, 7, 4, 3, 0]);
   });
 

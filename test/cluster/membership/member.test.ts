@@ -11,7 +11,7 @@ function listOf(count: number, seed: number): MemberList {
     self: "n0",
     random: new Random(seed),
     keepsOrder: false,
-    isBygone: (it) => it.state === "dead",
+    isLongGone: (it) => it.state === "dead",
   });
   for (let i = 0; i < count; i++) list.add(memberOf(`n${i}`));
   return list;
@@ -25,7 +25,7 @@ describe("the list of members", () => {
       self: "n0",
       random: new Random(1),
       keepsOrder: true,
-      isBygone: (it) => old.has(it.node),
+      isLongGone: (it) => old.has(it.node),
     });
     states.forEach((state, i) => {
       const member = memberOf(`n${i + 1}`);
@@ -98,7 +98,9 @@ describe("the list of members", () => {
     for (const count of [2, 9, 50]) {
       const list = listOf(count, count);
       for (let i = 0; i < 2000; i++) {
-        expect(list.draw(1, (it) => it.node === "n1").map(({ node }) => node)).toEqual(["n1"]);
+        expect(list.pickRandom(1, (it) => it.node === "n1").map(({ node }) => node)).toEqual([
+          "n1",
+        ]);
       }
     }
   });
@@ -107,7 +109,7 @@ describe("the list of members", () => {
     const list = listOf(count, 5);
     const seen = new Set<string>();
     for (let i = 0; i < 300; i++) {
-      const drawn = list.draw(3, (it) => it.node !== "n1").map(({ node }) => node);
+      const drawn = list.pickRandom(3, (it) => it.node !== "n1").map(({ node }) => node);
       expect(new Set(drawn).size).toBe(drawn.length);
       if (count === 6) expect(drawn).toHaveLength(3);
       for (const node of drawn) seen.add(node);

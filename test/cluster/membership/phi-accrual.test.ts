@@ -2,7 +2,10 @@
 // BoundedStatsDequeTest.
 
 import { describe, expect, test } from "vitest";
-import { IntervalWindow, normalPhi } from "../../../cluster/membership/heartbeat-intervals.ts";
+import {
+  computeNormalPhi,
+  IntervalWindow,
+} from "../../../cluster/membership/heartbeat-intervals.ts";
 import { ExponentialArrivals, NormalArrivals } from "../../../cluster/membership/phi-accrual.ts";
 
 function windowOf(capacity: number, intervals: readonly number[]): IntervalWindow {
@@ -26,13 +29,13 @@ describe("the normal model", () => {
     [40, 0.99997],
   ])("cdf of phi(%i, 0, 10) is %d", (elapsed, expected) => {
     const tolerance = elapsed === 40 ? 0.0001 : 0.001;
-    expect(Math.abs(cdf(normalPhi(elapsed, 0, 10)) - expected)).toBeLessThan(tolerance);
+    expect(Math.abs(cdf(computeNormalPhi(elapsed, 0, 10)) - expected)).toBeLessThan(tolerance);
   });
 
   test("of other means and deviations, and at both ends", () => {
-    expect(Math.abs(cdf(normalPhi(22, 20, 3)) - 0.7475)).toBeLessThan(0.001);
-    expect(Math.abs(normalPhi(10, 0, 1) - 38)).toBeLessThan(1);
-    expect(normalPhi(-25, 0, 1) + 0).toBe(0);
+    expect(Math.abs(cdf(computeNormalPhi(22, 20, 3)) - 0.7475)).toBeLessThan(0.001);
+    expect(Math.abs(computeNormalPhi(10, 0, 1) - 38)).toBeLessThan(1);
+    expect(computeNormalPhi(-25, 0, 1) + 0).toBe(0);
   });
 
   test.each([
@@ -44,7 +47,7 @@ describe("the normal model", () => {
     [1600, 10.8],
     [1700, 15.3],
   ])("phi(%i, 1000, 100) is %d", (elapsed, expected) => {
-    expect(Math.abs(normalPhi(elapsed, 1000, 100) - expected)).toBeLessThanOrEqual(0.1);
+    expect(Math.abs(computeNormalPhi(elapsed, 1000, 100) - expected)).toBeLessThanOrEqual(0.1);
   });
 
   const base = { window: 1000, firstMs: 1000, deviationMinMs: 100, pauseMs: 0, threshold: 8 };
@@ -52,7 +55,7 @@ describe("the normal model", () => {
   test("after one heartbeat there is an estimate", () => {
     const arrivals = new NormalArrivals(base);
     expect(arrivals.phi(5000)).toBe(0);
-    arrivals.beat(0);
+    arrivals.recordBeat(0);
     expect(Math.abs(arrivals.phi(1000) - 0.3)).toBeLessThanOrEqual(0.2);
     expect(Math.abs(arrivals.phi(2000) - 4.5)).toBeLessThanOrEqual(0.3);
     expect(arrivals.phi(3000)).toBeGreaterThan(15);
@@ -60,7 +63,7 @@ describe("the normal model", () => {
 
   test("threshold 3: alive at 1200, dead at 8200", () => {
     const arrivals = new NormalArrivals({ ...base, threshold: 3 });
-    for (const atMs of [0, 1000, 1100]) arrivals.beat(atMs);
+    for (const atMs of [0, 1000, 1100]) arrivals.recordBeat(atMs);
     expect(arrivals.phi(1200)).toBeLessThan(3);
     expect(arrivals.phi(8200)).toBeGreaterThan(3);
   });
@@ -69,15 +72,15 @@ describe("the normal model", () => {
     const arrivals = new NormalArrivals({ ...base, pauseMs: 3000 });
     let nowMs = 0;
     const regular = (): void => {
-      for (let i = 0; i < 1000; i++) arrivals.beat((nowMs += 1000));
+      for (let i = 0; i < 1000; i++) arrivals.recordBeat((nowMs += 1000));
     };
     regular();
     nowMs += 5 * 60_000;
     expect(arrivals.phi(nowMs)).toBeGreaterThan(8);
-    arrivals.beat(nowMs);
+    arrivals.recordBeat(nowMs);
     nowMs += 900;
     expect(arrivals.phi(nowMs)).toBeLessThan(8);
-    arrivals.beat(nowMs);
+    arrivals.recordBeat(nowMs);
     nowMs += 7000;
     expect(arrivals.phi(nowMs)).toBeGreaterThan(8);
   });
@@ -87,21 +90,21 @@ describe("the exponential model", () => {
   test("five arrivals 111 ms apart", () => {
     const arrivals = new ExponentialArrivals({ window: 4, firstMs: 2000, longestMs: 2000 });
     expect(arrivals.phi(100)).toBe(0);
-    for (const atMs of [111, 222, 333, 444, 555]) arrivals.beat(atMs);
+    for (const atMs of [111, 222, 333, 444, 555]) arrivals.recordBeat(atMs);
     expect(Math.abs(arrivals.phi(666) / Math.LOG10E - 1)).toBeLessThan(0.01);
     expect(Math.abs(arrivals.phi(3000) / Math.LOG10E - 22.03)).toBeLessThan(0.01);
   });
 
   test("at threshold 8 a node is dead after 18.42 mean intervals", () => {
     const arrivals = new ExponentialArrivals({ window: 1000, firstMs: 1000, longestMs: 2000 });
-    for (let i = 0; i <= 50; i++) arrivals.beat(i * 1000);
+    for (let i = 0; i <= 50; i++) arrivals.recordBeat(i * 1000);
     expect(arrivals.phi(50_000 + 18_420)).toBeLessThan(8);
     expect(arrivals.phi(50_000 + 18_430)).toBeGreaterThan(8);
   });
 
   test("an outage says nothing of the rhythm", () => {
     const arrivals = new ExponentialArrivals({ window: 4, firstMs: 100, longestMs: 2000 });
-    for (const atMs of [0, 100, 60_000, 60_100]) arrivals.beat(atMs);
+    for (const atMs of [0, 100, 60_000, 60_100]) arrivals.recordBeat(atMs);
     expect(arrivals.phi(60_200) / Math.LOG10E).toBeCloseTo(1, 6);
   });
 });

@@ -64,7 +64,7 @@ test("of two processes with one name the one that began later is barred", async 
       send: () => {},
       onEvent: () => {},
       onEpoch: () => {},
-      onBarred: ({ code, message }) => barred.push(`${code}: ${message}`),
+      onRejected: ({ code, message }) => barred.push(`${code}: ${message}`),
     });
     await presence.start();
     const boot = isLater ? 1 : Number.MAX_SAFE_INTEGER;

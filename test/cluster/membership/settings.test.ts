@@ -3,11 +3,11 @@
 import { describe, expect, test } from "vitest";
 import { Awareness } from "../../../cluster/membership/local-health.ts";
 import {
-  membershipSettings,
-  pushPullIntervalOf,
-  remainingSuspicionMs,
-  retransmitLimit,
-  suspicionTimeoutMs,
+  computePushPullInterval,
+  computeRemainingSuspicionMs,
+  computeRetransmitLimit,
+  computeSuspicionTimeoutMs,
+  resolveMembershipSettings,
 } from "../../../cluster/membership/settings.ts";
 
 describe("the formulas", () => {
@@ -19,25 +19,25 @@ describe("the formulas", () => {
     [500, 2698],
     [1000, 3000],
   ])("suspicionTimeout among %i", (members, thirdMs) => {
-    expect(suspicionTimeoutMs(3, members, 1000) / 3).toBeCloseTo(thirdMs, 6);
+    expect(computeSuspicionTimeoutMs(3, members, 1000) / 3).toBeCloseTo(thirdMs, 6);
   });
 
   test("suspicionTimeout of nobody", () => {
-    expect(suspicionTimeoutMs(3, 0, 1000)).toBe(3000);
+    expect(computeSuspicionTimeoutMs(3, 0, 1000)).toBe(3000);
   });
 
   test.each([
     [0, 0],
     [1, 3],
     [99, 6],
-  ])("retransmitLimit among %i is %i", (members, limit) => {
-    expect(retransmitLimit(3, members)).toBe(limit);
+  ])("computeRetransmitLimit among %i is %i", (members, limit) => {
+    expect(computeRetransmitLimit(3, members)).toBe(limit);
   });
 
   test("pushPullScale", () => {
-    for (let n = 0; n <= 32; n++) expect(pushPullIntervalOf(1000, n)).toBe(1000);
-    for (let n = 33; n <= 64; n++) expect(pushPullIntervalOf(1000, n)).toBe(2000);
-    for (let n = 65; n <= 128; n++) expect(pushPullIntervalOf(1000, n)).toBe(3000);
+    for (let n = 0; n <= 32; n++) expect(computePushPullInterval(1000, n)).toBe(1000);
+    for (let n = 33; n <= 64; n++) expect(computePushPullInterval(1000, n)).toBe(2000);
+    for (let n = 65; n <= 128; n++) expect(computePushPullInterval(1000, n)).toBe(3000);
   });
 
   test.each([
@@ -49,12 +49,14 @@ describe("the formulas", () => {
     [5, 3, 10, -8000],
   ])("remainingSuspicionTime with %i of %i after %i s", (confirmations, needed, afterS, leftMs) => {
     const span = { needed, minMs: 2000, maxMs: 30_000 };
-    const left = remainingSuspicionMs(confirmations, afterS * 1000, span);
+    const left = computeRemainingSuspicionMs(confirmations, afterS * 1000, span);
     expect(Math.abs(left - leftMs)).toBeLessThan(10);
   });
 
   test("a suspicion that needs nobody has the least time", () => {
-    expect(remainingSuspicionMs(0, 500, { needed: 0, minMs: 2000, maxMs: 30_000 })).toBe(1500);
+    expect(computeRemainingSuspicionMs(0, 500, { needed: 0, minMs: 2000, maxMs: 30_000 })).toBe(
+      1500,
+    );
   });
 
   // Interval 100 ms, multiplier 5, at most twice the minimum, as in TestMemberList dogpile.
@@ -69,12 +71,12 @@ describe("the formulas", () => {
     [6, 3, 500],
     [6, 4, 500],
   ])("dogpile among %i with %i confirmations", (members, confirmations, timeoutMs) => {
-    const minMs = suspicionTimeoutMs(5, members, 100);
+    const minMs = computeSuspicionTimeoutMs(5, members, 100);
     const needed = members - 2 < 3 ? 0 : 3;
     const span = { needed, minMs, maxMs: 2 * minMs };
-    expect(Math.abs(remainingSuspicionMs(confirmations, 0, span) - timeoutMs)).toBeLessThanOrEqual(
-      1,
-    );
+    expect(
+      Math.abs(computeRemainingSuspicionMs(confirmations, 0, span) - timeoutMs),
+    ).toBeLessThanOrEqual(1);
   });
 });
 
@@ -93,7 +95,7 @@ test("awareness goes from 0 to one less than its maximum", () => {
 describe("settings", () => {
   test("are those of memberlist", () => {
     const shown = (["lan", "wan", "local"] as const).map((name) => {
-      const it = membershipSettings(name);
+      const it = resolveMembershipSettings(name);
       return [
         ...[it.probeIntervalMs, it.probeTimeoutMs, it.indirectChecks, it.gossipIntervalMs],
         ...[it.gossipNodes, it.retransmitMult, it.suspicionMult, it.suspicionMaxMult],
@@ -115,8 +117,8 @@ describe("settings", () => {
     [{ datagramBytes: 100 }, /at least 512/],
     [{ phiModel: "gamma" as "normal" }, /"exponential" or "normal"/],
   ])("%j is refused", (profile, message) => {
-    expect(() => membershipSettings(profile)).toThrow(message);
-    expect(() => membershipSettings(profile)).toThrow(
+    expect(() => resolveMembershipSettings(profile)).toThrow(message);
+    expect(() => resolveMembershipSettings(profile)).toThrow(
       expect.objectContaining({ code: "CLUSTER_SETTINGS" }),
     );
   });

@@ -104,14 +104,14 @@ test("a stall is noted once, before what is late", async () => {
   const watch = new StallWatch({ clock: time.clock, timers, limitMs: 500, onStall });
   const seen: number[] = [];
   heldUntilMs = 1000;
-  watch.after(499, () => seen.push(watch.lastMs));
-  watch.after(100, () => seen.push(watch.lastMs));
-  watch.after(500, () => seen.push(watch.lastMs));
-  watch.after(1000, () => seen.push(watch.lastMs));
+  watch.after(499, () => seen.push(watch.lastStallMs));
+  watch.after(100, () => seen.push(watch.lastStallMs));
+  watch.after(500, () => seen.push(watch.lastStallMs));
+  watch.after(1000, () => seen.push(watch.lastStallMs));
   await time.pass(2000);
   expect(seen).toHaveLength(4);
   expect(stalls.length).toBe(1);
-  expect(watch.lastMs).toBe(1000);
+  expect(watch.lastStallMs).toBe(1000);
   // A later one is another.
   heldUntilMs = 5000;
   watch.after(1000, () => {});

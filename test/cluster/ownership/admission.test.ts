@@ -59,19 +59,19 @@ class Door {
       send: (to, payload) => {
         timers.after(1, () => street.doors.get(to)?.admission.receive(node, payload));
       },
-      take: (from, message) => {
+      onMessage: (from, message) => {
         this.taken.push(`${message.kind} of ${from}`);
         if (message.kind === "welcome") this.current ??= decodeOwnership(message.text);
       },
       onRefused: (event) => this.refused.push(event),
-      onBarred: (error) => this.barred.push(error),
+      onRejected: (error) => this.barred.push(error),
     });
   }
 
   /** What came of it: "in", or the code and the message of the refusal. */
   enter(nodes: readonly string[] = []): { end: string } {
     const result = { end: "waits" };
-    this.admission.enter(nodes).then(
+    this.admission.requestAdmission(nodes).then(
       () => {
         result.end = "in";
       },

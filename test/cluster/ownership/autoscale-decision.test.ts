@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import {
   type CentreState,
+  chooseRacks,
   type Decision,
-  decide,
+  decideScaling,
   type Load,
-  racksFor,
 } from "../../../cluster/ownership/autoscale-decision.ts";
 import { createAutoscale } from "../../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../../cluster/ring/ring.ts";
@@ -42,12 +42,12 @@ function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decisio
     if (requests !== null) loads.set(`n${i + 1}`, { requestsPerSecond: requests, storedBytes });
   });
   const state: CentreState = { nowMs: NOW_MS, members, replicas, needs: [], self: "n1" };
-  const now = decide(state, loads, SETTINGS).need;
+  const now = decideScaling(state, loads, SETTINGS).need;
   const needs = Array.from({ length: sinceMs / 1000 }, (_, i) => ({
     atMs: NOW_MS - sinceMs + 1000 * i,
     capacity: need ?? now,
   }));
-  return decide({ ...state, needs }, loads, SETTINGS);
+  return decideScaling({ ...state, needs }, loads, SETTINGS);
 }
 
 /** So many nodes in racks of their own, with the same to do. */
@@ -210,11 +210,11 @@ test("new nodes go where the least capacity is", () => {
     capacity,
     dc: "d",
   });
-  expect(racksFor([node("a", "x"), node("b", "y"), node("c", "z")], 4)).toEqual([
+  expect(chooseRacks([node("a", "x"), node("b", "y"), node("c", "z")], 4)).toEqual([
     "x",
     "y",
     "z",
     "x",
   ]);
-  expect(racksFor([node("a", "x", 3), node("b", "y", 1)], 3)).toEqual(["y", "x", "y"]);
+  expect(chooseRacks([node("a", "x", 3), node("b", "y", 1)], 3)).toEqual(["y", "x", "y"]);
 });

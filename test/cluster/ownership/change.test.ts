@@ -6,9 +6,9 @@ import type { ClusterClient } from "../../../cluster/client.ts";
 import { ClusterError } from "../../../cluster/errors.ts";
 import {
   beginChange,
+  completeRingChange,
   foundingOwnership,
   type Ownership,
-  settle,
   switchOver,
 } from "../../../cluster/ownership/ownership.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
@@ -122,7 +122,7 @@ describe("a node that joins", () => {
       await cluster.sleep(8000);
       const switched = switchOver(transfer);
       await change.step(switched);
-      await change.step(settle(switched));
+      await change.step(completeRingChange(switched));
       for (const key of KEYS) await change.check(key);
       expect(await change.heldBy("n4")).toBeGreaterThan(KEYS.length / 2);
     });

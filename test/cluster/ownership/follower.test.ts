@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
-import { introductionOf } from "../../../cluster/ownership/admission.ts";
+import { createIntroduction } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
 import { beginChange, foundingOwnership } from "../../../cluster/ownership/ownership.ts";
 import type { OwnershipMessageBody } from "../../../cluster/ownership/ownership-messages.ts";
@@ -50,7 +50,7 @@ class Bench {
       },
       cluster,
       dir: "/plan",
-      introduction: introductionOf(node, undefined, [data(replicas)]),
+      introduction: createIntroduction(node, undefined, [data(replicas)]),
       send: (to, body) => this.sent.push({ to, body }),
       adopt: ({ epoch }) => this.adopted.push(epoch),
       whyBusy: () => undefined,

@@ -49,7 +49,7 @@ describe("messages about who owns what", () => {
 
 describe("messages about load", () => {
   const load = { requestsPerSecond: 299.6, storedBytes: 2 ** 40 };
-  const report: LoadReport = { kind: "report", cluster: "c", ...load, place: "done" };
+  const report: LoadReport = { kind: "report", cluster: "c", ...load, dismissalState: "done" };
 
   test("have their bytes, with rates rounded, and come back", () => {
     const bytes = encodeLoadMessage(report);

@@ -1,18 +1,21 @@
 import { describe, expect, test } from "vitest";
 import {
+  abandonRingChange,
   beginChange,
+  completeRingChange,
   foundingOwnership,
-  giveUp,
-  membersOf,
-  nodesOf,
+  getRegisterVoters,
+  listChangeMembers,
+  listRingNodes,
   type Ownership,
-  refined,
-  settle,
+  refineRing,
   switchOver,
-  votersOf,
 } from "../../../cluster/ownership/ownership.ts";
 import type { Contact } from "../../../cluster/replication/consistency.ts";
-import { needOf, QuorumCount } from "../../../cluster/replication/quorum-count.ts";
+import {
+  computeQuorumRequirement,
+  QuorumCount,
+} from "../../../cluster/replication/quorum-count.ts";
 import { topologyOf } from "../../../cluster/replication/topology.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
@@ -44,7 +47,7 @@ function stepsOf(
   const stable = foundingOwnership("test", old, voters(old));
   const transfer = beginChange(stable, { ring, voters: voters(ring), gone });
   const switched = switchOver(transfer);
-  return [stable, transfer, switched, settle(switched)];
+  return [stable, transfer, switched, completeRingChange(switched)];
 }
 
 const FOUR = racksOf([2, 2]);
@@ -61,32 +64,37 @@ describe("a change of the ring", () => {
   test("I1: every step has the next epoch", () => {
     const epochs = [stable, transfer, switched, settled].map(({ epoch }) => epoch);
     expect(epochs).toEqual([1, 2, 3, 4]);
-    expect(giveUp(transfer).epoch).toBe(3);
+    expect(abandonRingChange(transfer).epoch).toBe(3);
   });
 
   test("I2: goes on only from the step before", () => {
     expect(settled.step).toBe("stable");
     expect(settled.ring.nodes).toHaveLength(5);
-    expect(giveUp(transfer).ring).toBe(stable.ring);
+    expect(abandonRingChange(transfer).ring).toBe(stable.ring);
     expect(() => beginChange(transfer, transfer.change!)).toThrow("I2");
     expect(() => switchOver(stable)).toThrow("I3");
-    expect(() => settle(transfer)).toThrow("I3");
-    expect(() => giveUp(switched)).toThrow("I3");
+    expect(() => completeRingChange(transfer)).toThrow("I3");
+    expect(() => abandonRingChange(switched)).toThrow("I3");
   });
 
   test("members are all of both rings, but for those that are gone", () => {
     const [, leaving] = stepsOf(FIVE, FOUR, "fixed", ["a2-0"]);
-    expect(nodesOf(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
-    expect(membersOf(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
-    expect(membersOf(settled)).toHaveLength(5);
+    expect(listRingNodes(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
+    expect(listChangeMembers(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
+    expect(listChangeMembers(settled)).toHaveLength(5);
   });
 
   test("both lists of voters decide how a switch ends, and those of now all else", () => {
     const { voters } = stable;
-    expect(votersOf(stable)).toEqual({ epoch: 1, voters });
-    expect(votersOf(transfer)).toEqual({ epoch: 2, voters, gone: [] });
-    expect(votersOf(switched)).toEqual({ epoch: 3, voters, next: settled.voters, gone: [] });
-    expect(votersOf(settled)).toEqual({ epoch: 4, voters: settled.voters });
+    expect(getRegisterVoters(stable)).toEqual({ epoch: 1, voters });
+    expect(getRegisterVoters(transfer)).toEqual({ epoch: 2, voters, gone: [] });
+    expect(getRegisterVoters(switched)).toEqual({
+      epoch: 3,
+      voters,
+      next: settled.voters,
+      gone: [],
+    });
+    expect(getRegisterVoters(settled)).toEqual({ epoch: 4, voters: settled.voters });
   });
 });
 
@@ -94,7 +102,7 @@ describe.each(["fixed", "random"])("rings of %s tokens", (kind) => {
   test("have the same owners and lists when they get the tokens of another", () => {
     const old = planned(undefined, FOUR, kind);
     const other = planned(old, FIVE, "fixed" === kind ? "fixed" : "random");
-    const fine = refined(old, other.tokens);
+    const fine = refineRing(old, other.tokens);
     const lists = new PreferenceLists(old, RULES.replicas);
     const fineLists = new PreferenceLists(fine, RULES.replicas);
     const random = new Random(3);
@@ -143,11 +151,11 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
     for (let r = 1; r <= 3; r++) {
       const of = { keyspace: KEYSPACE, localDc: "a" };
       const w = 4 - r;
-      const readNeed = needOf(
+      const readNeed = computeQuorumRequirement(
         { count: r },
         { ...of, topology: readers, operation: "read", pending: [] },
       );
-      const writeNeed = needOf(
+      const writeNeed = computeQuorumRequirement(
         { count: w },
         { ...of, topology: writers, operation: "write", pending },
       );
@@ -164,7 +172,10 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
   return pairs;
 }
 
-function enough(contacts: readonly Contact[], need: ReturnType<typeof needOf>): string[][] {
+function enough(
+  contacts: readonly Contact[],
+  need: ReturnType<typeof computeQuorumRequirement>,
+): string[][] {
   const sets: string[][] = [];
   for (let mask = 0; mask < 1 << contacts.length; mask++) {
     const count = new QuorumCount(need, contacts);

@@ -1,6 +1,6 @@
 // A minimal node that only tracks the ring ownership and votes on changes to it.
 
-import { introductionOf } from "../../../cluster/ownership/admission.ts";
+import { createIntroduction } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
 import type { Ownership } from "../../../cluster/ownership/ownership.ts";
 import {
@@ -40,7 +40,7 @@ export class PlanProcess {
       runtime,
       cluster: "test",
       dir: "/plan",
-      introduction: introductionOf(runtime.nodeId, undefined, []),
+      introduction: createIntroduction(runtime.nodeId, undefined, []),
       send: (to, body) => {
         this.#send(PLAN, to, encodeOwnershipMessage({ ...body, cluster: "test", founding: 0 }));
       },

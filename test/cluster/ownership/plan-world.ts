@@ -5,7 +5,7 @@ import { ClusterError } from "../../../cluster/errors.ts";
 import {
   encodeOwnership,
   foundingOwnership,
-  membersOf,
+  listChangeMembers,
   type Ownership,
 } from "../../../cluster/ownership/ownership.ts";
 import type { Steward } from "../../../cluster/ownership/steward.ts";
@@ -90,7 +90,7 @@ class Judge {
   readonly #members = new Map<number, readonly NodeId[]>();
 
   proposed(ownership: Ownership): void {
-    this.#members.set(ownership.epoch, membersOf(ownership));
+    this.#members.set(ownership.epoch, listChangeMembers(ownership));
   }
 }
 

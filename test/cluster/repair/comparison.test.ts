@@ -1,12 +1,12 @@
 // Two nodes compare a partition and repair the differences, by an exchange or by a pull.
 
 import { describe, expect, test } from "vitest";
-import { partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import {
   decodeRepairMessage,
   encodeRepairMessage,
 } from "../../../cluster/repair/repair-messages.ts";
-import { differingOffsets } from "../../../cluster/repair/version-index.ts";
+import { findDifferingOffsets } from "../../../cluster/repair/version-index.ts";
 import { positionOf } from "../../../cluster/ring/ring.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -125,7 +125,7 @@ describe("an exchange", () => {
     await a.put("k1", "v");
     const other = await network.until(a.entropy.compare("exchange", "nobody", partition!));
     expect(other).toMatchObject({ end: "timeout", keysFetched: 0 });
-    b.index.setPartitions(partitionsOf({ tokens: Uint32Array.of(5, 2 ** 31) }));
+    b.index.setPartitions(splitIntoPartitions({ tokens: Uint32Array.of(5, 2 ** 31) }));
     await network.ready(b);
     expect(await network.until(a.entropy.compare("exchange", "b", partition!))).toMatchObject({
       end: "other-plan",
@@ -220,7 +220,7 @@ describe("an exchange", () => {
           level: 0,
           keys: 0,
           sums: [0],
-          wholeness: "whole",
+          completeness: "whole",
         });
         a.entropy.receive("c", answer);
       }
@@ -302,9 +302,9 @@ test("hashes at the same offset are compared in order; each offset is reported o
     offsets.map((offset, i) => ({ offset, hash: hashes[i]! }));
   const a = listed([1, 1, 4, 6, 6, 9], [5, 6, 7, 8, 9, 1]);
   const b = listed([1, 1, 3, 4, 6, 8, 9], [5, 6, 7, 8, 8, 2, 1]);
-  expect(differingOffsets(a, b)).toEqual([3, 4, 6, 8]);
-  expect(differingOffsets(b, a)).toEqual([3, 4, 6, 8]);
-  expect(differingOffsets(a, a)).toEqual([]);
+  expect(findDifferingOffsets(a, b)).toEqual([3, 4, 6, 8]);
+  expect(findDifferingOffsets(b, a)).toEqual([3, 4, 6, 8]);
+  expect(findDifferingOffsets(a, a)).toEqual([]);
 });
 
 async function fill(node: EntropyNode, count: number): Promise<void> {

@@ -2,10 +2,10 @@
 // the rebuilding replica may have lost.
 
 import { describe, expect, test } from "vitest";
-import { areFounders, isEnough } from "../../../cluster/repair/completeness.ts";
-import type { Wholeness } from "../../../cluster/repair/repair-messages.ts";
+import { areFounders, hasEnoughSources } from "../../../cluster/repair/completeness.ts";
+import type { CompletenessState } from "../../../cluster/repair/repair-messages.ts";
 import type { Contact } from "../../../cluster/replication/consistency.ts";
-import { quorumsOf } from "../../../cluster/simulation/cluster/quorums.ts";
+import { listExpectedQuorums } from "../../../cluster/simulation/cluster/quorums.ts";
 
 function replicasOf(rule: Readonly<Record<string, number>>): Contact[] {
   return Object.entries(rule).flatMap(([dc, count]) =>
@@ -25,7 +25,11 @@ function subsetsOf<T>(all: readonly T[]): T[][] {
 function counts(n: number): boolean[] {
   const [self, ...others] = replicasOf({ dc1: n });
   return Array.from({ length: n }, (_, met) =>
-    isEnough(self!.dc, others, new Map(others.slice(0, met).map(({ node }) => [node, "whole"]))),
+    hasEnoughSources(
+      self!.dc,
+      others,
+      new Map(others.slice(0, met).map(({ node }) => [node, "whole"])),
+    ),
   );
 }
 
@@ -48,10 +52,10 @@ describe.each([
   test(`every sufficient set of sources has all writes acknowledged at ${level}`, () => {
     const [self, ...others] = replicasOf(rule);
     const enough = subsetsOf(others).filter((met) =>
-      isEnough(self!.dc, others, new Map(met.map(({ node }) => [node, "whole"]))),
+      hasEnoughSources(self!.dc, others, new Map(met.map(({ node }) => [node, "whole"]))),
     );
     let judged = 0;
-    for (const { total, byDc } of quorumsOf({ level }, rule)) {
+    for (const { total, byDc } of listExpectedQuorums({ level }, rule)) {
       const own = byDc[self!.dc];
       // A write that only another data centre had to acknowledge did not rely on this replica.
       if (level === "LOCAL_QUORUM" && own === undefined) continue;
@@ -69,20 +73,20 @@ describe.each([
 test("an incomplete source counts only if all sources have salvaged and been pulled", () => {
   const [self, a, b, c, d] = replicasOf({ dc1: 5 });
   const others = [a!, b!, c!, d!];
-  const met = new Map<string, Wholeness>([
+  const met = new Map<string, CompletenessState>([
     [a!.node, "whole"],
     [b!.node, "whole"],
     [c!.node, "salvaged"],
   ]);
-  expect(isEnough(self!.dc, others, met)).toBe(false);
-  expect(isEnough(self!.dc, others, met.set(d!.node, "rebuilding"))).toBe(false);
-  expect(isEnough(self!.dc, others, met.set(d!.node, "salvaged"))).toBe(true);
+  expect(hasEnoughSources(self!.dc, others, met)).toBe(false);
+  expect(hasEnoughSources(self!.dc, others, met.set(d!.node, "rebuilding"))).toBe(false);
+  expect(hasEnoughSources(self!.dc, others, met.set(d!.node, "salvaged"))).toBe(true);
 });
 
 test("a cluster counts as new only if a majority is founding and no replica had data", () => {
   const [, a, b, c, d] = replicasOf({ dc1: 5 });
   const others = [a!, b!, c!, d!];
-  const met = new Map<string, Wholeness>([[a!.node, "founding"]]);
+  const met = new Map<string, CompletenessState>([[a!.node, "founding"]]);
   expect(areFounders(others, met)).toBe(false);
   expect(areFounders(others, met.set(b!.node, "founding"))).toBe(true);
   expect(areFounders(others, met.set(c!.node, "rebuilding"))).toBe(false);

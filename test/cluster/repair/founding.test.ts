@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import type { RebuildEvent } from "../../../cluster/repair/events.ts";
-import { QuorumCount, tooLate } from "../../../cluster/replication/quorum-count.ts";
+import { describeQuorumTimeout, QuorumCount } from "../../../cluster/replication/quorum-count.ts";
 import { Status } from "../../../cluster/wire/message.ts";
 import { bytes, inCluster, type SmallOptions, texts } from "../replication/small-cluster.ts";
 
@@ -187,5 +187,5 @@ test("a timeout names the replica that is still rebuilding", () => {
   const contacts = ["n1", "n2", "n3"].map((node) => ({ node, dc: "a", role: "primary" }) as const);
   const count = new QuorumCount({ nodes: 2, primaries: 0, perDc: [] }, contacts);
   count.fail(2, Status.rebuilding);
-  expect(tooLate(count.again())).toContain("n3 is still rebuilding");
+  expect(describeQuorumTimeout(count.cloneWithFailures())).toContain("n3 is still rebuilding");
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { HashTree, minus, plus } from "../../../cluster/repair/hash-trees.ts";
-import { LEVEL_MAX, Partition, partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { addHash, HashTree, subtractHash } from "../../../cluster/repair/hash-trees.ts";
+import { LEVEL_MAX, Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import { NO_HASH } from "../../../cluster/versioning/codec.ts";
 import { getUint48, putUint48 } from "../../../cluster/wire/bytes.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -25,8 +25,8 @@ describe("sums modulo 2^48", () => {
     for (let i = 0; i < 2000; i++) {
       const [a, b] = [randomHash(random), randomHash(random)];
       const exact = Number((BigInt(a) + BigInt(b)) % BigInt(HASH_BOUND));
-      expect(plus(a, b)).toBe(exact);
-      expect(minus(exact, b)).toBe(a);
+      expect(addHash(a, b)).toBe(exact);
+      expect(subtractHash(exact, b)).toBe(a);
       putUint48(bytes, 3, a);
       expect(getUint48(bytes, 3)).toBe(a);
     }
@@ -109,11 +109,11 @@ describe("the leaves of a tree", () => {
 
 describe("the partitions of several rings", () => {
   test("are split at the tokens of every ring", () => {
-    const cut = partitionsOf(
+    const cut = splitIntoPartitions(
       { tokens: Uint32Array.of(10, 90) },
       { tokens: Uint32Array.of(10, 50) },
     );
     expect(cut.map(String)).toEqual(["(90, 10]", "(10, 50]", "(50, 90]"]);
-    expect(partitionsOf({ tokens: Uint32Array.of(10) })[0]!.size).toBe(2 ** 32);
+    expect(splitIntoPartitions({ tokens: Uint32Array.of(10) })[0]!.size).toBe(2 ** 32);
   });
 });

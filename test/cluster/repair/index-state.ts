@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 import { positionOf } from "../../../cluster/ring/ring.ts";
-import { recordHashOf } from "../../../cluster/versioning/codec.ts";
+import { computeRecordHash } from "../../../cluster/versioning/codec.ts";
 import type { EntropyNode } from "./small-network.ts";
 
 const HASH_BOUND = 2 ** 48;
@@ -18,7 +18,7 @@ export async function expectTrueIndex(node: EntropyNode, what: string): Promise<
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
     for (let i = 0; i < chunk.count; i++) {
       const key = chunk.key(i).slice();
-      expected.set(hex(key), recordHashOf(key, chunk.value(i)));
+      expected.set(hex(key), computeRecordHash(key, chunk.value(i)));
     }
   }
   await cursor.close();

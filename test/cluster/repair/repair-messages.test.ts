@@ -65,7 +65,7 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
       number,
       level: 16,
       keys: 2 ** 40,
-      wholeness: "founding",
+      completeness: "founding",
       sums: [0, 1, most],
     },
     "1107108080808080200203000000000000000000000001ffffffffffff",
@@ -134,7 +134,7 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
     "1607090203010203000005010203",
   ],
   [
-    { kind: "surveyAnswer", number, term: 2 ** 41, doubted: [0, 3, 511] },
+    { kind: "surveyAnswer", number, term: 2 ** 41, unconfirmed: [0, 3, 511] },
     "1707808080808040030003fc03",
   ],
   [{ kind: "dropAnswer", number, failed: 1 }, "180701"],

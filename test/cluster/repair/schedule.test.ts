@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { type EndReason, zeroCounts } from "../../../cluster/repair/events.ts";
-import { type Partition, partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { createComparisonCounts, type EndReason } from "../../../cluster/repair/events.ts";
+import { type Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import { Schedule } from "../../../cluster/repair/schedule.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { SmallNetwork } from "./small-network.ts";
@@ -14,7 +14,9 @@ class Paces {
   readonly begun: { by: string; peer: string; partition: Partition; at: number }[] = [];
   readonly schedules = new Map<string, Schedule>();
   readonly down = new Set<string>();
-  partitions = partitionsOf({ tokens: Uint32Array.from({ length: 16 }, (_, i) => i * 2 ** 28) });
+  partitions = splitIntoPartitions({
+    tokens: Uint32Array.from({ length: 16 }, (_, i) => i * 2 ** 28),
+  });
   end: EndReason = "equal";
   /** The most that went on at a time, of a node and of a node with another. */
   readonly goingMax = new Map<string, number>();
@@ -26,7 +28,7 @@ class Paces {
       const keyspace = {
         name: "data",
         partitions: () => this.partitions,
-        replicasOf: () => NODES,
+        getReplicas: () => NODES,
         exchange: async (peer: string, partition: Partition) => {
           const { end } = this;
           this.begun.push({ by: id, peer, partition, at: this.network.nowMs });
@@ -36,7 +38,7 @@ class Paces {
           this.#count(id, -1);
           this.#count(`${id} ${peer}`, -1);
           const told = { theirs: undefined, durationMs: 50 };
-          return { keyspace: "data", peer, partition, end, ...zeroCounts(), ...told };
+          return { keyspace: "data", peer, partition, end, ...createComparisonCounts(), ...told };
         },
       };
       const schedule = new Schedule(
@@ -111,7 +113,7 @@ describe("a schedule", () => {
     const paces = new Paces();
     await paces.run(INTERVAL_MS * 2);
     paces.begun.length = 0;
-    paces.schedules.get("a")!.hurry("c");
+    paces.schedules.get("a")!.expedite("c");
     await paces.run(50 * 17);
     const hurried = paces.begun.filter(({ by, peer }) => by === "a" && peer === "c");
     expect(new Set(hurried.map(({ partition }) => String(partition))).size).toBe(16);
@@ -125,7 +127,7 @@ describe("a schedule", () => {
   test("follows a new plan, and stops", async () => {
     const paces = new Paces(["a"]);
     await paces.run(INTERVAL_MS);
-    paces.partitions = partitionsOf({ tokens: Uint32Array.of(5, 7) });
+    paces.partitions = splitIntoPartitions({ tokens: Uint32Array.of(5, 7) });
     paces.schedules.get("a")!.refresh();
     paces.begun.length = 0;
     await paces.run(INTERVAL_MS * 3);

@@ -4,7 +4,7 @@
 import { AntiEntropy } from "../../../cluster/repair/anti-entropy.ts";
 import type { AntiEntropyEvent } from "../../../cluster/repair/events.ts";
 import { IndexFolder } from "../../../cluster/repair/index-folder.ts";
-import { type Partition, partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { type Partition, splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import { ByteBudget } from "../../../cluster/repair/pacing.ts";
 import { VersionIndex } from "../../../cluster/repair/version-index.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
@@ -58,7 +58,7 @@ export class SmallNetwork {
     this.#options = options;
     this.random = new Random(options.seed);
     this.scheduler = new Scheduler(this.random.split("scheduler"));
-    this.partitions = partitionsOf({ tokens: Uint32Array.from(options.tokens ?? TOKENS) });
+    this.partitions = splitIntoPartitions({ tokens: Uint32Array.from(options.tokens ?? TOKENS) });
   }
 
   get options(): NetworkOptions {
@@ -212,7 +212,7 @@ export class EntropyNode {
       index: this.index,
       budget: this.budget,
       watch,
-      plan: () => ({ epoch: 1, rule: 3 }),
+      getPlanId: () => ({ epoch: 1, rule: 3 }),
       dataMs: 60_000,
       send: (to, payload) => network.send(id, to, payload),
       onEvent: (event) => network.events.push(event),
@@ -279,7 +279,7 @@ export class EntropyNode {
 
   async read(key: Uint8Array): Promise<Uint8Array | undefined> {
     const stored = await this.data.get(key);
-    return stored && this.versions.shared(stored);
+    return stored && this.versions.extractVersions(stored);
   }
 
   merge(key: Uint8Array, set: Uint8Array): Promise<void> {
@@ -334,7 +334,7 @@ export class EntropyNode {
     const cursor = this.data.scan();
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
       for (let i = 0; i < chunk.count; i++) {
-        const set = this.versions.shared(chunk.value(i));
+        const set = this.versions.extractVersions(chunk.value(i));
         found.set(Buffer.from(chunk.key(i)).toString(), Buffer.from(set).toString("hex"));
       }
     }

@@ -36,7 +36,7 @@ class Cluster {
     const keyspace = {
       name: "data",
       partitions: () => node.index.partitions,
-      replicasOf: (partition: Partition) => this.replicasOf(partition),
+      getReplicas: (partition: Partition) => this.replicasOf(partition),
       exchange: (peer: string, partition: Partition) =>
         node.entropy.compare("exchange", peer, partition),
     };

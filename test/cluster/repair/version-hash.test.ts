@@ -1,7 +1,11 @@
 // The hash of versions says the same as the policies: equal where a merge would change nothing.
 
 import { describe, expect, test } from "vitest";
-import { isDeletedHash, recordHashOf, versionsHashOf } from "../../../cluster/versioning/codec.ts";
+import {
+  computeRecordHash,
+  computeVersionsHash,
+  isDeletedHash,
+} from "../../../cluster/versioning/codec.ts";
 import type { DvvSet } from "../../../cluster/versioning/dvv-set.ts";
 import {
   type ConflictPolicy,
@@ -47,7 +51,7 @@ describe.each(POLICIES)("%s", (name) => {
     for (let seed = 1; seed <= 1500; seed++) {
       const sets = randomSets(policy, new Random(seed));
       sets.push(policy.merge(sets[0]!, sets[1]!), policy.merge(sets[1]!, sets[0]!));
-      const hashes = sets.map((set) => versionsHashOf(KEY, policy.encode(set)));
+      const hashes = sets.map((set) => computeVersionsHash(KEY, policy.encode(set)));
       for (let i = 0; i < sets.length; i++) {
         expect(hashes[i]).toBeGreaterThan(0);
         expect(hashes[i]).toBeLessThan(HASH_BOUND);
@@ -70,7 +74,9 @@ describe.each(POLICIES)("%s", (name) => {
       for (const set of randomSets(policy, new Random(seed))) {
         const whole = policy.encode(set);
         const trimmed = forgetful.encode(forgetful.merge(set, set));
-        expect(versionsHashOf(KEY, trimmed), `seed ${seed}`).toBe(versionsHashOf(KEY, whole));
+        expect(computeVersionsHash(KEY, trimmed), `seed ${seed}`).toBe(
+          computeVersionsHash(KEY, whole),
+        );
         if (trimmed.length < whole.length) shorter++;
       }
     }
@@ -82,8 +88,8 @@ describe.each(POLICIES)("%s", (name) => {
     for (let seed = 1; seed <= 500; seed++) {
       const [a, b] = randomSets(policy, new Random(seed));
       const merged = policy.merge(a!, b!);
-      const before = versionsHashOf(KEY, policy.encode(a!));
-      const after = versionsHashOf(KEY, policy.encode(merged));
+      const before = computeVersionsHash(KEY, policy.encode(a!));
+      const after = computeVersionsHash(KEY, policy.encode(merged));
       expect(before === after, `seed ${seed}`).toBe(policy.isEqual(merged, a!));
     }
   });
@@ -99,7 +105,7 @@ describe.each(POLICIES)("%s", (name) => {
         ...change,
       });
       if (written.outcome === "refused") throw new Error("refused");
-      return versionsHashOf(KEY, policy.encode(written.set));
+      return computeVersionsHash(KEY, policy.encode(written.set));
     };
     const hash = write("abc");
     expect(write("xyz")).toBe(hash);
@@ -120,9 +126,9 @@ describe.each(POLICIES)("%s", (name) => {
     const set = policy.encode(randomSets(policy, new Random(4))[0]!);
     const error = expect.objectContaining({ code: "VERSION_STATE" });
     for (let end = 0; end < set.length; end++) {
-      expect(() => versionsHashOf(KEY, set.subarray(0, end))).toThrow(error);
+      expect(() => computeVersionsHash(KEY, set.subarray(0, end))).toThrow(error);
     }
-    expect(() => versionsHashOf(KEY, new Uint8Array([...set, 0]))).toThrow(error);
+    expect(() => computeVersionsHash(KEY, new Uint8Array([...set, 0]))).toThrow(error);
   });
 });
 
@@ -138,14 +144,16 @@ describe("the hash of a record", () => {
 
   test("is that of its set, whatever the replica's own epoch", () => {
     for (const own of [[0], [9], [0x80, 0x01]]) {
-      expect(recordHashOf(KEY, new Uint8Array([...own, ...set]))).toBe(versionsHashOf(KEY, set));
+      expect(computeRecordHash(KEY, new Uint8Array([...own, ...set]))).toBe(
+        computeVersionsHash(KEY, set),
+      );
     }
   });
 
   test("depends on the key, and is what it was when indexes were written", () => {
-    expect(versionsHashOf(bytes("k8"), set)).not.toBe(versionsHashOf(KEY, set));
-    expect(versionsHashOf(KEY, set).toString(16)).toBe("76da77efb890");
-    expect(versionsHashOf(bytes(""), set).toString(16)).toBe("6414b540552a");
+    expect(computeVersionsHash(bytes("k8"), set)).not.toBe(computeVersionsHash(KEY, set));
+    expect(computeVersionsHash(KEY, set).toString(16)).toBe("76da77efb890");
+    expect(computeVersionsHash(bytes(""), set).toString(16)).toBe("6414b540552a");
   });
 
   test("a tombstone is told from a value", () => {
@@ -156,7 +164,7 @@ describe("the hash of a record", () => {
       context: policy.read((written as { set: DvvSet }).set).context,
     });
     const tombstone = policy.encode((deleted as { set: DvvSet }).set);
-    expect(isDeletedHash(versionsHashOf(KEY, tombstone))).toBe(true);
-    expect(isDeletedHash(versionsHashOf(KEY, set))).toBe(false);
+    expect(isDeletedHash(computeVersionsHash(KEY, tombstone))).toBe(true);
+    expect(isDeletedHash(computeVersionsHash(KEY, set))).toBe(false);
   });
 });

@@ -2,7 +2,7 @@
 // removals, growth, failed commits, clean stops and crashes.
 
 import { describe, expect, test } from "vitest";
-import { partitionsOf } from "../../../cluster/repair/key-index.ts";
+import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -119,7 +119,7 @@ describe.each(ENGINES)("over %s", (engine) => {
     const kept = node.index.partitions[3]!;
     const tree = node.index.treeOf(kept);
     const tokens = [1000, 2 ** 29, 2 ** 30, 2 ** 31, 3 * 2 ** 30, 2 ** 32 - 5];
-    node.index.setPartitions(partitionsOf({ tokens: Uint32Array.from(tokens) }));
+    node.index.setPartitions(splitIntoPartitions({ tokens: Uint32Array.from(tokens) }));
     expect(node.index.treeOf(kept)).toBe(tree);
     await writeSome(node, new Random(4), 100);
     await node.network.ready(node);
@@ -178,7 +178,7 @@ test("plans that follow each other while trees are made leave the last one's", a
       const tokens = Array.from({ length: 1 + random.nextBelow(5) }, () =>
         random.nextBelow(2 ** 32),
       );
-      node.index.setPartitions(partitionsOf({ tokens: Uint32Array.from(tokens) }));
+      node.index.setPartitions(splitIntoPartitions({ tokens: Uint32Array.from(tokens) }));
       await node.network.until(node.network.sleep(random.nextBelow(3)));
       await writeSome(node, random, 20);
     }

@@ -1,7 +1,7 @@
 // Contacts and keyspaces of the tests of this folder, in short.
 
 import { createKeyspace, type Keyspace } from "../../../cluster/keyspace.ts";
-import type { Contact, QuorumNeed } from "../../../cluster/replication/consistency.ts";
+import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
 import type { ReplicationRule } from "../../../cluster/ring/ring.ts";
 
 export function keyspaceOf(replicas: ReplicationRule): Keyspace {
@@ -20,6 +20,10 @@ export function pending(node: string, dc = "a"): Contact {
   return { node, dc, role: "pending" };
 }
 
-export function need(nodes: number, primaries = 0, perDc: QuorumNeed["perDc"] = []): QuorumNeed {
+export function need(
+  nodes: number,
+  primaries = 0,
+  perDc: QuorumRequirement["perDc"] = [],
+): QuorumRequirement {
   return { nodes, primaries, perDc };
 }

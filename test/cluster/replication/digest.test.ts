@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { digestOf } from "../../../cluster/replication/replica.ts";
+import { computeVersionsDigest } from "../../../cluster/replication/replica.ts";
 import type { DvvSet } from "../../../cluster/versioning/dvv-set.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -8,14 +8,14 @@ import { put } from "../versioning/writes.ts";
 const RUNS = 300;
 
 test("nothing stored is 0, and all else is 1 to 2^53 - 1", () => {
-  expect(digestOf(undefined)).toBe(0);
+  expect(computeVersionsDigest(undefined)).toBe(0);
   const random = new Random(1);
   let highest = 0;
   for (let run = 0; run < RUNS; run++) {
     const bytes = Uint8Array.from({ length: random.nextBelow(200) }, () => random.nextBelow(256));
-    const digest = digestOf(bytes);
+    const digest = computeVersionsDigest(bytes);
     expect(Number.isSafeInteger(digest) && digest >= 1).toBe(true);
-    expect(digestOf(bytes.slice())).toBe(digest);
+    expect(computeVersionsDigest(bytes.slice())).toBe(digest);
     highest = Math.max(highest, digest);
   }
   expect(highest).toBeGreaterThan(2 ** 52);
@@ -23,12 +23,12 @@ test("nothing stored is 0, and all else is 1 to 2^53 - 1", () => {
 
 test("any other bit is another digest, and every bit of digests is used", () => {
   const bytes = Uint8Array.from({ length: 150 }, (_, i) => i * 7);
-  const digests = new Set([digestOf(bytes)]);
+  const digests = new Set([computeVersionsDigest(bytes)]);
   const bits = new Set<number>();
   for (let bit = 0; bit < bytes.length * 8; bit++) {
     const flipped = bytes.slice();
     flipped[bit >> 3]! ^= 1 << (bit & 7);
-    const digest = digestOf(flipped);
+    const digest = computeVersionsDigest(flipped);
     digests.add(digest);
     for (let i = 0; i < 53; i++) if (Math.floor(digest / 2 ** i) % 2 === 1) bits.add(i);
   }
@@ -66,15 +66,18 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
         [2, 1, 0],
       ] as const;
       const digests = orders.map(([a, b, c]) =>
-        digestOf(policy.encode(policy.merge(policy.merge(sets[a]!, sets[b]!), sets[c]!))),
+        computeVersionsDigest(
+          policy.encode(policy.merge(policy.merge(sets[a]!, sets[b]!), sets[c]!)),
+        ),
       );
       expect(new Set(digests).size, `seed ${seed}`).toBe(1);
       // Nor does it matter whether what came was encoded on its way.
       const travelled = sets.map((set) => policy.decode(policy.encode(set)));
       const [a, b, c] = travelled;
       const again = policy.encode(policy.merge(a!, policy.merge(b!, c!)));
-      expect(digestOf(again), `seed ${seed}`).toBe(digests[0]);
-      for (const set of sets) if (digestOf(policy.encode(set)) !== digests[0]) differed++;
+      expect(computeVersionsDigest(again), `seed ${seed}`).toBe(digests[0]);
+      for (const set of sets)
+        if (computeVersionsDigest(policy.encode(set)) !== digests[0]) differed++;
     }
     expect(differed).toBeGreaterThan(RUNS);
   });

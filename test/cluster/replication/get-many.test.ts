@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { GetMany } from "../../../cluster/replication/coordinator.ts";
+import { MultiGetCollector } from "../../../cluster/replication/coordinator.ts";
 import type { ReadRequest } from "../../../cluster/replication/read-request.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 
@@ -21,7 +21,7 @@ test("of more values than one message can carry the rest are errors of their own
   };
   const keys = Array.from({ length: 40 }, (_, i) => Uint8Array.of(i));
   let isDone = false;
-  const many = new GetMany(keys, () => {
+  const many = new MultiGetCollector(keys, () => {
     isDone = true;
   });
   const large = setOf(8 * MIB - 1);
@@ -32,7 +32,7 @@ test("of more values than one message can carry the rest are errors of their own
     many.readDone(read as unknown as ReadRequest, attempt === 39 ? small : large);
   });
   expect(isDone).toBe(true);
-  const { entries, error } = many.answer(1);
+  const { entries, error } = many.createResponse(1);
   expect(error).toBeUndefined();
   expect(entries.map((entry) => entry.error?.code)).toEqual([
     ...Array(28).fill(undefined),

@@ -18,9 +18,9 @@ function times(count: number, latencyMs: number): number[] {
 describe("the delay", () => {
   test("is not known before a hundred requests", () => {
     const budget = recorded({ delayMaxMs: 100 }, times(99, 10));
-    expect(budget.delayMs()).toBeUndefined();
+    expect(budget.getDelayMs()).toBeUndefined();
     budget.record(10);
-    expect(budget.delayMs()).toBeGreaterThan(10);
+    expect(budget.getDelayMs()).toBeGreaterThan(10);
   });
 
   test.each([0.5, 0.9, 0.99])(
@@ -35,7 +35,7 @@ describe("the delay", () => {
       const budget = recorded({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
       const window = latencies.slice(-WINDOW).sort((a, b) => a - b);
       const exact = window[Math.ceil(q * WINDOW) - 1]!;
-      const delayMs = budget.delayMs()!;
+      const delayMs = budget.getDelayMs()!;
       expect(delayMs, `seed ${seed}`).toBeGreaterThanOrEqual(exact);
       expect(delayMs, `seed ${seed}`).toBeLessThanOrEqual(exact * 1.125 + 1 / 64);
     },
@@ -43,32 +43,32 @@ describe("the delay", () => {
 
   test("follows the requests, also when it was asked before", () => {
     const budget = recorded({ delayMaxMs: 1000 }, times(WINDOW, 10));
-    expect(budget.delayMs()).toBeLessThan(12);
+    expect(budget.getDelayMs()).toBeLessThan(12);
     for (const latencyMs of times(WINDOW, 100)) {
       budget.record(latencyMs);
-      budget.delayMs();
+      budget.getDelayMs();
     }
-    expect(budget.delayMs()).toBeGreaterThan(100);
+    expect(budget.getDelayMs()).toBeGreaterThan(100);
     for (const latencyMs of times(WINDOW, 3)) budget.record(latencyMs);
-    expect(budget.delayMs()).toBeLessThan(4);
+    expect(budget.getDelayMs()).toBeLessThan(4);
   });
 
   test("is delayMinMs at least, and absent beyond delayMaxMs", () => {
     const options = { delayMinMs: 2, delayMaxMs: 50 };
-    expect(recorded(options, times(200, 0)).delayMs()).toBe(2);
-    expect(recorded(options, times(200, 0.2)).delayMs()).toBe(2);
-    expect(recorded(options, times(200, 40)).delayMs()).toBeLessThan(46);
-    expect(recorded(options, times(200, 51)).delayMs()).toBeUndefined();
+    expect(recorded(options, times(200, 0)).getDelayMs()).toBe(2);
+    expect(recorded(options, times(200, 0.2)).getDelayMs()).toBe(2);
+    expect(recorded(options, times(200, 40)).getDelayMs()).toBeLessThan(46);
+    expect(recorded(options, times(200, 51)).getDelayMs()).toBeUndefined();
     // Three in two hundred are more than one in a hundred; one is not.
-    expect(recorded(options, [...times(197, 1), 900, 900, 900]).delayMs()).toBeUndefined();
-    expect(recorded(options, [...times(199, 1), 900]).delayMs()).toBe(2);
+    expect(recorded(options, [...times(197, 1), 900, 900, 900]).getDelayMs()).toBeUndefined();
+    expect(recorded(options, [...times(199, 1), 900]).getDelayMs()).toBe(2);
   });
 
   test("takes latencies of any length", () => {
     const budget = recorded({ delayMaxMs: Number.MAX_VALUE }, times(200, Number.MAX_VALUE));
-    expect(budget.delayMs()).toBeGreaterThan(1e7);
+    expect(budget.getDelayMs()).toBeGreaterThan(1e7);
     for (const latencyMs of times(WINDOW, 1e-9)) budget.record(latencyMs);
-    expect(budget.delayMs()).toBe(1);
+    expect(budget.getDelayMs()).toBe(1);
   });
 });
 

@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { addAccounts, type HintAccount, NO_HINTS } from "../../../cluster/replication/backlog.ts";
+import {
+  addHintCounters,
+  type HintCounters,
+  ZERO_HINT_COUNTERS,
+} from "../../../cluster/replication/backlog.ts";
 import {
   decodeHintName,
   encodeHintName,
@@ -8,8 +12,8 @@ import {
 import {
   type HintLimits,
   HintStore,
-  hintLimitsOf,
-  type WaitingHint,
+  type PendingHint,
+  resolveHintLimits,
 } from "../../../cluster/replication/hint-store.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
@@ -24,7 +28,7 @@ const nothing = (): void => {};
 async function open(disk: MemoryDisk, settings: Partial<HintLimits> = {}): Promise<HintStore> {
   const module = await loadEngine("memory");
   const engine = await module.open(completeOptions({ dir: "/hints", fileSystem: disk.mount() }));
-  const hints = new HintStore({ engine, clock, probes, limits: hintLimitsOf(settings) });
+  const hints = new HintStore({ engine, clock, probes, limits: resolveHintLimits(settings) });
   await hints.load();
   return hints;
 }
@@ -34,9 +38,9 @@ const hintOf = (key: string, target = "n2"): Hint => ({
   keyspace: "data",
   key: bytes(key),
 });
-const waiting = (hints: HintStore, target = "n2"): WaitingHint[] =>
-  [...hints.waiting(target)].filter((hint) => hint !== undefined);
-const names = (found: readonly WaitingHint[]): string[] =>
+const waiting = (hints: HintStore, target = "n2"): PendingHint[] =>
+  [...hints.iteratePending(target)].filter((hint) => hint !== undefined);
+const names = (found: readonly PendingHint[]): string[] =>
   found.map(({ key }) => Buffer.from(key).toString());
 
 test("the oldest comes first, also in the next run, and keeps its place", async () => {
@@ -44,16 +48,21 @@ test("the oldest comes first, also in the next run, and keeps its place", async 
   const first = await open(disk, { windowMs: 100 });
   for (const key of ["c", "a", "/b", "a"]) {
     clock.now += 10;
-    await first.keep(hintOf(key), 7, nothing);
+    await first.add(hintOf(key), 7, nothing);
   }
   expect(names(waiting(first))).toEqual(["c", "a", "/b"]);
   const bytesOf = "n2data/".length * 3 + "ca/b".length + 3 * 7;
   const account = { stored: 4, superseded: 1, pending: 3, bytes: bytesOf };
-  expect(first.account()).toEqual({ ...NO_HINTS, ...account });
+  expect(first.sumCounters()).toEqual({ ...ZERO_HINT_COUNTERS, ...account });
   disk.kill();
   const hints = await open(disk, { windowMs: 100 });
   expect(names(waiting(hints))).toEqual(["c", "a", "/b"]);
-  expect(hints.account()).toEqual({ ...NO_HINTS, stored: 3, pending: 3, bytes: bytesOf });
+  expect(hints.sumCounters()).toEqual({
+    ...ZERO_HINT_COUNTERS,
+    stored: 3,
+    pending: 3,
+    bytes: bytesOf,
+  });
   // The window of each began when it was first kept.
   expect(hints.isOverdue("n2")).toBe(false);
   clock.now += 75;
@@ -64,16 +73,16 @@ test("the oldest comes first, also in the next run, and keeps its place", async 
 test("what is kept again while it is handed back stays", async () => {
   const disk = new MemoryDisk();
   const hints = await open(disk);
-  await hints.keep(hintOf("a"), 0, nothing);
-  await hints.keep(hintOf("b"), 0, nothing);
+  await hints.add(hintOf("a"), 0, nothing);
+  await hints.add(hintOf("b"), 0, nothing);
   const [a, b] = waiting(hints);
-  await hints.keep(hintOf("a"), 0, nothing);
-  expect(hints.end(a!, "delivered")).toBe(false);
-  expect(hints.end(b!, "delivered")).toBe(true);
-  expect(hints.isKept(b!)).toBe(false);
-  await hints.keep(hintOf("b"), 0, nothing);
+  await hints.add(hintOf("a"), 0, nothing);
+  expect(hints.remove(a!, "delivered")).toBe(false);
+  expect(hints.remove(b!, "delivered")).toBe(true);
+  expect(hints.hasHintForKey(b!)).toBe(false);
+  await hints.add(hintOf("b"), 0, nothing);
   await hints.erase(b!);
-  expect(hints.account()).toMatchObject({ stored: 4, delivered: 1, superseded: 1, pending: 2 });
+  expect(hints.sumCounters()).toMatchObject({ stored: 4, delivered: 1, superseded: 1, pending: 2 });
   disk.kill();
   expect(names(waiting(await open(disk))).sort()).toEqual(["a", "b"]);
 });
@@ -84,13 +93,13 @@ test("a hint waits until what it is for is stored", async () => {
   const stored = new Promise<string>((resolve) => {
     store = () => resolve("stored");
   });
-  const keeping = hints.keep(hintOf("a"), 0, () => stored);
+  const keeping = hints.add(hintOf("a"), 0, () => stored);
   expect(waiting(hints)).toEqual([]);
-  expect(hints.isKept(hintOf("a"))).toBe(true);
+  expect(hints.hasHintForKey(hintOf("a"))).toBe(true);
   store!();
   expect(await keeping).toBe("stored");
   expect(names(waiting(hints))).toEqual(["a"]);
-  const failing = hints.keep(hintOf("b"), 0, () => Promise.reject(new Error("no room")));
+  const failing = hints.add(hintOf("b"), 0, () => Promise.reject(new Error("no room")));
   await expect(failing).rejects.toThrow("no room");
 });
 
@@ -98,7 +107,7 @@ test("each node has bounds of its own", async () => {
   const hints = await open(new MemoryDisk(), { countMax: 2, bytesMax: 100 });
   const keep = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
     const isIn = hints.admits(hintOf(key, target), copyBytes);
-    if (isIn) await hints.keep(hintOf(key, target), copyBytes, nothing);
+    if (isIn) await hints.add(hintOf(key, target), copyBytes, nothing);
     return isIn;
   };
   expect(await keep("a", 93)).toBe(false);
@@ -108,18 +117,32 @@ test("each node has bounds of its own", async () => {
   expect(await keep("b", 0)).toBe(true);
   expect(await keep("c", 0)).toBe(false);
   expect(await keep("c", 0, "n3")).toBe(true);
-  expect(hints.account()).toMatchObject({ refused: 3, pending: 3 });
-  expect(hints.news().map(({ node, refused }) => [node, refused])).toEqual([
+  expect(hints.sumCounters()).toMatchObject({ refused: 3, pending: 3 });
+  expect(hints.takeEvents().map(({ node, refused }) => [node, refused])).toEqual([
     ["n2", 3],
     ["n3", 0],
   ]);
-  expect(hints.news()).toEqual([]);
+  expect(hints.takeEvents()).toEqual([]);
 });
 
 test("accounts add up, and limits are numbers", () => {
-  const one: HintAccount = { ...NO_HINTS, stored: 2, pending: 1, delivered: 1, bytes: 5 };
-  expect(addAccounts(one, one)).toEqual({ ...one, stored: 4, pending: 2, delivered: 2, bytes: 10 });
-  expect(() => hintLimitsOf({ countMax: -1 })).toThrow("countMax is -1: give an integer from 0");
+  const one: HintCounters = {
+    ...ZERO_HINT_COUNTERS,
+    stored: 2,
+    pending: 1,
+    delivered: 1,
+    bytes: 5,
+  };
+  expect(addHintCounters(one, one)).toEqual({
+    ...one,
+    stored: 4,
+    pending: 2,
+    delivered: 2,
+    bytes: 10,
+  });
+  expect(() => resolveHintLimits({ countMax: -1 })).toThrow(
+    "countMax is -1: give an integer from 0",
+  );
 });
 
 test("any name is that of one hint, or refused", () => {

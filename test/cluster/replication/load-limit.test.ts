@@ -40,7 +40,7 @@ test("when even the quickest has waited for too long fewer are let in, and more 
   };
   let nowMs = 0;
   const pass = (ms: number, ...waitedMs: number[]): void => {
-    for (const each of waitedMs) limit.waited(each, nowMs);
+    for (const each of waitedMs) limit.recordQueueDelay(each, nowMs);
     nowMs += ms;
   };
   pass(50, 0);

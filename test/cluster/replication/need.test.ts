@@ -8,7 +8,7 @@ import {
   LEVELS,
   type Level,
 } from "../../../cluster/replication/consistency.ts";
-import { needOf } from "../../../cluster/replication/quorum-count.ts";
+import { computeQuorumRequirement } from "../../../cluster/replication/quorum-count.ts";
 import { Topology } from "../../../cluster/replication/topology.ts";
 import { racksOf, ringOf } from "../ring/clusters.ts";
 import { keyspaceOf, need, pending } from "./contacts.ts";
@@ -29,7 +29,7 @@ interface Asked {
 }
 
 function ask(topology: Topology, consistency: Consistency, asked: Asked = {}) {
-  return needOf(consistency, {
+  return computeQuorumRequirement(consistency, {
     topology,
     keyspace: topology.keyspace,
     localDc: "a",
@@ -166,8 +166,8 @@ describe("what cannot be met is refused with a cure", () => {
 
   test("a keyspace that is not that of the topology is a mistake of the program", () => {
     const of = { localDc: "a", operation: "read", pending: [] } as const;
-    expect(() => needOf({}, { ...of, topology: two, keyspace: three.keyspace })).toThrow(
-      "the keyspace's own topology",
-    );
+    expect(() =>
+      computeQuorumRequirement({}, { ...of, topology: two, keyspace: three.keyspace }),
+    ).toThrow("the keyspace's own topology");
   });
 });

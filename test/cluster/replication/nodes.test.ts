@@ -4,15 +4,15 @@ import { describe, expect, it } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import {
   beginChange,
+  completeRingChange,
   foundingOwnership,
-  settle,
   switchOver,
 } from "../../../cluster/ownership/ownership.ts";
 import {
-  addAccounts,
-  type HintAccount,
+  addHintCounters,
+  type HintCounters,
   type HintsEvent,
-  NO_HINTS,
+  ZERO_HINT_COUNTERS,
 } from "../../../cluster/replication/backlog.ts";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
@@ -23,8 +23,10 @@ const sloppy = { keyspace: { quorum: "sloppy" } } as const;
 const ALL = { consistency: { level: "ALL" } } as const;
 
 /** The sum over all nodes. */
-function accountOf({ nodes }: SmallCluster): HintAccount {
-  return [...nodes.values()].map((node) => node.stats().hints).reduce(addAccounts, NO_HINTS);
+function accountOf({ nodes }: SmallCluster): HintCounters {
+  return [...nodes.values()]
+    .map((node) => node.stats().hints)
+    .reduce(addHintCounters, ZERO_HINT_COUNTERS);
 }
 
 /** Keys that the node is a replica of. */
@@ -214,7 +216,7 @@ describe("hints", () => {
       const stay = cluster.ringNodes.slice(0, 4);
       const { ring } = plan(cluster.ring, stay, rules, fixedPartitions(16), new Random(2));
       const change = { ring, voters: ["n1", "n2", "n3"], gone: ["n5"] };
-      const last = settle(switchOver(beginChange(founding, change)));
+      const last = completeRingChange(switchOver(beginChange(founding, change)));
       for (const node of cluster.nodes.values()) node.learn(last);
       for (const node of primaries) if (node !== "n5") cluster.believe(node, true);
       await cluster.sleep(4000);

@@ -3,7 +3,7 @@
 // random requests against a count that tries every way in which they can go on.
 
 import { describe, expect, test } from "vitest";
-import type { Contact, QuorumNeed } from "../../../cluster/replication/consistency.ts";
+import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
 import { QuorumCount, type QuorumState } from "../../../cluster/replication/quorum-count.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fallback, need, pending, primary } from "./contacts.ts";
@@ -15,7 +15,11 @@ const P2F1 = [primary("n1"), primary("n2"), fallback("n3")];
 const P1F2 = [primary("n1"), fallback("n2"), fallback("n3")];
 
 /** By contact: + for a success, - for a failure, . for none yet. */
-function counted(of: QuorumNeed, contacts: readonly Contact[], verdicts: string): QuorumCount {
+function counted(
+  of: QuorumRequirement,
+  contacts: readonly Contact[],
+  verdicts: string,
+): QuorumCount {
   const count = new QuorumCount(of, contacts);
   [...verdicts].forEach((verdict, index) => {
     if (verdict === "+") count.succeed(index);
@@ -25,7 +29,7 @@ function counted(of: QuorumNeed, contacts: readonly Contact[], verdicts: string)
 }
 
 describe("the tables of Riak", () => {
-  test.each<[string, QuorumNeed, readonly Contact[], string, QuorumState, string]>([
+  test.each<[string, QuorumRequirement, readonly Contact[], string, QuorumState, string]>([
     ["w 3, 1 answered", need(3), P3, "+..", "waiting", "1 of 3 nodes"],
     ["w 3, 2 answered", need(3), P3, "++.", "waiting", "2 of 3 nodes"],
     ["w 3, 3 answered", need(3), P3, "+++", "met", ""],
@@ -58,7 +62,7 @@ describe("the tables of Riak", () => {
   ])("%s", (_, of, contacts, verdicts, state, shortfall) => {
     const count = counted(of, contacts, verdicts);
     expect(count.state).toBe(state);
-    expect(count.shortfall()).toBe(shortfall);
+    expect(count.describeShortfall()).toBe(shortfall);
   });
 
   // The list has node 3 twice: three answers are of two nodes, or of one.
@@ -77,7 +81,7 @@ describe("the tables of Riak", () => {
   test("confirmations by too few nodes are told", () => {
     const twice = [primary("n1"), primary("n1"), primary("n1")];
     const count = counted(need(2), twice, "+++");
-    expect([count.state, count.shortfall()]).toEqual(["impossible", "1 of 2 nodes"]);
+    expect([count.state, count.describeShortfall()]).toEqual(["impossible", "1 of 2 nodes"]);
     expect(new QuorumCount(need(0, 2), twice).state).toBe("impossible");
   });
 });
@@ -99,7 +103,7 @@ describe("data centres", () => {
     ["--....", "impossible", "a: 0 of 2 nodes, b: 0 of 2 nodes"],
   ])("each counts its own: %s", (verdicts, state, shortfall) => {
     const count = counted(each, contacts, verdicts);
-    expect([count.state, count.shortfall()]).toEqual([state, shortfall]);
+    expect([count.state, count.describeShortfall()]).toEqual([state, shortfall]);
   });
 
   test("an answer names the data centres that it came from", () => {
@@ -119,7 +123,7 @@ test("pending nodes count, but are neither primaries nor fallbacks", () => {
   expect(counted(need(3), contacts, "++.+").state).toBe("met");
   expect(counted(need(3), contacts, "++..").state).toBe("waiting");
   const both = counted(need(3, 3), contacts, "++-+");
-  expect([both.state, both.shortfall()]).toEqual(["impossible", "2 of 3 primaries"]);
+  expect([both.state, both.describeShortfall()]).toEqual(["impossible", "2 of 3 primaries"]);
   const mixed = counted(need(3), [...P2F1, pending("n4")], "+-++");
   expect(mixed.answeredBy()).toMatchObject({ primaries: ["n1"], fallbacks: ["n3"] });
 });
@@ -168,7 +172,7 @@ test("thirty-two contacts are taken, and no more", () => {
 });
 
 /** Sets of nodes instead of bits. */
-function isMet(of: QuorumNeed, succeeded: readonly Contact[]): boolean {
+function isMet(of: QuorumRequirement, succeeded: readonly Contact[]): boolean {
   const different = (contacts: readonly Contact[]) =>
     new Set(contacts.map(({ node }) => node)).size;
   return (
@@ -180,7 +184,7 @@ function isMet(of: QuorumNeed, succeeded: readonly Contact[]): boolean {
 
 /** Whether any set of those still to answer would do. */
 function canBeMet(
-  of: QuorumNeed,
+  of: QuorumRequirement,
   succeeded: readonly Contact[],
   open: readonly Contact[],
 ): boolean {
@@ -199,7 +203,7 @@ describe("random requests", () => {
     return make(`n${node}`, node < 3 ? "a" : "b");
   }
 
-  function randomNeed(random: Random): QuorumNeed {
+  function randomNeed(random: Random): QuorumRequirement {
     const dcs = ["a", "b"].slice(random.nextBelow(3));
     return need(
       random.nextBelow(5),
@@ -227,7 +231,7 @@ describe("random requests", () => {
             : "impossible";
         const where = `seed ${seed}, step ${step}`;
         expect(count.state, where).toBe(expected);
-        expect(count.shortfall() === "", where).toBe(expected === "met");
+        expect(count.describeShortfall() === "", where).toBe(expected === "met");
         expect(count.isSettled, where).toBe(open.length === 0);
         expect(all.map((_, i) => count.hasSucceeded(i))).toEqual(verdicts.map((v) => v === true));
         expect(all.map((_, i) => count.hasFailed(i))).toEqual(verdicts.map((v) => v === false));

@@ -11,7 +11,7 @@ import type { NodeParts } from "../../../cluster/node-parts.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 import type { NodeId } from "../../../cluster/runtime.ts";
-import type { DistanceOf } from "../../../cluster/simulation/world/network.ts";
+import type { DistanceLookup } from "../../../cluster/simulation/world/network.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import type { Engine } from "../../../engines/engine.ts";
@@ -48,7 +48,7 @@ export interface SmallOptions extends Pick<NodeParts, OwnParts> {
   readonly keyspace?: Partial<KeyspaceSettings>;
   readonly client?: Partial<ClientOptions>;
   readonly engine?: string;
-  readonly distanceOf?: DistanceOf;
+  readonly distanceOf?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
   /** Mistakes that the nodes make on purpose. */
@@ -103,8 +103,8 @@ export class SmallCluster {
       random,
       nodes: named.map(({ id }) => id),
       faults: [],
-      standBy: options.standBy ?? [],
-      distanceOf: options.distanceOf,
+      standbyNodes: options.standBy ?? [],
+      getDistance: options.distanceOf,
       boot: (runtime, watch) => {
         const { network } = runtime;
         const counted = {

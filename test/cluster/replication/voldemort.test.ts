@@ -14,9 +14,12 @@ const MINUTES = isNightly ? 1 : 0.05;
 /** Data centres, N in each, R and W. */
 function configurationOf(seed: number): string {
   const plan = drawPlan(hintsScenario, new Random(seed), MINUTES) as ClusterPlan;
-  const { keyspace, ask } = plan.shape;
+  const { keyspace, requestSettings } = plan.shape;
   const centres = Object.values(keyspace.replicas);
-  return `${centres.length} x N ${centres[0]}, R ${ask.read.count}, W ${ask.write.count}`;
+  return (
+    `${centres.length} x N ${centres[0]}, R ${requestSettings.read.count}, W ` +
+    `${requestSettings.write.count}`
+  );
 }
 
 /** By configuration, the first seed that draws it. */

@@ -3,27 +3,27 @@
 import { expect, test } from "vitest";
 import {
   Circle,
-  type CircleShape,
-  isBetter,
-  NOBODY,
-  scoreFloor,
+  type CircleConstraints,
+  computeScoreLowerBound,
+  isBetterScore,
+  NO_NODE,
 } from "../../../cluster/ring/circle.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const NODES = 3;
 
 /** Bounds around the counts of a placement that exists, so that there is one. */
-function drawShape(random: Random): CircleShape {
+function drawShape(random: Random): CircleConstraints {
   const size = 3 + random.nextBelow(5);
   const counts = new Int32Array(NODES);
   for (let slot = 0; slot < size; slot++) counts[random.nextBelow(NODES)]!++;
   const isFirst = random.nextBelow(2) === 0;
   return {
     racks: Int32Array.from(counts, () => random.nextBelow(2)),
-    lows: counts.map((count) => Math.max(0, count - random.nextBelow(2))),
-    highs: counts.map((count) => count + random.nextBelow(2)),
-    homes: Int32Array.from({ length: size }, () => {
-      return isFirst ? NOBODY : random.nextBelow(NODES + 1) - 1;
+    minCounts: counts.map((count) => Math.max(0, count - random.nextBelow(2))),
+    maxCounts: counts.map((count) => count + random.nextBelow(2)),
+    previousOwners: Int32Array.from({ length: size }, () => {
+      return isFirst ? NO_NODE : random.nextBelow(NODES + 1) - 1;
     }),
     nodeWindow: 1 + random.nextBelow(4),
     rackWindow: 1 + random.nextBelow(4),
@@ -31,8 +31,8 @@ function drawShape(random: Random): CircleShape {
 }
 
 /** Fewest conflicts, and fewest moves, of all placements within the bounds. */
-function bestOf(shape: CircleShape) {
-  const size = shape.homes.length;
+function bestOf(shape: CircleConstraints) {
+  const size = shape.previousOwners.length;
   const best = { conflicts: Number.POSITIVE_INFINITY, moves: Number.POSITIVE_INFINITY };
   for (let number = 0; number < NODES ** size; number++) {
     const owners = Int32Array.from({ length: size }, (_, i) => {
@@ -40,9 +40,9 @@ function bestOf(shape: CircleShape) {
     });
     const circle = new Circle(shape, owners);
     const isWithin = (count: number, node: number) =>
-      count >= shape.lows[node]! && count <= shape.highs[node]!;
+      count >= shape.minCounts[node]! && count <= shape.maxCounts[node]!;
     if (!circle.counts.every(isWithin)) continue;
-    const { conflicts, moves } = circle.score();
+    const { conflicts, moves } = circle.computeScore();
     best.conflicts = Math.min(best.conflicts, conflicts);
     best.moves = Math.min(best.moves, moves);
   }
@@ -53,12 +53,12 @@ test("no placement is better, and most often one is as good", () => {
   let reached = 0;
   for (let seed = 1; seed <= 60; seed++) {
     const shape = drawShape(new Random(seed));
-    const floor = scoreFloor(shape);
+    const floor = computeScoreLowerBound(shape);
     const best = bestOf(shape);
     const label = `seed ${seed}: floor ${JSON.stringify(floor)}, best ${JSON.stringify(best)}`;
     expect(floor.conflicts, label).toBeLessThanOrEqual(best.conflicts);
     expect(floor.moves, label).toBeLessThanOrEqual(best.moves);
-    if (!isBetter(floor, best)) reached++;
+    if (!isBetterScore(floor, best)) reached++;
   }
   expect(reached).toBeGreaterThan(30);
 });

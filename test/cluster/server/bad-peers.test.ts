@@ -6,9 +6,9 @@ import net from "node:net";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { NodeTimers } from "../../../cluster/runtime.ts";
-import { newAuthority, signCredential } from "../../../cluster/server/certificates.ts";
+import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import { Access, type Identity } from "../../../cluster/transport/grpc/access.ts";
-import { metadataOf } from "../../../cluster/transport/grpc/handshake.ts";
+import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 
@@ -144,7 +144,7 @@ describe("sent away in time are those who", () => {
   });
 
   test("stop in the middle of TLS, or have no certificate", async () => {
-    const ca = await newAuthority("c", wallClockMs(), 1);
+    const ca = await createAuthority("c", wallClockMs(), 1);
     const own = await signCredential(
       ca,
       { name: "n1", role: "node", hosts: ["127.0.0.1"] },
@@ -224,7 +224,7 @@ test("clients leave places for nodes", async () => {
   for (const each of clients) expect((await call(each, HEALTH, EMPTY)).status).toBe("0");
   expect(await call(session(), HEALTH, EMPTY)).toMatchObject({ status: "8" });
   const link = (address: string): Promise<Answer> => {
-    const greeting = metadataOf({ cluster: "c", node: "n2", address, sinceMs: 1 });
+    const greeting = encodeGreeting({ cluster: "c", node: "n2", address, sinceMs: 1 });
     return call(session(), "/ringbench.v1.Peer/Link", EMPTY, true, greeting.toHttp2Headers());
   };
   expect(await link("")).toMatchObject({ status: "8" });

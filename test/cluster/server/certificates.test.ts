@@ -10,7 +10,7 @@ import {
   X509Certificate,
 } from "@peculiar/x509";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { newAuthority, signCredential } from "../../../cluster/server/certificates.ts";
+import { createAuthority, signCredential } from "../../../cluster/server/certificates.ts";
 import { cli } from "../../bench/cli/run-cli.ts";
 
 const DAY_MS = 86_400_000;
@@ -54,7 +54,7 @@ describe("a certificate", () => {
   });
 
   test("is not made by an authority that has ended", async () => {
-    const authority = await newAuthority("c", Date.UTC(2020, 0, 1), 1);
+    const authority = await createAuthority("c", Date.UTC(2020, 0, 1), 1);
     fs.writeFileSync(path.join(dir, "ca.pem"), authority.cert);
     fs.writeFileSync(path.join(dir, "ca-key.pem"), authority.key);
     const { exit, err } = await certs("client", "alice");
@@ -64,7 +64,7 @@ describe("a certificate", () => {
   });
 
   test("names its key, and that of its authority as the authority does", async () => {
-    const authority = await newAuthority("c", 0, 1);
+    const authority = await createAuthority("c", 0, 1);
     const made = new X509Certificate((await signCredential(authority, ALICE, 0, 1)).cert);
     const idOf = (it: X509Certificate) => it.getExtension(SubjectKeyIdentifierExtension)?.keyId;
     const ofAuthority = idOf(new X509Certificate(authority.cert));

@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { CHANNEL_OPTIONS } from "../../../cluster/transport/grpc/dial.ts";
-import { metadataOf } from "../../../cluster/transport/grpc/handshake.ts";
+import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 
 const REST = { te: "trailers", "content-type": "application/grpc" };
@@ -37,7 +37,7 @@ beforeEach(async () => {
   server.servePeers({
     accept: (stream) => {
       stream.on("data", () => {});
-      stream.sendMetadata(metadataOf({ cluster: "c", node: "a", address: "h:1", sinceMs: 1 }));
+      stream.sendMetadata(encodeGreeting({ cluster: "c", node: "a", address: "h:1", sinceMs: 1 }));
     },
   });
   server.serve("KeyValue", { get: () => calls++ });
@@ -53,7 +53,12 @@ async function until(isSo: () => boolean): Promise<void> {
 
 /** A stream of frames, once the node has answered its greeting. */
 async function link(on: http2.ClientHttp2Session, address: string) {
-  const greeting = metadataOf({ cluster: "c", node: "b", address, sinceMs: 1 }).toHttp2Headers();
+  const greeting = encodeGreeting({
+    cluster: "c",
+    node: "b",
+    address,
+    sinceMs: 1,
+  }).toHttp2Headers();
   const path = "/ringbench.v1.Peer/Link";
   const stream = on.request({ ...greeting, ...POST, ":path": path });
   stream.on("error", () => {});

@@ -11,8 +11,8 @@ import { encodeOwnershipMessage } from "../../../cluster/ownership/ownership-mes
 import { PLAN_KEYSPACE } from "../../../cluster/ownership/plan-register.ts";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
-import { dialWith } from "../../../cluster/transport/grpc/dial.ts";
-import { metadataOf } from "../../../cluster/transport/grpc/handshake.ts";
+import { createDialler } from "../../../cluster/transport/grpc/dial.ts";
+import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcNetwork } from "../../../cluster/transport/grpc/network.ts";
 import { encodeMessage } from "../../../cluster/wire/codec.ts";
 import { Kind } from "../../../cluster/wire/message.ts";
@@ -56,7 +56,7 @@ function speakAs(name: string, address: string, token: string | undefined) {
   const network = new GrpcNetwork({
     ...clientWorld(name),
     self: { cluster: "ringbench", node: name, address, sinceMs: 1 },
-    dial: dialWith(
+    dial: createDialler(
       credentials.createInsecure(),
       token === undefined ? {} : { authorization: `Bearer ${token}` },
     ),
@@ -71,7 +71,7 @@ function speakAs(name: string, address: string, token: string | undefined) {
 test("without the proof nobody is a node, with a token or without", async () => {
   for (const token of [undefined, WRITE]) {
     const { network } = speakAs("n2", "127.0.0.1:9", token);
-    await expect(network.meet(node.address)).rejects.toMatchObject({
+    await expect(network.connect(node.address)).rejects.toMatchObject({
       code: "CLUSTER_REFUSED",
       message: expect.stringContaining("no node of this cluster"),
     });
@@ -81,7 +81,7 @@ test("without the proof nobody is a node, with a token or without", async () => 
 
 test.each([READ, WRITE])("a client with %s cannot tell a node what the ring is", async (token) => {
   const { network, lost } = speakAs("n2", "", token);
-  await network.meet(node.address);
+  await network.connect(node.address);
   const { ownership } = node.node;
   const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
   const { cluster, founding } = ownership;
@@ -95,7 +95,7 @@ test.each([READ, WRITE])("a client with %s cannot tell a node what the ring is",
 
 test("a client cannot speak as a replica does", async () => {
   const { network, lost } = speakAs("n2", "", WRITE);
-  await network.meet(node.address);
+  await network.connect(node.address);
   network.send("n1", Uint8Array.of(Kind.merge, 1, 2, 3));
   await lost;
   network.close();
@@ -103,8 +103,8 @@ test("a client cannot speak as a replica does", async () => {
 });
 
 test("a frame that protobuf cannot read ends its stream, and nothing else", async () => {
-  const dial = dialWith(credentials.createInsecure(), { authorization: `Bearer ${READ}` });
-  const greeting = metadataOf({ cluster: "", node: "bob", address: "", sinceMs: 1 });
+  const dial = createDialler(credentials.createInsecure(), { authorization: `Bearer ${READ}` });
+  const greeting = encodeGreeting({ cluster: "", node: "bob", address: "", sinceMs: 1 });
   const { stream, close } = dial(node.address, greeting);
   const ended = new Promise((resolve) => stream.once("status", resolve));
   stream.on("error", () => {});

@@ -2,7 +2,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { describe, expect, test, vi } from "vitest";
-import { parseNodeConfig, reachableAt } from "../../../cluster/server/node-config.ts";
+import { getAdvertisedAddress, parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { startAlone } from "./alone.ts";
 
@@ -80,11 +80,11 @@ describe("the settings of a node", () => {
 
   test("lead others to an address that they can reach", () => {
     const everywhere = WHOLE.replace("listen: 127.0.0.1:7101", "listen: 0.0.0.0:7101");
-    expect(reachableAt(parseNodeConfig(everywhere), 7101)).toBe("127.0.0.1:7101");
+    expect(getAdvertisedAddress(parseNodeConfig(everywhere), 7101)).toBe("127.0.0.1:7101");
     const advertised = parseNodeConfig(`${everywhere}advertise: n1.example:7000`);
-    expect(reachableAt(advertised, 7101)).toBe("n1.example:7000");
+    expect(getAdvertisedAddress(advertised, 7101)).toBe("n1.example:7000");
     const anyPort = parseNodeConfig(WHOLE.replace("listen: 127.0.0.1:7101", "listen: 127.0.0.1:0"));
-    expect(reachableAt(anyPort, 40_000)).toBe("127.0.0.1:40000");
+    expect(getAdvertisedAddress(anyPort, 40_000)).toBe("127.0.0.1:40000");
   });
 
   test.each([

@@ -8,7 +8,7 @@ import { Client, credentials, type ServiceDefinition, status } from "@grpc/grpc-
 import { expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { type BatchResponse, PROTO } from "../../../cluster/transport/grpc/definition.ts";
-import { statusOf } from "../../../cluster/transport/grpc/status.ts";
+import { toGrpcStatus } from "../../../cluster/transport/grpc/status.ts";
 import { startAlone } from "./alone.ts";
 
 const REQUESTS_MAX = 50;
@@ -46,5 +46,5 @@ test("of ten times as many the rest is refused, and nothing stays behind", async
 
 test("a call that is refused for it has the status of the field", () => {
   const error = new ClusterError("CLUSTER_OVERLOADED", "later");
-  expect(statusOf(error)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+  expect(toGrpcStatus(error)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
 });

@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
-import { securityOf } from "../../../cluster/server/security.ts";
+import { loadSecurity } from "../../../cluster/server/security.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-security-"));
@@ -24,7 +24,7 @@ tokens: ${JSON.stringify(tokens)}
 nodes: [{ id: n1, address: "127.0.0.1:7101" }]
 keyspaces: [{ name: data, replicas: { dc1: 1 } }]
 `);
-    return securityOf(config, nodeFileSystem).access.secrets;
+    return loadSecurity(config, nodeFileSystem).access.secrets;
   });
   expect(Object.keys(secrets[0]!)).not.toEqual([]);
   expect(secrets[1]).toEqual(secrets[0]);

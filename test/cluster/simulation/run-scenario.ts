@@ -15,7 +15,7 @@ export function runScenario(
   options: Partial<SimulationOptions> & Pick<SimulationOptions, "seeds" | "minutes">,
 ): Promise<SimulationResult> {
   const randomOf = (seed: number): Random => new Random(seed);
-  return simulate({ scenario, shrinkAttemptsMax: 0, randomOf, ...options });
+  return simulate({ scenario, shrinkAttemptsMax: 0, createRandom: randomOf, ...options });
 }
 
 /** 1 to `count`. */

@@ -32,8 +32,8 @@ function needs(faultNodes: readonly string[], times: readonly number[]) {
 describe("shrinking", () => {
   test("keeps exactly what is needed to fail, in order", async () => {
     const fails = needs(["n3", "n20"], [7, 100, 299]);
-    const { kept, isStopped } = await shrinkPlan(plan, fails, 10_000);
-    expect(isStopped).toBe(false);
+    const { kept, hasReachedLimit } = await shrinkPlan(plan, fails, 10_000);
+    expect(hasReachedLimit).toBe(false);
     expect(kept).toEqual({ faults: [3, 20], operations: [7, 100, 299] });
   });
 
@@ -45,8 +45,8 @@ describe("shrinking", () => {
 
   test("stops after so many attempts, with a plan that still fails", async () => {
     const fails = needs(["n3"], [7, 100]);
-    const { kept, attempts, isStopped } = await shrinkPlan(plan, fails, 12);
-    expect({ attempts, isStopped }).toEqual({ attempts: 12, isStopped: true });
+    const { kept, attempts, hasReachedLimit } = await shrinkPlan(plan, fails, 12);
+    expect({ attempts, isStopped: hasReachedLimit }).toEqual({ attempts: 12, isStopped: true });
     expect(kept.operations.length).toBeGreaterThan(2);
     expect(kept.operations).toContain(7);
     expect(kept.operations).toContain(100);

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
+import { checkRequestLiveness } from "../../../cluster/simulation/checkers/liveness.ts";
 import type { ClusterPlan } from "../../../cluster/simulation/cluster/plan.ts";
-import { judgeLiveness } from "../../../cluster/simulation/judges/liveness.ts";
 import type { Scenario } from "../../../cluster/simulation/scenario.ts";
 import { registerScenario } from "../../../cluster/simulation/scenarios/register.ts";
 import { drawPlan } from "../../../cluster/simulation/simulate.ts";
@@ -49,7 +49,7 @@ test("a signal that came while judges were at work is heard before the next seed
     seeds: [7, 8, 9],
     minutes: 0.02,
     isInterrupted: () => isHeard,
-    randomOf: (seed) => {
+    createRandom: (seed) => {
       begun.add(seed);
       return new Random(seed);
     },
@@ -90,7 +90,7 @@ test("a run that ends in an error is a violation, and the next seeds go on", asy
 test("who got no answer is named", () => {
   const event = { index: 0, time: 5e6, process: 0, type: "invoke", f: "get", key: "k" } as const;
   const told = (more: Partial<HistoryEvent>): string =>
-    judgeLiveness([{ ...event, ...more }], 1).violations[0]!.message;
+    checkRequestLiveness([{ ...event, ...more }], 1).violations[0]!.message;
   expect(told({ session: "s1" })).toContain("asked by s1 5 ms in");
   expect(told({ session: "s1", node: "n2" })).toContain("asked of n2 5 ms in");
 });

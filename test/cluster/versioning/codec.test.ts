@@ -5,7 +5,8 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   type Context,
-  contextOf,
+  computeContext,
+  computeVersionsHash,
   decodeContext,
   decodeSet,
   encodeContext,
@@ -13,7 +14,6 @@ import {
   formatContext,
   PolicyTag,
   parseContext,
-  versionsHashOf,
 } from "../../../cluster/versioning/codec.ts";
 import {
   compareActors,
@@ -60,7 +60,7 @@ const set: fc.Arbitrary<DvvSet> = fc
 
 const context: fc.Arbitrary<Context> = fc
   .record({ set, timeMs: number, timeCounter: number })
-  .map(({ set: of, timeMs, timeCounter }) => ({ ...contextOf(of), timeMs, timeCounter }));
+  .map(({ set: of, timeMs, timeCounter }) => ({ ...computeContext(of), timeMs, timeCounter }));
 
 function comparable(of: DvvSet | Context): unknown {
   return of.entries.map(({ node, epoch, counter, slots }) => ({
@@ -78,7 +78,7 @@ describe("damaged bytes", () => {
   it("of a set are refused, or are those of another, which has a hash", () => {
     const decode = (bytes: Uint8Array) => {
       const decoded = decodeSet(bytes, PolicyTag.dvv);
-      assert(versionsHashOf(bytes, bytes) > 0);
+      assert(computeVersionsHash(bytes, bytes) > 0);
       return decoded;
     };
     const encode = (of: DvvSet) => encodeSet(of, PolicyTag.dvv);
@@ -89,7 +89,7 @@ describe("damaged bytes", () => {
     fuzz({
       samples: fc.sample(set, SAMPLES).map((of) => encodeSet(of, PolicyTag.dvv).slice()),
       refusals: ["VERSION_STATE"],
-      takes: (input) => versionsHashOf(input, input) > 0,
+      takes: (input) => computeVersionsHash(input, input) > 0,
     });
   });
 

@@ -3,13 +3,13 @@
 import { describe, expect, it } from "vitest";
 import {
   compareSets,
+  countLiveVersions,
   type DvvSet,
   EMPTY_SET,
   event,
   join,
   type LessOrEqual,
   last,
-  liveCount,
   lww,
   reconcile,
   sync,
@@ -234,7 +234,7 @@ describe("dotted version vector sets", () => {
     expect(compareSets(B, A)).toBe("equal");
     expect(compareSets(A, C)).not.toBe("equal");
     expect(compareSets(B, C)).not.toBe("equal");
-    expect(liveCount(written([], "v1"))).toBe(1);
+    expect(countLiveVersions(written([], "v1"))).toBe(1);
     const D = set(
       [
         ["a", 4, ["v5", "v0"]],
@@ -243,6 +243,6 @@ describe("dotted version vector sets", () => {
       ],
       ["v4", "v1"],
     );
-    expect(liveCount(D)).toBe(5);
+    expect(countLiveVersions(D)).toBe(5);
   });
 });

@@ -4,7 +4,10 @@ import assert from "node:assert";
 import { describe, expect, it, test } from "vitest";
 import { encodeContext } from "../../../cluster/versioning/codec.ts";
 import { VersionState } from "../../../cluster/versioning/dvv-set.ts";
-import { foundIn, readQuickly } from "../../../cluster/versioning/found-values.ts";
+import {
+  extractValuesAndContext,
+  readSingleValue,
+} from "../../../cluster/versioning/found-values.ts";
 import {
   type ConflictPolicy,
   createPolicy,
@@ -49,7 +52,7 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
       const set = randomSet(policy, new Random(seed));
       const { siblings, context } = policy.read(policy.decode(set));
       const isPlain = siblings.length === 1 && siblings[0]!.state === VersionState.value;
-      const quick = readQuickly(set, name);
+      const quick = readSingleValue(set, name);
       if (quick === undefined) {
         if (isPlain) {
           const live = policy.decode(set).entries.flatMap((entry) => entry.slots);
@@ -75,7 +78,7 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
       for (let bit = 0; bit < 8; bit++) {
         const broken = set.slice();
         broken[at]! ^= 1 << bit;
-        const quick = codeOf(() => readQuickly(broken, name));
+        const quick = codeOf(() => readSingleValue(broken, name));
         const general = codeOf(() => policy.decode(broken));
         if (general === undefined) continue;
         expect(quick, `byte ${at}, bit ${bit}: the quick way read it`).not.toBeUndefined();
@@ -91,7 +94,7 @@ test("damaged versions are refused, or found as the general way finds them", () 
     samples: Array.from({ length: 40 }, (_, seed) => randomSet(policy, new Random(seed)).slice()),
     refusals: ["VERSION_STATE"],
     takes(input) {
-      const { values, context } = foundIn(policy, input);
+      const { values, context } = extractValuesAndContext(policy, input);
       const read = policy.read(policy.decode(input));
       const alive = read.siblings.filter(({ state }) => state === VersionState.value);
       assert.deepStrictEqual(

@@ -138,7 +138,7 @@ function run(mode: EpochMode, list: readonly Step[]): void {
       case "send": {
         const to = replicas[step.to]!;
         if (at.state.record === undefined || at === to) break;
-        const sent = at.versions.shared(at.state.record);
+        const sent = at.versions.extractVersions(at.state.record);
         const { record } = to.versions.apply(to.state.record, sent, 1000);
         to.state = { record, known: new Set([...to.state.known, ...at.state.known]) };
         break;

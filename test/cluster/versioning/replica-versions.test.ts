@@ -74,8 +74,12 @@ class Replica {
   }
 
   /** Hands what it holds to the other. */
-  sendTo(other: Replica): { readonly hadAmnesia: boolean; readonly isChanged: boolean } {
-    const result = other.versions.apply(other.record, this.versions.shared(this.record!), 1000);
+  sendTo(other: Replica): { readonly hadLostEvents: boolean; readonly isChanged: boolean } {
+    const result = other.versions.apply(
+      other.record,
+      this.versions.extractVersions(this.record!),
+      1000,
+    );
     other.record = result.record;
     return result;
   }
@@ -174,7 +178,7 @@ describe("a replica whose engine fell back", () => {
   it("numbers under a new epoch after a crash", () => {
     const { a, b, old } = fallBack("on");
     a.crash(old);
-    expect(a.coordinate("v3")).toMatchObject({ tookEpoch: true });
+    expect(a.coordinate("v3")).toMatchObject({ usedNewEpoch: true });
     exchangeAll([a, b]);
     expect(b.siblings()).toEqual(["v2", "v3"]);
   });
@@ -188,7 +192,7 @@ describe("a replica whose engine fell back", () => {
     a.sendTo(b);
     a.versions.abandon(a.record!);
     a.record = kept;
-    expect(a.coordinate("v3")).toMatchObject({ tookEpoch: true });
+    expect(a.coordinate("v3")).toMatchObject({ usedNewEpoch: true });
     exchangeAll([a, b]);
     expect(b.siblings()).toEqual(["v1", "v2", "v3"]);
   });
@@ -204,17 +208,17 @@ describe("a replica whose engine fell back", () => {
   it("notices it without a crash when another replica knows more of it", () => {
     const { a, b, old } = fallBack("on");
     a.record = old;
-    expect(b.sendTo(a)).toMatchObject({ hadAmnesia: true, isChanged: true });
-    expect(b.sendTo(a)).toMatchObject({ hadAmnesia: false, isChanged: false });
-    const { tookEpoch } = a.coordinate("v3") as { tookEpoch: boolean };
-    expect(tookEpoch).toBe(true);
+    expect(b.sendTo(a)).toMatchObject({ hadLostEvents: true, isChanged: true });
+    expect(b.sendTo(a)).toMatchObject({ hadLostEvents: false, isChanged: false });
+    const { usedNewEpoch } = a.coordinate("v3") as { usedNewEpoch: boolean };
+    expect(usedNewEpoch).toBe(true);
   });
 
   it("notices it when a client knows more of it", () => {
     const { a, b, old } = fallBack("on");
     const context = b.context();
     a.record = old;
-    expect(a.coordinate("v3", context)).toMatchObject({ tookEpoch: true });
+    expect(a.coordinate("v3", context)).toMatchObject({ usedNewEpoch: true });
     exchangeAll([a, b]);
     expect(b.siblings()).toEqual(["v3"]);
   });
@@ -225,16 +229,19 @@ describe("ReplicaVersions", () => {
     const a = new Replica("a");
     const first = a.coordinate("v1");
     const second = a.coordinate("v2", a.context());
-    expect(first).toMatchObject({ tookEpoch: true, dot: { node: "a", counter: 1 } });
-    expect(second).toMatchObject({ tookEpoch: false, dot: { node: "a", counter: 2 } });
+    expect(first).toMatchObject({ usedNewEpoch: true, dot: { node: "a", counter: 1 } });
+    expect(second).toMatchObject({ usedNewEpoch: false, dot: { node: "a", counter: 2 } });
   });
 
   it("gives others nothing of its own epoch", () => {
     const [a, b] = [new Replica("a"), new Replica("b")];
     a.coordinate("v1");
     a.sendTo(b);
-    expect(b.versions.shared(b.record!)).toEqual(a.versions.shared(a.record!));
-    expect(b.coordinate("v2", b.context())).toMatchObject({ tookEpoch: true, dot: { node: "b" } });
+    expect(b.versions.extractVersions(b.record!)).toEqual(a.versions.extractVersions(a.record!));
+    expect(b.coordinate("v2", b.context())).toMatchObject({
+      usedNewEpoch: true,
+      dot: { node: "b" },
+    });
   });
 
   it.each(["dvv", "vector-clock", "lww"] as const)("%s: a retry is the write again", (policy) => {
@@ -253,7 +260,7 @@ describe("ReplicaVersions", () => {
     const [a, b] = [new Replica("a"), new Replica("b")];
     a.coordinate("v1");
     b.coordinate("w1");
-    const sent = b.versions.shared(b.record!);
+    const sent = b.versions.extractVersions(b.record!);
     for (let length = 0; length < sent.length; length++) {
       expect(() => a.versions.apply(a.record, sent.slice(0, length), 0)).toThrow(VersioningError);
     }

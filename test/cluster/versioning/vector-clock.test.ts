@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import {
   compareActors,
   compareClocks,
-  counterOf,
+  getActorCounter,
   mergeClocks,
   type VectorClock,
 } from "../../../cluster/versioning/dvv-set.ts";
@@ -35,7 +35,7 @@ describe("vector clocks", () => {
   it("keeps counters above 32767", () => {
     const high = [{ node: "1", epoch: 0, counter: 32_768 }];
     expect(mergeClocks(high, clock(2))).toEqual([...high, ...clock(2)]);
-    expect(counterOf(mergeClocks(clock(1), high), high[0]!)).toBe(32_768);
+    expect(getActorCounter(mergeClocks(clock(1), high), high[0]!)).toBe(32_768);
   });
 
   it("tells epochs of one node apart", () => {

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
-import { inapplicable } from "../../../engines/conformance/case.ts";
+import { findSkipReason } from "../../../engines/conformance/case.ts";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -37,7 +37,7 @@ function reasonsNotToRun(module: EngineModule, tempDir: string): string[] {
   const options = { fileSystem: nodeFileSystem, tempDir, specifier: module.name };
   const reasons = new Set<string>();
   for (const one of conformanceCases()) {
-    const reason = inapplicable(one, module.supports, options);
+    const reason = findSkipReason(one, module.supports, options);
     if (reason !== undefined) reasons.add(reason);
   }
   return [...reasons].sort();
@@ -71,7 +71,7 @@ export async function engineTests(name: string, lacks: readonly string[]): Promi
         tempDir: path.join(root, "cases"),
         specifier: name,
       };
-      if (inapplicable(one, module.supports, options) !== undefined) continue;
+      if (findSkipReason(one, module.supports, options) !== undefined) continue;
       if (!isNightly && (OURS.includes(name) ? LESSER : LONG).test(one.name)) continue;
       test(one.name, async () => {
         const result = await runConformanceCase(one, module, options);

@@ -34,10 +34,10 @@ export class ModelReader extends FollowingReader<never> {
     }
   }
 
-  protected follow(): void {}
+  protected applyUpdate(): void {}
 
-  protected read(): typeof FollowingReader.again {
-    return FollowingReader.again;
+  protected read(): typeof FollowingReader.retry {
+    return FollowingReader.retry;
   }
 
   protected closeFiles(): void {}

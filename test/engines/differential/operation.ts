@@ -2,7 +2,7 @@
 // a part of it too. Snapshots and cursors live in numbered slots; an operation on a slot that
 // holds none does nothing, so that every part of a list is a list.
 
-import { show } from "../../../engines/conformance/expect.ts";
+import { formatBytesPreview } from "../../../engines/conformance/expect.ts";
 
 export interface Write {
   readonly key: Uint8Array;
@@ -66,7 +66,7 @@ export function describeOperation(operation: Operation): string {
   for (const [name, value] of Object.entries(operation)) {
     if (name === "kind" || value === undefined) continue;
     if (name === "writes" || name === "during") parts.push(...describeWrites(value as Write[]));
-    else if (name === "keys") parts.push(...(value as Uint8Array[]).map(show));
+    else if (name === "keys") parts.push(...(value as Uint8Array[]).map(formatBytesPreview));
     else if (name === "range") parts.push(describeRange(value as Range));
     else parts.push(`${name}=${String(value)}`);
   }
@@ -75,13 +75,17 @@ export function describeOperation(operation: Operation): string {
 
 function describeWrites(writes: readonly Write[]): string[] {
   return writes.map(({ key, value }) =>
-    value === undefined ? `delete ${show(key)};` : `put ${show(key)} = ${show(value)};`,
+    value === undefined
+      ? `delete ${formatBytesPreview(key)};`
+      : `put ${formatBytesPreview(key)} = ${formatBytesPreview(value)};`,
   );
 }
 
 function describeRange(range: Range): string {
   const parts = Object.entries(range).map(([name, value]) =>
-    value instanceof Uint8Array ? `${name}=${show(value)}` : `${name}=${String(value)}`,
+    value instanceof Uint8Array
+      ? `${name}=${formatBytesPreview(value)}`
+      : `${name}=${String(value)}`,
   );
   return `{${parts.join(" ")}}`;
 }

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { readHint } from "../../../engines/hashlog/hint.ts";
 import { LIVE_NAME, readLiveFile } from "../../../engines/hashlog/live-file.ts";
-import { hintName, segmentId } from "../../../engines/hashlog/segments.ts";
+import { formatHintName, parseSegmentId } from "../../../engines/hashlog/segments.ts";
 import { type ManifestEntry, readManifest } from "../../../engines/storage/manifest.ts";
 import { fuzz } from "../../support/fuzz.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
@@ -20,7 +20,7 @@ function withFile(name: string, content: Uint8Array): MemoryFileSystem {
 
 /** All that a hint says, as text. */
 function hintText(content: Uint8Array, id: number): string | undefined {
-  const hint = readHint(withFile(hintName(id), content), STORE_DIR, id);
+  const hint = readHint(withFile(formatHintName(id), content), STORE_DIR, id);
   if (hint === undefined) return undefined;
   const { coveredBytes, minSequence, maxSequence, fingerprint } = hint;
   const lines = [[coveredBytes, minSequence, maxSequence, fingerprint].join()];
@@ -32,8 +32,8 @@ function hintText(content: Uint8Array, id: number): string | undefined {
 }
 
 test("a damaged hint", () => {
-  const id = segmentId(listed[0]!.name)!;
-  const sample = files.get(`${STORE_DIR}/${hintName(id)}`)!;
+  const id = parseSegmentId(listed[0]!.name)!;
+  const sample = files.get(`${STORE_DIR}/${formatHintName(id)}`)!;
   const written = hintText(sample, id)!;
   expect(written.split("\n").length).toBeGreaterThan(3);
   fuzz({
@@ -52,9 +52,9 @@ function liveText(content: Uint8Array, segments: readonly ManifestEntry[]): stri
   const live = readLiveFile(withFile(LIVE_NAME, content), STORE_DIR, segments);
   if (live === undefined) return undefined;
   const bits = segments.map(({ name, sizeBytes }) => {
-    const id = segmentId(name)!;
+    const id = parseSegmentId(name)!;
     const isLive = Array.from({ length: sizeBytes! / 16 }, (_, i) => live.isLive(id, 16 * i));
-    return `${live.fingerprint(id)}: ${isLive.map(Number).join("")}`;
+    return `${live.getFingerprint(id)}: ${isLive.map(Number).join("")}`;
   });
   return [live.sequence, live.keys, ...bits].join("\n");
 }

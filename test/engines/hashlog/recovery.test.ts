@@ -3,11 +3,11 @@
 
 import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
-import { segmentName, segmentPath } from "../../../engines/hashlog/segments.ts";
+import { formatSegmentName, getSegmentPath } from "../../../engines/hashlog/segments.ts";
 import { claimFolder } from "../../../engines/storage/folder.ts";
 import { createLogFile, LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { writeManifest } from "../../../engines/storage/manifest.ts";
-import { encodeRecord, newRecordBuffer, RecordKind } from "../../../engines/storage/record.ts";
+import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, contents, inTempDir, open } from "../support/stores.ts";
 
@@ -17,8 +17,8 @@ describe("recovery", () => {
       const fileSystem = new FaultyFileSystem();
       claimFolder(fileSystem, dir, { engine: "hashlog", format: 1 }, false).release();
       const write = (id: number, records: [RecordKind, number, string, string][]) => {
-        const file = createLogFile(fileSystem, segmentPath(dir, id), id, "os");
-        const buffer = newRecordBuffer(4096);
+        const file = createLogFile(fileSystem, getSegmentPath(dir, id), id, "os");
+        const buffer = createRecordBuffer(4096);
         let at = LOG_HEADER_BYTES;
         for (const [kind, sequence, key, value] of records) {
           const length = encodeRecord(
@@ -36,7 +36,7 @@ describe("recovery", () => {
           at += length;
         }
         file.closeSync();
-        return { name: segmentName(id), sizeBytes: at };
+        return { name: formatSegmentName(id), sizeBytes: at };
       };
       const newer = write(2, [
         [RecordKind.put, 20, "overwritten", "new"],

@@ -2,16 +2,16 @@
 // superseded record of its key, and drops it when none can.
 
 import { describe, expect, it } from "vitest";
-import type { MergedStore } from "../../../engines/hashlog/merge-output.ts";
+import type { MergeContext } from "../../../engines/hashlog/merge-output.ts";
 import { MergeJob } from "../../../engines/hashlog/merger.ts";
 import { type Segment, SegmentTable } from "../../../engines/hashlog/segments.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { LOG_HEADER_BYTES, scanLog } from "../../../engines/storage/log-file.ts";
 import { LogWriter } from "../../../engines/storage/log-writer.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
   kindAt,
-  newRecordBuffer,
   RecordKind,
   recordBytes,
   sequenceAt,
@@ -37,7 +37,7 @@ class TestStore {
   /** A listed segment of records [kind, sequence, key]; nothing in it is live. */
   add(records: readonly TestRecord[]): Segment {
     const segment = this.table.append(Math.min(...records.map(([, sequence]) => sequence)));
-    const buffer = newRecordBuffer(4096);
+    const buffer = createRecordBuffer(4096);
     for (const [kind, sequence, key] of records) {
       const value = bytes(kind === RecordKind.put ? "value" : "");
       const { id, file, sizeBytes } = segment;
@@ -64,7 +64,7 @@ class TestStore {
       onRollback: () => {},
     });
     writer.switchTo(id, file, sizeBytes);
-    const store: MergedStore = {
+    const store: MergeContext = {
       options,
       versions,
       writer,
@@ -72,8 +72,8 @@ class TestStore {
       active: () => this.#active!,
       sequence: () => 1000,
       changeManifest: (change) => change(),
-      written: () => {},
-      dropped: () => {},
+      onWritten: () => {},
+      onDropped: () => {},
       count: () => {},
     };
     const before = new Set(table.listed);

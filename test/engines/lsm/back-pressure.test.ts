@@ -9,9 +9,9 @@ import { BackPressure } from "../../../engines/lsm/back-pressure.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { bytes, text } from "../support/stores.ts";
 
-const IDLE = { level0Tables: 0, spareShare: 0, isCompacting: false };
-const SLOW = { level0Tables: 12, spareShare: 0, isCompacting: true };
-const STOP = { level0Tables: 24, spareShare: 0, isCompacting: true };
+const IDLE = { level0Tables: 0, spareUsage: 0, isCompacting: false };
+const SLOW = { level0Tables: 12, spareUsage: 0, isCompacting: true };
+const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };
 
 interface Valve {
   readonly pressure: BackPressure;
@@ -44,23 +44,23 @@ function waitFor(pressure: BackPressure, key: string): Promise<void> {
 describe("back-pressure", () => {
   it("lets everything through while little waits to be compacted", () => {
     const { pressure } = valve();
-    pressure.measure(IDLE);
-    expect(pressure.admits(2 ** 30)).toBe(true);
-    pressure.measure({ ...SLOW, isCompacting: false });
-    expect(pressure.admits(2 ** 30), "nothing runs that could end a wait").toBe(true);
+    pressure.update(IDLE);
+    expect(pressure.tryAdmit(2 ** 30)).toBe(true);
+    pressure.update({ ...SLOW, isCompacting: false });
+    expect(pressure.tryAdmit(2 ** 30), "nothing runs that could end a wait").toBe(true);
   });
 
   it("lets a share of the compaction's bytes through when it is slow", () => {
     const { pressure } = valve();
-    for (const gauges of [SLOW, { ...IDLE, spareShare: 0.55, isCompacting: true }]) {
-      pressure.measure(IDLE);
-      pressure.measure(gauges);
+    for (const gauges of [SLOW, { ...IDLE, spareUsage: 0.55, isCompacting: true }]) {
+      pressure.update(IDLE);
+      pressure.update(gauges);
       let admitted = 0;
       let worked = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
         worked += 10_000;
-        while (pressure.admits(100)) admitted += 100;
+        while (pressure.tryAdmit(100)) admitted += 100;
       }
       expect(admitted).toBeGreaterThan(worked / 8);
       expect(admitted).toBeLessThan(worked / 2);
@@ -70,11 +70,11 @@ describe("back-pressure", () => {
   it("lets less through the more space is taken, and never nothing", () => {
     const { pressure } = valve();
     const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareShare) => {
-      pressure.measure({ ...IDLE, spareShare, isCompacting: true });
+      pressure.update({ ...IDLE, spareUsage: spareShare, isCompacting: true });
       let bytes = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
-        for (let put = 0; put < 100 && pressure.admits(100); put++) bytes += 100;
+        for (let put = 0; put < 100 && pressure.tryAdmit(100); put++) bytes += 100;
       }
       return bytes / 10_000_000;
     });
@@ -84,27 +84,27 @@ describe("back-pressure", () => {
 
   it("does not save up credit without bound", () => {
     const { pressure } = valve();
-    pressure.measure(SLOW);
+    pressure.update(SLOW);
     for (let step = 0; step < 1000; step++) pressure.credit(10_000);
     let admitted = 0;
-    while (pressure.admits(100)) admitted += 100;
+    while (pressure.tryAdmit(100)) admitted += 100;
     expect(admitted).toBeLessThanOrEqual(10_100);
   });
 
   it("stops at many tables of level 0, whatever the credit", () => {
     const { pressure } = valve();
-    pressure.measure(SLOW);
+    pressure.update(SLOW);
     pressure.credit(10_000);
-    pressure.measure(STOP);
+    pressure.update(STOP);
     pressure.credit(1_000_000);
-    expect(pressure.admits(1)).toBe(false);
-    pressure.measure(IDLE);
-    expect(pressure.admits(1)).toBe(true);
+    expect(pressure.tryAdmit(1)).toBe(false);
+    pressure.update(IDLE);
+    expect(pressure.tryAdmit(1)).toBe(true);
   });
 
   it("keeps the order of those who wait, and counts their time once", async () => {
     const { pressure, clock, events } = valve();
-    pressure.measure(STOP);
+    pressure.update(STOP);
     const done: string[] = [];
     const waits = ["a", "b", "c"].map((key) => waitFor(pressure, key).then(() => done.push(key)));
     expect(pressure.hasWaiting).toBe(true);
@@ -143,7 +143,7 @@ describe("back-pressure", () => {
     const { pressure, clock } = valve();
     const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
     clock.time += 40;
-    pressure.refuse(new EngineError("ENGINE_IO", "broken"));
+    pressure.rejectWaiting(new EngineError("ENGINE_IO", "broken"));
     for (const result of results) expect(await result).toMatchObject({ code: "ENGINE_IO" });
     expect([pressure.stallNs, pressure.hasWaiting]).toEqual([40, false]);
   });

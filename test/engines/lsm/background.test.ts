@@ -5,7 +5,7 @@
 import path from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { File } from "../../../engines/storage/filesystem.ts";
-import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
@@ -30,7 +30,7 @@ async function beginnings(dir: string, writes: number) {
   try {
     for (; written < writes; written++) {
       await engine.put(bytes(`key ${written}`), VALUE);
-      await turn();
+      await yieldToEventLoop();
     }
   } finally {
     await engine.close();

@@ -113,14 +113,14 @@ describe("tables behind a cache", () => {
         if (Buffer.compare(value, wanted) !== 0) expect.fail(`step ${step}: a wrong value`);
         most = Math.max(most, cache.usedBytes);
       }
-      const { filterLength } = tables[0]!.facts;
+      const { filterLength } = tables[0]!.metadata;
       const mapBytes = filterLength + tables[0]!.map().index.memoryBytes;
       const one = mapBytes + 8 * 300;
       expect(most).toBeLessThanOrEqual(Math.max(capacityBytes, one + 128));
       if (capacityBytes === 1_000_000) {
         expect(most).toBeGreaterThan(3 * mapBytes);
         expect(cache.misses, "each block is read once").toBe(
-          tables.reduce((sum, { facts }) => sum + facts.blockCount, 0),
+          tables.reduce((sum, { metadata }) => sum + metadata.blockCount, 0),
         );
       }
       for (const table of tables) table.close();

@@ -60,7 +60,7 @@ function expectFound(
   );
   const what = `${Buffer.from(key).toString("hex")} up to age ${ageMax}`;
   if (expected === undefined) {
-    expect(found, what).toBe(LookupResult.nothing);
+    expect(found, what).toBe(LookupResult.notFound);
     return;
   }
   expect(found, what).toBe(expected.isDelete ? LookupResult.tombstone : LookupResult.value);

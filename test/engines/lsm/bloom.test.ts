@@ -2,7 +2,7 @@
 // says, within a fifth. Method: counted, for filters alone and for the whole engine.
 
 import { describe, expect, it } from "vitest";
-import { buildFilter, mayContain, probesFor } from "../../../engines/lsm/bloom.ts";
+import { buildBloomFilter, getBloomProbeCount, mayContain } from "../../../engines/lsm/bloom.ts";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
@@ -48,8 +48,8 @@ describe("a Bloom filter", () => {
   it.each([4, 8, 10, 16])(
     "at %i bits a key has no false negatives, and the rate it should",
     (bits) => {
-      const filter = buildFilter(present, bits);
-      const probes = probesFor(bits);
+      const filter = buildBloomFilter(present, bits);
+      const probes = getBloomProbeCount(bits);
       expect(filter.length * 8).toBeGreaterThanOrEqual(KEYS * bits);
       expect(filter.length * 8).toBeLessThan(KEYS * bits + LINE_BYTES * 8);
       for (const hash of present) {
@@ -66,15 +66,15 @@ describe("a Bloom filter", () => {
   );
 
   it("is empty without bits or keys, and works for a single key", () => {
-    expect(buildFilter(present, 0)).toHaveLength(0);
-    expect(buildFilter(new Uint32Array(0), 10)).toHaveLength(0);
-    const one = buildFilter(Uint32Array.of(0xffff_ffff), 10);
+    expect(buildBloomFilter(present, 0)).toHaveLength(0);
+    expect(buildBloomFilter(new Uint32Array(0), 10)).toHaveLength(0);
+    const one = buildBloomFilter(Uint32Array.of(0xffff_ffff), 10);
     expect(one).toHaveLength(LINE_BYTES);
-    expect(mayContain(one, probesFor(10), 0xffff_ffff)).toBe(true);
+    expect(mayContain(one, getBloomProbeCount(10), 0xffff_ffff)).toBe(true);
   });
 
   it("spreads keys over all lines", () => {
-    const filter = buildFilter(present, 10);
+    const filter = buildBloomFilter(present, 10);
     for (let at = 0; at < filter.length; at += LINE_BYTES) {
       expect(filter.subarray(at, at + LINE_BYTES).some((byte) => byte !== 0)).toBe(true);
     }
@@ -99,7 +99,7 @@ describe("lsm with 10 bits a key", () => {
     const checks = filterChecks - before.filterChecks!;
     expect(checks).toBe(ABSENT);
     const rate = (filterFalsePositives - before.filterFalsePositives!) / checks;
-    const expected = expectedRate(10, probesFor(10));
+    const expected = expectedRate(10, getBloomProbeCount(10));
     expect(rate).toBeGreaterThan(expected * (1 - TOLERANCE));
     expect(rate).toBeLessThan(expected * (1 + TOLERANCE));
     await engine.close();

@@ -6,7 +6,7 @@ import { CacheBudget } from "../../../engines/lsm/cache-budget.ts";
 import { runJob } from "../../../engines/lsm/compaction.ts";
 import { readLsmSettings } from "../../../engines/lsm/settings.ts";
 import { BlockCache, type Table } from "../../../engines/lsm/table.ts";
-import { partsBytes, type TableImageParts } from "../../../engines/lsm/table-image.ts";
+import { sumImageBufferBytes, type TableImageBuffers } from "../../../engines/lsm/table-image.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, seeded } from "../support/stores.ts";
@@ -40,8 +40,8 @@ it("the parts of a cache are never more than the whole", () => {
         tables.push(openTable(fileSystem, writeTable(fileSystem, step, entries), cache));
       } else if (kind < 3) tables.splice(tables.indexOf(table), 1)[0]!.close();
       else if (table.image === undefined && budget.fits(tables)) {
-        const image = imageOf(fileSystem, table.facts.id);
-        if (budget.hasRoom(tables, partsBytes(image))) table.takeImage(image);
+        const image = imageOf(fileSystem, table.metadata.id);
+        if (budget.canAddImage(tables, sumImageBufferBytes(image))) table.installImage(image);
       }
       budget.divide(tables, threads);
       const images = tables.flatMap(({ image }) => (image === undefined ? [] : [image]));
@@ -61,7 +61,7 @@ it("the parts of a cache are never more than the whole", () => {
   expect(shared, "and shared blocks").toBeGreaterThan(100);
 });
 
-function imageOf(fileSystem: MemoryFileSystem, tableId: number): TableImageParts {
+function imageOf(fileSystem: MemoryFileSystem, tableId: number): TableImageBuffers {
   const steps = runJob({ kind: "unpack", dir: STORE_DIR, tableId }, fileSystem);
   for (;;) {
     const step = steps.next();

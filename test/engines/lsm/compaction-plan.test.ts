@@ -6,18 +6,18 @@ import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
 import {
   type CompactionPlan,
-  compactionDebtBytes,
+  computeInheritedDeletesSkipped,
   DELETES_SKIPPED_MAX,
-  deletesSkippedIn,
+  estimateCompactionDebtBytes,
   type PlanPart,
   type PlanSettings,
   planCompaction,
-  planFull,
-  planNewer,
+  planFullCompaction,
+  planNewerRuns,
 } from "../../../engines/lsm/compaction-plan.ts";
-import { knownPolicy, loadPolicy } from "../../../engines/lsm/policies/load.ts";
+import { findLoadedPolicy, loadPolicy } from "../../../engines/lsm/policies/load.ts";
 import type { Table } from "../../../engines/lsm/table.ts";
-import type { TableFacts } from "../../../engines/lsm/table-file.ts";
+import type { TableMetadata } from "../../../engines/lsm/table-file.ts";
 import { LEVELS_MAX, TreeVersion } from "../../../engines/lsm/version.ts";
 import { compareKeys } from "../../../engines/storage/keys.ts";
 import { bytes, seeded } from "../support/stores.ts";
@@ -32,7 +32,7 @@ let lastId = 0;
 
 /** What a plan looks at: the facts. */
 function fakeTable(keys: readonly string[], maxSequence: number, deleteCount = 0): Table {
-  const facts: Partial<TableFacts> = {
+  const facts: Partial<TableMetadata> = {
     id: ++lastId,
     sizeBytes: keys.length * KEY_BYTES,
     keyCount: keys.length - deleteCount,
@@ -57,14 +57,14 @@ function settingsOf(
   levelBaseBytes: number,
   sizeRatio = 10,
 ): PlanSettings {
-  const policy = knownPolicy(name)!;
+  const policy = findLoadedPolicy(name)!;
   return { policy, level0Trigger, levelBaseBytes, sizeRatio, memtableBytes: 1000 };
 }
 
 const leveled = (level0Trigger: number, levelBaseBytes: number): PlanSettings =>
   settingsOf("leveled", level0Trigger, levelBaseBytes);
 
-function overlaps({ facts: left }: Table, { facts: right }: Table): boolean {
+function overlaps({ metadata: left }: Table, { metadata: right }: Table): boolean {
   return (
     compareKeys(left.smallest, right.largest) <= 0 && compareKeys(right.smallest, left.largest) <= 0
   );
@@ -100,13 +100,13 @@ function expectSound(version: TreeVersion, plan: CompactionPlan, what: string): 
   for (const group of plan.groups) {
     assert(group.length > 0, `${what}: an empty group`);
     for (let i = 1; i < group.length; i++) {
-      const order = compareKeys(group[i - 1]!.facts.largest, group[i]!.facts.smallest);
+      const order = compareKeys(group[i - 1]!.metadata.largest, group[i]!.metadata.smallest);
       assert(order < 0, `${what}: a group ascends`);
     }
   }
   for (const list of plan.older) {
     for (let i = 1; i < list.length; i++) {
-      const order = compareKeys(list[i - 1]!.facts.largest, list[i]!.facts.smallest);
+      const order = compareKeys(list[i - 1]!.metadata.largest, list[i]!.metadata.smallest);
       assert(order < 0, `${what}: a list of older tables ascends`);
     }
   }
@@ -131,7 +131,7 @@ class Store {
 
   flush(keys: readonly string[]): void {
     const table = this.#table(keys, ++this.#sequence);
-    this.version = this.version.edited(new Set(), [{ level: 0, table }]);
+    this.version = this.version.applyEdit(new Set(), [{ level: 0, table }]);
   }
 
   /** Follows plans until nothing is due; fails when that does not end. */
@@ -151,7 +151,7 @@ class Store {
     if (plan.isMove) {
       this.moves++;
       const placed = inputs.map((table) => ({ level: toLevel, table }));
-      this.version = this.version.edited(new Set(inputs), placed);
+      this.version = this.version.applyEdit(new Set(inputs), placed);
       return;
     }
     this.merges++;
@@ -159,7 +159,7 @@ class Store {
     for (const part of parts) this.#merge(plan, part, `${what}, a part`);
     if (parts[0]!.range === undefined) return;
     // Those of which each part has merged a range.
-    this.version = this.version.edited(new Set(plan.groups.slice(0, -1).flat()), []);
+    this.version = this.version.applyEdit(new Set(plan.groups.slice(0, -1).flat()), []);
   }
 
   #merge(plan: CompactionPlan, { groups, range }: PlanPart, what: string): void {
@@ -172,17 +172,17 @@ class Store {
     for (const table of whole) assert(this.#keys.get(table)!.every(isIn), what);
     const found = inputs.flatMap((table) => this.#keys.get(table)!).filter(isIn);
     const keys = [...new Set(found)].sort();
-    const newest = Math.max(...inputs.map(({ facts }) => facts.maxSequence));
+    const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = plan.splits ? TABLE_KEYS : keys.length;
     // Deletes stay, unless nothing older is outside of the merge.
     const hasOlder = plan.older.some((list) => list.length > 0);
-    const deletes = hasOlder && inputs.some(({ facts }) => facts.deleteCount > 0) ? 1 : 0;
+    const deletes = hasOlder && inputs.some(({ metadata }) => metadata.deleteCount > 0) ? 1 : 0;
     const outputs = Array.from({ length: Math.ceil(keys.length / size) }, (_, i) =>
       this.#table(keys.slice(i * size, (i + 1) * size), newest, deletes),
     );
-    for (const table of outputs) table.deletesSkipped = deletesSkippedIn(plan, table);
+    for (const table of outputs) table.deletesSkipped = computeInheritedDeletesSkipped(plan, table);
     // The constructor of a version asserts that levels have no overlap.
-    this.version = this.version.edited(
+    this.version = this.version.applyEdit(
       new Set(whole),
       outputs.map((table) => ({ level: plan.toLevel, table })),
     );
@@ -193,10 +193,10 @@ class Store {
     const tables = this.version.tables();
     const table = tables[pick(tables.length)];
     if (table === undefined) return;
-    const due = this.#table(this.#keys.get(table)!, table.facts.maxSequence, 1);
+    const due = this.#table(this.#keys.get(table)!, table.metadata.maxSequence, 1);
     due.deletesSkipped = DELETES_SKIPPED_MAX;
     const level = this.version.levels.findIndex((each) => each.includes(table));
-    this.version = this.version.edited(new Set([table]), [{ level, table: due }]);
+    this.version = this.version.applyEdit(new Set([table]), [{ level, table: due }]);
   }
 
   keys(): Set<string> {
@@ -251,15 +251,15 @@ describe("plans", () => {
         expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger);
         for (let level = 1; level < LEVELS_MAX - 1; level++) {
           const target = settings.levelBaseBytes * settings.sizeRatio ** (level - 1);
-          expect(version.levelBytes(level)).toBeLessThan(target);
+          expect(version.sumLevelBytes(level)).toBeLessThan(target);
         }
-        expect(compactionDebtBytes(version, settings)).toBe(0);
+        expect(estimateCompactionDebtBytes(version, settings)).toBe(0);
         expect(version.levels.findLastIndex((tables) => tables.length > 0)).toBeGreaterThan(1);
       } else if (onlyRuns) {
         expect(version.levels.slice(1).flat()).toEqual([]);
         expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger * 8);
       }
-      const full = planFull(version, settings);
+      const full = planFullCompaction(version, settings);
       if (full !== undefined) store.apply(full, `seed ${seed}, full`);
       expect(store.version.levels.filter((tables) => tables.length > 0)).toHaveLength(1);
       expect(store.keys(), `seed ${seed}, full`).toEqual(written);
@@ -330,13 +330,23 @@ describe("plans", () => {
     due.deletesSkipped++;
     const first = planCompaction(version, settings)!;
     expect([first.groups, first.toLevel]).toEqual([[[due], [middle]], 2]);
-    expect(deletesSkippedIn(first, fakeTable(["d", "e"], 9, 2))).toBe(DELETES_SKIPPED_MAX);
-    expect(deletesSkippedIn(first, fakeTable(["a"], 9, 1)), "it had none of them").toBe(0);
-    expect(deletesSkippedIn(first, fakeTable(["d", "e"], 9)), "nothing to skip").toBe(0);
+    expect(computeInheritedDeletesSkipped(first, fakeTable(["d", "e"], 9, 2))).toBe(
+      DELETES_SKIPPED_MAX,
+    );
+    expect(
+      computeInheritedDeletesSkipped(first, fakeTable(["a"], 9, 1)),
+      "it had none of them",
+    ).toBe(0);
+    expect(computeInheritedDeletesSkipped(first, fakeTable(["d", "e"], 9)), "nothing to skip").toBe(
+      0,
+    );
     // Where nothing is older, the table is rewritten, though it overlaps nothing.
     const last = planCompaction(versionOf([[], [], [], [], [], [], [due]]), settings)!;
     expect([last.groups, last.toLevel, last.isMove]).toEqual([[[due]], 6, false]);
-    expect(deletesSkippedIn(last, fakeTable(["d"], 9, 1)), "a snapshot needs it").toBe(0);
+    expect(
+      computeInheritedDeletesSkipped(last, fakeTable(["d"], 9, 1)),
+      "a snapshot needs it",
+    ).toBe(0);
     const alone = planCompaction(versionOf([[due]]), settings)!;
     expect([alone.groups, alone.toLevel, alone.isMove]).toEqual([[[due]], 1, false]);
   });
@@ -369,24 +379,26 @@ describe("plans", () => {
         [...runs, ...busy],
         [...below, large],
       ]);
-    expect(planNewer(now(newer.slice(1)), running, settings)).toBeUndefined();
-    const beside = planNewer(now(newer), running, settings)!;
+    expect(planNewerRuns(now(newer.slice(1)), running, settings)).toBeUndefined();
+    const beside = planNewerRuns(now(newer), running, settings)!;
     expect([beside.groups.flat(), beside.toLevel]).toEqual([newer, 0]);
     expect(beside.older.flat()).toEqual([...busy, ...below, large]);
     // Leveled compaction would merge them down, which has to wait.
-    const leveledNow = planNewer(now(newer), running, leveled(2, 1000));
+    const leveledNow = planNewerRuns(now(newer), running, leveled(2, 1000));
     expect(leveledNow).toBeUndefined();
   });
 
   it("for everything end at a level that holds it, and are not made for nothing", () => {
     const settings = leveled(4, 300);
     const clean = fakeTable(["a", "b"], 1);
-    expect(planFull(versionOf([]), settings)).toBeUndefined();
-    expect(planFull(versionOf([[], [], [clean]]), settings)).toBeUndefined();
-    expect(planFull(versionOf([[], [fakeTable(["a"], 1, 1)]]), settings)).toBeDefined();
+    expect(planFullCompaction(versionOf([]), settings)).toBeUndefined();
+    expect(planFullCompaction(versionOf([[], [], [clean]]), settings)).toBeUndefined();
+    expect(planFullCompaction(versionOf([[], [fakeTable(["a"], 1, 1)]]), settings)).toBeDefined();
     const many = fakeTable([..."abcdefg"], 1);
-    expect(planFull(versionOf([[many, clean]]), settings)!.toLevel).toBe(2);
-    expect(planFull(versionOf([[many], [], [], [clean]]), settings)!.toLevel).toBe(3);
-    expect(planFull(versionOf([[many, clean]]), settingsOf("tiered", 4, 300))!.toLevel).toBe(0);
+    expect(planFullCompaction(versionOf([[many, clean]]), settings)!.toLevel).toBe(2);
+    expect(planFullCompaction(versionOf([[many], [], [], [clean]]), settings)!.toLevel).toBe(3);
+    expect(
+      planFullCompaction(versionOf([[many, clean]]), settingsOf("tiered", 4, 300))!.toLevel,
+    ).toBe(0);
   });
 });

@@ -13,11 +13,11 @@ import type {
 } from "../../../engines/lsm/job.ts";
 import { LogImage } from "../../../engines/lsm/memtable.ts";
 import {
-  encodeFacts,
   encodeFooter,
-  encodeStored,
-  type TableFacts,
-  tablePath,
+  encodeStoredBlock,
+  encodeTableMetadata,
+  getTablePath,
+  type TableMetadata,
 } from "../../../engines/lsm/table-file.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
@@ -56,12 +56,12 @@ function compactionJob(job: Partial<CompactionJob>): CompactionJob {
     older: [],
     outputIds: OUTPUT_IDS,
     tableBytes: Number.POSITIVE_INFINITY,
-    emptied: [],
+    garbageValueFiles: [],
     ...job,
   };
 }
 
-function entriesOf(fileSystem: FileSystem, tables: readonly TableFacts[]): Entry[] {
+function entriesOf(fileSystem: FileSystem, tables: readonly TableMetadata[]): Entry[] {
   const opened = tables.map((facts) => openTable(fileSystem, facts));
   const entries = readGroups([opened]);
   for (const table of opened) table.close();
@@ -81,7 +81,7 @@ function range(smallest: string, largest: string): KeyRange {
 }
 
 function flushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): FlushJob {
-  const image = LogImage.ofSize(4 * 1024 * 1024);
+  const image = LogImage.allocate(4 * 1024 * 1024);
   let end = LOG_HEADER_BYTES;
   for (const [i, { key, sequence, isDelete, value }] of entries.entries()) {
     const kind = isDelete ? RecordKind.delete : RecordKind.put;
@@ -230,11 +230,11 @@ describe("a compaction", () => {
   it("is refused when an input has fewer entries than it says", () => {
     const fileSystem = new MemoryFileSystem();
     const facts = writeTable(fileSystem, 1, randomEntries(seeded(2), 50, 1));
-    const path = tablePath(STORE_DIR, 1);
+    const path = getTablePath(STORE_DIR, 1);
     const content = fileSystem.readFileSync(path);
     const tailOffset = facts.indexOffset + facts.indexLength;
-    const tail = encodeFacts({ ...facts, entryCount: 51 });
-    const stored = encodeStored(tail, 1, tailOffset, false);
+    const tail = encodeTableMetadata({ ...facts, entryCount: 51 });
+    const stored = encodeStoredBlock(tail, 1, tailOffset, false);
     const parts = [
       content.subarray(0, tailOffset),
       stored,

@@ -5,11 +5,11 @@ import assert from "node:assert";
 import { expect, test } from "vitest";
 import { EntryKind, EntryRun, LookupResult } from "../../../engines/lsm/block.ts";
 import { isEntryBlock } from "../../../engines/lsm/block-search.ts";
-import { buildFilter } from "../../../engines/lsm/bloom.ts";
+import { buildBloomFilter } from "../../../engines/lsm/bloom.ts";
 import { EntrySource, TableFeeder } from "../../../engines/lsm/entry-source.ts";
 import { TableSeeker } from "../../../engines/lsm/table.ts";
-import { BlockReader, readFacts, tablePath } from "../../../engines/lsm/table-file.ts";
-import { valueFilePath } from "../../../engines/lsm/value-file.ts";
+import { BlockReader, getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";
+import { getValueFilePath } from "../../../engines/lsm/value-file.ts";
 import { ValueFiles, ValueReader } from "../../../engines/lsm/value-reader.ts";
 import { compareRanges } from "../../../engines/storage/keys.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
@@ -21,7 +21,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 import { type Entry, openTable, PLAIN_TABLE, put, tombstone, writeTable } from "./entries.ts";
 
 const ID = 7;
-const PATH = tablePath(STORE_DIR, ID);
+const PATH = getTablePath(STORE_DIR, ID);
 const ENTRIES: readonly Entry[] = Array.from({ length: 24 }, (_, i) => {
   const key = bytes(`key${String.fromCharCode(97 + i)}${"-".repeat(i % 5)}`);
   return i % 6 === 5 ? tombstone(key, i + 1) : put(key, i + 1, bytes(`${i}`.repeat(i)));
@@ -40,7 +40,7 @@ test("a damaged table", () => {
     refusals: ["ENGINE_CORRUPTION"],
     takes(input) {
       const fileSystem = new MemoryFileSystem(new Map([[PATH, input]]));
-      const facts = readFacts(fileSystem.openSync(PATH, "read"), ID);
+      const facts = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
       const { key, isDelete, value } = ENTRIES[turn++ % ENTRIES.length]!;
       const seeker = new TableSeeker();
       const found = openTable(fileSystem, facts).get(key, hashKey(key), ENTRIES.length, seeker);
@@ -58,7 +58,7 @@ test("a damaged value file", () => {
   const fileSystem = new MemoryFileSystem();
   const options = { ...PLAIN_TABLE, largeValueBytes: 8 };
   const { valueUses } = writeTable(fileSystem, ID, ENTRIES, options);
-  const file = valueFilePath(STORE_DIR, ID);
+  const file = getValueFilePath(STORE_DIR, ID);
   const pointers = pointersOf(fileSystem.readFileSync(PATH));
   expect(pointers).toHaveLength(large.length);
   let turn = 0;
@@ -72,7 +72,7 @@ test("a damaged value file", () => {
         () => {},
       );
       files.hold(valueUses);
-      const reader = new ValueReader(files.fileOf, turn % 2 === 0);
+      const reader = new ValueReader(files.getFile, turn % 2 === 0);
       const at = turn++ % large.length;
       const { key, value } = large[at]!;
       const found = files.get(pointers[at]!, 0, key.length);
@@ -88,7 +88,7 @@ test("a damaged value file", () => {
 /** The pointers of a table in the order of their keys. */
 function pointersOf(content: Uint8Array): Uint8Array[] {
   const fileSystem = new MemoryFileSystem(new Map([[PATH, content]]));
-  const facts = readFacts(fileSystem.openSync(PATH, "read"), ID);
+  const facts = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
   const options = { reverse: false, start: undefined, aheadBytesMax: 4096, onRead: () => {} };
   const feeder = new TableFeeder([openTable(fileSystem, facts)], options);
   const found: Uint8Array[] = [];
@@ -104,7 +104,7 @@ function firstBlocks(): Uint8Array[] {
   return TABLES.map((content) => {
     const fileSystem = new MemoryFileSystem(new Map([[PATH, content]]));
     const file = fileSystem.openSync(PATH, "read");
-    const { indexOffset, indexLength } = readFacts(file, ID);
+    const { indexOffset, indexLength } = readTableMetadata(file, ID);
     return new BlockReader(file, ID).read(indexOffset, indexLength);
   });
 }
@@ -148,7 +148,7 @@ test("a filter is no block of entries", () => {
   for (let seed = 0; seed < FUZZ_INPUTS; seed++) {
     const random = new Random(seed);
     const hashes = Uint32Array.from({ length: 1 + random.nextBelow(4) }, () => random.nextInt32());
-    const filter = buildFilter(hashes, 10);
+    const filter = buildBloomFilter(hashes, 10);
     if (isEntryBlock(filter)) expect.fail(`seed ${seed}: ${Buffer.from(filter).toString("hex")}`);
   }
 });

@@ -4,7 +4,7 @@
 import { describe, expect, it } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
 import { DELETES_SKIPPED_MAX } from "../../../engines/lsm/compaction-plan.ts";
-import { readFacts } from "../../../engines/lsm/table-file.ts";
+import { readTableMetadata } from "../../../engines/lsm/table-file.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, contents, seeded, text } from "../support/stores.ts";
 import { openTiny, type Settings, settle, tablesOf } from "./tiny-levels.ts";
@@ -62,7 +62,7 @@ class Subject {
     const counts = tablesOf(this.fileSystem).map((path) => {
       const file = this.fileSystem.openSync(path, "read");
       const id = Number(/(\d+)\.sst$/.exec(path)![1]);
-      return readFacts(file, id).deleteCount;
+      return readTableMetadata(file, id).deleteCount;
     });
     return counts.reduce((sum, count) => sum + count, 0);
   }

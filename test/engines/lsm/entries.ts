@@ -2,8 +2,8 @@
 
 import { EntryKind, EntryRun } from "../../../engines/lsm/block.ts";
 import { EntrySource, MergedSources, TableFeeder } from "../../../engines/lsm/entry-source.ts";
-import { BlockCache, noTableCounters, Table } from "../../../engines/lsm/table.ts";
-import { type TableFacts, tablePath } from "../../../engines/lsm/table-file.ts";
+import { BlockCache, createTableCounters, Table } from "../../../engines/lsm/table.ts";
+import { getTablePath, type TableMetadata } from "../../../engines/lsm/table-file.ts";
 import { type TableOptions, TableWriter } from "../../../engines/lsm/table-writer.ts";
 import { ValueOutput } from "../../../engines/lsm/value-file.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
@@ -71,11 +71,11 @@ export function writeTable(
   id: number,
   entries: readonly Entry[],
   options: TableOptions = PLAIN_TABLE,
-): TableFacts {
+): TableMetadata {
   const sequences = entries.map(({ sequence }) => sequence).filter((sequence) => sequence > 0);
   const base = sequences.length === 0 ? 1 : Math.min(...sequences);
   fileSystem.makeDirSync(STORE_DIR);
-  const file = fileSystem.openSync(tablePath(STORE_DIR, id), "create");
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, id), "create");
   const values = new ValueOutput(fileSystem, STORE_DIR, id);
   const writer = new TableWriter(file, id, base, base, options, values);
   for (const { key, sequence, isDelete, value } of entries) {
@@ -92,11 +92,11 @@ export function writeTable(
 
 export function openTable(
   fileSystem: FileSystem,
-  facts: TableFacts,
+  facts: TableMetadata,
   cache = new BlockCache(1024 * 1024),
-  counters = noTableCounters(),
+  counters = createTableCounters(),
 ): Table {
-  const file = fileSystem.openSync(tablePath(STORE_DIR, facts.id), "read");
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, facts.id), "read");
   return new Table(file, facts, cache, counters);
 }
 

@@ -1,7 +1,7 @@
 // Bits by run take the memory of equal bits, and give fewer false positives.
 
 import { describe, expect, it, test } from "vitest";
-import { bitsOfRun } from "../../../engines/lsm/filter-bits.ts";
+import { computeRunFilterBits } from "../../../engines/lsm/filter-bits.ts";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, open } from "../support/stores.ts";
@@ -14,7 +14,7 @@ describe("bits of runs", () => {
 
   it("are those of Monkey for a tree of three levels", () => {
     // With a size ratio of 8 and 10 bits on average. The rates differ by the same factor as sizes.
-    const bits = runs.map((_, at) => bitsOfRun(runs, at, 10, "bloom"));
+    const bits = runs.map((_, at) => computeRunFilterBits(runs, at, 10, "bloom"));
     expect(bits).toEqual([18, 14, 9]);
     const all = runs.reduce((sum, keys) => sum + keys, 0);
     const used = runs.reduce((sum, keys, at) => sum + keys * bits[at]!, 0);
@@ -22,10 +22,12 @@ describe("bits of runs", () => {
   });
 
   it("are equal for runs of one size, and none for a run that is too large", () => {
-    expect([0, 1, 2].map((at) => bitsOfRun([9, 9, 9], at, 10, "fuse"))).toEqual([10, 10, 10]);
-    expect(bitsOfRun([1, 1e9], 1, 0, "bloom")).toBe(0);
-    expect([0, 1].map((at) => bitsOfRun([10, 1000], at, 0.05, "bloom"))).toEqual([5, 0]);
-    expect(bitsOfRun([1000, 0, 0], 0, 10, "bloom")).toBe(10);
+    expect([0, 1, 2].map((at) => computeRunFilterBits([9, 9, 9], at, 10, "fuse"))).toEqual([
+      10, 10, 10,
+    ]);
+    expect(computeRunFilterBits([1, 1e9], 1, 0, "bloom")).toBe(0);
+    expect([0, 1].map((at) => computeRunFilterBits([10, 1000], at, 0.05, "bloom"))).toEqual([5, 0]);
+    expect(computeRunFilterBits([1000, 0, 0], 0, 10, "bloom")).toBe(10);
   });
 });
 

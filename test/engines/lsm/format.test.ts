@@ -3,8 +3,8 @@
 import fs from "node:fs";
 import { describe, expect, it } from "vitest";
 import { LSM_IDENTITY } from "../../../engines/lsm/recovery.ts";
-import { readFacts, tablePath } from "../../../engines/lsm/table-file.ts";
-import { valueFilePath } from "../../../engines/lsm/value-file.ts";
+import { getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";
+import { getValueFilePath } from "../../../engines/lsm/value-file.ts";
 import { readManifest, writeManifest } from "../../../engines/storage/manifest.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, text } from "../support/stores.ts";
@@ -35,9 +35,9 @@ function exampleFile(mark = "hex"): Uint8Array {
 describe("FORMAT.md of lsm", () => {
   it("has a table that is read as it says", () => {
     const content = exampleFile();
-    const fileSystem = new MemoryFileSystem(new Map([[tablePath(STORE_DIR, ID), content]]));
-    const file = fileSystem.openSync(tablePath(STORE_DIR, ID), "read");
-    const facts = readFacts(file, ID);
+    const fileSystem = new MemoryFileSystem(new Map([[getTablePath(STORE_DIR, ID), content]]));
+    const file = fileSystem.openSync(getTablePath(STORE_DIR, ID), "read");
+    const facts = readTableMetadata(file, ID);
     expect(facts).toMatchObject({
       indexOffset: 161,
       indexLength: 25,
@@ -62,7 +62,7 @@ describe("FORMAT.md of lsm", () => {
   it("has a table that is written the same again", () => {
     const fileSystem = new MemoryFileSystem();
     writeTable(fileSystem, ID, ENTRIES, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
-    expect(fileSystem.readFileSync(tablePath(STORE_DIR, ID))).toEqual(exampleFile());
+    expect(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toEqual(exampleFile());
   });
 
   it("explains bytes that stand where it says", () => {
@@ -99,10 +99,10 @@ describe("FORMAT.md of lsm", () => {
     const fileSystem = new MemoryFileSystem();
     const options = { blockBytes: 64, filterBitsPerKey: 0, compress: false, largeValueBytes: 16 };
     writeTable(fileSystem, ID, [put(bytes("key1"), 9, bytes("0123456789abcdef"))], options);
-    const written = fileSystem.readFileSync(valueFilePath(STORE_DIR, ID));
+    const written = fileSystem.readFileSync(getValueFilePath(STORE_DIR, ID));
     expect(written).toEqual(exampleFile("values"));
     const [, entry] = /The entry of its table is `([0-9a-f ]+)`/.exec(PAGE)!;
-    const table = Buffer.from(fileSystem.readFileSync(tablePath(STORE_DIR, ID))).toString("hex");
+    const table = Buffer.from(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toString("hex");
     expect(table.startsWith(entry!.replaceAll(" ", ""))).toBe(true);
   });
 

@@ -3,9 +3,9 @@
 
 import { describe, expect, it, test } from "vitest";
 import { openFilter } from "../../../engines/lsm/filter.ts";
-import { buildFuse, FuseFilter, widthFor } from "../../../engines/lsm/fuse.ts";
+import { buildFuse, computeFuseWidth, FuseFilter } from "../../../engines/lsm/fuse.ts";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
-import { readFacts, tablePath } from "../../../engines/lsm/table-file.ts";
+import { getTablePath, readTableMetadata } from "../../../engines/lsm/table-file.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, open, text } from "../support/stores.ts";
@@ -22,7 +22,7 @@ describe("a fuse filter", () => {
   it.each([1, 2, 3, 7, 100, 5000, 30_000])("of %i keys has all of them", (count) => {
     const hashes = hashesOf("key", count);
     for (let bits = 2; bits <= 18; bits++) {
-      const filter = new FuseFilter(buildFuse(hashes.slice(), bits), widthFor(bits));
+      const filter = new FuseFilter(buildFuse(hashes.slice(), bits), computeFuseWidth(bits));
       const lost = hashes.find((hash) => !filter.mayContain(hash));
       if (lost !== undefined) expect.fail(`hash ${lost} is there, at ${bits} bits a key`);
     }
@@ -37,7 +37,7 @@ describe("a fuse filter", () => {
   ])("at %i bits a key has fingerprints of %i bits, and their rate", (bits, width) => {
     const present = hashesOf("key", 100_000);
     const built = buildFuse(present.slice(), bits);
-    expect(widthFor(bits)).toBe(width);
+    expect(computeFuseWidth(bits)).toBe(width);
     expect((built.length * 8) / present.length).toBeLessThan(1.2 * width);
     const filter = new FuseFilter(built, width);
     const positives = hashesOf("other", ABSENT).filter((hash) => filter.mayContain(hash)).length;
@@ -48,7 +48,7 @@ describe("a fuse filter", () => {
 
   it("takes equal hashes, and is empty without keys or bits", () => {
     const built = buildFuse(Uint32Array.of(5, 7, 5, 5, 0xffff_ffff, 7), 10);
-    const filter = new FuseFilter(built, widthFor(10));
+    const filter = new FuseFilter(built, computeFuseWidth(10));
     expect([5, 7, 0xffff_ffff].every((hash) => filter.mayContain(hash))).toBe(true);
     expect(buildFuse(new Uint32Array(0), 10)).toHaveLength(0);
     expect(buildFuse(Uint32Array.of(1), 0)).toHaveLength(0);
@@ -59,7 +59,7 @@ describe("a fuse filter", () => {
     const hashes = Uint32Array.from({ length: 2_200_000 }, (_, i) => i * 1952);
     const built = buildFuse(hashes, 3);
     expect(built.subarray(0, 4)).toEqual(Uint8Array.of(3, 0, 0, 0));
-    const filter = new FuseFilter(built, widthFor(3));
+    const filter = new FuseFilter(built, computeFuseWidth(3));
     for (const hash of hashes) if (!filter.mayContain(hash)) expect.fail(`hash ${hash} is there`);
   });
 });
@@ -70,7 +70,7 @@ test("a table says which filter it has, and is read without one of an unknown ki
   const fileSystem = new MemoryFileSystem();
   const entries = Array.from({ length: 50 }, (_, i) => put(bytes(`k${10 + i}`), 1, bytes("v")));
   const { id } = writeTable(fileSystem, 3, entries, FUSE);
-  const facts = readFacts(fileSystem.openSync(tablePath(STORE_DIR, id), "read"), id);
+  const facts = readTableMetadata(fileSystem.openSync(getTablePath(STORE_DIR, id), "read"), id);
   expect(facts).toMatchObject({ filterKind: 1, filterProbes: 8 });
   const { filter } = openTable(fileSystem, facts).map();
   expect(filter?.mayContain(hashKey(bytes("k10")))).toBe(true);

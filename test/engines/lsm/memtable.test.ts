@@ -23,7 +23,7 @@ function anyFile(): File {
 
 /** A memtable with what the log does for it, and the list of what is in it. */
 class Subject {
-  readonly image = LogImage.ofSize(1024 * 1024);
+  readonly image = LogImage.allocate(1024 * 1024);
   readonly memtable = new Memtable({ id: 1, file: anyFile() }, this.image);
   #end = LOG_HEADER_BYTES;
   #committedEnd = LOG_HEADER_BYTES;
@@ -69,7 +69,7 @@ class Subject {
   }
 
   get(key: Uint8Array, sequence: number): string | undefined {
-    const offset = this.memtable.findAsOf(hashKey(key), key, sequence);
+    const offset = this.memtable.findAtSequence(hashKey(key), key, sequence);
     return offset === 0 ? undefined : show(this.#entryAt(offset));
   }
 
@@ -198,7 +198,7 @@ describe("a memtable", () => {
     expect(last).toBeGreaterThan(0);
     let end = LOG_HEADER_BYTES;
     for (const { key, value } of subject.entries) end += (20 + key.length + value.length + 3) & ~3;
-    const again = Memtable.recovered(subject.memtable.log, subject.image, end);
+    const again = Memtable.fromRecoveredLog(subject.memtable.log, subject.image, end);
     for (let i = 0; i < 70; i++) {
       const key = bytes(`key${i}`);
       expect(again.find(hashKey(key), key)).toBe(subject.memtable.find(hashKey(key), key));

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
-import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
@@ -54,7 +54,7 @@ describe("the pace of lsm", () => {
 
   it("is full again when the work is done", async () => {
     await duringFlush(true, async (engine, pace) => {
-      while (engine.stats().levels![0]!.files === 0) await turn();
+      while (engine.stats().levels![0]!.files === 0) await yieldToEventLoop();
       expect(pace()).toBe(Pace.full);
     });
   });

@@ -6,12 +6,12 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
 import type { CompactionPlan } from "../../../engines/lsm/compaction-plan.ts";
-import { knownPolicy, loadPolicy } from "../../../engines/lsm/policies/load.ts";
+import { findLoadedPolicy, loadPolicy } from "../../../engines/lsm/policies/load.ts";
 import type { CompactionPolicy, PolicyTree } from "../../../engines/lsm/policy.ts";
 import { KeyTree } from "../../../engines/lsm/policy-conformance/key-tree.ts";
 import type { Findings, PolicyRule } from "../../../engines/lsm/policy-conformance/rules.ts";
-import { surviveCrashes } from "../../../engines/lsm/policy-conformance/store.ts";
-import { POLICY_CASES, PolicyTrial } from "../../../engines/lsm/policy-conformance/suite.ts";
+import { runPolicyCrashCycles } from "../../../engines/lsm/policy-conformance/store.ts";
+import { POLICY_CASES, PolicyCaseRunner } from "../../../engines/lsm/policy-conformance/suite.ts";
 import { growTrees } from "../../../engines/lsm/policy-conformance/trees.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 
@@ -103,7 +103,7 @@ describe("each planted fault is found under its rule", () => {
     ["P4", "level 0 has", { plan: () => undefined }],
     ["onlyRuns", "writes to level 1", { onlyRuns: true }],
     ["debtBytes", "-1", { debtBytes: () => -1 }],
-    ["spacePercentMax", "is taken", { ...knownPolicy("tiered")!, onlyRuns: false }],
+    ["spacePercentMax", "is taken", { ...findLoadedPolicy("tiered")!, onlyRuns: false }],
   ])("%s: %s", (rule, message, change) => {
     expect(broken(growTrees(fault(change), SEED))).toEqual({
       [rule]: expect.stringMatching(`^seed 1, tree \\d+ of .*${message}`),
@@ -121,14 +121,14 @@ const SOUND = moduleWith("sound", String(sound).replace("function sound", "funct
 
 describe("a policy without a fault", () => {
   it("breaks no rule", async () => {
-    const trial = new PolicyTrial((await loadPolicy(SOUND))!, SOUND, SEED);
+    const trial = new PolicyCaseRunner((await loadPolicy(SOUND))!, SOUND, SEED);
     for (const one of POLICY_CASES) {
       expect({ ...one, ...(await trial.run(one)) }).toEqual({ ...one, outcome: "passed" });
     }
   });
 
   it.each(["leveled", "tiered", "lazy-leveled"])("is %s", (name) => {
-    expect(growTrees(knownPolicy(name)!, SEED)).toEqual(new Map());
+    expect(growTrees(findLoadedPolicy(name)!, SEED)).toEqual(new Map());
   });
 });
 
@@ -139,7 +139,7 @@ describe("in a store", () => {
     for (let seed = 1; seed <= 8; seed++) {
       const disk = new MemoryDisk();
       disk.syncMode = "lying";
-      const found = broken(await surviveCrashes(policy, SOUND, seed, disk));
+      const found = broken(await runPolicyCrashCycles(policy, SOUND, seed, disk));
       expect(Object.keys(found), `seed ${seed}`).toEqual(["keys"]);
       seen.push(found.keys!);
     }
@@ -149,13 +149,13 @@ describe("in a store", () => {
 
   it("a level 0 that is too long is found", async () => {
     const longer = { ...(await loadPolicy(SOUND))!, runs: 0 };
-    const found = await surviveCrashes(longer, SOUND, SEED);
+    const found = await runPolicyCrashCycles(longer, SOUND, SEED);
     expect(Object.keys(broken(found))).toEqual(["P4"]);
   });
 
   it("too much that is not merged is found", async () => {
-    const loose = { ...knownPolicy("tiered")!, onlyRuns: false };
-    const found = await surviveCrashes(loose, "tiered", SEED);
+    const loose = { ...findLoadedPolicy("tiered")!, onlyRuns: false };
+    const found = await runPolicyCrashCycles(loose, "tiered", SEED);
     expect(Object.keys(broken(found))).toEqual(["spacePercentMax"]);
   });
 
@@ -176,7 +176,7 @@ describe("in a store", () => {
     "a policy that breaks %s fails under that rule, and costs no key",
     async (rule, name, plan) => {
       const file = moduleWith(name, plan);
-      const found = await surviveCrashes((await loadPolicy(file))!, file, SEED);
+      const found = await runPolicyCrashCycles((await loadPolicy(file))!, file, SEED);
       const message = rule === "plan" ? "fails: long" : `breaks ${rule}`;
       expect(broken(found)).toEqual({ [rule]: expect.stringContaining(message) });
     },
@@ -201,7 +201,7 @@ describe("the tree of keys finds what a wrong merge does", () => {
       isMove: false,
       splits: toLevel > 0,
     };
-    return tree.follow(plan);
+    return tree.executePlan(plan);
   }
 
   it.each([

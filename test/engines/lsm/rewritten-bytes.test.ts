@@ -4,11 +4,11 @@
 
 import { describe, expect, it } from "vitest";
 import {
-  compactionDebtBytes,
+  estimateCompactionDebtBytes,
   type PlanSettings,
   planCompaction,
 } from "../../../engines/lsm/compaction-plan.ts";
-import { knownPolicy } from "../../../engines/lsm/policies/load.ts";
+import { findLoadedPolicy } from "../../../engines/lsm/policies/load.ts";
 import type { Table } from "../../../engines/lsm/table.ts";
 import { TreeVersion } from "../../../engines/lsm/version.ts";
 import { seeded } from "../support/stores.ts";
@@ -45,14 +45,14 @@ class PlainStore {
   flush(keys: Uint32Array): void {
     this.bytesPut += keys.length;
     const placed = [{ level: 0, table: this.#write(keys, ++this.#sequence) }];
-    this.version = this.version.edited(new Set(), placed);
+    this.version = this.version.applyEdit(new Set(), placed);
   }
 
   /** Follows plans until nothing is due. */
   settle(what: string): void {
     for (let round = 0; ; round++) {
       const plan = planCompaction(this.version, this.#settings);
-      const debtBytes = compactionDebtBytes(this.version, this.#settings);
+      const debtBytes = estimateCompactionDebtBytes(this.version, this.#settings);
       if (debtBytes > 0 !== (plan !== undefined)) {
         expect.fail(`${what}: a debt of ${debtBytes}, and ${plan ? "a" : "no"} plan`);
       }
@@ -65,7 +65,7 @@ class PlainStore {
         const inputs = groups.flat();
         const outputs = plan.isMove ? inputs : this.#merge(inputs, plan.splits);
         const placed = outputs.map((table) => ({ level: plan.toLevel, table }));
-        this.version = this.version.edited(new Set(inputs), placed);
+        this.version = this.version.applyEdit(new Set(inputs), placed);
       }
     }
   }
@@ -73,7 +73,7 @@ class PlainStore {
   #merge(inputs: readonly Table[], splits: boolean): Table[] {
     const parts = inputs.map((table) => this.#keys.get(table)!);
     const keys = sorted(joined(parts));
-    const newest = Math.max(...inputs.map(({ facts }) => facts.maxSequence));
+    const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = splits ? TABLE_KEYS : keys.length;
     return Array.from({ length: Math.ceil(keys.length / size) }, (_, i) =>
       this.#write(keys.subarray(i * size, (i + 1) * size), newest),
@@ -148,7 +148,7 @@ describe("compactions", () => {
     "end, and rewrite bytes a bounded number of times: $policy, trigger $level0Trigger",
     ({ policy, level0Trigger }) => {
       const settings: PlanSettings = {
-        policy: knownPolicy(policy)!,
+        policy: findLoadedPolicy(policy)!,
         level0Trigger,
         levelBaseBytes: LEVEL_BASE_KEYS,
         sizeRatio: 10,

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { releaseShared } from "../../../engines/lsm/shared-memory.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 const MEBIBYTE = 2 ** 20;
 
@@ -23,7 +23,7 @@ test("memory is freed once 64 MiB were dropped", async () => {
       isFreed = true;
     });
     for (let i = 0; i < 4; i++) releaseShared(16 * MEBIBYTE);
-    for (let i = 0; i < 20_000 && !isFreed; i++) await turn();
+    for (let i = 0; i < 20_000 && !isFreed; i++) await yieldToEventLoop();
     expect(isFreed, `round ${round}`).toBe(true);
     expect(registry).toBeDefined();
   }

@@ -2,7 +2,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { BlockBuilder, type EntryRun } from "../../../engines/lsm/block.ts";
 import { EntrySource } from "../../../engines/lsm/entry-source.ts";
-import { SingleSources } from "../../../engines/lsm/single-sources.ts";
+import { SingleVersionMerger } from "../../../engines/lsm/single-sources.ts";
 
 /** A source whose blocks have so many keys, each with the number of the source as its value. */
 function sourceOf(keys: readonly Buffer[], number: number, perBlock: number, reverse: boolean) {
@@ -43,13 +43,13 @@ test.each([false, true])("each key comes once, of the newest source (reverse: %s
     }
     const expected = [...newest].sort(([a], [b]) => (a < b === reverse ? 1 : -1));
     const sources = parts.map((part, number) => sourceOf(part, number, perBlock, reverse));
-    const merged = new SingleSources(sources, reverse, () => {});
+    const merged = new SingleVersionMerger(sources, reverse, () => {});
     const found: [string, number][] = [];
     for (let top = merged.top; top !== undefined; top = merged.top) {
       const bytes = top.run.keys.subarray(top.keyStart, top.keyStart + top.keyLength);
       found.push([Buffer.from(bytes).toString("hex"), top.run.values[top.valueStart]!]);
       merged.advance();
-      if (found.length % perRenewal === 0) merged.renewHeads();
+      if (found.length % perRenewal === 0) merged.recomputeHeads();
     }
     expect(found).toEqual(expected);
   };

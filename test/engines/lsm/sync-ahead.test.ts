@@ -5,7 +5,7 @@
 import path from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
-import { nodeFileSystem, turn } from "../../../engines/storage/machine.ts";
+import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
@@ -67,7 +67,7 @@ describe("the sync ahead of a full log", () => {
         await write(mib);
         counts.push(syncs.length);
         syncs.at(-1)?.resolve();
-        await turn();
+        await yieldToEventLoop();
       }
       expect(counts).toEqual([0, 1, 1, 2, 2, 3]);
       expect(syncs[2]!.log).not.toBe(syncs[0]!.log);
@@ -85,7 +85,7 @@ describe("the sync ahead of a full log", () => {
     await withStore({}, async ({ engine, syncs, write }) => {
       await write(2.25);
       syncs[0]!.reject(Object.assign(new Error("the device failed"), { code: "EIO" }));
-      await turn();
+      await yieldToEventLoop();
       await expect(write(1)).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
       await expect(engine.close()).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
     });

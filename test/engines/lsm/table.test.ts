@@ -9,8 +9,8 @@ import { BlockCache, type Table, TableSeeker } from "../../../engines/lsm/table.
 import {
   BlockReader,
   encodeFooter,
-  readFacts,
-  tablePath,
+  getTablePath,
+  readTableMetadata,
 } from "../../../engines/lsm/table-file.ts";
 import type { TableOptions } from "../../../engines/lsm/table-writer.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
@@ -32,8 +32,8 @@ import {
 function tableOf(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE): Table {
   const fileSystem = new MemoryFileSystem();
   const facts = writeTable(fileSystem, 7, entries, options);
-  const file = fileSystem.openSync(tablePath(STORE_DIR, 7), "read");
-  expect(readFacts(file, 7), "the file says what the writer says").toEqual(facts);
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, 7), "read");
+  expect(readTableMetadata(file, 7), "the file says what the writer says").toEqual(facts);
   return openTable(fileSystem, facts);
 }
 
@@ -45,7 +45,7 @@ function unpackedTableOf(entries: readonly Entry[], options?: TableOptions): Tab
   const steps = runJob({ kind: "unpack", dir: STORE_DIR, tableId: 7 }, fileSystem);
   let step = steps.next();
   while (step.done !== true) step = steps.next();
-  table.takeImage(step.value.image!);
+  table.installImage(step.value.image!);
   // With its index in memory it needs the file no more.
   table.map();
   table.file.closeSync();
@@ -63,7 +63,7 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
   }
   const seeker = new TableSeeker();
   const found = table.get(key, hashKey(key), sequence, seeker);
-  if (expected === undefined) expect(found, what).toBe(LookupResult.nothing);
+  if (expected === undefined) expect(found, what).toBe(LookupResult.notFound);
   else {
     expect(found, what).toBe(expected.isDelete ? LookupResult.tombstone : LookupResult.value);
     const { valueStart, valueLength } = seeker.inBlock;
@@ -102,7 +102,7 @@ function expectScan(tables: readonly Table[], entries: readonly Entry[], start: 
 /** Each block's keys, read from the file. */
 function keysOfBlocks(table: Table): Uint8Array[][] {
   const { offsets, blockCount } = table.map().index;
-  const reader = new BlockReader(table.file, table.facts.id);
+  const reader = new BlockReader(table.file, table.metadata.id);
   return Array.from({ length: blockCount }, (_, i) => {
     const run = new EntryRun();
     run.decode(reader.read(offsets[i]!, offsets[i + 1]! - offsets[i]!), 0);
@@ -148,7 +148,7 @@ describe("a table", () => {
     for (const [i, keys] of blocks.entries()) {
       const before = blocks[i - 1]?.at(-1);
       if (before !== undefined) expect(Buffer.compare(before, keys[0]!)).toBeLessThan(0);
-      for (const key of keys) expect(index.blockOf(key)).toBe(i);
+      for (const key of keys) expect(index.findBlock(key)).toBe(i);
     }
   });
 
@@ -160,7 +160,7 @@ describe("a table", () => {
     keys.sort(Buffer.compare);
     const entries = keys.map((key, i) => put(key, i + 1, new Uint8Array(64).fill(i)));
     const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
-    expect(table.facts.blockCount).toBe(keys.length);
+    expect(table.metadata.blockCount).toBe(keys.length);
     for (const key of keys) {
       expectGet(table, entries, key, Number.POSITIVE_INFINITY);
       expectScan([table], entries, { key, inclusive: true });
@@ -219,14 +219,14 @@ describe("a table", () => {
 
   it("says what is in it", () => {
     const entries = randomEntries(seeded(8), 100, 500);
-    const { facts } = tableOf(entries);
-    expect(facts.entryCount).toBe(100);
-    expect(facts.deleteCount).toBe(entries.filter(({ isDelete }) => isDelete).length);
-    expect(facts.keyBytes).toBe(entries.reduce((sum, { key }) => sum + key.length, 0));
-    expect(facts.valueBytes).toBe(entries.reduce((sum, { value }) => sum + value.length, 0));
-    expect([facts.minSequence, facts.maxSequence]).toEqual([500, 599]);
-    expect(facts.smallest).toEqual(entries[0]!.key);
-    expect(facts.largest).toEqual(entries.at(-1)!.key);
+    const { metadata } = tableOf(entries);
+    expect(metadata.entryCount).toBe(100);
+    expect(metadata.deleteCount).toBe(entries.filter(({ isDelete }) => isDelete).length);
+    expect(metadata.keyBytes).toBe(entries.reduce((sum, { key }) => sum + key.length, 0));
+    expect(metadata.valueBytes).toBe(entries.reduce((sum, { value }) => sum + value.length, 0));
+    expect([metadata.minSequence, metadata.maxSequence]).toEqual([500, 599]);
+    expect(metadata.smallest).toEqual(entries[0]!.key);
+    expect(metadata.largest).toEqual(entries.at(-1)!.key);
   });
 
   it("is not written when its tail is beyond what its footer can say", () => {

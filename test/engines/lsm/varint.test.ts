@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from "vitest";
 import {
-  longVarint,
+  readLongVarint,
   VARINT_BYTES_MAX,
   VarintReader,
   varintBytes,
@@ -46,7 +46,7 @@ describe("varint", () => {
     for (const number of numbers().filter((each) => each >= 2 ** 14)) {
       writeVarint(bytes, 0, number);
       const low = (bytes[0]! & 127) | ((bytes[1]! & 127) << 7);
-      expect(longVarint(bytes, 2, low), `${number}`).toBe(number);
+      expect(readLongVarint(bytes, 2, low), `${number}`).toBe(number);
     }
   });
 

@@ -6,7 +6,7 @@ import os from "node:os";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, describe, expect, test } from "vitest";
-import { inapplicable } from "../../../engines/conformance/case.ts";
+import { findSkipReason } from "../../../engines/conformance/case.ts";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { engine } from "./tiny-memory.ts";
@@ -20,7 +20,7 @@ describe("memory on a tiny budget conforms", () => {
   const options = { fileSystem: nodeFileSystem, tempDir, specifier };
   const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
   for (const one of conformanceCases()) {
-    if (inapplicable(one, engine.supports, options) !== undefined) continue;
+    if (findSkipReason(one, engine.supports, options) !== undefined) continue;
     if (!isNightly && !EVERYDAY.test(one.name)) continue;
     test(one.name, async () => {
       const result = await runConformanceCase(one, engine, options);

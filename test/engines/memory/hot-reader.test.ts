@@ -11,8 +11,8 @@ const BUDGET_BYTES = 64 * 1024;
 function followedValues(budgetBytes: number) {
   const hot = new HotValues(budgetBytes);
   const reader = new HotReader(budgetBytes);
-  hot.share((news) => reader.follow(news));
-  hot.describe((news) => reader.follow(news));
+  hot.share((news) => reader.applyUpdate(news));
+  hot.sendState((news) => reader.applyUpdate(news));
   const put = (key: Uint8Array, value: Uint8Array) => hot.put(key, 0, key.length, value);
   return { hot, reader, put };
 }
@@ -68,7 +68,7 @@ test("a value that is held back is not seen", () => {
   const { hot, reader, put } = followedValues(BUDGET_BYTES);
   const key = keyOf(0);
   put(key, filled(1, 48));
-  const release = hot.hold(key, 0, key.length);
+  const release = hot.lockForWrite(key, 0, key.length);
   put(keyOf(1), filled(2, 48));
   expect(reader.read(key)).toBeUndefined();
   release();

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { EngineError } from "../../../engines/errors.ts";
-import { nativeError } from "../../../engines/native/native-engine.ts";
+import { convertNativeError } from "../../../engines/native/native-engine.ts";
 
 function thrown(message: string, fields: object): Error {
   return Object.assign(new Error(message), fields);
@@ -20,7 +20,7 @@ test.each([
   [thrown("write", { code: "ENOSPC" }), "ENGINE_NO_SPACE"],
   [thrown("something else", {}), "ENGINE_IO"],
 ])("%s is told as its code", (cause, code) => {
-  const error = nativeError(cause, "get", "/d/data");
+  const error = convertNativeError(cause, "get", "/d/data");
   expect(error.code).toBe(code);
   expect(error.cause).toBe(cause);
   expect(error.file).toBe("/d/data");
@@ -28,20 +28,20 @@ test.each([
 
 test("a file and an offset that the store names are handed on", () => {
   const message = "Corruption: block checksum mismatch in /d/data/000008.sst offset 291423 size 9";
-  const error = nativeError(thrown(message, { code: "LEVEL_CORRUPTION" }), "get", "/d/data");
+  const error = convertNativeError(thrown(message, { code: "LEVEL_CORRUPTION" }), "get", "/d/data");
   expect(error.file).toBe("/d/data/000008.sst");
   expect(error.offset).toBe(291_423);
 });
 
 test("damage always has an offset, and an EngineError stays what it is", () => {
-  expect(nativeError(thrown("malformed", { errcode: 11 }), "get", "/d").offset).toBe(0);
+  expect(convertNativeError(thrown("malformed", { errcode: 11 }), "get", "/d").offset).toBe(0);
   const own = new EngineError("ENGINE_CLOSED", "closed");
-  expect(nativeError(own, "get", "/d")).toBe(own);
+  expect(convertNativeError(own, "get", "/d")).toBe(own);
 });
 
 test("what abstract-level wraps is unwrapped", () => {
   const inner = thrown("IO error: lock", { code: "LEVEL_LOCKED" });
   const outer = new Error("Database failed to open", { cause: inner });
   Object.assign(outer, { code: "LEVEL_DATABASE_NOT_OPEN" });
-  expect(nativeError(outer, "open", "/d").code).toBe("ENGINE_LOCKED");
+  expect(convertNativeError(outer, "open", "/d").code).toBe("ENGINE_LOCKED");
 });

@@ -2,10 +2,10 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { EngineError } from "../../../engines/errors.ts";
 import {
+  checkCpuInstructions,
   checkPrebuilt,
-  installedVersion,
   loadPackage,
-  needInstructions,
+  readInstalledVersion,
 } from "../../../engines/native/package.ts";
 import { ROCKSDB_PLATFORMS } from "../../../engines/native/rocksdb.ts";
 import { ROCKSDB_PACKAGE } from "../../skips/skips.ts";
@@ -40,14 +40,14 @@ test("a package that does not load here says why, in one line", async () => {
 });
 
 test("versions come from the package's own package.json", () => {
-  expect(installedVersion("vitest")).toMatch(/^\d+\.\d+\.\d+/);
-  expect(installedVersion("commander")).toMatch(/^\d+\.\d+\.\d+/);
-  expect(installedVersion("no-such-store")).toBe("not installed");
+  expect(readInstalledVersion("vitest")).toMatch(/^\d+\.\d+\.\d+/);
+  expect(readInstalledVersion("commander")).toMatch(/^\d+\.\d+\.\d+/);
+  expect(readInstalledVersion("no-such-store")).toBe("not installed");
 });
 
 test("a processor that lacks instructions of the binary costs one line, not the process", () => {
   const check = (cpuInfo: string) => () =>
-    needInstructions("some", "some-store", ["avx2", "bmi2"], cpuInfo);
+    checkCpuInstructions("some", "some-store", ["avx2", "bmi2"], cpuInfo);
   expect(check("processor\t: 0\nflags\t\t: fpu sse2 avx bmi2\n")).toThrow(
     expect.objectContaining({
       code: "ENGINE_UNAVAILABLE",

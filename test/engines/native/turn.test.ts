@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Turn } from "../../../engines/native/native-engine.ts";
+import { MicrotaskGroupCommit } from "../../../engines/native/native-engine.ts";
 
 test("the writers of a turn share a commit and a promise", async () => {
   let commits = 0;
-  const turn = new Turn(() => commits++);
+  const turn = new MicrotaskGroupCommit(() => commits++);
   const first = turn.join();
   expect(turn.join()).toBe(first);
   expect(commits).toBe(0);
@@ -17,7 +17,7 @@ test("the writers of a turn share a commit and a promise", async () => {
 
 test("writers that one commit woke meet again in the next", async () => {
   let commits = 0;
-  const turn = new Turn(() => commits++);
+  const turn = new MicrotaskGroupCommit(() => commits++);
   const client = async () => {
     for (let i = 0; i < 10; i++) await turn.join();
   };
@@ -27,7 +27,7 @@ test("writers that one commit woke meet again in the next", async () => {
 
 test("settled early, it commits once", async () => {
   let commits = 0;
-  const turn = new Turn(() => commits++);
+  const turn = new MicrotaskGroupCommit(() => commits++);
   turn.settle();
   expect(commits).toBe(0);
   const waiting = turn.join();
@@ -41,7 +41,7 @@ test("settled early, it commits once", async () => {
 
 test("all that wait learn of a failure, and the next turn is a new one", async () => {
   let fail = true;
-  const turn = new Turn(() => {
+  const turn = new MicrotaskGroupCommit(() => {
     if (fail) throw new Error("disk");
   });
   const waiting = [turn.join(), turn.join()];

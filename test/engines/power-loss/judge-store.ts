@@ -1,7 +1,7 @@
 // What became of a store that a loss of power left: opened and read, in words.
 
 import { CaseContext } from "../../../engines/conformance/case.ts";
-import { expectPrefix, type Survivors } from "../../../engines/conformance/crash-plan.ts";
+import { type CrashedStore, expectPrefix } from "../../../engines/conformance/crash-plan.ts";
 import { describeError } from "../../../engines/conformance/expect.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
@@ -9,7 +9,7 @@ import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 export async function judgeStore(
   module: EngineModule,
   fileSystem: FileSystem,
-  store: Survivors,
+  store: CrashedStore,
 ): Promise<string> {
   const context = new CaseContext(module, { fileSystem, tempDir: store.dir }, "power");
   try {

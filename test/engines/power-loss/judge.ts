@@ -1,14 +1,14 @@
 // A process that opens what losses of power left, one store after the other, and says what became
 // of each: native stores may end their process over damage.
 
-import type { Survivors } from "../../../engines/conformance/crash-plan.ts";
+import type { CrashedStore } from "../../../engines/conformance/crash-plan.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { judgeStore } from "./judge-store.ts";
 
 export interface JudgeTask {
   readonly engine: string;
-  readonly stores: readonly Survivors[];
+  readonly stores: readonly CrashedStore[];
 }
 
 const { engine, stores } = JSON.parse(process.argv[2]!) as JudgeTask;

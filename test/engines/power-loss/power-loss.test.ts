@@ -9,10 +9,13 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { Survivors } from "../../../engines/conformance/crash-plan.ts";
+import type { CrashedStore } from "../../../engines/conformance/crash-plan.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
-import { type DiskEvent, filesAfterPowerLoss } from "../../../engines/power-loss/recorded-disk.ts";
-import { readTrace, straceArguments } from "../../../engines/power-loss/strace-output.ts";
+import {
+  computeFilesAfterPowerLoss,
+  type DiskEvent,
+} from "../../../engines/power-loss/recorded-disk.ts";
+import { buildStraceArgs, readTrace } from "../../../engines/power-loss/strace-output.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
 import { hasProgram } from "../../skips/skips.ts";
@@ -78,7 +81,7 @@ function record(root: string, cases: readonly Case[]): Map<Case, DiskEvent[]> {
   const isMapped = process.allowedNodeEnvironmentFlags.has("--no-experimental-ffi");
   const flags = isMapped ? ["--no-experimental-ffi"] : [];
   const writer = [process.execPath, ...flags, program("writer.ts"), JSON.stringify(tasks)];
-  expect(run("strace", [...straceArguments(trace), ...writer])).toBe("");
+  expect(run("strace", [...buildStraceArgs(trace), ...writer])).toBe("");
   expect(fs.statSync(trace).size).toBeLessThan(TRACE_BYTES_MAX);
   const events = readTrace(fs.readFileSync(trace), root);
   return new Map(cases.map((one, i) => [one, eventsIn(String(i), events)]));
@@ -108,7 +111,7 @@ function withSyncedLists(events: readonly DiskEvent[]): DiskEvent[] {
 }
 
 interface Loss {
-  readonly store: Survivors;
+  readonly store: CrashedStore;
   /** What is left, by path. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
@@ -127,11 +130,11 @@ function drawLosses(dir: string, events: readonly DiskEvent[], one: Case): Loss[
     const end = seed % 2 === 0 ? notes[random.nextBelow(notes.length)]!.end : anywhere;
     const acknowledged = notes.findLast((note) => note.end <= end)!.operation;
     const left = path.join(dir, `loss-${seed}`);
-    const files = filesAfterPowerLoss(withSyncedLists(events.slice(0, end)), random);
+    const files = computeFilesAfterPowerLoss(withSyncedLists(events.slice(0, end)), random);
     const store = {
       dir: path.join(left, "store"),
       acknowledged,
-      promisesNothing: false,
+      mayLoseAcknowledged: false,
       overrides: { durability: one.durability },
       mayHaveHoles: one.mayHaveHoles ?? false,
       at: `seed ${seed}, power lost after ${end} of ${events.length} events`,

@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { type DiskEvent, filesAfterPowerLoss } from "../../../engines/power-loss/recorded-disk.ts";
+import {
+  computeFilesAfterPowerLoss,
+  type DiskEvent,
+} from "../../../engines/power-loss/recorded-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const open = (file: string): DiskEvent => ({ kind: "open", file });
@@ -18,7 +21,7 @@ function seen(events: readonly DiskEvent[]): Record<string, string[]> {
   const found: Record<string, Set<string>> = {};
   const names = new Set(events.map((event) => event.file));
   for (let seed = 0; seed < 300; seed++) {
-    const files = filesAfterPowerLoss(events, new Random(seed));
+    const files = computeFilesAfterPowerLoss(events, new Random(seed));
     for (const name of names) {
       const bytes = files.get(name);
       found[name] ??= new Set();
@@ -42,7 +45,7 @@ test("names change in their order, and a synced folder keeps them", () => {
     { kind: "remove", file: "c" },
   ];
   const left = (seed: number) =>
-    [...filesAfterPowerLoss(changes, new Random(seed)).keys()].sort().join();
+    [...computeFilesAfterPowerLoss(changes, new Random(seed)).keys()].sort().join();
   const all = new Set(Array.from({ length: 100 }, (_, seed) => left(seed)));
   expect([...all].sort()).toEqual(["a,c", "b", "b,c"]);
 });

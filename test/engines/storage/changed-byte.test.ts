@@ -1,7 +1,7 @@
 // Goal: one changed byte of a record is told from bytes that have nothing to do with it.
 
 import { expect, test } from "vitest";
-import { fittingBytes, isOneByteOff } from "../../../engines/storage/changed-byte.ts";
+import { findByteCorrections, isOneByteOff } from "../../../engines/storage/changed-byte.ts";
 import { checksumBytes, checksumWords } from "../../../engines/storage/record.ts";
 import { Random } from "../../../workloads/random.ts";
 
@@ -41,7 +41,7 @@ test.each([1, 2, 3, 4, 5, 18, 31, 500, 3003])(
     for (let at = 0; at < count; at++) {
       const byte = bytes[at]!;
       bytes[at]! ^= 1 + random.nextBelow(255);
-      expect([...fittingBytes(bytes, SEED, checksum)]).toContainEqual({ at, byte });
+      expect([...findByteCorrections(bytes, SEED, checksum)]).toContainEqual({ at, byte });
       bytes[at] = byte;
     }
   },

@@ -5,7 +5,7 @@ import path from "node:path";
 import { test } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
 import type { File } from "../../../engines/storage/filesystem.ts";
-import { claimFolder, MARK_NAME, readIdentity } from "../../../engines/storage/folder.ts";
+import { claimFolder, MARKER_NAME, readIdentity } from "../../../engines/storage/folder.ts";
 import {
   createLogFile,
   LOG_HEADER_BYTES,
@@ -14,8 +14,8 @@ import {
 } from "../../../engines/storage/log-file.ts";
 import { MANIFEST_NAME, readManifest, writeManifest } from "../../../engines/storage/manifest.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
-  newRecordBuffer,
   RecordKind,
   recordBytes,
 } from "../../../engines/storage/record.ts";
@@ -41,7 +41,7 @@ function logOf(durability: Durability): Uint8Array {
     const kind = i === 6 ? RecordKind.syncMark : i % 5 === 0 ? RecordKind.delete : RecordKind.put;
     const key = bytes(kind === RecordKind.syncMark ? "" : `key${i}`);
     const value = bytes(kind === RecordKind.put ? `${i}`.repeat(i * 3) : "");
-    const buffer = newRecordBuffer(recordBytes(key.length, value.length));
+    const buffer = createRecordBuffer(recordBytes(key.length, value.length));
     const flags = i === 8 || i === 9 ? 1 : 0;
     const sequence = kind === RecordKind.syncMark ? offset : i;
     encodeRecord(buffer, 0, FILE_ID, offset, kind, flags, sequence, key, value);
@@ -108,7 +108,7 @@ test("a damaged mark of a folder", () => {
   const fileSystem = new MemoryFileSystem();
   claimFolder(fileSystem, DIR, identity, false).release();
   fuzz({
-    samples: [fileSystem.readFileSync(path.join(DIR, MARK_NAME))],
+    samples: [fileSystem.readFileSync(path.join(DIR, MARKER_NAME))],
     refusals: [],
     takes(input) {
       const found = readIdentity(input);

@@ -44,7 +44,7 @@ describe("memory of the index", () => {
       if (perKey > POINT_BYTES_MAX) over.push(`${i} keys: ${perKey.toFixed(1)} bytes a key`);
     }
     expect(over).toEqual([]);
-    const order = new OrderedIndex(index.entries, index.entries.allIds(index.size));
+    const order = new OrderedIndex(index.entries, index.entries.listIds(index.size));
     expect(order.memoryBytes / index.size).toBeLessThan(ORDER_BYTES_MAX);
     for (let i = 0; i < STEP_KEYS; i++) {
       for (let word = 0; word < words.length; word++) words[word] = random(0x1_0000_0000);

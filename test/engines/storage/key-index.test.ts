@@ -58,14 +58,14 @@ describe("KeyIndex", () => {
   it.each([0, 20_000, 50_000])("loads 50,000 new keys at once, %i expected", (expected) => {
     const index = new KeyIndex();
     // Fewer than there will be: it is a hint, not a promise.
-    index.reserve(expected);
+    index.startLoad(expected);
     const key = new Uint8Array(7);
     for (let i = 0; i < 50_000; i++) {
       key.set([i, i >> 8, i >> 16], 3);
       const id = index.load(key, 3, 3);
       index.entries.set(id, 1 + (i % 1000), i, i);
     }
-    index.settle();
+    index.finishLoad();
     expect(index.size).toBe(50_000);
     for (let i = 0; i < 50_000; i += 7) {
       key.set([i, i >> 8, i >> 16], 3);
@@ -91,12 +91,12 @@ describe("KeyIndex", () => {
     const count = 2 ** 24 + 1000;
     const key = new Uint8Array(4);
     const view = new DataView(key.buffer);
-    index.reserve(2 ** 24);
+    index.startLoad(2 ** 24);
     for (let i = 0; i < 2 ** 24; i++) {
       view.setUint32(0, i);
       index.entries.set(index.load(key, 0, 4), 1, i, 0);
     }
-    index.settle();
+    index.finishLoad();
     for (let i = 2 ** 24; i < count; i++) {
       view.setUint32(0, i);
       index.entries.set(index.insert(key), 1, i, 0);

@@ -28,13 +28,13 @@ test.each([
     do {
       passes++;
       for (const { key, sequence, isPut } of records) {
-        keys.note(key, 0, key.length, sequence, isPut);
+        keys.addRecord(key, 0, key.length, sequence, isPut);
       }
       for (const name of older) {
         const key = new TextEncoder().encode(`..${name}`);
-        keys.noteOlder(key, 2, key.length - 2);
+        keys.addOlderKey(key, 2, key.length - 2);
       }
-    } while (keys.nextPart());
+    } while (keys.nextPass());
     expect(keys.live, `seed ${seed}`).toBe(wanted);
     expect(passes).toBeGreaterThanOrEqual(passesMin);
     if (passesMin === 1) expect(passes).toBe(1);

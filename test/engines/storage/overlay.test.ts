@@ -107,7 +107,7 @@ test("changes are told as what they would do to the folder", async () => {
   overlay.renameSync(path.join(dir, "c.tmp"), path.join(dir, "c"));
   overlay.openSync(path.join(dir, "new"), "write");
   const found = overlay
-    .changes()
+    .listChanges()
     .map(({ file, ...rest }) => ({ name: path.basename(file), ...rest }));
   expect(found).toEqual([
     { name: "a", kind: "changed", sizeBytes: size("a"), keptBytes: 100 },

@@ -5,10 +5,10 @@ import { describe, expect, it } from "vitest";
 import createXxhash from "xxhash-wasm";
 import {
   checksumWords,
+  createRecordBuffer,
   encodeRecord,
   keyLengthAt,
   kindAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   RecordKind,
   recordBytes,
@@ -38,7 +38,7 @@ describe("record", () => {
   it("comes back as it was written, in a buffer that held other bytes before", () => {
     fc.assert(
       fc.property(anyBytes, anyBytes, fc.maxSafeNat(), fc.nat(5000), (key, value, sequence, id) => {
-        const buffer = newRecordBuffer(4096);
+        const buffer = createRecordBuffer(4096);
         buffer.bytes.fill(0xab);
         const length = encodeRecord(buffer, 8, id, 64, RecordKind.put, 0, sequence, key, value);
         expect(length).toBe(recordBytes(key.length, value.length));
@@ -53,7 +53,7 @@ describe("record", () => {
   });
 
   it("does not verify in another file, at another offset, or with any bit flipped", () => {
-    const buffer = newRecordBuffer(256);
+    const buffer = createRecordBuffer(256);
     const key = new Uint8Array([1, 2, 3]);
     const value = new Uint8Array([4, 5, 6, 7, 8, 9]);
     const length = encodeRecord(buffer, 0, 7, 100, RecordKind.put, 0, 5, key, value);

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
-import { checksumWords, newRecordBuffer } from "../../../engines/storage/record.ts";
+import { checksumWords, createRecordBuffer } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { type Files, MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { type OpenOptions, OWN_ENGINES, open, smallFiles, stride } from "../support/stores.ts";
@@ -49,7 +49,7 @@ function textOf(bytes: Uint8Array): string {
 
 /** The log with a header that says another format, and verifies. */
 function withLogFormat(log: Uint8Array, format: number): Uint8Array {
-  const { words, bytes } = newRecordBuffer(LOG_HEADER_BYTES);
+  const { words, bytes } = createRecordBuffer(LOG_HEADER_BYTES);
   bytes.set(log.subarray(0, LOG_HEADER_BYTES));
   words[1] = format;
   const checked = LOG_HEADER_BYTES / 4 - 1;

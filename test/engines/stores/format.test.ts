@@ -5,10 +5,10 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { LOG_HEADER_BYTES, readLogHeader, scanLog } from "../../../engines/storage/log-file.ts";
 import {
+  createRecordBuffer,
   encodeRecord,
   keyLengthAt,
   kindAt,
-  newRecordBuffer,
   RECORD_HEADER_BYTES,
   type RecordKind,
   sequenceAt,
@@ -45,7 +45,7 @@ describe("FORMAT.md", () => {
         const kind = kindAt(buffer, at) as RecordKind;
         const sequence = sequenceAt(buffer, at);
         seen.push(`${kind} ${sequence} ${text(key)}=${text(value)}`);
-        const again = newRecordBuffer(64);
+        const again = createRecordBuffer(64);
         const length = encodeRecord(again, 0, fileId, offset, kind, 0, sequence, key, value);
         expect(again.bytes.slice(0, length)).toEqual(content.slice(offset, offset + length));
       });

@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 import { valueAt } from "./value-at.ts";
 
@@ -38,7 +38,7 @@ while (Atomics.load(stop, 0) === 0) {
         : version >= atLeast && version <= atMost && text === valueAt(key, version);
     if (!isFine && wrong.length < 5) wrong.push(`${key}: ${text}, ${atLeast} to ${atMost}`);
   }
-  await turn();
+  await yieldToEventLoop();
 }
 await engine.close();
 parentPort!.postMessage({ wrong, reads });

@@ -10,10 +10,10 @@ export interface CountedData {
 }
 
 const { images, place } = workerData as CountedData;
-const { takeImage, dropImage } = Table.prototype;
+const { installImage, dropImage } = Table.prototype;
 
-Table.prototype.takeImage = function (parts): void {
-  takeImage.call(this, parts);
+Table.prototype.installImage = function (parts): void {
+  installImage.call(this, parts);
   Atomics.add(images, place, 1);
 };
 

@@ -6,7 +6,7 @@ import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 import { inTempDir } from "../support/stores.ts";
 import type { FollowerData } from "./follower.ts";
@@ -32,7 +32,7 @@ async function fill(engine: Engine, from: number, to: number): Promise<void> {
 
 /** Background work and news need turns; the test's own limit ends a wait in vain. */
 async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await turn();
+  while (!isSo()) await yieldToEventLoop();
 }
 
 async function start(
@@ -106,7 +106,7 @@ test("reads beside compactions see every value while images and threads come and
         const value = Buffer.from(valueAt(key, version));
         await (version % 2 === 1 ? engine.delete(keyOf(key)) : engine.put(keyOf(key), value));
         Atomics.store(versions, 2 * key + 1, version);
-        if (step % 500 === 0) await turn();
+        if (step % 500 === 0) await yieldToEventLoop();
       }
       await engine.compact();
       // The store has room, so reads get images of it sooner or later.

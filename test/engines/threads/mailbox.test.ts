@@ -9,7 +9,7 @@ import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { LogImage } from "../../../engines/lsm/memtable.ts";
 import { openEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Mailbox } from "../../../engines/threads/mailbox.ts";
 import { inTempDir } from "../support/stores.ts";
 import type { WriterData, WriterStep } from "./writer.ts";
@@ -140,7 +140,7 @@ test("many writes of one turn do not get a larger memtable in lsm", async () => 
   const memtableBytes = 2 ** 18;
   await withEngine("lsm", { settings: { memtableBytes } }, async (engine) => {
     const steps = Array.from({ length: 300 }, (_, i) => ({ put: `${i}`, value: "v".repeat(1000) }));
-    const made = vi.spyOn(LogImage, "ofSize");
+    const made = vi.spyOn(LogImage, "allocate");
     await (await startWriter(engine, steps)).ends;
     expect(made.mock.calls).toEqual([[memtableBytes]]);
     made.mockRestore();
@@ -153,14 +153,14 @@ test("a late notice of the answer before does not end the wait for this one", as
   const batch = new WriteBatch().put(Buffer.from("key"), Buffer.from("value")).pack();
   sender.post(batch);
   owner.take();
-  owner.answer();
+  owner.acknowledge();
   sender.post(batch);
-  const answered = sender.untilAnswered().then(() => sender.isAnswered);
+  const answered = sender.waitForAcknowledgement().then(() => sender.isAcknowledged);
   // The owner has not taken the second batch, so this repeats the first answer.
-  owner.answer();
-  await turn();
-  await turn();
+  owner.acknowledge();
+  await yieldToEventLoop();
+  await yieldToEventLoop();
   expect([...owner.take()!.bytes]).toEqual([...batch.bytes]);
-  owner.answer();
+  owner.acknowledge();
   expect(await answered).toBe(true);
 });

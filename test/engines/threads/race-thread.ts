@@ -82,7 +82,7 @@ class RecordingPort extends EventEmitter {
       while (waiting.length > 0 && waiting[0]!.time <= time) onNews(waiting.shift()!.news);
     };
     const link: Partial<OwnerLink> = {
-      follow(listener) {
+      subscribe(listener) {
         onNews = listener;
         deliver(0);
       },
@@ -115,15 +115,15 @@ async function write(engine: Engine, mailbox: Mailbox, { writes, by }: Step): Pr
 }
 
 async function post(mailbox: Mailbox, batch: WriteBatch): Promise<number> {
-  const { answer } = Mailbox.prototype;
+  const { acknowledge } = Mailbox.prototype;
   let time = 0;
-  Mailbox.prototype.answer = function () {
-    answer.call(this);
+  Mailbox.prototype.acknowledge = function () {
+    acknowledge.call(this);
     time ||= timestamp();
   };
   mailbox.post(batch.pack());
-  await mailbox.untilAnswered();
-  Mailbox.prototype.answer = answer;
+  await mailbox.waitForAcknowledgement();
+  Mailbox.prototype.acknowledge = acknowledge;
   return time;
 }
 
@@ -172,7 +172,7 @@ async function exploreEngine(name: string, dir: string, scenario: Scenario): Pro
     await record(async () => {
       for (const step of scenario.steps) times.push(await write(engine, mailbox, step));
     });
-    OwnerLink.to = async () => port.connect();
+    OwnerLink.connect = async () => port.connect();
     return await explore(async () => {
       const reader = await module.attach!(handle);
       const acknowledged = choose([...times.keys()]);

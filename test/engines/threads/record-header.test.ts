@@ -6,13 +6,13 @@ import { describe, expect, test } from "vitest";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { KeyIndex } from "../../../engines/storage/key-index.ts";
 import { LogReader } from "../../../engines/storage/log-reader.ts";
-import { encodeRecord, newRecordBuffer, RecordKind } from "../../../engines/storage/record.ts";
+import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import type { OwnerLink } from "../../../engines/threads/attached-engine.ts";
 import { inTempDir } from "../support/stores.ts";
 
 const FILE = { id: 1, name: "log" };
 const KEY = Buffer.from("key");
-const LOG = newRecordBuffer(256);
+const LOG = createRecordBuffer(256);
 
 let end = 0;
 function append(kind: RecordKind, key: Uint8Array, value: string): number {
@@ -30,14 +30,14 @@ class Reader extends LogReader {
   readAt(source: string, offset: number, valueLength: number): string {
     const index = new KeyIndex();
     index.entries.set(index.insert(KEY), 1, offset, valueLength);
-    index.share((news) => this.follow(news));
-    this.follow({ kind: "file", slot: 1, file: FILE });
+    index.share((news) => this.applyUpdate(news));
+    this.applyUpdate({ kind: "file", slot: 1, file: FILE });
     if (source === "the tail") {
-      this.follow({ kind: "tail", part: { fileId: FILE.id, start: 0, end, buffer: LOG } });
+      this.applyUpdate({ kind: "tail", part: { fileId: FILE.id, start: 0, end, buffer: LOG } });
     }
     const value = this.read(KEY);
     this.closeFiles();
-    return value === LogReader.again ? "retry" : Buffer.from(value as Uint8Array).toString();
+    return value === LogReader.retry ? "retry" : Buffer.from(value as Uint8Array).toString();
   }
 }
 

@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import { type JobReport, type JobRequest, Pace } from "../../../engines/lsm/job.ts";
 import { LogImage } from "../../../engines/lsm/memtable.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { encodeUnsealed, RecordKind } from "../../../engines/storage/record.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 
@@ -14,7 +14,7 @@ const VALUE = new Uint8Array(1000);
 
 /** Flushes 16 MB, which has 60 places for a rest, and keeps looking for a thread that waits. */
 async function restsAt(dir: string, paceOfJob: Pace): Promise<boolean> {
-  const image = LogImage.ofSize(2 ** 24);
+  const image = LogImage.allocate(2 ** 24);
   let endOffset = LOG_HEADER_BYTES;
   for (let i = 1; i < 16_000; i++) {
     endOffset += encodeUnsealed(
@@ -42,7 +42,7 @@ async function restsAt(dir: string, paceOfJob: Pace): Promise<boolean> {
   let hasRested = false;
   while (last === "progress") {
     if (Atomics.notify(pace, 0) > 0) hasRested = true;
-    await turn();
+    await yieldToEventLoop();
   }
   await worker.terminate();
   expect(last).toBe("done");

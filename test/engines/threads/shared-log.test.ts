@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
 import { openEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 import { inTempDir } from "../support/stores.ts";
 import type { FollowerData } from "./follower.ts";
@@ -49,7 +49,7 @@ test.each(["hashlog", "memory", "lsm"] as const)("%s: keys of a growing store", 
       const done = version % 2 === 1 ? engine.delete(bytes) : engine.put(bytes, value);
       if (done !== undefined) await done;
       Atomics.store(versions, 2 * key + 1, version);
-      if (step % 1000 === 0) await turn();
+      if (step % 1000 === 0) await yieldToEventLoop();
       if (step % 100_000 === 99_999) await engine.compact();
     }
     Atomics.store(stop, 0, 1);

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { workerExecArgv } from "../../../engines/threads/worker-entry.ts";
+import { getWorkerExecArgv } from "../../../engines/threads/worker-entry.ts";
 
 test.each([
   [["--input-type", "module", "-e", "import('a')"]],
   [["--import", "./trace.js", "--require=./hooks.cjs", "--conditions", "test"]],
   [["--inspect-brk", "--test", "--max-old-space-size=1000"]],
 ])("a worker does not get %j", (flags) => {
-  expect(workerExecArgv(flags)).toEqual([]);
+  expect(getWorkerExecArgv(flags)).toEqual([]);
 });
 
 test.each([
@@ -14,5 +14,5 @@ test.each([
   [["--no-experimental-ffi", "--disable-warning=ExperimentalWarning"]],
   [["--preserve-symlinks", "-r", "./.pnp.cjs", "--loader=./.pnp.loader.mjs"]],
 ])("a worker shares %j with its program", (flags) => {
-  expect(workerExecArgv(["--import", "./trace.js", ...flags, "-e", "1"])).toEqual(flags);
+  expect(getWorkerExecArgv(["--import", "./trace.js", ...flags, "-e", "1"])).toEqual(flags);
 });

@@ -5,7 +5,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { turn } from "../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 export type WriterStep =
   | { readonly put: string; readonly value: string; readonly isBatch?: true }
@@ -29,7 +29,7 @@ await once(parentPort!, "message");
 const ends: string[] = [];
 const writes: Promise<unknown>[] = [];
 for (const step of steps) {
-  if (step === "turn") await turn();
+  if (step === "turn") await yieldToEventLoop();
   else if (step === "answers") await Promise.all(writes);
   else {
     const [key, value] = [Buffer.from(step.put), Buffer.from(step.value)];

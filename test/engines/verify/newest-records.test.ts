@@ -12,11 +12,11 @@ const entry = (sequence: number, value?: string) => ({
 
 test.each([2, 2 ** 24, 2 ** 32 + 1, 2 ** 53 - 1])("sequence %d", (sequence) => {
   const newest = new NewestRecords();
-  newest.note(entry(sequence - 1, "old"), 0, false);
-  newest.note(entry(sequence, "new"), 0, false);
-  newest.note(entry(sequence), 1, false);
-  newest.doubt(bytes("k"));
-  expect(newest.find(bytes("k"))).toMatchObject({ rank: 0, sequence, isDoubtful: true });
+  newest.add(entry(sequence - 1, "old"), 0, false);
+  newest.add(entry(sequence, "new"), 0, false);
+  newest.add(entry(sequence), 1, false);
+  newest.markMaybeStale(bytes("k"));
+  expect(newest.find(bytes("k"))).toMatchObject({ rank: 0, sequence, mayBeStale: true });
   expect(newest.take(entry(sequence - 1, "old"), 0)).toBe(false);
   expect(newest.take(entry(sequence, "new"), 0)).toBe(true);
   expect(newest.take(entry(sequence, "new"), 0), "once").toBe(false);

@@ -1,7 +1,7 @@
 // Reads, parses and checks one history file for `check-history`.
 
 import { HistoryError } from "../../../../cluster/checking/history.ts";
-import { judgeLinearizability } from "../../../../cluster/checking/linearizability.ts";
+import { checkRecordedHistory } from "../../../../cluster/checking/linearizability.ts";
 import type { ModelName } from "../../../../cluster/checking/models.ts";
 import type { RecordedEvent, Scalar } from "../../../../cluster/checking/operation.ts";
 import {
@@ -51,7 +51,7 @@ function parseAndCheck(file: string, text: string, options: HistoryCheckOptions)
     const unknownErrors = history.events.filter(({ f, failure }) => {
       return f === "cas" && failure === "unknown";
     }).length;
-    const verdict = judgeLinearizability(history, options);
+    const verdict = checkRecordedHistory(history, options);
     for (const { key } of verdict.violations) {
       const keyEvents = history.events.filter((event) => event.key === key);
       rejectMixedTypes(file, keyEvents, options.initial);

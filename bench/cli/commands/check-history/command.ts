@@ -3,10 +3,14 @@
 import path from "node:path";
 import { Command } from "commander";
 import { readEdn } from "../../../../cluster/checking/edn.ts";
-import { scalarOf } from "../../../../cluster/checking/edn-history.ts";
+import { ednToScalar } from "../../../../cluster/checking/edn-history.ts";
 import { HistoryError } from "../../../../cluster/checking/history.ts";
 import { STATES_MAX } from "../../../../cluster/checking/linearizability.ts";
-import { HISTORY_MODELS, initialOf, type ModelName } from "../../../../cluster/checking/models.ts";
+import {
+  HISTORY_MODELS,
+  type ModelName,
+  resolveInitialValue,
+} from "../../../../cluster/checking/models.ts";
 import type { Scalar } from "../../../../cluster/checking/operation.ts";
 import { HISTORY_FORMATS, type HistoryFormat } from "../../../../cluster/checking/parse-history.ts";
 import type { CheckHistoryDocument, FileResult } from "../../../../reports/model/check-history.ts";
@@ -268,7 +272,7 @@ function parseInitial(text: string, format: HistoryFormat, model: ModelName): Sc
     );
   }
   try {
-    return initialOf(model, value);
+    return resolveInitialValue(model, value);
   } catch (error) {
     if (error instanceof RangeError) throw new UsageError(`--initial ${text}: ${error.message}`);
     throw error;
@@ -288,7 +292,7 @@ function parseJsonScalar(text: string): Scalar | undefined {
 function parseEdnScalar(text: string): Scalar | undefined {
   try {
     const values = readEdn(text);
-    return values.length === 1 ? scalarOf(values[0], 1) : undefined;
+    return values.length === 1 ? ednToScalar(values[0], 1) : undefined;
   } catch (error) {
     if (error instanceof HistoryError) return undefined;
     throw error;

@@ -9,7 +9,7 @@ import { Command } from "commander";
 import { ClusterError } from "../../../../cluster/errors.ts";
 import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import type {
-  NewcomerProto,
+  JoiningNodeProto,
   StatusResponse,
 } from "../../../../cluster/transport/grpc/admin-service.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
@@ -122,7 +122,7 @@ function createAdminClient(address: string): AdminClient {
 async function join(
   dir: string,
   contactAddress: string,
-  newMember: NewcomerProto,
+  newMember: JoiningNodeProto,
 ): Promise<{ readonly moved: number; readonly epoch: number }> {
   const admin = createAdminClient(contactAddress);
   try {

@@ -2,9 +2,12 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { isOwnershipWhole, OWNERSHIP_NAME } from "../../../../cluster/ownership/ownership-file.ts";
+import {
+  isOwnershipFileIntact,
+  OWNERSHIP_FILE_NAME,
+} from "../../../../cluster/ownership/ownership-file.ts";
 import { decodeRing } from "../../../../cluster/ring/ring.ts";
-import { MARK_NAME } from "../../../../engines/storage/folder.ts";
+import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
 import { MANIFEST_NAME } from "../../../../engines/storage/manifest.ts";
 import type { FolderProblem } from "../../../../engines/verify/verify-folder.ts";
 import { readFolderMarker } from "../../../stores/cluster-folder.ts";
@@ -23,7 +26,7 @@ import {
  * lost its marker file.
  */
 export function listStoreFolders(dir: string): string[] {
-  const files = [...findFiles(dir, MARK_NAME), ...findFiles(dir, MANIFEST_NAME)];
+  const files = [...findFiles(dir, MARKER_NAME), ...findFiles(dir, MANIFEST_NAME)];
   const stores = new Set(files.map((file) => path.dirname(file)));
   return [...stores].filter((store) => path.relative(dir, store) !== "").sort();
 }
@@ -80,8 +83,8 @@ interface OwnershipFiles {
 
 /** Checks the ownership files, in which the nodes under the folder persist the ring. */
 export function checkOwnershipFiles(dir: string): OwnershipFiles {
-  const files = findFiles(dir, OWNERSHIP_NAME);
-  const damaged = files.filter((file) => !isOwnershipWhole(fs.readFileSync(file)));
+  const files = findFiles(dir, OWNERSHIP_FILE_NAME);
+  const damaged = files.filter((file) => !isOwnershipFileIntact(fs.readFileSync(file)));
   return { damaged, hasIntactCopy: damaged.length < files.length };
 }
 
@@ -108,7 +111,7 @@ function findNodeListProblems(dir: string): FolderProblem[] {
 
 /** Checks the marker file and the ring file of a cluster that was run by a benchmark. */
 function findMarkerProblems(dir: string): FolderProblem[] {
-  const marker = path.join(dir, MARK_NAME);
+  const marker = path.join(dir, MARKER_NAME);
   const ring = path.join(dir, RING_NAME);
   const hasMarker = readFolderMarker(dir) !== undefined;
   if (!hasMarker && !fs.existsSync(marker) && !fs.existsSync(ring)) return [];

@@ -7,7 +7,7 @@ import type { ConflictMode } from "../../../../cluster/keyspace.ts";
 import { DURABILITIES } from "../../../../engines/engine.ts";
 import { loadEngine } from "../../../../engines/registry.ts";
 import type { FolderLock } from "../../../../engines/storage/filesystem.ts";
-import { MARK_NAME } from "../../../../engines/storage/folder.ts";
+import { MARKER_NAME } from "../../../../engines/storage/folder.ts";
 import type { ClusterUpDocument, StartedNode } from "../../../../reports/model/cluster.ts";
 import { quoteShellArg } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -169,7 +169,7 @@ async function serve(
   const isNew = !isCluster(dir);
   let shouldClearFolder = isEmpty(dir);
   if (isNew) {
-    if (fs.existsSync(path.join(dir, MARK_NAME))) {
+    if (fs.existsSync(path.join(dir, MARKER_NAME))) {
       throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
     checkNodeEngine(await loadEngine(shape.engine));

@@ -161,18 +161,18 @@ function buildDocument(
   seed: number,
   report: SupervisedReport,
 ): ConformDocument {
-  const { facts, results } = report;
+  const { info, results } = report;
   const count = (outcome: SupervisedResult["outcome"]) =>
     results.filter((result) => result.outcome === outcome).length;
   const broken = results.filter(({ outcome }) => outcome === "failed").map(({ rule }) => rule);
   return {
     schemaVersion: 1,
     module,
-    engine: facts.name,
-    ...(facts.policy === undefined ? {} : { policy: facts.policy }),
-    version: facts.version,
-    description: facts.description,
-    supports: { ...facts.supports },
+    engine: info.name,
+    ...(info.policy === undefined ? {} : { policy: info.policy }),
+    version: info.version,
+    description: info.description,
+    supports: { ...info.supports },
     seed,
     conforms: broken.length === 0,
     passed: count("passed"),

@@ -7,7 +7,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { Command } from "commander";
-import { dataFiles } from "../../../../engines/storage/file-tree.ts";
+import { listDataFiles } from "../../../../engines/storage/file-tree.ts";
 import { nodeFileSystem } from "../../../../engines/storage/machine.ts";
 import { STORE_FORMATS } from "../../../../engines/verify/check-store.ts";
 import type { KeyList, Loss } from "../../../../engines/verify/losses.ts";
@@ -123,7 +123,7 @@ function findExistingAncestor(dir: string): string {
 /** Shows bytes but no progress fraction, since a repair reads some files several times. */
 function showBytesRead(dir: string, display: ProgressDisplay): (bytes: number) => void {
   const isFolder = fs.statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
-  const files = isFolder ? dataFiles(nodeFileSystem, dir) : [];
+  const files = isFolder ? listDataFiles(nodeFileSystem, dir) : [];
   const totalBytes = files.reduce((sum, file) => sum + fs.statSync(file).size, 0);
   let bytesRead = 0;
   return (bytes) => {

@@ -2,12 +2,12 @@
 
 import { Command } from "commander";
 import {
-  declaredProfiles,
-  declaredSettings,
-  malformedDeclaration,
+  findMalformedDeclaration,
+  getDeclaredProfiles,
+  getDeclaredSettings,
 } from "../../../../engines/declarations.ts";
 import type { EngineModule } from "../../../../engines/engine.ts";
-import { settingDefault } from "../../../../engines/options.ts";
+import { getSettingDefault } from "../../../../engines/options.ts";
 import { engineNames, loadEngine } from "../../../../engines/registry.ts";
 import type {
   DeclaredEngine,
@@ -69,33 +69,33 @@ export function createSettingsCommand(context: CliContext, _done: (exit: Exit) =
  */
 async function loadAndValidate(name: string, cacheBytes: number): Promise<EngineModule> {
   const module = await loadEngine(name);
-  const problem = malformedDeclaration(module, cacheBytes);
+  const problem = findMalformedDeclaration(module, cacheBytes);
   if (problem === undefined) return module;
   throw new UsageError(`engine ${name} with a cache of ${cacheBytes} bytes: ${problem}`);
 }
 
 function describeEngine(module: EngineModule, cacheBytes: number): DeclaredEngine {
-  const settings = Object.entries(declaredSettings(module, cacheBytes)).map(([name, spec]) => {
-    return [name, { ...spec, default: settingDefault(spec) }] as const;
+  const settings = Object.entries(getDeclaredSettings(module, cacheBytes)).map(([name, spec]) => {
+    return [name, { ...spec, default: getSettingDefault(spec) }] as const;
   });
   return {
     name: module.name,
     description: module.description,
     settings: Object.fromEntries(settings),
-    profiles: declaredProfiles(module, cacheBytes),
+    profiles: getDeclaredProfiles(module, cacheBytes),
   };
 }
 
 function formatEngine(module: EngineModule, cacheBytes: number): string[] {
   const lines = [`${module.name}: ${module.description}`];
-  const specs = Object.entries(declaredSettings(module, cacheBytes));
+  const specs = Object.entries(getDeclaredSettings(module, cacheBytes));
   if (specs.length === 0) lines.push("  declares no settings");
   for (const [name, spec] of specs) {
     const range = formatSettingRange(name, spec);
     lines.push(`  ${name}: ${spec.meaning}`, `      default  ${formatSettingDefault(name, spec)}`);
     if (range !== "") lines.push(`      range    ${range}`);
   }
-  for (const profile of declaredProfiles(module, cacheBytes)) {
+  for (const profile of getDeclaredProfiles(module, cacheBytes)) {
     lines.push(`  profile ${profile.name}: ${formatProfileArgs(profile).join(" ")}`);
     lines.push(`      ${profile.why}`);
   }

@@ -1,7 +1,7 @@
 // Formats the settings and profiles of an engine, for `ringbench settings` and docs/settings.md.
 
 import type { EngineProfile, SettingSpec } from "../../../../engines/engine.ts";
-import { settingDefault } from "../../../../engines/options.ts";
+import { getSettingDefault } from "../../../../engines/options.ts";
 import { formatCount } from "../../../../reports/text/format.ts";
 
 const UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
@@ -20,7 +20,7 @@ export function formatSettingValue(name: string, value: boolean | number | strin
 
 /** Formats the default for the declaration's cache size, and how it derives from other values. */
 export function formatSettingDefault(name: string, spec: SettingSpec): string {
-  const value = formatSettingValue(name, settingDefault(spec));
+  const value = formatSettingValue(name, getSettingDefault(spec));
   const { defaultText = value } = spec;
   return defaultText.split(";")[0] === value ? defaultText : `${value} (${defaultText})`;
 }

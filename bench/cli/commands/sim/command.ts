@@ -5,7 +5,7 @@ import path from "node:path";
 import { Command } from "commander";
 import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
 import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
-import { type KeptPart, keepAll } from "../../../../cluster/simulation/shrink.ts";
+import { keepAll, type PlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import { drawPlan, type SimulationResult } from "../../../../cluster/simulation/simulate.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import type { Row } from "../../../../reports/model/result.ts";
@@ -242,7 +242,7 @@ function parsePlanSubset(
   { onlyFaults, onlyOperations }: SimFlags,
   scenario: Scenario,
   { firstSeed, seeds, minutes }: Pick<SimTask, "firstSeed" | "seeds" | "minutes">,
-): KeptPart | undefined {
+): PlanSubset | undefined {
   if (onlyFaults === undefined && onlyOperations === undefined) return undefined;
   if (seeds > 1)
     throw new UsageError("--only-faults and --only-operations require a single --seed");

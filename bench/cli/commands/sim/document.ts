@@ -3,7 +3,7 @@
 import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
 import type { Measures } from "../../../../cluster/simulation/outcome.ts";
 import type { Scenario } from "../../../../cluster/simulation/scenario.ts";
-import { type KeptPart, reduce } from "../../../../cluster/simulation/shrink.ts";
+import { type PlanSubset, selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import type {
   SimulationResult,
   SimulationViolation,
@@ -49,7 +49,7 @@ export function buildSimDocument(
     seedsWithoutReads: [...result.seedsWithoutReads],
     figures: {
       // A scenario's metrics require at least one completed seed.
-      ...(result.seeds === 0 ? {} : scenario.figures?.(result.measures.counts ?? {})),
+      ...(result.seeds === 0 ? {} : scenario.computeMetrics?.(result.measures.counts ?? {})),
       checked: result.checked,
       marks: result.marks,
       ...summarizeAnomalies(result.measures),
@@ -75,13 +75,13 @@ function summarizeAnomalies({
 }
 
 function toViolationEntry(
-  { checker, seed, message, plan, kept, isShrinkStopped, shown }: SimulationViolation,
+  { checker, seed, message, plan, kept, isShrinkStopped, trace }: SimulationViolation,
   { command, flags }: SimInvocation,
 ): SimDocument["violations"][number] {
   const replay = `${command} --seed ${seed}${flags}`;
   const violation = { checker, seed, message, replay };
-  if (shown === undefined) return violation;
-  const history = [...formatHistory(shown.history, shown.events)];
+  if (trace === undefined) return violation;
+  const history = [...formatHistory(trace.history, trace.events)];
   if (kept === undefined) return { ...violation, history };
   return {
     ...violation,
@@ -91,16 +91,16 @@ function toViolationEntry(
       operations: kept.operations.length,
       ofOperations: plan.operations.length,
       replay: `${replay}${formatSubsetFlags(kept)}`,
-      schedule: reduce(plan, kept).faults.map(describeFault),
+      schedule: selectPlanSubset(plan, kept).faults.map(describeFault),
       stopped: isShrinkStopped,
-      message: shown.message,
+      message: trace.message,
       history,
     },
   };
 }
 
 /** Formats the flags that run only this subset of a plan. */
-export function formatSubsetFlags({ faults, operations }: KeptPart): string {
+export function formatSubsetFlags({ faults, operations }: PlanSubset): string {
   const list = formatIndexes(operations);
   return ` --only-faults ${formatIndexes(faults)} --only-operations ${list}`;
 }

@@ -6,7 +6,7 @@ import path from "node:path";
 import type { HistoryEvent, HistoryFunction } from "../../../../cluster/checking/history.ts";
 import type { SeedOutcome } from "../../../../cluster/simulation/outcome.ts";
 import { SCENARIOS } from "../../../../cluster/simulation/scenarios.ts";
-import type { KeptPart } from "../../../../cluster/simulation/shrink.ts";
+import type { PlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import {
   type ShrinkAttempt,
   type SimulationResult,
@@ -30,7 +30,7 @@ export interface SimTask {
   readonly seeds: number;
   readonly minutes: number;
   readonly planted: string | undefined;
-  readonly kept: KeptPart | undefined;
+  readonly kept: PlanSubset | undefined;
   readonly shrinkAttemptsMax: number;
   /** Folder for client histories. */
   readonly histories: string | undefined;
@@ -67,7 +67,7 @@ serveTasks<SimTask, SimThreadMessage, SimulationResult>((task, { signal, notify 
     ...(planted === undefined ? {} : { planted }),
     ...(kept === undefined ? {} : { kept }),
     shrinkAttemptsMax,
-    randomOf: (seed) => new Random(seed),
+    createRandom: (seed) => new Random(seed),
     onSeed: (seed, outcome) => {
       const { verdicts, history } = outcome;
       if (done < task.rowsMax) notify({ kind: "row", row: buildSeedRow(scenario, seed, outcome) });

@@ -6,7 +6,7 @@ import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { openEngine } from "../../../../engines/registry.ts";
-import { turn } from "../../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { allDown, down, up } from "../../../support/cluster.ts";
 import { fingerprint } from "../../../support/fingerprint.ts";
 import { cli } from "../run-cli.ts";
@@ -280,7 +280,7 @@ test("Ctrl-C leaves nothing behind", async () => {
   const before = fs.readdirSync(root);
   const running = cli("repair", dir, "--out", path.join(root, "a/b/c"));
   // The command lets other work run many times; the folders show that it has begun.
-  while (!fs.existsSync(path.join(root, "a", "b"))) await turn();
+  while (!fs.existsSync(path.join(root, "a", "b"))) await yieldToEventLoop();
   process.emit("SIGINT");
   const { exit, err, out } = await running;
   expect({ exit, out }, err).toEqual({ exit: 130, out: "" });

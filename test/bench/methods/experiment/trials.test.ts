@@ -6,7 +6,7 @@ import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { ExecuteRun } from "../../../../bench/run/execute-run.ts";
 import { Journal } from "../../../../bench/run/journal.ts";
 import { Scheduler } from "../../../../bench/run/scheduler.ts";
-import { turn } from "../../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { fuzz } from "../../../support/fuzz.ts";
@@ -316,7 +316,7 @@ test.each([
   const execute: ExecuteRun = async (run) => {
     if (underWay++ === 0) groups.push([]);
     groups.at(-1)!.push(run);
-    await turn();
+    await yieldToEventLoop();
     underWay--;
     return rowOf(run);
   };

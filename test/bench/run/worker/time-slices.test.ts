@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { TimeSliceScheduler } from "../../../../bench/run/worker/time-slices.ts";
-import { turn } from "../../../../engines/storage/machine.ts";
+import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 /** Returns a task that logs each of its time slices and finishes after the given number of them. */
@@ -10,7 +10,7 @@ function worker(name: string, turns: number, seen: string[]) {
   let taken = 0;
   return async (isAlone: boolean) => {
     seen.push(isAlone ? `${name} alone` : name);
-    await turn();
+    await yieldToEventLoop();
     return ++taken === turns ? name : undefined;
   };
 }

@@ -7,7 +7,7 @@ import pg from "pg";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { postgresKind } from "../../../../bench/stores/served/postgres.ts";
 import type { ServedStore, StoreUse } from "../../../../bench/stores/served/served-store.ts";
-import { newAuthority, signCredential } from "../../../../cluster/server/certificates.ts";
+import { createAuthority, signCredential } from "../../../../cluster/server/certificates.ts";
 import { wallClockMs } from "../../../../engines/storage/machine.ts";
 import { postgresFolder } from "../../../skips/skips.ts";
 import { freePort } from "../../../support/free-port.ts";
@@ -85,7 +85,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     own(dir);
     const login = ["-U", "me", "-A", "scram-sha-256", "--pwfile", write("password", PASSWORD)];
     run("initdb", "-D", join(dir, "primary"), "--no-sync", "--locale=C", "-E", "UTF8", ...login);
-    const issuer = await newAuthority("case", wallClockMs(), 1);
+    const issuer = await createAuthority("case", wallClockMs(), 1);
     authority = issuer.cert;
     const who = { name: "server", role: "node", hosts: ["127.0.0.1"] };
     const { cert, key } = await signCredential(issuer, who, wallClockMs(), 1);

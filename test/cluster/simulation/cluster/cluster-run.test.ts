@@ -3,9 +3,9 @@ import { createKeyspace } from "../../../../cluster/keyspace.ts";
 import { runCluster } from "../../../../cluster/simulation/cluster/cluster-run.ts";
 import {
   type ClusterPlan,
-  inOneCentre,
-  READ_ONLY_MODE,
-  USUAL_CLUSTER,
+  DEFAULT_CLUSTER_SHAPE,
+  NO_REPAIR_READ_MODE,
+  placeInOneDc,
 } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -15,16 +15,16 @@ const REST_MS = 5000;
 
 const PLAN: ClusterPlan = {
   chaosMs: 100,
-  calmMs: 100,
-  restMs: REST_MS,
+  settleMs: 100,
+  idleMs: REST_MS,
   faults: [],
   operations: [],
   nodes: [{ id: "n1", engine: "memory" }],
   shape: {
-    ringNodes: inOneCentre(["n1"]),
-    ...USUAL_CLUSTER,
+    ringNodes: placeInOneDc(["n1"]),
+    ...DEFAULT_CLUSTER_SHAPE,
     keyspace: createKeyspace({ name: "data", replicas: { dc1: 1 } }),
-    ask: { read: { count: 1 }, write: { count: 1 }, mode: READ_ONLY_MODE },
+    requestSettings: { read: { count: 1 }, write: { count: 1 }, mode: NO_REPAIR_READ_MODE },
   },
 };
 
@@ -45,9 +45,9 @@ async function runWithRebuild(rebuildMs: number) {
     operations: [0, 1].map((session) => ({ session, atMs: 1000, f: "get", key: "k" })),
     shape: {
       ...PLAN.shape,
-      ringNodes: inOneCentre(ids),
+      ringNodes: placeInOneDc(ids),
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
-      ask: { read: { count: 3 }, write: { count: 3 }, mode: READ_ONLY_MODE },
+      requestSettings: { read: { count: 3 }, write: { count: 3 }, mode: NO_REPAIR_READ_MODE },
       antiEntropy: { intervalMs: 1e6, longestWriteMs: rebuildMs },
     },
   };

@@ -1,15 +1,15 @@
 import { describe, expect, test } from "vitest";
 import {
+  checkHintLedgers,
+  type HintCheckContext,
   HintLedger,
-  judgeHints,
-  type RunFacts,
 } from "../../../../cluster/simulation/cluster/hint-ledger.ts";
 import { createPolicy } from "../../../../cluster/versioning/policy.ts";
 
 describe("the account of hints", () => {
   const hint = { target: "n2", keyspace: "data", key: Buffer.from("k") };
   const messages = (ledger: HintLedger): string[] =>
-    judgeHints([ledger]).violations.map(({ message }) => message);
+    checkHintLedgers([ledger]).violations.map(({ message }) => message);
 
   test("what was kept is found again, or was taken away", () => {
     const ledger = new HintLedger(
@@ -27,7 +27,7 @@ describe("the account of hints", () => {
     ledger.removed(hint, "delivered");
     ledger.begin(false);
     ledger.loaded();
-    expect(judgeHints([ledger])).toMatchObject({ operations: 1, violations: [] });
+    expect(checkHintLedgers([ledger])).toMatchObject({ operations: 1, violations: [] });
     ledger.kept(hint);
     ledger.begin(false);
     ledger.loaded();
@@ -45,7 +45,7 @@ describe("the account of hints", () => {
     ledger.kept(hint);
     ledger.begin(true);
     ledger.loaded();
-    expect(judgeHints([ledger])).toMatchObject({ operations: 1, violations: [] });
+    expect(checkHintLedgers([ledger])).toMatchObject({ operations: 1, violations: [] });
   });
 
   /** A version that n1 holds. */
@@ -60,10 +60,10 @@ describe("the account of hints", () => {
     if (first.outcome === "refused") throw new Error("the first write is taken");
     const set = policy.encode(first.set);
     const held = new Map([["n1", set]]);
-    const facts: RunFacts = {
-      hasDisk: () => true,
-      isSteady: () => true,
-      ownersOf: () => ["n1", "n2", "n3"],
+    const facts: HintCheckContext = {
+      hasIntactDisk: () => true,
+      wasNeverFull: () => true,
+      findOwners: () => ["n1", "n2", "n3"],
     };
     return { policy, held, set, facts };
   }
@@ -79,8 +79,8 @@ describe("the account of hints", () => {
     ledger.kept(hint);
     await Promise.resolve(); // It has looked at what the node holds.
     ledger.removed(hint, "delivered");
-    await ledger.checkTargets(policy, { ...facts, hasDisk: () => false });
-    await ledger.checkTargets(policy, { ...facts, isSteady: () => false });
+    await ledger.checkTargets(policy, { ...facts, hasIntactDisk: () => false });
+    await ledger.checkTargets(policy, { ...facts, wasNeverFull: () => false });
     expect(messages(ledger)).toEqual([]);
     await ledger.checkTargets(policy, facts);
     expect(messages(ledger)).toEqual(["n1 took its hint of key k for n2 away, which lacks it"]);
@@ -107,11 +107,11 @@ describe("the account of hints", () => {
     ledger.removed(hint, "expired");
     await Promise.resolve();
     // The node that kept it is no owner.
-    await ledger.checkTargets(policy, { ...facts, ownersOf: () => ["n2", "n3"] });
+    await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });
     expect(messages(ledger)).toEqual(["n1 took its hint of key k for n2 away, which lacks it"]);
     ledger.violations.length = 0;
     held.set("n3", set);
-    await ledger.checkTargets(policy, { ...facts, ownersOf: () => ["n2", "n3"] });
+    await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });
     expect(messages(ledger)).toEqual([]);
   });
 });

@@ -14,7 +14,7 @@ test("nodes follow demand, and nothing is lost", async () => {
   for (const checker of ["plans", "bounds", "flapping", "demand"]) {
     expect(checked[checker], checker).toBeGreaterThan(0);
   }
-  const figures = autoscale.figures!(measures.counts!);
+  const figures = autoscale.computeMetrics!(measures.counts!);
   const { nodes, needed } = figures as { readonly [name: string]: Record<string, number> };
   expect(nodes!.h12! - nodes!.h00!).toBeGreaterThan(2);
   expect(needed!.h00).toBeLessThan(2);

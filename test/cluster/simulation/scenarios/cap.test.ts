@@ -39,7 +39,7 @@ describe("the scenario of one partition", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = cap.figures!(measures.counts!) as unknown as Record<"cp" | "ap", Side>;
+    const figures = cap.computeMetrics!(measures.counts!) as unknown as Record<"cp" | "ap", Side>;
     const { cp, ap } = figures;
     expect(cp.minority).toMatchObject({ answered: 0, availability: 0 });
     expect(cp.minority.asked).toBeGreaterThan(100 * seeds.length);

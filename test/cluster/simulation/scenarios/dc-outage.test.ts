@@ -23,7 +23,7 @@ test("who can goes on, who cannot is refused, and all is made good", async () =>
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures } = await runScenario(dcOutage, { seeds, minutes: MINUTES });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-  const figures = dcOutage.figures!(measures.counts!) as unknown as Record<
+  const figures = dcOutage.computeMetrics!(measures.counts!) as unknown as Record<
     "within" | "beyond",
     Record<string, Figures>
   >;

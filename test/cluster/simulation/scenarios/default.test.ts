@@ -1,10 +1,10 @@
 import fs from "node:fs";
 import path from "node:path";
 import { describe, expect, test } from "vitest";
-import { isRegular } from "../../../../cluster/simulation/cluster/plan.ts";
+import { guaranteesRegularReads } from "../../../../cluster/simulation/cluster/plan.ts";
 import { defaultScenario } from "../../../../cluster/simulation/scenarios/default.ts";
 import { hintsScenario } from "../../../../cluster/simulation/scenarios/hints.ts";
-import { reduce } from "../../../../cluster/simulation/shrink.ts";
+import { selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import {
   drawPlan,
   type SimulationOptions,
@@ -52,11 +52,11 @@ describe("the default scenario", () => {
         new Random(seed),
         SHORT,
       ) as never as {
-        shape: Parameters<typeof isRegular>[0];
+        shape: Parameters<typeof guaranteesRegularReads>[0];
         nodes: { engine: string }[];
         faults: { kind: string }[];
       };
-      const { keyspace, ask, ringNodes } = shape;
+      const { keyspace, requestSettings, ringNodes } = shape;
       add("nodes", nodes.length);
       add("centres", new Set(ringNodes.map(({ dc }) => dc)).size);
       for (const { engine } of nodes) add("engines", engine);
@@ -64,12 +64,13 @@ describe("the default scenario", () => {
       add("conflicts", keyspace.conflicts);
       add("quorum", keyspace.quorum);
       add("durability", keyspace.durability);
-      add("repair", ask.mode.repair);
-      add("fanOut", ask.mode.fanOut);
+      add("repair", requestSettings.mode.repair);
+      add("fanOut", requestSettings.mode.fanOut);
       add("pending", shape.pendingNode !== undefined);
-      add("regular", isRegular(shape));
-      if (ask.write.level !== undefined) add("write level", ask.write.level);
-      if (ask.read.level !== undefined) add("read level", ask.read.level);
+      add("regular", guaranteesRegularReads(shape));
+      if (requestSettings.write.level !== undefined)
+        add("write level", requestSettings.write.level);
+      if (requestSettings.read.level !== undefined) add("read level", requestSettings.read.level);
       for (const { kind } of faults) add("fault", kind);
     }
     const counts = Object.fromEntries([...seen].map(([name, values]) => [name, values.size]));
@@ -104,7 +105,7 @@ describe("the default scenario", () => {
     const planted = { seeds: [1], planted: "read-one-less" };
     const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
     const { plan, kept, checker } = violations.find((it) => it.checker === "answers")!;
-    const smaller = reduce(plan, kept!);
+    const smaller = selectPlanSubset(plan, kept!);
     expect(smaller.operations.length).toBeLessThan(plan.operations.length / 10);
     const again = await run({ ...planted, kept: kept! });
     expect(again.violations.map((it) => it.checker)).toContain(checker);

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { deletes } from "../../../../cluster/simulation/scenarios/deletes.ts";
 import { drawPlan } from "../../../../cluster/simulation/simulate.ts";
-import { withRoomToStart } from "../../../../cluster/simulation/world/nemesis.ts";
+import { dropFullDisksAtStartup } from "../../../../cluster/simulation/world/nemesis.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
@@ -32,7 +32,7 @@ test("a node that starts has room on its disk, also where a disk is full", () =>
   let full = 0;
   for (const seed of upTo(40)) {
     const { faults } = drawPlan(deletes, new Random(seed), 1);
-    expect(withRoomToStart(faults), `seed ${seed}`).toEqual(faults);
+    expect(dropFullDisksAtStartup(faults), `seed ${seed}`).toEqual(faults);
     full += faults.filter(({ kind }) => kind === "full-disk").length;
   }
   expect(full).toBeGreaterThan(0);

@@ -1,7 +1,10 @@
 // What many members cost each other. The thousand run with RINGBENCH_NIGHTLY=1; a hundred always.
 
 import { describe, expect, test } from "vitest";
-import { measureColdStart, measureCrowd } from "../../../../cluster/simulation/membership/crowd.ts";
+import {
+  measureColdStart,
+  measureGossip,
+} from "../../../../cluster/simulation/membership/gossip-cluster.ts";
 import { gossip1000 } from "../../../../cluster/simulation/scenarios/gossip-1000.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario } from "../run-scenario.ts";
@@ -10,7 +13,7 @@ const CROWD = { members: 100, deaths: 10, detector: "swim", planted: undefined }
 
 describe("a crowd of a hundred", () => {
   test("by swim finds out about joins, changes and deaths within the bounds", async () => {
-    const it = await measureCrowd({ ...CROWD, random: new Random(5), afterMs: 30_000 });
+    const it = await measureGossip({ ...CROWD, random: new Random(5), afterMs: 30_000 });
     expect(it.joinMs).toBeLessThan(2000);
     expect(it.metaMs).toBeLessThan(2000);
     expect(it.firstSuspectMs).toBeLessThan(4000);
@@ -22,7 +25,7 @@ describe("a crowd of a hundred", () => {
 
   test.runIf(isNightly)("nightly: by phi accrual too, later and at a higher price", async () => {
     const random = new Random(5);
-    const it = await measureCrowd({ ...CROWD, random, detector: "phi", afterMs: 60_000 });
+    const it = await measureGossip({ ...CROWD, random, detector: "phi", afterMs: 60_000 });
     expect(it.joinMs).toBeLessThan(2000);
     expect(it.allDeadMaxMs).toBeGreaterThan(18_000);
     expect(it.allDeadMaxMs).toBeLessThan(37_000);
@@ -39,7 +42,7 @@ describe("a crowd of a hundred", () => {
   test("is seen to be slow when a rumour is told once", async () => {
     const planted = "rumours-once";
     const random = new Random(5);
-    const it = await measureCrowd({ ...CROWD, random, planted, afterMs: 1000 });
+    const it = await measureGossip({ ...CROWD, random, planted, afterMs: 1000 });
     expect(it.metaMs).toBeGreaterThan(5000);
   });
 });
@@ -49,7 +52,7 @@ if (isNightly) {
     test("holds its claims", async () => {
       const { violations, measures } = await runScenario(gossip1000, { seeds: [1, 2], minutes: 1 });
       expect(violations.map(({ message }) => message)).toEqual([]);
-      console.info(JSON.stringify(gossip1000.figures!(measures.counts!), null, 2));
+      console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));
     });
 
     test.each(gossip1000.bugs)("$name is seen: $description", async ({ name }) => {

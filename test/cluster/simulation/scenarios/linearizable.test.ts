@@ -45,7 +45,7 @@ describe("the scenario of a linearizable keyspace", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = linearizable.figures!(measures.counts!);
+    const figures = linearizable.computeMetrics!(measures.counts!);
     const {
       linearizable: orders,
       asked,

@@ -21,7 +21,7 @@ describe("the scenario of lost updates", () => {
       minutes: isNightly ? 1 : 0.15,
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = lostUpdates.figures!(measures.counts!);
+    const figures = lostUpdates.computeMetrics!(measures.counts!);
     expect(figures).toMatchObject({ dvv: { lostUpdates: 0, lostUpdateFraction: 0 } });
     const { lww, dvv } = figures as Record<string, Record<string, number>>;
     expect(dvv!.acknowledgedWrites).toBeGreaterThan(200);

@@ -67,7 +67,7 @@ describe("the membership scenario", () => {
     }
     // In the mean somebody probes a dead member after 1.6 intervals (SWIM, section 3.1), a second
     // each at most; the bounds above are those of the worst case.
-    const figures = membershipScenario.figures!(measures.counts!) as Readonly<
+    const figures = membershipScenario.computeMetrics!(measures.counts!) as Readonly<
       Record<string, { readonly firstSuspectMs: number }>
     >;
     expect(figures.swim!.firstSuspectMs).toBeLessThan(4000);
@@ -80,8 +80,8 @@ describe("the membership scenario", () => {
     });
     const sizes = new Set(shapes.map(({ members }) => members.length));
     expect([Math.min(...sizes), Math.max(...sizes)]).toEqual([5, 15]);
-    const kinds = shapes.map(({ detector, profile, stranger }) => {
-      return `${detector} ${profile} ${stranger?.reason}`;
+    const kinds = shapes.map(({ detector, profile, foreignNode }) => {
+      return `${detector} ${profile} ${foreignNode?.reason}`;
     });
     expect(new Set(kinds).size).toBe(12);
     expect(shapes.filter(({ seeds }) => seeds.length === 2).length).toBeGreaterThan(50);

@@ -18,7 +18,7 @@ describe("the scenario of plain quorums", () => {
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
     expect(checked.regular).toBeGreaterThan(60 * seeds.length);
-    const { linearizable } = plainQuorum.figures!(measures.counts!) as Record<
+    const { linearizable } = plainQuorum.computeMetrics!(measures.counts!) as Record<
       string,
       Record<string, number>
     >;

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { SeedPlan } from "../../../../cluster/simulation/scenario.ts";
 import { registerScenario } from "../../../../cluster/simulation/scenarios/register.ts";
-import { reduce } from "../../../../cluster/simulation/shrink.ts";
+import { selectPlanSubset } from "../../../../cluster/simulation/shrink.ts";
 import type {
   SimulationOptions,
   SimulationResult,
@@ -66,7 +66,7 @@ describe("the register scenario", () => {
     });
     expect(attempts).toBeGreaterThan(10);
     const { plan, kept, checker } = violations[0]!;
-    const smaller: SeedPlan = reduce(plan, kept!);
+    const smaller: SeedPlan = selectPlanSubset(plan, kept!);
     expect(smaller.faults.length).toBeLessThan(plan.faults.length / 4);
     expect(smaller.operations.length).toBeLessThan(plan.operations.length / 20);
     const again = await run({ ...options, kept: kept! });

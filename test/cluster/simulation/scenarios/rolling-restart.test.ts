@@ -14,7 +14,7 @@ test("no request fails, and an orderly stop leaves little to repair", async () =
   });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
   expect(faultsByKind).toMatchObject({ restart: 5 * seeds.length, kill: 5 * seeds.length });
-  const { stopped, killed } = rollingRestart.figures!(measures.counts!);
+  const { stopped, killed } = rollingRestart.computeMetrics!(measures.counts!);
   expect(stopped).toMatchObject({ availability: 1, epochsTaken: 0 });
   expect(killed).toMatchObject({ availability: 1 });
   // The comparison can tell: what a kill cuts off is missing.

@@ -27,7 +27,7 @@ describe("the scenario of sibling explosion", () => {
       },
     });
     expect(violations).toEqual([]);
-    const figures = siblingExplosion.figures!(measures.counts!);
+    const figures = siblingExplosion.computeMetrics!(measures.counts!);
     expect(figures).toMatchObject({
       dvv: { puts: 99, siblings: 2, numbers: 99 },
       "vector-clock": { puts: 99, siblings: 99, numbers: 99 },

@@ -7,9 +7,9 @@ import { Worker } from "node:worker_threads";
 import { gzip, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import {
-  realTurn,
+  runIsolated,
   StrayCallError,
-  whileForbidden,
+  waitForEventLoopTick,
 } from "../../../../cluster/simulation/world/guard.ts";
 
 /** What must not be asked for, by the name that the error has. */
@@ -33,7 +33,7 @@ const STRAYS: Readonly<Record<string, () => unknown>> = {
 
 describe("the guard of virtual time", () => {
   test("a real timer fails the run, even when the code caught the error", async () => {
-    const stray = whileForbidden(async () => {
+    const stray = runIsolated(async () => {
       try {
         setTimeout(() => {}, 1);
       } catch {
@@ -44,23 +44,23 @@ describe("the guard of virtual time", () => {
   });
 
   test.each(Object.entries(STRAYS))("%s is out of reach, also after a turn", async (name, call) => {
-    await expect(whileForbidden(async () => void call())).rejects.toThrow(`${name} was called`);
-    const later = whileForbidden(async () => {
-      await realTurn();
+    await expect(runIsolated(async () => void call())).rejects.toThrow(`${name} was called`);
+    const later = runIsolated(async () => {
+      await waitForEventLoopTick();
       call();
     });
     await expect(later).rejects.toThrow(StrayCallError);
   });
 
   test("promises of files and timers are out of reach too", async () => {
-    const reading = whileForbidden(async () => void (await readFile("package.json")));
+    const reading = runIsolated(async () => void (await readFile("package.json")));
     await expect(reading).rejects.toThrow("readFile was called");
-    const waiting = whileForbidden(async () => void (await pause(1)));
+    const waiting = runIsolated(async () => void (await pause(1)));
     await expect(waiting).rejects.toThrow("setTimeout was called");
   });
 
   test("what gives the same whenever it is called is not", async () => {
-    await whileForbidden(async () => {
+    await runIsolated(async () => {
       expect(new Date(5).getTime()).toBe(5);
       expect(gzipSync(new Uint8Array(1)).length).toBeGreaterThan(1);
       expect(Math.max(1, 2)).toBe(2);
@@ -70,9 +70,11 @@ describe("the guard of virtual time", () => {
   test("who lives in the same process, and is not of the run, is left in peace", async () => {
     const seen: unknown[] = [];
     // Begun outside, it goes on while the run does.
-    const host = realTurn().then(() => seen.push(Date.now() > 0, existsSync("package.json")));
-    await whileForbidden(async () => {
-      for (let i = 0; i < 3; i++) await realTurn();
+    const host = waitForEventLoopTick().then(() =>
+      seen.push(Date.now() > 0, existsSync("package.json")),
+    );
+    await runIsolated(async () => {
+      for (let i = 0; i < 3; i++) await waitForEventLoopTick();
       expect(seen).toEqual([true, true]);
     });
     await host;
@@ -80,7 +82,7 @@ describe("the guard of virtual time", () => {
 
   test("everything works again afterwards", async () => {
     const before = [globalThis.Date, Date.now, setImmediate];
-    await expect(whileForbidden(async () => {})).resolves.toBeUndefined();
+    await expect(runIsolated(async () => {})).resolves.toBeUndefined();
     expect([globalThis.Date, Date.now, setImmediate]).toEqual(before);
     expect(existsSync("package.json")).toBe(true);
     expect(new DatabaseSync(":memory:").isOpen).toBe(true);

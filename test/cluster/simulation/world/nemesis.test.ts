@@ -1,6 +1,9 @@
 import { describe, expect, test } from "vitest";
 import type { SimulatedFault } from "../../../../cluster/simulation/world/faults.ts";
-import { drawFaults, withRoomToStart } from "../../../../cluster/simulation/world/nemesis.ts";
+import {
+  drawFaults,
+  dropFullDisksAtStartup,
+} from "../../../../cluster/simulation/world/nemesis.ts";
 import { World } from "../../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../../workloads/random.ts";
 
@@ -58,7 +61,8 @@ describe("a schedule of faults", () => {
 
   test("leaves room on the disk of a machine that starts", () => {
     const full = { kind: "full-disk", atMs: 2000, forMs: 100, node: "n1", freeBytes: 0 } as const;
-    const isKept = (death: SimulatedFault): boolean => withRoomToStart([death, full]).length === 2;
+    const isKept = (death: SimulatedFault): boolean =>
+      dropFullDisksAtStartup([death, full]).length === 2;
     const kill = { kind: "kill", atMs: 500, forMs: 400, node: "n1" } as const;
     expect(isKept(kill)).toBe(true);
     expect(isKept({ ...kill, node: "n2", atMs: 2000 })).toBe(true);

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import {
+  computeRoundTripMaxMs,
+  createPresetWan,
   drawWan,
-  roundTripMaxMs,
   WAN_NAMES,
-  wanOf,
 } from "../../../../cluster/simulation/world/wan.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 test("named distances are halves of the round trips that were measured", () => {
-  const atlantic = wanOf("atlantic", ["v", "i", "f"]);
+  const atlantic = createPresetWan("atlantic", ["v", "i", "f"]);
   const pairs = [
     ["v", "i", 40.5],
     ["v", "f", 44.5],
@@ -19,12 +19,13 @@ test("named distances are halves of the round trips that were measured", () => {
     expect(atlantic[to]![from]).toEqual({ oneWayMs, jitterMs: 1 });
   }
   expect(atlantic.v!.v).toBeUndefined();
-  expect(roundTripMaxMs(atlantic)).toBe(91);
-  for (const name of WAN_NAMES) expect(Object.keys(wanOf(name, ["a", "b"]).a!)).toEqual(["b"]);
+  expect(computeRoundTripMaxMs(atlantic)).toBe(91);
+  for (const name of WAN_NAMES)
+    expect(Object.keys(createPresetWan(name, ["a", "b"]).a!)).toEqual(["b"]);
 });
 
 test("drawn distances differ by direction", () => {
   const { a, b } = drawWan(new Random(1), ["a", "b"]);
   expect(b!.a!.oneWayMs).toBeGreaterThan(a!.b!.oneWayMs);
-  expect(roundTripMaxMs({})).toBe(0);
+  expect(computeRoundTripMaxMs({})).toBe(0);
 });

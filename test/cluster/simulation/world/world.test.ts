@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { judgeProcesses } from "../../../../cluster/simulation/judges/liveness.ts";
+import { checkProcessErrors } from "../../../../cluster/simulation/checkers/liveness.ts";
 import type { SimulatedFault } from "../../../../cluster/simulation/world/faults.ts";
 import type { Boot } from "../../../../cluster/simulation/world/machine.ts";
 import { World } from "../../../../cluster/simulation/world/world.ts";
@@ -29,9 +29,9 @@ describe("a simulated world", () => {
       },
     }));
     await world.run(100, 0);
-    expect(judgeProcesses(world).violations.map(({ message }) => message.split("\n")[0])).toEqual(
-      NODES.map(() => "somebody at 20 ms: Error: dropped"),
-    );
+    expect(
+      checkProcessErrors(world).violations.map(({ message }) => message.split("\n")[0]),
+    ).toEqual(NODES.map(() => "somebody at 20 ms: Error: dropped"));
     expect(world.errors[0]!.message).toContain("world.test.ts");
     expect(process.listenerCount("unhandledRejection")).toBe(told);
   });

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { Access, type Caller, type Role } from "../../../../cluster/transport/grpc/access.ts";
 import { AdminClient } from "../../../../cluster/transport/grpc/admin-client.ts";
 import { connect } from "../../../../cluster/transport/grpc/connect.ts";
-import { secretsOf } from "../../../../cluster/transport/grpc/dial.ts";
+import { createTokenSecrets } from "../../../../cluster/transport/grpc/dial.ts";
 import { clientWorld } from "../../server/alone.ts";
 
 const READ = "r".repeat(16);
@@ -19,7 +19,7 @@ function caller(token?: string, subject?: { readonly CN: string; readonly OU?: s
 }
 
 function verdict(access: Access, who: Caller, role: Role): status | "may" {
-  return access.whyNot(who, role)?.code ?? "may";
+  return access.checkRole(who, role)?.code ?? "may";
 }
 
 describe("with tokens", () => {
@@ -53,7 +53,7 @@ describe("the proof of a node", () => {
     return { metadata, getAuthContext: () => ({}) };
   };
   const knows = (own: string, other: Readonly<Record<string, string>>): boolean =>
-    new Access(own, false).whyNotNode(metadataOf(other), "n2") === undefined;
+    new Access(own, false).checkNode(metadataOf(other), "n2") === undefined;
   /** What release 0.1.0 sends; it takes nothing else. */
   const released = (tokens: string) => {
     const hash = createHash("sha256").update(`of a node\n${tokens}`);
@@ -86,7 +86,7 @@ describe("the proof of a node", () => {
 
 describe("the token of a client", () => {
   test("may have the end of its line, and is sent without", () => {
-    expect(secretsOf(`${READ}\r\n`)).toEqual({ authorization: `Bearer ${READ}` });
+    expect(createTokenSecrets(`${READ}\r\n`)).toEqual({ authorization: `Bearer ${READ}` });
   });
 
   test("that cannot be sent is not repeated", async () => {
@@ -115,14 +115,14 @@ describe("with certificates", () => {
   });
 
   test("a node is the one that its certificate names", () => {
-    expect(access.whyNotNode(of("n1", "node"), "n1")).toBeUndefined();
-    expect(access.whyNotNode(of("n1", "node"), "n2")?.code).toBe(status.UNAUTHENTICATED);
-    expect(access.whyNotNode(of("n1", "admin"), "n1")?.code).toBe(status.UNAUTHENTICATED);
+    expect(access.checkNode(of("n1", "node"), "n1")).toBeUndefined();
+    expect(access.checkNode(of("n1", "node"), "n2")?.code).toBe(status.UNAUTHENTICATED);
+    expect(access.checkNode(of("n1", "admin"), "n1")?.code).toBe(status.UNAUTHENTICATED);
   });
 });
 
 test("without either everybody may do all", () => {
   const access = new Access(undefined, false);
   expect(verdict(access, caller(), "admin")).toBe("may");
-  expect(access.whyNotNode(caller(), "n1")).toBeUndefined();
+  expect(access.checkNode(caller(), "n1")).toBeUndefined();
 });

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import { systemTimer } from "../../../../bench/measure/timer.ts";
 import type { NodeTimers } from "../../../../cluster/runtime.ts";
 import { Access } from "../../../../cluster/transport/grpc/access.ts";
-import { dialWith } from "../../../../cluster/transport/grpc/dial.ts";
+import { createDialler } from "../../../../cluster/transport/grpc/dial.ts";
 import { Link } from "../../../../cluster/transport/grpc/link.ts";
 import { GrpcNetwork } from "../../../../cluster/transport/grpc/network.ts";
 import { GrpcServer } from "../../../../cluster/transport/grpc/server.ts";
@@ -49,7 +49,7 @@ async function open(
     timers,
     turns: systemTimer,
     random: new Random(1),
-    dial: dialWith(credentials.createInsecure()),
+    dial: createDialler(credentials.createInsecure()),
     onRefused: (_, why) => refusals.push(why),
   });
   server.servePeers(network);
@@ -87,7 +87,7 @@ afterEach(() => {
 describe("nodes on gRPC streams", () => {
   test("hear each other in order, both ways, on one stream", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     const texts = Array.from({ length: 5000 }, (_, i) => `${i}`);
     const heard = [hear(a, texts.length), hear(b, texts.length)];
     for (const text of texts) {
@@ -105,7 +105,7 @@ describe("nodes on gRPC streams", () => {
     { what: "many datagrams", perTurn: [100, 28, 1], frames: [128, 1] },
   ])("put $what into frames of $frames", async ({ perTurn, frames }) => {
     const [a, b] = [await open("a"), await open("b")];
-    await a.network.meet(b.address);
+    await a.network.connect(b.address);
     const send = vi.spyOn(Link.prototype, "send");
     const due: (() => void)[] = [];
     vi.spyOn(systemTimer, "nextTurn").mockImplementation((callback) => void due.push(callback));
@@ -118,7 +118,7 @@ describe("nodes on gRPC streams", () => {
 
   test("move more than the window, and a datagram that is larger than it", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     const sizes = [9 * 1024 * 1024, ...Array<number>(40).fill(500_000), 1];
     const lengths: number[] = [];
     const done = new Promise<void>((resolve) => {
@@ -136,18 +136,18 @@ describe("nodes on gRPC streams", () => {
     const a = await open("a");
     const heard = hear(a, 1);
     const { network } = await open("c", "c", undefined, true);
-    await network.meet(a.address);
-    network.learn([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
+    await network.connect(a.address);
+    network.applyFields([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
     network.send("a", Uint8Array.of(Kind.get));
     await heard;
-    expect(a.network.addressOf("b")).toBeUndefined();
+    expect(a.network.getAddress("b")).toBeUndefined();
   });
 
   test("learn of a third from each other", async () => {
     const [a, b, c] = [await open("a"), await open("b"), await open("c")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     const known = hear(c, 1);
-    await c.network.meet(a.address);
+    await c.network.connect(a.address);
     while (b.network.addresses.length < 3) await turn();
     say(b, "c", "hello");
     expect(await known).toEqual(["b hello"]);
@@ -156,8 +156,8 @@ describe("nodes on gRPC streams", () => {
   test("of another cluster, or with the same name, are refused with the reason", async () => {
     const [a, b, a2] = [await open("a"), await open("b", "other"), await open("a")];
     const code = "CLUSTER_REFUSED";
-    await expect(b.network.meet(a.address)).rejects.toMatchObject({ code });
-    await expect(a2.network.meet(a.address)).rejects.toMatchObject({ code });
+    await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
+    await expect(a2.network.connect(a.address)).rejects.toMatchObject({ code });
     expect(a.refusals).toEqual([
       "b is of cluster other, a of c",
       "a is the name of both: give each node a name of its own",
@@ -167,7 +167,7 @@ describe("nodes on gRPC streams", () => {
 
   test("find each other again after one was started anew", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    await b.network.meet(a.address);
+    await b.network.connect(a.address);
     b.close();
     const again = await open("b", "c", b.address);
     const heard = hear(again, 1);
@@ -189,24 +189,24 @@ describe("nodes on gRPC streams", () => {
       const [a, b, noProxy] = [await open("a"), await open("b"), await open("c")];
       for (const name of ["no_proxy", "no_grpc_proxy"]) vi.stubEnv(name, "");
       vi.stubEnv(variable, `http://${noProxy.address}`);
-      expect(await b.network.meet(a.address)).toBe("a");
+      expect(await b.network.connect(a.address)).toBe("a");
       vi.stubEnv("RINGBENCH_USE_PROXY", "1");
       const code = "CLUSTER_UNAVAILABLE";
-      await expect(b.network.meet(a.address)).rejects.toMatchObject({ code });
+      await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
     },
   );
 
   test("say whom they reach, and call who is missing", async () => {
     const [a, b] = [await open("a"), await open("b")];
-    expect(a.network.reaches("b")).toBe(false);
-    a.network.learn([{ id: "b", address: b.address, sinceMs: 1 }]);
-    while (!a.network.reaches("b")) await turn();
-    while (!b.network.reaches("a")) await turn();
+    expect(a.network.checkConnection("b")).toBe(false);
+    a.network.applyFields([{ id: "b", address: b.address, sinceMs: 1 }]);
+    while (!a.network.checkConnection("b")) await turn();
+    while (!b.network.checkConnection("a")) await turn();
   });
 
   test("that nobody answers for are unavailable", async () => {
     const a = await open("a");
-    await expect(a.network.meet(`127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
+    await expect(a.network.connect(`127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
     });
     await expect(open("b", "c", a.address)).rejects.toMatchObject({ code: "CLUSTER_SETTINGS" });

@@ -6,12 +6,12 @@ import fs from "node:fs";
 export const LINES_FD = 3;
 
 /** Writes synchronously, so that lines sent before a kill arrive. */
-export function say(line: string): void {
+export function sendLineToParent(line: string): void {
   const bytes = Buffer.from(`${line}\n`);
-  let done = 0;
-  while (done < bytes.length) {
+  let written = 0;
+  while (written < bytes.length) {
     try {
-      done += fs.writeSync(LINES_FD, bytes, done);
+      written += fs.writeSync(LINES_FD, bytes, written);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EAGAIN") process.exit(1);
     }

@@ -3,30 +3,36 @@ import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
 import { createKeyspace } from "../../../../cluster/keyspace.ts";
 import { PreferenceLists } from "../../../../cluster/ring/preference-list.ts";
 import { positionOf } from "../../../../cluster/ring/ring.ts";
+import {
+  checkMultiKeyReads,
+  checkResponseMetadata,
+} from "../../../../cluster/simulation/checkers/responses.ts";
 import { drawOperations } from "../../../../cluster/simulation/cluster/draw-operations.ts";
 import { drawShape } from "../../../../cluster/simulation/cluster/draw-shape.ts";
 import {
-  ringOfCluster,
+  planClusterRing,
   type SimulatedCluster,
 } from "../../../../cluster/simulation/cluster/plan.ts";
-import type { ManyPage, SessionAnswer } from "../../../../cluster/simulation/cluster/session.ts";
-import { judgeAnswers, judgeMany } from "../../../../cluster/simulation/judges/answers.ts";
+import type {
+  MultiKeyPage,
+  SessionResponse,
+} from "../../../../cluster/simulation/cluster/session.ts";
 import type { PlannedOperation } from "../../../../cluster/simulation/scenario.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 const KEYS = ["k0", "k1", "k2", "k3", "k4"];
 const VALUE = Buffer.from("v");
 
-function pageOf(keys: readonly string[], next?: string, values = [VALUE]): ManyPage {
+function pageOf(keys: readonly string[], next?: string, values = [VALUE]): MultiKeyPage {
   const entries = keys.map((key) => ({ key, values, context: undefined }));
   const answeredBy = { primaries: [], fallbacks: [], dcs: [] };
   return { entries, next, answeredBy, coordinator: "n1", attempts: 1 };
 }
 
-function told(more: Partial<PlannedOperation>, pages: readonly ManyPage[]): string | undefined {
+function told(more: Partial<PlannedOperation>, pages: readonly MultiKeyPage[]): string | undefined {
   const operation: PlannedOperation = { session: 0, atMs: 0, f: "get", key: "k0", ...more };
   const reads = [{ operation, call: 6, pages: [...pages] }];
-  const { operations, violations } = judgeMany(reads, KEYS);
+  const { operations, violations } = checkMultiKeyReads(reads, KEYS);
   expect(operations).toBe(pages.length);
   return violations[0]?.message;
 }
@@ -51,7 +57,7 @@ describe("several keys in one answer", () => {
     expect(told({ scan: { ...scan, to: "k4" } }, [ends])).toBeUndefined();
   });
 
-  test.each<[string, Partial<PlannedOperation>, ManyPage[]]>([
+  test.each<[string, Partial<PlannedOperation>, MultiKeyPage[]]>([
     ["has 3 keys in a page of 2", { scan }, [pageOf(["k0", "k1", "k2"])]],
     ["has the key k0 after k1", { scan }, [pageOf(["k1", "k0"])]],
     ["has the key k1 after k1", { scan }, [pageOf(["k1", "k1"])]],
@@ -74,26 +80,26 @@ test("of those who answered for several keys there are enough for each", () => {
     ...drawn,
     ringNodes: nodes.map(({ id }) => ({ id, capacity: 1, rack: id, dc: "dc1" })),
     keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
-    ask: { ...drawn.ask, read: { count: 2 } },
+    requestSettings: { ...drawn.requestSettings, read: { count: 2 } },
   };
-  const ring = ringOfCluster(shape, new Random(1));
+  const ring = planClusterRing(shape, new Random(1));
   const primaries = new PreferenceLists(ring, { dc1: 3 }).of(positionOf(Buffer.from("k0"))).nodes;
   const others = nodes.map(({ id }) => id).filter((id) => !primaries.includes(id));
   const judge = (answered: readonly string[]): number => {
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
       return { index, time: index, process: 0, type, f: "get", key: "k0", value: null };
     });
-    const answer: SessionAnswer = {
+    const answer: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k0", alsoKeys: ["k1"] },
       call: 0,
-      end: 1,
+      recordCompletion: 1,
       coordinator: "n1",
       attempts: 1,
-      ask: shape.ask,
+      requestSettings: shape.requestSettings,
       answeredBy: { primaries: answered, fallbacks: [], dcs: ["dc1"] },
     };
-    return judgeAnswers({ answers: [answer], history, rings: [ring] }, shape, false).violations
-      .length;
+    return checkResponseMetadata({ answers: [answer], history, rings: [ring] }, shape, false)
+      .violations.length;
   };
   expect(judge([...primaries.slice(1), ...others])).toBe(0);
   // As many as asked for in all, but only one of them holds the key.

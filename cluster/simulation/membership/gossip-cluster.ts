@@ -3,7 +3,7 @@
 // Members start with a complete member list, which each receives as if it had just joined. A member
 // that joins later is inactive until `join` is called.
 //
-// `measureCrowd` goes through these phases:
+// `measureGossip` goes through these phases:
 //
 //   idle     Nothing happens, and the members' messages are counted.
 //   join     One member joins; measures the time until all others list it.
@@ -27,7 +27,7 @@ import { MemberProcess } from "./member-process.ts";
 const CLUSTER = "crowd";
 /** The number of member states per datagram of a member list. */
 const STATES_PER_DATAGRAM = 20;
-const ACQUAINT_MS = 10;
+const SEED_LISTS_AT_MS = 10;
 const IDLE_FROM_MS = 5000;
 const IDLE_MS = 20_000;
 const JOIN_MS = 25_000;
@@ -38,7 +38,7 @@ const DEATHS_MS = 40_000;
  */
 const DEATHS_SPAN_MS = 1000;
 
-interface CrowdSettings {
+interface GossipSettings {
   readonly random: RandomStream;
   readonly members: number;
   readonly deaths: number;
@@ -49,7 +49,7 @@ interface CrowdSettings {
 }
 
 /** Times are in milliseconds; infinite if the event did not reach all members. */
-export interface CrowdMeasure {
+export interface GossipMeasurement {
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
@@ -70,95 +70,96 @@ export interface CrowdMeasure {
   readonly falseDeaths: number;
 }
 
-export async function measureCrowd(settings: CrowdSettings): Promise<CrowdMeasure> {
+export async function measureGossip(settings: GossipSettings): Promise<GossipMeasurement> {
   const { members, deaths, afterMs, random, ...rest } = settings;
   const metaNode = "n2";
   const newcomer = `n${members}`;
-  const join = new Spread(JOIN_MS, members - 1);
-  const meta = new Spread(META_MS, members - 1);
-  const suspected = new Map<NodeId, Spread>();
-  const dead = new Map<NodeId, Spread>();
+  const join = new Propagation(JOIN_MS, members - 1);
+  const meta = new Propagation(META_MS, members - 1);
+  const suspected = new Map<NodeId, Propagation>();
+  const dead = new Map<NodeId, Propagation>();
   let falseDeaths = 0;
-  const see = (observer: NodeId, event: MembershipEvent): void => {
+  const onEvent = (observer: NodeId, event: MembershipEvent): void => {
     const { kind, node, atMs } = event;
-    if (kind === "alive" && node === newcomer) join.hear(observer, atMs);
-    if (kind === "suspect") suspected.get(node)?.hear(observer, atMs);
+    if (kind === "alive" && node === newcomer) join.record(observer, atMs);
+    if (kind === "suspect") suspected.get(node)?.record(observer, atMs);
     if (kind !== "dead") return;
-    if (dead.has(node)) dead.get(node)!.hear(observer, atMs);
+    if (dead.has(node)) dead.get(node)!.record(observer, atMs);
     else falseDeaths++;
   };
-  const crowd = new Crowd({
+  const cluster = new GossipCluster({
     random,
     members,
-    later: 1,
+    lateJoiners: 1,
     ...rest,
-    onEvent: see,
+    onEvent,
     onMeta: (observer, node) => {
-      if (node === metaNode && crowd.world.nowMs >= META_MS) meta.hear(observer, crowd.world.nowMs);
+      if (node === metaNode && cluster.world.nowMs >= META_MS)
+        meta.record(observer, cluster.world.nowMs);
     },
   });
-  crowd.at(ACQUAINT_MS, () => crowd.acquaint());
-  crowd.at(IDLE_FROM_MS, () => crowd.traffic());
-  let [idle, dying] = [crowd.traffic(), crowd.traffic()];
-  crowd.at(IDLE_FROM_MS + IDLE_MS, () => (idle = crowd.traffic()));
-  crowd.at(JOIN_MS + 1, () => void crowd.begin(newcomer));
-  crowd.at(META_MS, () => crowd.process(metaNode).changeMeta());
-  crowd.at(DEATHS_MS, () => crowd.traffic());
-  const moments = random.split("deaths");
+  cluster.scheduleAt(SEED_LISTS_AT_MS, () => cluster.seedMemberLists());
+  cluster.scheduleAt(IDLE_FROM_MS, () => cluster.takeTraffic());
+  let [idle, dying] = [cluster.takeTraffic(), cluster.takeTraffic()];
+  cluster.scheduleAt(IDLE_FROM_MS + IDLE_MS, () => (idle = cluster.takeTraffic()));
+  cluster.scheduleAt(JOIN_MS + 1, () => void cluster.join(newcomer));
+  cluster.scheduleAt(META_MS, () => cluster.process(metaNode).changeMeta());
+  cluster.scheduleAt(DEATHS_MS, () => cluster.takeTraffic());
+  const timeRandom = random.split("deaths");
   for (let i = 0; i < deaths; i++) {
     // The seed survives, and so do the members used for other measurements.
     const node = `n${3 + Math.floor((i * (members - 3)) / deaths)}`;
-    const atMs = DEATHS_MS + moments.nextDouble() * DEATHS_SPAN_MS;
-    crowd.at(atMs, () => {
-      suspected.set(node, new Spread(atMs, 1));
-      dead.set(node, new Spread(atMs, members - deaths));
-      crowd.kill(node);
+    const atMs = DEATHS_MS + timeRandom.nextDouble() * DEATHS_SPAN_MS;
+    cluster.scheduleAt(atMs, () => {
+      suspected.set(node, new Propagation(atMs, 1));
+      dead.set(node, new Propagation(atMs, members - deaths));
+      cluster.kill(node);
     });
   }
   const endMs = DEATHS_MS + DEATHS_SPAN_MS + afterMs;
-  crowd.at(endMs - 1, () => (dying = crowd.traffic()));
-  await crowd.run(endMs);
-  const share = (count: number, ms: number): number => count / members / (ms / 1000);
-  const lasts = [...dead.values()].map(({ lastMs }) => lastMs);
+  cluster.scheduleAt(endMs - 1, () => (dying = cluster.takeTraffic()));
+  await cluster.run(endMs);
+  const perMemberPerSecond = (count: number, ms: number): number => count / members / (ms / 1000);
+  const allDeadTimesMs = [...dead.values()].map(({ lastMs }) => lastMs);
   return {
-    digest: crowd.world.trace.digest(),
-    events: crowd.world.scheduler.events,
+    digest: cluster.world.trace.digest(),
+    events: cluster.world.scheduler.events,
     virtualMs: endMs,
     joinMs: join.lastMs,
     metaMs: meta.lastMs,
     falseDeaths,
-    idleMessages: share(idle.messages, IDLE_MS),
-    idleBytes: share(idle.bytes, IDLE_MS),
-    firstSuspectMs: meanOf([...suspected.values()].map(({ firstMs }) => firstMs)),
-    firstDeadMs: meanOf([...dead.values()].map(({ firstMs }) => firstMs)),
-    allDeadMs: meanOf(lasts),
-    allDeadMaxMs: Math.max(...lasts),
-    deathMessages: share(dying.messages, endMs - DEATHS_MS),
-    deathBytes: share(dying.bytes, endMs - DEATHS_MS),
+    idleMessages: perMemberPerSecond(idle.messages, IDLE_MS),
+    idleBytes: perMemberPerSecond(idle.bytes, IDLE_MS),
+    firstSuspectMs: mean([...suspected.values()].map(({ firstMs }) => firstMs)),
+    firstDeadMs: mean([...dead.values()].map(({ firstMs }) => firstMs)),
+    allDeadMs: mean(allDeadTimesMs),
+    allDeadMaxMs: Math.max(...allDeadTimesMs),
+    deathMessages: perMemberPerSecond(dying.messages, endMs - DEATHS_MS),
+    deathBytes: perMemberPerSecond(dying.bytes, endMs - DEATHS_MS),
   };
 }
 
 /** Records which members have received an update, and how long the first and the last took. */
-class Spread {
+class Propagation {
   readonly #fromMs: number;
-  readonly #heard = new Set<NodeId>();
-  readonly #wanted: number;
+  readonly #receivers = new Set<NodeId>();
+  readonly #expectedCount: number;
   firstMs = Number.POSITIVE_INFINITY;
   lastMs = Number.POSITIVE_INFINITY;
 
-  constructor(fromMs: number, wanted: number) {
+  constructor(fromMs: number, expectedCount: number) {
     this.#fromMs = fromMs;
-    this.#wanted = wanted;
+    this.#expectedCount = expectedCount;
   }
 
-  hear(observer: NodeId, atMs: number): void {
+  record(observer: NodeId, atMs: number): void {
     this.firstMs = Math.min(this.firstMs, atMs - this.#fromMs);
-    this.#heard.add(observer);
-    if (this.#heard.size === this.#wanted) this.lastMs = atMs - this.#fromMs;
+    this.#receivers.add(observer);
+    if (this.#receivers.size === this.#expectedCount) this.lastMs = atMs - this.#fromMs;
   }
 }
 
-export interface ColdMeasure {
+export interface ColdStartMeasurement {
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
@@ -172,16 +173,16 @@ export interface ColdMeasure {
 
 /** Starts all members within the first second. */
 export async function measureColdStart(
-  settings: Omit<CrowdSettings, "deaths" | "afterMs">,
-): Promise<ColdMeasure> {
+  settings: Omit<GossipSettings, "deaths" | "afterMs">,
+): Promise<ColdStartMeasurement> {
   const { members, random, ...rest } = settings;
   let known = 0;
   let [allMs, mostMs] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
   let sent = { messages: 0, bytes: 0 };
-  const crowd = new Crowd({
+  const cluster = new GossipCluster({
     random,
     members,
-    later: members,
+    lateJoiners: members,
     ...rest,
     onEvent: (_observer, { kind, atMs }) => {
       if (kind !== "alive") return;
@@ -189,18 +190,18 @@ export async function measureColdStart(
       if (known === Math.ceil(0.99 * members * (members - 1))) mostMs = atMs;
       if (known !== members * (members - 1)) return;
       allMs = atMs;
-      sent = crowd.traffic();
+      sent = cluster.takeTraffic();
     },
   });
-  const moments = random.split("begins");
-  for (const node of crowd.nodes) {
-    crowd.at(moments.nextDouble() * 1000 + 1, () => void crowd.begin(node));
+  const timeRandom = random.split("begins");
+  for (const node of cluster.nodes) {
+    cluster.scheduleAt(timeRandom.nextDouble() * 1000 + 1, () => void cluster.join(node));
   }
   const endMs = 90_000;
-  await crowd.run(endMs);
+  await cluster.run(endMs);
   return {
-    digest: crowd.world.trace.digest(),
-    events: crowd.world.scheduler.events,
+    digest: cluster.world.trace.digest(),
+    events: cluster.world.scheduler.events,
     virtualMs: endMs,
     allMs,
     mostMs,
@@ -209,15 +210,15 @@ export async function measureColdStart(
   };
 }
 
-function meanOf(values: readonly number[]): number {
+function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-interface CrowdParts {
+interface GossipClusterOptions {
   readonly random: RandomStream;
   readonly members: number;
   /** The number of members that join later, taken from the end of the list. */
-  readonly later: number;
+  readonly lateJoiners: number;
   readonly detector: NonNullable<MembershipParts["detector"]>;
   /** Default: "lan". */
   readonly profile?: Profile;
@@ -236,21 +237,21 @@ interface Traffic {
 }
 
 /** A simulated cluster of membership-only processes, with counters for their traffic. */
-export class Crowd {
+export class GossipCluster {
   readonly world: World;
   readonly nodes: readonly NodeId[];
   readonly #processes = new Map<NodeId, MemberProcess>();
   readonly #steps: { readonly atMs: number; readonly run: () => void }[] = [];
-  readonly #begun = new Set<NodeId>();
+  readonly #joined = new Set<NodeId>();
   #wallMs: () => number = () => 0;
   #messages = 0;
   #bytes = 0;
 
-  constructor(parts: CrowdParts) {
-    const { random, members, later, detector, planted, onEvent, onMeta } = parts;
+  constructor(parts: GossipClusterOptions) {
+    const { random, members, lateJoiners, detector, planted, onEvent, onMeta } = parts;
     const { profile = "lan", faults = [] } = parts;
     this.nodes = Array.from({ length: members }, (_, i) => `n${i + 1}`);
-    const late = new Set(this.nodes.slice(members - later));
+    const late = new Set(this.nodes.slice(members - lateJoiners));
     this.world = new World({
       random,
       nodes: this.nodes,
@@ -266,21 +267,21 @@ export class Crowd {
           detector,
           aheadMs: 0,
           onEvent: (event) => onEvent(node, event),
-          onMeta: (of) => onMeta?.(node, of),
+          onMeta: (source) => onMeta?.(node, source),
           onSend: (bytes) => {
             this.#messages++;
             this.#bytes += bytes;
           },
         });
         this.#processes.set(node, process);
-        return { start: async () => (late.has(node) ? undefined : this.begin(node)) };
+        return { start: async () => (late.has(node) ? undefined : this.join(node)) };
       },
     });
   }
 
   /** Makes the member join the cluster now. */
-  begin(node: NodeId): Promise<void> {
-    this.#begun.add(node);
+  join(node: NodeId): Promise<void> {
+    this.#joined.add(node);
     return this.process(node).start();
   }
 
@@ -289,20 +290,20 @@ export class Crowd {
   }
 
   kill(node: NodeId): void {
-    this.#begun.delete(node);
+    this.#joined.delete(node);
     this.world.machines.get(node)!.kill();
   }
 
   /** The members that have joined. */
   get present(): ReadonlySet<NodeId> {
-    return this.#begun;
+    return this.#joined;
   }
 
-  at(atMs: number, run: () => void): void {
+  scheduleAt(atMs: number, run: () => void): void {
     this.#steps.push({ atMs, run });
   }
 
-  /** Runs the world, including the steps scheduled with `at`. */
+  /** Runs the world, including the steps scheduled with `scheduleAt`. */
   async run(untilMs: number): Promise<void> {
     for (const { atMs, run } of this.#steps) this.world.scheduler.schedule(atMs * 1000, run);
     await this.world.run(untilMs, 0);
@@ -311,23 +312,23 @@ export class Crowd {
   }
 
   /** Sends the list of all joined members to each of them. */
-  acquaint(): void {
+  seedMemberLists(): void {
     const head = encodePart({ kind: "exchange", list: "welcome" });
     const wallMs = Math.floor(this.#wallMs());
     const parts = [head, encodePart({ kind: "welcome", wallMs, members: 0 })];
-    const states = [...this.#begun].map((node) => {
+    const states = [...this.#joined].map((node) => {
       const { incarnation, boot, meta } = this.process(node).membership.members()[0]!;
       return encodePart({ kind: "state", state: "alive", node, incarnation, boot, meta });
     });
     const from = { cluster: hashName(CLUSTER), boot: 0, incarnation: 0 };
     for (let i = 0; i < states.length; i += STATES_PER_DATAGRAM) {
       const page = encodeDatagram(from, [...parts, ...states.slice(i, i + STATES_PER_DATAGRAM)]);
-      for (const node of this.#begun) this.process(node).membership.receive("n1", page);
+      for (const node of this.#joined) this.process(node).membership.receive("n1", page);
     }
   }
 
   /** Returns the traffic since the last call, and resets the counters. */
-  traffic(): Traffic {
+  takeTraffic(): Traffic {
     const traffic = { messages: this.#messages, bytes: this.#bytes };
     this.#messages = 0;
     this.#bytes = 0;

@@ -10,7 +10,7 @@ export interface Claim {
 }
 
 /** @param operations the number of operations on which the claims are based */
-export function judgeClaims(
+export function checkScenarioClaims(
   checker: string,
   operations: number,
   claims: readonly Claim[],
@@ -21,6 +21,6 @@ export function judgeClaims(
 }
 
 /** Returns `count / total`, or 0 if `total` is 0. */
-export function share(count: number, of: number): number {
-  return of === 0 ? 0 : count / of;
+export function divideOrZero(count: number, total: number): number {
+  return total === 0 ? 0 : count / total;
 }

@@ -23,16 +23,16 @@
 //      last sequence number, and has not caught up yet.
 
 import assert from "node:assert";
-import { turnOf } from "./request-table.ts";
+import { getRequestSequence } from "./request-table.ts";
 
 const SENDERS_MAX = 512;
-const RUNS_MAX = 3;
+const INCARNATIONS_MAX = 3;
 const WORD_BITS = 32;
 
 /**
  * The window of one incarnation of a sender. Word n of the bitmap is at n modulo `words.length`.
  */
-class Run {
+class Incarnation {
   readonly words: Int32Array;
   /** The number of the word with the highest sequence number received. The window ends there. */
   highest: number;
@@ -43,18 +43,18 @@ class Run {
   }
 
   /** Records a sequence number. Returns whether it was received before, or is below the window. */
-  isCopy(word: number, bit: number): boolean {
+  isDuplicate(word: number, bit: number): boolean {
     const { words } = this;
     const ahead = word - this.highest;
     if (-ahead >= words.length) return true;
-    if (ahead > 0) this.#moveUp(ahead);
-    const at = word & (words.length - 1);
-    if ((words[at]! & bit) !== 0) return true;
-    words[at]! |= bit;
+    if (ahead > 0) this.#advance(ahead);
+    const index = word & (words.length - 1);
+    if ((words[index]! & bit) !== 0) return true;
+    words[index]! |= bit;
     return false;
   }
 
-  #moveUp(ahead: number): void {
+  #advance(ahead: number): void {
     const { words } = this;
     if (ahead >= words.length) words.fill(0);
     else {
@@ -66,14 +66,14 @@ class Run {
 
 class Sender {
   /** The sender's incarnations, newest first. */
-  readonly runs: Run[] = [];
-  heardAt = 0;
+  readonly runs: Incarnation[] = [];
+  lastSeen = 0;
 }
 
 /** Tracks the recent messages of all senders, which are identified by a unique name or number. */
-export class RecentCopies<Id extends string | number> {
+export class DuplicateFilter<Id extends string | number> {
   readonly #words: number;
-  readonly #farWords: number;
+  readonly #gapWords: number;
   readonly #senders = new Map<Id, Sender>();
   /** A logical clock that counts received messages. */
   #now = 0;
@@ -83,53 +83,53 @@ export class RecentCopies<Id extends string | number> {
    * @param incarnationGap larger than the window; sequence numbers this far apart belong to
    *        different incarnations
    */
-  constructor(windowTurns: number, farTurns: number) {
+  constructor(windowSize: number, incarnationGap: number) {
     assert(
-      windowTurns >= 64 && Number.isInteger(Math.log2(windowTurns)),
+      windowSize >= 64 && Number.isInteger(Math.log2(windowSize)),
       "the window size must be a power of 2, at least 64",
     );
-    assert(farTurns > windowTurns, "the incarnation gap must be larger than the window");
-    this.#words = windowTurns / WORD_BITS;
-    this.#farWords = farTurns / WORD_BITS;
+    assert(incarnationGap > windowSize, "the incarnation gap must be larger than the window");
+    this.#words = windowSize / WORD_BITS;
+    this.#gapWords = incarnationGap / WORD_BITS;
   }
 
   /** @param number a request number from the sender's SlotTable, unique per message */
-  isCopy(from: Id, number: number): boolean {
-    const turn = turnOf(number);
-    const word = Math.floor(turn / WORD_BITS);
-    return this.#runOf(from, word).isCopy(word, 1 << (turn % WORD_BITS));
+  isDuplicate(from: Id, number: number): boolean {
+    const sequence = getRequestSequence(number);
+    const word = Math.floor(sequence / WORD_BITS);
+    return this.#findIncarnation(from, word).isDuplicate(word, 1 << (sequence % WORD_BITS));
   }
 
-  #runOf(from: Id, word: number): Run {
-    const { runs } = this.#heard(from);
+  #findIncarnation(from: Id, word: number): Incarnation {
+    const { runs } = this.#touchSender(from);
     for (let i = 0; i < runs.length; i++) {
-      const run = runs[i]!;
-      if (Math.abs(word - run.highest) < this.#farWords) return run;
+      const incarnation = runs[i]!;
+      if (Math.abs(word - incarnation.highest) < this.#gapWords) return incarnation;
     }
-    const run = new Run(this.#words, word);
-    if (runs.unshift(run) > RUNS_MAX) runs.pop();
-    return run;
+    const incarnation = new Incarnation(this.#words, word);
+    if (runs.unshift(incarnation) > INCARNATIONS_MAX) runs.pop();
+    return incarnation;
   }
 
-  #heard(from: Id): Sender {
+  #touchSender(from: Id): Sender {
     let sender = this.#senders.get(from);
     if (sender === undefined) {
-      if (this.#senders.size === SENDERS_MAX) this.#forgetOne();
+      if (this.#senders.size === SENDERS_MAX) this.#evictOldestSender();
       sender = new Sender();
       this.#senders.set(from, sender);
     }
-    sender.heardAt = ++this.#now;
+    sender.lastSeen = ++this.#now;
     return sender;
   }
 
   /** Evicts the sender whose last message is the oldest. */
-  #forgetOne(): void {
+  #evictOldestSender(): void {
     let oldest: Id | undefined;
-    let heardAt = Number.POSITIVE_INFINITY;
+    let lastSeen = Number.POSITIVE_INFINITY;
     for (const [id, sender] of this.#senders) {
-      if (sender.heardAt >= heardAt) continue;
+      if (sender.lastSeen >= lastSeen) continue;
       oldest = id;
-      heardAt = sender.heardAt;
+      lastSeen = sender.lastSeen;
     }
     this.#senders.delete(oldest!);
   }

@@ -4,17 +4,20 @@ import { createKeyspace } from "../../../../cluster/keyspace.ts";
 import type { Consistency } from "../../../../cluster/replication/consistency.ts";
 import { PreferenceLists } from "../../../../cluster/ring/preference-list.ts";
 import { positionOf } from "../../../../cluster/ring/ring.ts";
+import { checkReplicaConvergence } from "../../../../cluster/simulation/checkers/guarantees.ts";
+import { checkLastWriteWins } from "../../../../cluster/simulation/checkers/last-write-wins.ts";
+import { checkResponseMetadata } from "../../../../cluster/simulation/checkers/responses.ts";
 import { drawClusterFaults } from "../../../../cluster/simulation/cluster/draw-faults.ts";
 import { drawShape } from "../../../../cluster/simulation/cluster/draw-shape.ts";
 import {
-  ringOfCluster,
+  planClusterRing,
   type SimulatedCluster,
 } from "../../../../cluster/simulation/cluster/plan.ts";
-import { alwaysMeet, copiesOf } from "../../../../cluster/simulation/cluster/quorums.ts";
-import type { SessionAnswer } from "../../../../cluster/simulation/cluster/session.ts";
-import { judgeAnswers } from "../../../../cluster/simulation/judges/answers.ts";
-import { judgeNewest } from "../../../../cluster/simulation/judges/last-writes.ts";
-import { judgeConvergence } from "../../../../cluster/simulation/judges/promises.ts";
+import {
+  countAcknowledgedCopies,
+  doQuorumsOverlap,
+} from "../../../../cluster/simulation/cluster/quorums.ts";
+import type { SessionResponse } from "../../../../cluster/simulation/cluster/session.ts";
 import { encodeContext } from "../../../../cluster/versioning/codec.ts";
 import { Random } from "../../../../workloads/random.ts";
 
@@ -36,8 +39,8 @@ describe("what levels come to", () => {
     [{ level: "EACH_QUORUM" }, { count: 2 }, two, true],
     [{}, {}, one, true],
   ])("read %j and write %j on %j: %s", (read, write, replicas, meet) => {
-    expect(alwaysMeet(read, write, replicas)).toBe(meet);
-    expect(alwaysMeet(write, read, replicas)).toBe(meet);
+    expect(doQuorumsOverlap(read, write, replicas)).toBe(meet);
+    expect(doQuorumsOverlap(write, read, replicas)).toBe(meet);
   });
 
   test.each<[Consistency, number]>([
@@ -49,7 +52,7 @@ describe("what levels come to", () => {
     [{ level: "ALL" }, 5],
     [{ count: 1, primaries: 4 }, 4],
   ])("a write at %j has %i copies at least", (write, copies) => {
-    expect(copiesOf(write, two)).toBe(copies);
+    expect(countAcknowledgedCopies(write, two)).toBe(copies);
   });
 });
 
@@ -74,11 +77,11 @@ test("fewer holders lose their disks than there are copies", () => {
 function shapeOf(
   quorum: "strict" | "sloppy",
   write: Consistency,
-): Pick<SimulatedCluster, "keyspace" | "ask" | "timeoutMs"> {
+): Pick<SimulatedCluster, "keyspace" | "requestSettings" | "timeoutMs"> {
   const mode = { fanOut: "all", digests: true, repair: "off", hedge: false } as const;
   return {
     keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 }, quorum, conflicts: "lww" }),
-    ask: { read: { count: 2 }, write, mode },
+    requestSettings: { read: { count: 2 }, write, mode },
     timeoutMs: 1000,
   };
 }
@@ -90,13 +93,13 @@ describe("answers", () => {
 
   function judge(
     quorum: "strict" | "sloppy",
-    pick: (primaries: string[], other: string) => Omit<SessionAnswer["answeredBy"], "dcs">,
+    pick: (primaries: string[], other: string) => Omit<SessionResponse["answeredBy"], "dcs">,
     siblings: readonly string[] = ["a:1"],
     write: Consistency = { count: 2 },
   ): string[] {
     const { ring: _, ...others } = drawn;
     const shape: SimulatedCluster = { ...others, ...shapeOf(quorum, write), ringNodes };
-    const ring = ringOfCluster(shape, new Random(1));
+    const ring = planClusterRing(shape, new Random(1));
     const key = "k";
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
       return { index, time: index, process: 0, type, f: "put", key, value: "a:1", siblings };
@@ -104,18 +107,20 @@ describe("answers", () => {
     const lists = new PreferenceLists(ring, shape.keyspace.replicas);
     const primaries = [...lists.of(positionOf(Buffer.from(key))).nodes];
     const other = nodes.find(({ id }) => !primaries.includes(id))!.id;
-    const answer: SessionAnswer = {
+    const answer: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "put", key },
       call: 0,
-      end: 1,
+      recordCompletion: 1,
       coordinator: "n1",
       attempts: 1,
-      ask: shape.ask,
+      requestSettings: shape.requestSettings,
       answeredBy: { ...pick(primaries, other), dcs: ["dc1"] },
     };
-    return judgeAnswers({ answers: [answer], history, rings: [ring] }, shape, false).violations.map(
-      ({ message }) => message,
-    );
+    return checkResponseMetadata(
+      { answers: [answer], history, rings: [ring] },
+      shape,
+      false,
+    ).violations.map(({ message }) => message);
   }
 
   test("two primaries are enough for two, and one is not", () => {
@@ -155,26 +160,31 @@ describe("local levels", () => {
     ids.map((id) => ({ id, engine: "memory" })),
   );
   const read: Consistency = { level: "LOCAL_QUORUM" };
-  const shape: SimulatedCluster = { ...drawn, ringNodes, keyspace, ask: { ...drawn.ask, read } };
+  const shape: SimulatedCluster = {
+    ...drawn,
+    ringNodes,
+    keyspace,
+    requestSettings: { ...drawn.requestSettings, read },
+  };
   const { ring: _, ...unplanned } = shape;
-  const ring = ringOfCluster(unplanned, new Random(1));
+  const ring = planClusterRing(unplanned, new Random(1));
 
   function judge(
     primaries: string[],
     dcs: string[],
-    where: Partial<SessionAnswer>,
+    where: Partial<SessionResponse>,
   ): string | undefined {
-    const answer: SessionAnswer = {
+    const answer: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k" },
       call: 0,
-      end: 1,
+      recordCompletion: 1,
       coordinator: "a1",
       attempts: 1,
-      ask: shape.ask,
+      requestSettings: shape.requestSettings,
       answeredBy: { primaries, fallbacks: [], dcs },
       ...where,
     };
-    const [wrong] = judgeAnswers(
+    const [wrong] = checkResponseMetadata(
       { answers: [answer], history: [], rings: [ring] },
       shape,
       false,
@@ -227,8 +237,8 @@ describe("where the last write wins", () => {
     const read = (timeMs: number) => [event("invoke", "get"), event("ok", "get", timeMs)];
     const final = new Map([["k", [held(7)]]]);
     const brokenBy = (history: HistoryEvent[], areReadsRegular: boolean): string[] =>
-      judgeNewest({ history, final }, { areReadsRegular }).flatMap(({ checker, violations }) =>
-        violations.map(() => checker),
+      checkLastWriteWins({ history, final }, { areReadsRegular }).flatMap(
+        ({ checker, violations }) => violations.map(() => checker),
       );
     expect(brokenBy([...write, ...read(7), ...read(9)], true)).toEqual([]);
     expect(brokenBy([...write, ...read(6)], true)).toEqual(["regular"]);
@@ -243,7 +253,7 @@ describe("where the last write wins", () => {
       const read = { ...event("ok", "get", 6), siblings: [value] };
       const history = [...write, event("invoke", "get"), read];
       const claims = { areReadsRegular: true };
-      return judgeNewest({ history, final: new Map() }, claims)[1]!.violations.length;
+      return checkLastWriteWins({ history, final: new Map() }, claims)[1]!.violations.length;
     };
     expect(staleWith("v")).toBe(0);
     expect(staleWith("older")).toBe(1);
@@ -253,15 +263,15 @@ describe("where the last write wins", () => {
     const history = [event("invoke", "put"), event("ok", "put", 7)];
     const final = new Map([["k", [held(7), held(6)]]]);
     const claims = { areReadsRegular: false };
-    expect(judgeNewest({ history, final }, claims)[0]!.violations).toHaveLength(1);
+    expect(checkLastWriteWins({ history, final }, claims)[0]!.violations).toHaveLength(1);
   });
 
   test("nothing is as new as a delete that may be forgotten", () => {
     const nothing = { ...held(0), hash: 0 };
     const lost = (history: HistoryEvent[], areDeletesForgotten: boolean, end = nothing): number => {
       const final = new Map([["k", [end]]]);
-      const claims = { areReadsRegular: false, areDeletesForgotten };
-      return judgeNewest({ history, final }, claims)[0]!.violations.length;
+      const claims = { areReadsRegular: false, areTombstonesPurged: areDeletesForgotten };
+      return checkLastWriteWins({ history, final }, claims)[0]!.violations.length;
     };
     const put = [event("invoke", "put"), event("ok", "put", 7)];
     const deletion = [event("invoke", "delete"), event("ok", "delete", 8)];
@@ -287,7 +297,7 @@ test("replicas that differ, and keys that nobody could read, have not converged"
     ["other", [state("n1", 1), state("n2", 2)]],
   ]);
   const keysOf = (unread: string[]) =>
-    judgeConvergence({ final, unread }).violations.map(({ key }) => key);
+    checkReplicaConvergence({ final, unread }).violations.map(({ key }) => key);
   expect(keysOf([])).toEqual(["other"]);
   expect(keysOf(["same"])).toEqual(["same", "other"]);
 });

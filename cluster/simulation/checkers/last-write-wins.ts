@@ -16,14 +16,14 @@ import { compareTimes } from "../../versioning/hybrid-clock.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 
 /** Properties of a run that cannot be derived from the request settings alone. */
-export interface Promises {
+export interface RunGuarantees {
   /** Whether a read returns every write that was acknowledged before it began. */
   readonly areReadsRegular: boolean;
   /** Whether replicas purge tombstones. A hint's target may then no longer have its versions. */
-  readonly areDeletesForgotten?: boolean;
+  readonly areTombstonesPurged?: boolean;
 }
 
-interface Newness {
+interface VersionStamp {
   readonly timeMs: number;
   readonly timeCounter: number;
   /** The zero-based history index of the response that carried this timestamp. */
@@ -33,57 +33,58 @@ interface Newness {
   readonly value?: string | undefined;
 }
 
-const NOTHING: Newness = { timeMs: 0, timeCounter: 0, position: -1, isDelete: false };
+const NO_VERSION: VersionStamp = { timeMs: 0, timeCounter: 0, position: -1, isDelete: false };
 
 /** Checks N1 and N2. All writes must return contexts. */
-export function judgeNewest(
+export function checkLastWriteWins(
   { history, final }: Pick<ClusterRun, "history" | "final">,
-  { areReadsRegular, areDeletesForgotten = false }: Promises,
+  { areReadsRegular, areTombstonesPurged = false }: RunGuarantees,
 ): Verdict[] {
-  const newest = new Map<string, Newness>();
+  const newest = new Map<string, VersionStamp>();
   /** For each process, the newest write to its key that was acknowledged before its read began. */
-  const before = new Map<number, Newness>();
+  const newestBeforeRead = new Map<number, VersionStamp>();
   const deleted = new Set<string>();
   /** The keys of deletes with an unknown outcome, by process. */
-  const unsure = new Map<number, string>();
+  const indeterminateDeletes = new Map<number, string>();
   const stale: Violation[] = [];
   let [writes, reads] = [0, 0];
   for (const [position, event] of history.entries()) {
     const { type, f, key, process } = event;
     if (type === "invoke") {
-      if (f === "get") before.set(process, newest.get(key) ?? NOTHING);
+      if (f === "get") newestBeforeRead.set(process, newest.get(key) ?? NO_VERSION);
       if (f === "delete") {
         deleted.add(key);
-        unsure.set(process, key);
+        indeterminateDeletes.set(process, key);
       }
       continue;
     }
-    if (type !== "info") unsure.delete(process);
+    if (type !== "info") indeterminateDeletes.delete(process);
     if (type !== "ok") continue;
     // A scan cannot distinguish a deleted key from one that was never written.
     if (event.ctxOut === undefined && deleted.has(key)) continue;
-    const told = newnessOf(event, position);
+    const returned = readVersionStamp(event, position);
     if (f === "get") {
       reads++;
-      const wanted = before.get(process)!;
-      const isSameValue = told.value !== undefined && told.value === wanted.value;
-      if (isOlder(told, wanted) && !isSameValue) stale.push(staleRead(event, position, wanted));
+      const expected = newestBeforeRead.get(process)!;
+      const isSameValue = returned.value !== undefined && returned.value === expected.value;
+      if (isOlder(returned, expected) && !isSameValue)
+        stale.push(describeStaleRead(event, position, expected));
     } else {
       writes++;
-      if (isOlder(newest.get(key) ?? NOTHING, told)) newest.set(key, told);
+      if (isOlder(newest.get(key) ?? NO_VERSION, returned)) newest.set(key, returned);
     }
   }
   const lost: Violation[] = [];
-  const mayBeGone = new Set(areDeletesForgotten ? unsure.values() : []);
-  for (const [key, wanted] of newest) {
+  const mayBePurged = new Set(areTombstonesPurged ? indeterminateDeletes.values() : []);
+  for (const [key, expected] of newest) {
     for (const { replica, hash, timeMs, timeCounter } of final.get(key) ?? []) {
-      const isGone = mayBeGone.has(key) || (areDeletesForgotten && wanted.isDelete);
-      if (hash === 0 && isGone) continue;
-      if (!isOlder({ timeMs, timeCounter }, wanted)) continue;
-      const line = wanted.position + 1;
-      const what = `the write acknowledged at history line ${line}`;
+      const isPurged = mayBePurged.has(key) || (areTombstonesPurged && expected.isDelete);
+      if (hash === 0 && isPurged) continue;
+      if (!isOlder({ timeMs, timeCounter }, expected)) continue;
+      const line = expected.position + 1;
+      const write = `the write acknowledged at history line ${line}`;
       lost.push({
-        message: `replica ${replica} has no version as new as ${what}`,
+        message: `replica ${replica} has no version as new as ${write}`,
         key,
         events: [line],
       });
@@ -97,19 +98,23 @@ export function judgeNewest(
   ];
 }
 
-function newnessOf({ ctxOut, f, siblings }: HistoryEvent, position: number): Newness {
-  if (ctxOut === undefined) return { ...NOTHING, position };
+function readVersionStamp({ ctxOut, f, siblings }: HistoryEvent, position: number): VersionStamp {
+  if (ctxOut === undefined) return { ...NO_VERSION, position };
   const { timeMs, timeCounter } = decodeContext(Buffer.from(ctxOut, "base64"));
   return { timeMs, timeCounter, position, isDelete: f === "delete", value: siblings?.[0] };
 }
 
-type Time = Pick<Newness, "timeMs" | "timeCounter">;
+type Time = Pick<VersionStamp, "timeMs" | "timeCounter">;
 
 function isOlder(a: Time, b: Time): boolean {
   return compareTimes(a.timeMs, a.timeCounter, b.timeMs, b.timeCounter) < 0;
 }
 
-function staleRead({ key, siblings }: HistoryEvent, position: number, missed: Newness): Violation {
+function describeStaleRead(
+  { key, siblings }: HistoryEvent,
+  position: number,
+  missed: VersionStamp,
+): Violation {
   const found = siblings?.[0] ?? "nothing";
   const line = missed.position + 1;
   return {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { EventType, HistoryEvent } from "../../../../cluster/checking/history.ts";
-import { judgeLiveness } from "../../../../cluster/simulation/judges/liveness.ts";
+import { checkRequestLiveness } from "../../../../cluster/simulation/checkers/liveness.ts";
 
 function event(index: number, atMs: number, process: number, type: EventType): HistoryEvent {
   const session = `s${process}`;
@@ -15,15 +15,15 @@ describe("liveness", () => {
       event(2, 110, 1, "invoke"),
       event(3, 120, 1, "ok"),
     ];
-    expect(judgeLiveness(history, 100)).toMatchObject({ operations: 1, violations: [] });
-    expect(judgeLiveness(history, 5).violations).toHaveLength(1);
+    expect(checkRequestLiveness(history, 100)).toMatchObject({ operations: 1, violations: [] });
+    expect(checkRequestLiveness(history, 5).violations).toHaveLength(1);
   });
 
   test("a time-out, silence, and a session that is never seen again are violations", () => {
     const timedOut = [event(0, 110, 1, "invoke"), event(1, 150, 1, "info")];
-    expect(judgeLiveness(timedOut, 100).violations[0]!.message).toContain("got no answer");
-    expect(judgeLiveness([event(0, 110, 1, "invoke")], 100).violations).toHaveLength(1);
+    expect(checkRequestLiveness(timedOut, 100).violations[0]!.message).toContain("got no answer");
+    expect(checkRequestLiveness([event(0, 110, 1, "invoke")], 100).violations).toHaveLength(1);
     const gone = [event(0, 10, 1, "invoke"), event(1, 20, 1, "ok")];
-    expect(judgeLiveness(gone, 100).violations[0]!.message).toContain("waits for ever");
+    expect(checkRequestLiveness(gone, 100).violations[0]!.message).toContain("waits for ever");
   });
 });

@@ -9,15 +9,15 @@ const PAGE_BYTES = 4096;
 /**
  * The filler for unreadable pages. Zeros could be mistaken for a torn tail after a power failure.
  */
-const UNREADABLE = 0xff;
+const UNREADABLE_FILLER = 0xff;
 
 /**
  * Wraps `base` so that files opened for reading return filler bytes for pages that fail with EIO.
  */
-export function patientFileSystem(base: FileSystem): FileSystem {
+export function createTolerantFileSystem(base: FileSystem): FileSystem {
   const openSync: FileSystem["openSync"] = (filePath, mode) => {
     if (mode !== "read") return base.openSync(filePath, mode);
-    return patientFile(openCached(base, filePath, mode));
+    return createTolerantFile(openCached(base, filePath, mode));
   };
   return {
     openSync,
@@ -42,22 +42,22 @@ function lockUnlessReadOnly(base: FileSystem, dir: string): FolderLock {
   }
 }
 
-function patientFile(file: File): File {
+function createTolerantFile(file: File): File {
   const readSync: File["readSync"] = (buffer, offset, length, position) => {
     try {
       return file.readSync(buffer, offset, length, position);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EIO") throw error;
-      const there = Math.max(0, Math.min(length, file.sizeSync() - position));
-      for (let done = 0; done < there; ) {
+      const availableBytes = Math.max(0, Math.min(length, file.sizeSync() - position));
+      for (let done = 0; done < availableBytes; ) {
         const inPage = PAGE_BYTES - ((position + done) % PAGE_BYTES);
-        const count = Math.min(there - done, inPage);
-        if (!canRead(file, buffer, offset + done, count, position + done)) {
-          buffer.fill(UNREADABLE, offset + done, offset + done + count);
+        const count = Math.min(availableBytes - done, inPage);
+        if (!tryRead(file, buffer, offset + done, count, position + done)) {
+          buffer.fill(UNREADABLE_FILLER, offset + done, offset + done + count);
         }
         done += count;
       }
-      return there;
+      return availableBytes;
     }
   };
   return {
@@ -73,7 +73,7 @@ function patientFile(file: File): File {
   };
 }
 
-function canRead(
+function tryRead(
   file: File,
   buffer: Uint8Array,
   offset: number,

@@ -9,9 +9,9 @@ import path from "node:path";
 import type { VerifyProblem } from "../engine.ts";
 import type { File, FileSystem } from "../storage/filesystem.ts";
 import type { ManifestEntry } from "../storage/manifest.ts";
-import { checksumFile, newRecordBuffer, placeSeed } from "../storage/record.ts";
+import { checksumFile, computeLocationSeed, createRecordBuffer } from "../storage/record.ts";
 import {
-  fingerprintOf,
+  computeSegmentFingerprint,
   HINT_BLOCK_HEAD_BYTES,
   HINT_FOOT_BYTES,
   HINT_FOOT_WORDS,
@@ -20,34 +20,34 @@ import {
   HINT_MAGIC,
 } from "./hint.ts";
 import {
+  countLiveBitmapWords,
   LIVE_FORMAT,
   LIVE_HEAD_WORDS,
   LIVE_MAGIC,
   LIVE_NAME,
   LIVE_SEGMENT_HEAD_WORDS,
-  liveBitWords,
 } from "./live-file.ts";
-import { hintName, segmentId, segmentName } from "./segments.ts";
+import { formatHintName, formatSegmentName, parseSegmentId } from "./segments.ts";
 
-interface SideReport {
+interface HintFilesReport {
   readonly problems: readonly VerifyProblem[];
   /** The number of keys according to live.hint; undefined if there is no valid live.hint. */
   readonly keys: number | undefined;
 }
 
 /** Checks the optional files of a hash log; `listed` is undefined when its segments are damaged. */
-export function checkSideFiles(
+export function checkHintFiles(
   fileSystem: FileSystem,
   dir: string,
   listed: readonly ManifestEntry[] | undefined,
-): SideReport {
+): HintFilesReport {
   const problems: VerifyProblem[] = [];
   const add = (name: string, message: string): void => {
     problems.push({ file: path.join(dir, name), offset: 0, message });
   };
   for (const name of fileSystem.listSync(dir)) {
-    const id = name.endsWith(".hint") ? segmentId(name.replace(/\.hint$/, ".log")) : undefined;
-    if (id === undefined || hintedBytes(fileSystem, dir, id) !== undefined) continue;
+    const id = name.endsWith(".hint") ? parseSegmentId(name.replace(/\.hint$/, ".log")) : undefined;
+    if (id === undefined || readHintCoveredBytes(fileSystem, dir, id) !== undefined) continue;
     add(
       name,
       "the hint file failed verification; opening the store scans its " +
@@ -63,23 +63,27 @@ export function checkSideFiles(
  * Returns the number of segment bytes that the hint covers, or undefined if the hint is missing or
  * damaged.
  */
-export function hintedBytes(fileSystem: FileSystem, dir: string, id: number): number | undefined {
-  const filePath = path.join(dir, hintName(id));
+export function readHintCoveredBytes(
+  fileSystem: FileSystem,
+  dir: string,
+  id: number,
+): number | undefined {
+  const filePath = path.join(dir, formatHintName(id));
   if (!fileSystem.existsSync(filePath)) return undefined;
   const file = fileSystem.openSync(filePath, "read");
   try {
     const footAt = file.sizeSync() - HINT_FOOT_BYTES;
-    const head = wordsOf(file, 0, HINT_HEAD_BYTES);
+    const head = readUint32s(file, 0, HINT_HEAD_BYTES);
     if (footAt < HINT_HEAD_BYTES || head[0] !== HINT_MAGIC || head[1] !== HINT_FORMAT) {
       return undefined;
     }
-    if (head[2] !== id || !blocksVerify(file, footAt, id)) return undefined;
-    const foot = wordsOf(file, footAt, HINT_FOOT_BYTES);
+    if (head[2] !== id || !areBlocksValid(file, footAt, id)) return undefined;
+    const foot = readUint32s(file, footAt, HINT_FOOT_BYTES);
     const checksum = checksumFile(
       file,
       footAt,
       footAt + HINT_FOOT_WORDS * 4,
-      placeSeed(id, footAt),
+      computeLocationSeed(id, footAt),
     );
     return foot[0] === 0 && foot[HINT_FOOT_WORDS] === checksum ? foot[1] : undefined;
   } finally {
@@ -87,20 +91,20 @@ export function hintedBytes(fileSystem: FileSystem, dir: string, id: number): nu
   }
 }
 
-function blocksVerify(file: File, footAt: number, id: number): boolean {
+function areBlocksValid(file: File, footAt: number, id: number): boolean {
   let at = HINT_HEAD_BYTES;
   while (at < footAt) {
-    const [payloadBytes, checksum] = wordsOf(file, at, HINT_BLOCK_HEAD_BYTES);
+    const [payloadBytes, checksum] = readUint32s(file, at, HINT_BLOCK_HEAD_BYTES);
     const from = at + HINT_BLOCK_HEAD_BYTES;
     const end = from + payloadBytes!;
     if (payloadBytes === 0 || end > footAt) return false;
-    if (checksumFile(file, from, end, placeSeed(id, at)) !== checksum) return false;
+    if (checksumFile(file, from, end, computeLocationSeed(id, at)) !== checksum) return false;
     at = end;
   }
   return at === footAt;
 }
 
-interface LiveFacts {
+interface LiveFileCheck {
   /** Describes the damage. */
   readonly problem?: string;
   /** The number of keys in the file; undefined when it is missing or not valid. */
@@ -115,19 +119,19 @@ function checkLiveFile(
   fileSystem: FileSystem,
   dir: string,
   listed: readonly ManifestEntry[] | undefined,
-): LiveFacts {
+): LiveFileCheck {
   const filePath = path.join(dir, LIVE_NAME);
   if (!fileSystem.existsSync(filePath)) return {};
   const file = fileSystem.openSync(filePath, "read");
   try {
     const end = file.sizeSync() - 4;
-    const head = wordsOf(file, 0, LIVE_HEAD_WORDS * 4);
-    const isWhole =
+    const head = readUint32s(file, 0, LIVE_HEAD_WORDS * 4);
+    const isIntact =
       end >= LIVE_HEAD_WORDS * 4 &&
       head[0] === LIVE_MAGIC &&
       head[1] === LIVE_FORMAT &&
-      checksumFile(file, 0, end, LIVE_MAGIC) === wordsOf(file, end, 4)[0];
-    if (!isWhole) {
+      checksumFile(file, 0, end, LIVE_MAGIC) === readUint32s(file, end, 4)[0];
+    if (!isIntact) {
       return {
         problem:
           "the file failed verification; opening the store compares all " +
@@ -137,13 +141,13 @@ function checkLiveFile(
     if (listed?.every(({ sizeBytes }) => sizeBytes !== undefined) !== true) return {};
     let at = LIVE_HEAD_WORDS * 4;
     for (let i = 0; i < head[6]!; i++) {
-      const [id, sizeBytes, fingerprint] = wordsOf(file, at, LIVE_SEGMENT_HEAD_WORDS * 4);
-      const name = segmentName(id!);
+      const [id, sizeBytes, fingerprint] = readUint32s(file, at, LIVE_SEGMENT_HEAD_WORDS * 4);
+      const name = formatSegmentName(id!);
       const isListed = listed.some((entry) => entry.name === name && entry.sizeBytes === sizeBytes);
-      if (!isListed || fingerprint !== fingerprintIn(fileSystem, dir, name, sizeBytes!)) {
+      if (!isListed || fingerprint !== readSegmentFingerprint(fileSystem, dir, name, sizeBytes!)) {
         return { problem: `the file was written for a different version of ${name}; remove it` };
       }
-      at += (LIVE_SEGMENT_HEAD_WORDS + liveBitWords(sizeBytes!)) * 4;
+      at += (LIVE_SEGMENT_HEAD_WORDS + countLiveBitmapWords(sizeBytes!)) * 4;
     }
     if (at !== end || head[6] !== listed.length) {
       return { problem: "the file does not match the segments in the manifest; remove it" };
@@ -154,21 +158,26 @@ function checkLiveFile(
   }
 }
 
-function fingerprintIn(fileSystem: FileSystem, dir: string, name: string, sizeBytes: number) {
+function readSegmentFingerprint(
+  fileSystem: FileSystem,
+  dir: string,
+  name: string,
+  sizeBytes: number,
+) {
   const filePath = path.join(dir, name);
   // A missing or truncated segment is reported separately.
   if (!fileSystem.existsSync(filePath)) return undefined;
   const file = fileSystem.openSync(filePath, "read");
   try {
-    return fingerprintOf(file, sizeBytes);
+    return computeSegmentFingerprint(file, sizeBytes);
   } finally {
     file.closeSync();
   }
 }
 
 /** Reads little-endian 32-bit words. Bytes past the end of the file read as zero. */
-function wordsOf(file: File, at: number, sizeBytes: number): Uint32Array {
-  const { words, bytes } = newRecordBuffer(sizeBytes);
+function readUint32s(file: File, at: number, sizeBytes: number): Uint32Array {
+  const { words, bytes } = createRecordBuffer(sizeBytes);
   if (at >= 0) file.readSync(bytes, 0, sizeBytes, at);
   return words;
 }

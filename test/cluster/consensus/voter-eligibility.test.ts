@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
-import { Standing, VoterFile } from "../../../cluster/consensus/standing.ts";
 import type { DiskMessage } from "../../../cluster/consensus/vote-messages.ts";
+import { VoterEligibility, VoterFile } from "../../../cluster/consensus/voter-eligibility.ts";
 import type { NodeId, NodeProbes, Runtime } from "../../../cluster/runtime.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
@@ -31,10 +31,10 @@ function live(node: NodeId, disk: MemoryDisk, letters: Letter[]) {
     nowWallMs: seeds,
   });
   const runtime = { nodeId: node, probes, timers, random } as unknown as Runtime;
-  const standing = new Standing({
+  const standing = new VoterEligibility({
     runtime,
     file,
-    tell: (to, message) => letters.push({ from: node, to, message }),
+    send: (to, message) => letters.push({ from: node, to, message }),
   });
   return { file, standing };
 }
@@ -65,8 +65,8 @@ describe("the standing of a disk", () => {
     ]);
     expect(lives.a.standing.isKnownTo(["a", "b"])).toBe(true);
     expect(lives.a.file).toMatchObject({ isNew: true, isSuccessor: false });
-    expect(lives.a.standing.diskOf("b")).toBe(lives.b.file.disk);
-    expect(lives.b.standing.diskOf("a")).toBe(lives.a.file.disk);
+    expect(lives.a.standing.getDiskId("b")).toBe(lives.b.file.disk);
+    expect(lives.b.standing.getDiskId("a")).toBe(lives.a.file.disk);
     const { disk } = lives.a.file;
     disks.a.losePower();
     lives.a = live("a", disks.a, letters);
@@ -103,24 +103,24 @@ describe("the standing of a disk", () => {
       deliver(lives, letters);
     }
     const electorate = new Electorate({ voters: nodes });
-    const roll = electorate.roll(lives.b.standing);
-    expect(electorate.roll(lives.a.standing)).toBe(roll);
-    expect(lives.a.standing.trustsAbsence(electorate)).toBe(true);
+    const roll = electorate.computeRoll(lives.b.standing);
+    expect(electorate.computeRoll(lives.a.standing)).toBe(roll);
+    expect(lives.a.standing.canTrustAbsence(electorate)).toBe(true);
     disks.a.wipe();
     lives.a = live("a", disks.a, letters);
     lives.a.standing.isKnownTo(nodes);
     deliver(lives, letters);
     expect(lives.a.file.isSuccessor).toBe(true);
-    for (const node of nodes) expect(electorate.roll(lives[node].standing)).not.toBe(roll);
-    expect(electorate.roll(lives.a.standing)).toBe(electorate.roll(lives.c.standing));
-    expect(lives.a.standing.trustsAbsence(electorate)).toBe(false);
-    expect(lives.b.standing.isWhole(nodes)).toBe(true);
-    expect(lives.a.standing.isWhole(nodes)).toBe(false);
-    lives.a.file.learnWalked("b");
-    expect(lives.a.standing.trustsAbsence(electorate)).toBe(false);
-    lives.a.file.learnWalked("c");
-    expect(lives.a.standing.trustsAbsence(electorate)).toBe(true);
-    expect(lives.a.standing.isWhole(nodes)).toBe(true);
+    for (const node of nodes) expect(electorate.computeRoll(lives[node].standing)).not.toBe(roll);
+    expect(electorate.computeRoll(lives.a.standing)).toBe(electorate.computeRoll(lives.c.standing));
+    expect(lives.a.standing.canTrustAbsence(electorate)).toBe(false);
+    expect(lives.b.standing.isComplete(nodes)).toBe(true);
+    expect(lives.a.standing.isComplete(nodes)).toBe(false);
+    lives.a.file.recordWalked("b");
+    expect(lives.a.standing.canTrustAbsence(electorate)).toBe(false);
+    lives.a.file.recordWalked("c");
+    expect(lives.a.standing.canTrustAbsence(electorate)).toBe(true);
+    expect(lives.a.standing.isComplete(nodes)).toBe(true);
   });
 
   test("is not taken away by what an earlier life sent", () => {
@@ -138,7 +138,7 @@ describe("the standing of a disk", () => {
     for (const letter of late) {
       letters.push(letter);
       deliver({ a: second, b }, letters);
-      expect(b.standing.diskOf("a")).toBe(second.file.disk);
+      expect(b.standing.getDiskId("a")).toBe(second.file.disk);
     }
   });
 
@@ -159,7 +159,7 @@ describe("the standing of a disk", () => {
     second.standing.isKnownTo(["a"]);
     deliver({ a, b: second }, letters);
     a.standing.receive("b", welcome.message);
-    expect(a.standing.diskOf("b")).toBe(second.file.disk);
+    expect(a.standing.getDiskId("b")).toBe(second.file.disk);
   });
 
   test("never goes back to an earlier disk, in whatever order letters come, and how often", () => {
@@ -184,7 +184,7 @@ describe("the standing of a disk", () => {
         const back = random.nextBelow(random.nextBelow(3) === 0 ? all.length : 1);
         const { from, to, message } = all[all.length - 1 - back]!;
         (to === "a" ? a : b).standing.receive(from, message);
-        const now = order.indexOf(b.standing.diskOf("a"));
+        const now = order.indexOf(b.standing.getDiskId("a"));
         expect(now, `seed ${seed}`).toBeGreaterThanOrEqual(place);
         if (isKnown) expect(now, `seed ${seed}`).toBe(order.length - 1);
         place = now;
@@ -197,7 +197,7 @@ describe("the file of a voter", () => {
   test("with any byte changed or cut makes a new disk", () => {
     const disk = new MemoryDisk();
     const { file } = live("a", disk, []);
-    file.learnDisk("b", 5);
+    file.recordDisk("b", 5);
     disk.kill();
     const sound = disk.mount().readFileSync(FILE);
     const broken = [
@@ -208,24 +208,24 @@ describe("the file of a voter", () => {
       const copy = live("a", new MemoryDisk(new Map([[FILE, bytes]])), []);
       expect(copy.file.isNew).toBe(true);
       expect(copy.file.disk).not.toBe(file.disk);
-      expect(copy.file.peer("b")).toBeUndefined();
+      expect(copy.file.getPeer("b")).toBeUndefined();
     }
     expect(live("b", new MemoryDisk(new Map([[FILE, sound]])), []).file.isNew).toBe(true);
     const same = live("a", new MemoryDisk(new Map([[FILE, sound]])), []).file;
     expect(same).toMatchObject({ isNew: false, disk: file.disk });
-    expect(same.peer("b")).toMatchObject({ disk: 5, hadAnother: false });
+    expect(same.getPeer("b")).toMatchObject({ disk: 5, hadEarlierDisk: false });
   });
 
   test("on a full disk learns nothing; after a write that failed otherwise it is of no use", () => {
     const disk = new MemoryDisk();
     const { file } = live("a", disk, []);
     disk.capacityBytes = 10;
-    expect(file.learnDisk("b", 5)).toBe(false);
-    expect(file.peer("b")).toBeUndefined();
+    expect(file.recordDisk("b", 5)).toBe(false);
+    expect(file.getPeer("b")).toBeUndefined();
     disk.capacityBytes = Number.POSITIVE_INFINITY;
-    expect(file.learnDisk("b", 5)).toBe(true);
-    expect(file.learnDisk("b", 6)).toBe(true);
-    expect(file.peer("b")).toMatchObject({ disk: 6, hadAnother: true });
+    expect(file.recordDisk("b", 5)).toBe(true);
+    expect(file.recordDisk("b", 6)).toBe(true);
+    expect(file.getPeer("b")).toMatchObject({ disk: 6, hadEarlierDisk: true });
     for (let at = 1; ; at++) {
       const other = new MemoryDisk();
       const failing = live("a", other, []).file;
@@ -233,7 +233,7 @@ describe("the file of a voter", () => {
       other.failAt(at);
       let isDone = false;
       try {
-        failing.learnWelcome("b", 7, true);
+        failing.recordWelcome("b", 7, true);
         isDone = true;
       } catch (error) {
         expect(["ENGINE_IO", "ENGINE_READ_ONLY"]).toContain((error as { code: string }).code);

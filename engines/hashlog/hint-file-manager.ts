@@ -28,7 +28,7 @@ interface WaitingHint {
   readonly writer: HintWriter;
 }
 
-export class HintKeeper {
+export class HintFileManager {
   readonly #options: EngineOptions;
   readonly #onSyncFailure: (error: EngineError) => void;
   /** The hint of the active segment; undefined when some records are missing from it. */
@@ -44,7 +44,7 @@ export class HintKeeper {
   }
 
   /** The total size of the hints that are not published yet. */
-  get unnamedBytes(): number {
+  get unpublishedBytes(): number {
     const waiting = this.#waiting.reduce((sum, { writer }) => sum + writer.bytesWritten, 0);
     return waiting + (this.#current?.bytesWritten ?? 0);
   }
@@ -77,11 +77,11 @@ export class HintKeeper {
     const writer = this.#current;
     this.#current = undefined;
     if (writer === undefined) return;
-    let isWhole = false;
+    let isComplete = false;
     ignoreIoErrors(() => {
-      isWhole = writer.finish(segment.file, segment.sizeBytes, sequence);
+      isComplete = writer.finish(segment.file, segment.sizeBytes, sequence);
     });
-    if (!isWhole) {
+    if (!isComplete) {
       writer.discard();
       return;
     }
@@ -144,12 +144,13 @@ export class HintKeeper {
     this.seal(active, sequence);
     this.publish();
     ignoreIoErrors(() => {
-      for (const segment of listed) if (segment.hintBytes === 0) this.#scan(segment, sequence);
+      for (const segment of listed)
+        if (segment.hintBytes === 0) this.#rebuildHint(segment, sequence);
     });
   }
 
   /** Scans a segment that has no hint, for example after a crash, and writes its hint. */
-  #scan(segment: Segment, sequence: number): void {
+  #rebuildHint(segment: Segment, sequence: number): void {
     const { fileSystem, dir, durability } = this.#options;
     const writer = new HintWriter(fileSystem, dir, segment.id);
     const { file, id, sizeBytes } = segment;
@@ -160,8 +161,8 @@ export class HintKeeper {
       const start = at + RECORD_HEADER_BYTES;
       const keyLength = keyLengthAt(buffer, at);
       const valueLength = valueLengthAt(buffer, at);
-      const own = sequenceAt(buffer, at);
-      writer.add(kind, buffer.bytes, start, keyLength, valueLength, offset, own);
+      const recordSequence = sequenceAt(buffer, at);
+      writer.add(kind, buffer.bytes, start, keyLength, valueLength, offset, recordSequence);
     });
     if (!writer.finish(file, sizeBytes, sequence)) return;
     this.bytesWritten += writer.bytesWritten;

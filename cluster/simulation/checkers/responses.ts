@@ -25,32 +25,38 @@ import { positionOf } from "../../ring/ring.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import type { SimulatedCluster } from "../cluster/plan.ts";
-import { type Quorum, quorumsOf } from "../cluster/quorums.ts";
-import type { ManyPage, ManyRead, PageEntry, SessionAnswer } from "../cluster/session.ts";
+import { listExpectedQuorums, type Quorum } from "../cluster/quorums.ts";
+import type { MultiKeyPage, MultiKeyRead, PageEntry, SessionResponse } from "../cluster/session.ts";
 import type { ScanPlan } from "../scenario.ts";
 
-type Seen = Pick<ClusterRun, "answers" | "history" | "rings">;
+type RunRecord = Pick<ClusterRun, "answers" | "history" | "rings">;
 
 /** A coordinator retries a write on a second replica only after this fraction of the timeout. */
-const ONCE_SHARE = 0.25;
+const RETRY_AFTER_FRACTION = 0.25;
 
 /** @param hasDuplicates whether the network duplicates datagrams */
-export function judgeAnswers(run: Seen, shape: SimulatedCluster, areDoubled: boolean): Verdict {
-  const places = run.rings.map((ring): Places => {
+export function checkResponseMetadata(
+  run: RunRecord,
+  shape: SimulatedCluster,
+  hasDuplicates: boolean,
+): Verdict {
+  const placements = run.rings.map((ring): Placement => {
     const lists = new PreferenceLists(ring, shape.keyspace.replicas);
-    return { lists, dcOf: new Map(ring.nodes.map(({ id, dc }) => [id, dc])) };
+    return { lists, dcByNode: new Map(ring.nodes.map(({ id, dc }) => [id, dc])) };
   });
   const violations: Violation[] = [];
-  for (const answer of run.answers) {
-    const { key, f } = answer.operation;
-    const found = places.map((on) => wrongPlaces(answer, shape, on));
-    const isRight = found.includes(undefined);
-    const isJudged = !areDoubled && f !== "get";
-    const wrong = isRight ? isJudged && wrongValues(run, answer, shape) : found[0];
-    if (wrong === undefined || wrong === false) continue;
-    const events = [answer.call + 1, answer.end + 1];
+  for (const response of run.answers) {
+    const { key, f } = response.operation;
+    const problems = placements.map((placement) => checkPlacement(response, shape, placement));
+    const isValid = problems.includes(undefined);
+    const checksValues = !hasDuplicates && f !== "get";
+    const problem = isValid
+      ? checksValues && checkReturnedValues(run, response, shape)
+      : problems[0];
+    if (problem === undefined || problem === false) continue;
+    const events = [response.call + 1, response.recordCompletion + 1];
     violations.push({
-      message: `the ${f} at history line ${answer.call + 1} ${wrong}`,
+      message: `the ${f} at history line ${response.call + 1} ${problem}`,
       key,
       events,
     });
@@ -60,155 +66,162 @@ export function judgeAnswers(run: Seen, shape: SimulatedCluster, areDoubled: boo
 }
 
 /** The replicas of each key on one ring, and the data centre of each node. */
-interface Places {
+interface Placement {
   readonly lists: PreferenceLists;
-  readonly dcOf: ReadonlyMap<NodeId, string>;
+  readonly dcByNode: ReadonlyMap<NodeId, string>;
 }
 
 /** Checks A1 and A2. Like the functions below, returns a description of the violation, if any. */
-function wrongPlaces(
-  answer: SessionAnswer,
+function checkPlacement(
+  response: SessionResponse,
   shape: SimulatedCluster,
-  { lists, dcOf }: Places,
+  { lists, dcByNode }: Placement,
 ): string | undefined {
-  const { key, alsoKeys } = answer.operation;
+  const { key, alsoKeys } = response.operation;
   const primaries = lists.of(positionOf(Buffer.from(key))).nodes;
-  const isMany = alsoKeys !== undefined;
+  const isMultiKey = alsoKeys !== undefined;
   return (
-    wrongCentres(answer, dcOf) ??
-    (isMany ? undefined : wrongPeople(answer, primaries, shape)) ??
-    tooFew(isMany ? ofKey(answer, primaries, shape) : answer, shape, dcOf)
+    checkDataCentres(response, dcByNode) ??
+    (isMultiKey ? undefined : checkNodeRoles(response, primaries, shape)) ??
+    checkQuorumSize(
+      isMultiKey ? restrictToKey(response, primaries, shape) : response,
+      shape,
+      dcByNode,
+    )
   );
 }
 
 /** Checks the data centres of A1. */
-function wrongCentres(
-  { answeredBy: { primaries, fallbacks, dcs } }: SessionAnswer,
-  dcOf: ReadonlyMap<NodeId, string>,
+function checkDataCentres(
+  { answeredBy: { primaries, fallbacks, dcs } }: SessionResponse,
+  dcByNode: ReadonlyMap<NodeId, string>,
 ): string | undefined {
-  const theirs = new Set([...primaries, ...fallbacks].map((node) => dcOf.get(node)!));
-  if (dcs.length === theirs.size && dcs.every((dc) => theirs.has(dc))) return undefined;
+  const actualDcs = new Set([...primaries, ...fallbacks].map((node) => dcByNode.get(node)!));
+  if (dcs.length === actualDcs.size && dcs.every((dc) => actualDcs.has(dc))) return undefined;
   return (
-    `was served from ${[...theirs].join(", ")}, but lists the data centres ` +
+    `was served from ${[...actualDcs].join(", ")}, but lists the data centres ` +
     `${dcs.join(", ") || "(none)"}`
   );
 }
 
 /** Checks the nodes of A1. */
-function wrongPeople(
-  { answeredBy, operation, ask }: SessionAnswer,
+function checkNodeRoles(
+  { answeredBy, operation, requestSettings }: SessionResponse,
   primaries: readonly NodeId[],
   { keyspace }: SimulatedCluster,
 ): string | undefined {
   const all = [...answeredBy.primaries, ...answeredBy.fallbacks];
-  const twice = all.find((node, i) => all.indexOf(node) < i);
-  if (twice !== undefined) return `lists ${twice} twice`;
-  const strange = answeredBy.primaries.find((node) => !primaries.includes(node));
-  if (strange !== undefined)
-    return `lists ${strange} as a primary, but it is not a replica of the key`;
-  const standIn = answeredBy.fallbacks.find((node) => primaries.includes(node));
-  if (standIn !== undefined && keyspace.quorum === "sloppy") {
-    return `lists the primary ${standIn} as a fallback`;
+  const duplicate = all.find((node, i) => all.indexOf(node) < i);
+  if (duplicate !== undefined) return `lists ${duplicate} twice`;
+  const nonReplica = answeredBy.primaries.find((node) => !primaries.includes(node));
+  if (nonReplica !== undefined)
+    return `lists ${nonReplica} as a primary, but it is not a replica of the key`;
+  const misplacedPrimary = answeredBy.fallbacks.find((node) => primaries.includes(node));
+  if (misplacedPrimary !== undefined && keyspace.quorum === "sloppy") {
+    return `lists the primary ${misplacedPrimary} as a fallback`;
   }
-  const isAny = operation.f !== "get" && ask.write.level === "ANY";
+  const isAny = operation.f !== "get" && requestSettings.write.level === "ANY";
   if (keyspace.quorum === "sloppy" || isAny || answeredBy.fallbacks.length === 0) return undefined;
   return `lists the fallback ${answeredBy.fallbacks[0]}, although quorums are strict`;
 }
 
 /** Restricts a multi-key response to the nodes that may have responded for one key. */
-function ofKey(
-  answer: SessionAnswer,
+function restrictToKey(
+  response: SessionResponse,
   primaries: readonly NodeId[],
   { keyspace }: SimulatedCluster,
-): SessionAnswer {
-  const all = [...answer.answeredBy.primaries, ...answer.answeredBy.fallbacks];
+): SessionResponse {
+  const all = [...response.answeredBy.primaries, ...response.answeredBy.fallbacks];
   const others = all.filter((node) => !primaries.includes(node));
   const answeredBy = {
-    ...answer.answeredBy,
+    ...response.answeredBy,
     primaries: primaries.filter((node) => all.includes(node)),
     fallbacks: keyspace.quorum === "sloppy" ? [...new Set(others)] : [],
   };
-  return { ...answer, answeredBy };
+  return { ...response, answeredBy };
 }
 
 /** Checks A2. */
-function tooFew(
-  { answeredBy, operation, ask, coordinator, dc }: SessionAnswer,
+function checkQuorumSize(
+  { answeredBy, operation, requestSettings, coordinator, dc }: SessionResponse,
   { keyspace }: SimulatedCluster,
-  dcOf: ReadonlyMap<NodeId, string>,
+  dcByNode: ReadonlyMap<NodeId, string>,
 ): string | undefined {
   const isRead = operation.f === "get";
-  const localDc = dc ?? dcOf.get(coordinator);
-  const wanted = isRead ? ask.read : ask.write;
+  const localDc = dc ?? dcByNode.get(coordinator);
+  const required = isRead ? requestSettings.read : requestSettings.write;
   const all = [...answeredBy.primaries, ...answeredBy.fallbacks];
   const isMet = ({ total, primaries, byDc }: Quorum): boolean => {
     if (all.length < Math.max(1, total) || answeredBy.primaries.length < primaries) return false;
     return Object.entries(byDc).every(([dc, count]) => {
-      return all.filter((node) => dcOf.get(node) === dc).length >= count;
+      return all.filter((node) => dcByNode.get(node) === dc).length >= count;
     });
   };
-  if (quorumsOf(wanted, keyspace.replicas, localDc).some(isMet)) return undefined;
+  if (listExpectedQuorums(required, keyspace.replicas, localDc).some(isMet)) return undefined;
   return (
     `was served by ${all.join(", ") || "no node"}, which does not satisfy ` +
-    `${JSON.stringify(wanted)}`
+    `${JSON.stringify(required)}`
   );
 }
 
 /** Checks A3. */
-function wrongValues(
-  { history }: Seen,
-  { attempts, call, end }: SessionAnswer,
+function checkReturnedValues(
+  { history }: RunRecord,
+  { attempts, call, recordCompletion }: SessionResponse,
   { keyspace, timeoutMs }: SimulatedCluster,
 ): string | undefined {
-  const { siblings, value, time } = history[end]!;
+  const { siblings, value, time } = history[recordCompletion]!;
   if (siblings === undefined || typeof value !== "string") return undefined;
   const tookMs = (time - history[call]!.time) / 1e6;
-  if (attempts > 1 || tookMs > ONCE_SHARE * timeoutMs) return undefined;
+  if (attempts > 1 || tookMs > RETRY_AFTER_FRACTION * timeoutMs) return undefined;
   if (!siblings.includes(value))
     return `is missing from the values it returned: ${siblings.join(", ")}`;
   if (keyspace.conflicts !== "lww" || siblings.length === 1) return undefined;
   return `left more than one version under last-write-wins: ${siblings.join(", ")}`;
 }
 
-type Scanned = ManyRead["operation"] & { readonly scan: ScanPlan };
+type ScanOperation = MultiKeyRead["operation"] & { readonly scan: ScanPlan };
 
 /**
  * Checks M1 to M4. The verdict's `operations` is the number of responses.
  * @param keys all keys in the plan
  */
-export function judgeMany(reads: readonly ManyRead[], keys: readonly string[]): Verdict {
+export function checkMultiKeyReads(
+  reads: readonly MultiKeyRead[],
+  keys: readonly string[],
+): Verdict {
   const known = new Set(keys);
   const violations: Violation[] = [];
   let operations = 0;
   for (const { operation, call, pages } of reads) {
     operations += pages.length;
     const { scan } = operation;
-    const wrong =
+    const problem =
       scan === undefined
-        ? wrongNames(operation, pages[0])
-        : wrongScan({ ...operation, scan }, pages, known);
-    if (wrong === undefined) continue;
-    const what = scan === undefined ? "the multi-key get" : "the scan";
-    const message = `the response to ${what} at history line ${call + 1} ${wrong}`;
+        ? checkRequestedKeys(operation, pages[0])
+        : checkScan({ ...operation, scan }, pages, known);
+    if (problem === undefined) continue;
+    const operationName = scan === undefined ? "the multi-key get" : "the scan";
+    const message = `the response to ${operationName} at history line ${call + 1} ${problem}`;
     violations.push({ message, key: operation.key, events: [call + 1] });
   }
   return { checker: "many", operations, violations, undecided: [] };
 }
 
 /** Checks M1. */
-function wrongNames(
-  { key, alsoKeys = [] }: ManyRead["operation"],
-  page: ManyPage | undefined,
+function checkRequestedKeys(
+  { key, alsoKeys = [] }: MultiKeyRead["operation"],
+  page: MultiKeyPage | undefined,
 ): string | undefined {
   if (page === undefined) return undefined;
   const names = page.entries.map((entry) => entry.key).join(", ");
-  const asked = [key, ...alsoKeys].join(", ");
-  return names === asked ? undefined : `has the keys ${names}, expected ${asked}`;
+  const requested = [key, ...alsoKeys].join(", ");
+  return names === requested ? undefined : `has the keys ${names}, expected ${requested}`;
 }
 
-function wrongScan(
-  { key, scan }: Scanned,
-  pages: readonly ManyPage[],
+function checkScan(
+  { key, scan }: ScanOperation,
+  pages: readonly MultiKeyPage[],
   known: ReadonlySet<string>,
 ): string | undefined {
   let from = key;
@@ -216,8 +229,9 @@ function wrongScan(
     if (entries.length > scan.pageKeys) {
       return `has ${entries.length} keys in a page, but the limit is ${scan.pageKeys}`;
     }
-    const wrong = wrongKeys(entries, from, next ?? scan.to) ?? strangeKey(entries, known);
-    if (wrong !== undefined) return wrong;
+    const problem =
+      checkKeyOrder(entries, from, next ?? scan.to) ?? checkScannedEntries(entries, known);
+    if (problem !== undefined) return problem;
     if (next === undefined) return undefined;
     if (next <= from) return `does not advance: a page starts at ${from} and continues at ${next}`;
     from = next;
@@ -226,7 +240,7 @@ function wrongScan(
 }
 
 /** Checks M2 and M3 for the range from `from` (inclusive) to `to` (exclusive). */
-function wrongKeys(
+function checkKeyOrder(
   entries: readonly PageEntry[],
   from: string,
   to: string | undefined,
@@ -241,7 +255,10 @@ function wrongKeys(
 }
 
 /** Checks M4. */
-function strangeKey(entries: readonly PageEntry[], known: ReadonlySet<string>): string | undefined {
+function checkScannedEntries(
+  entries: readonly PageEntry[],
+  known: ReadonlySet<string>,
+): string | undefined {
   for (const { key, values, error } of entries) {
     if (!known.has(key)) return `has the key ${key}, which no client wrote`;
     if (values.length === 0 || error !== undefined) return `has the key ${key} without a value`;

@@ -13,10 +13,10 @@ const OWN_MODULES: ReadonlyMap<string, string> = new Map([
  * points call it; library code does not.
  * @param extraModules URLs of further modules, keyed by names such as `ringbench/store`
  */
-export function answerToOwnName(others: Readonly<Record<string, string>> = {}): void {
+export function registerSelfImports(extraModules: Readonly<Record<string, string>> = {}): void {
   registerHooks({
     resolve(specifier, context, nextResolve) {
-      const url = OWN_MODULES.get(specifier) ?? others[specifier];
+      const url = OWN_MODULES.get(specifier) ?? extraModules[specifier];
       return url === undefined ? nextResolve(specifier, context) : { url, shortCircuit: true };
     },
   });

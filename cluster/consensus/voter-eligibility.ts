@@ -48,7 +48,7 @@
 
 import assert from "node:assert";
 import path from "node:path";
-import { type EngineError, ioError, unknownFormat } from "../../engines/errors.ts";
+import { createUnknownFormatError, type EngineError, ioError } from "../../engines/errors.ts";
 import type { FileSystem } from "../../engines/storage/filesystem.ts";
 import { makeFolder, readReplaced, replaceFile } from "../../engines/storage/folder.ts";
 import { checksumBytes } from "../../engines/storage/record.ts";
@@ -57,7 +57,7 @@ import { decodeAs, encodeAs, flag, integer, list, nodeName, record } from "../wi
 import type { DiskRegister, Electorate } from "./electorate.ts";
 import type { DiskMessage } from "./vote-messages.ts";
 
-const HELLO_EVERY_MS = 200;
+const HELLO_INTERVAL_MS = 200;
 const NONCE_BOUND = 2 ** 48;
 
 interface Challenge {
@@ -65,22 +65,22 @@ interface Challenge {
   readonly nonce: number;
 }
 
-interface StandingParts {
+interface VoterEligibilityDeps {
   readonly runtime: Runtime;
   readonly file: VoterFile;
-  readonly tell: (to: NodeId, message: DiskMessage) => void;
+  readonly send: (to: NodeId, message: DiskMessage) => void;
 }
 
-export class Standing implements DiskRegister {
-  readonly #parts: StandingParts;
+export class VoterEligibility implements DiskRegister {
+  readonly #parts: VoterEligibilityDeps;
   readonly #random: RandomStream;
   /** The pending challenge for each node. A hello from a newer disk replaces it. */
   readonly #challenges = new Map<NodeId, Challenge>();
   /** The nodes that have not stored this disk's id yet. */
-  readonly #wanted = new Set<NodeId>();
+  readonly #pendingPeers = new Set<NodeId>();
   #cancelTimer: (() => void) | undefined;
 
-  constructor(parts: StandingParts) {
+  constructor(parts: VoterEligibilityDeps) {
     this.#parts = parts;
     this.#random = parts.runtime.random.split("standing");
   }
@@ -88,12 +88,12 @@ export class Standing implements DiskRegister {
   stop(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;
-    this.#wanted.clear();
+    this.#pendingPeers.clear();
   }
 
-  diskOf(node: NodeId): number {
+  getDiskId(node: NodeId): number {
     const { file } = this.#parts;
-    return node === file.node ? file.disk : (file.peer(node)?.disk ?? 0);
+    return node === file.node ? file.disk : (file.getPeer(node)?.disk ?? 0);
   }
 
   /** Whether all these nodes have stored this disk's id (I1). Starts a handshake with the rest. */
@@ -101,53 +101,53 @@ export class Standing implements DiskRegister {
     const { file } = this.#parts;
     let isKnown = file.isSound;
     for (const node of nodes) {
-      if (node === file.node || file.peer(node)?.knowsUs === true) continue;
+      if (node === file.node || file.getPeer(node)?.hasStoredOurDisk === true) continue;
       isKnown = false;
-      this.#introduce(node);
+      this.#startHandshake(node);
     }
     return isKnown;
   }
 
   /** I2: whether the absence of a record means that this node never voted on the key. */
-  trustsAbsence(electorate: Electorate): boolean {
+  canTrustAbsence(electorate: Electorate): boolean {
     const { file, runtime } = this.#parts;
     if (!file.isSuccessor || runtime.probes.isPlanted("consensus-amnesia-votes")) return true;
     let walked = 0;
-    for (const [i, node] of electorate.everybody.entries()) {
-      if (file.peer(node)?.isWalked === true) walked |= 1 << i;
+    for (const [i, node] of electorate.allNodes.entries()) {
+      if (file.getPeer(node)?.isWalked === true) walked |= 1 << i;
     }
-    return electorate.outlasts(walked, electorate.indexOf(file.node));
+    return electorate.intersectsQuorumsWith(walked, electorate.indexOf(file.node));
   }
 
   /**
    * Whether this disk has recovered all vote records of earlier disks for keys shared with `peers`.
    */
-  isWhole(peers: readonly NodeId[]): boolean {
+  isComplete(peers: readonly NodeId[]): boolean {
     const { file } = this.#parts;
     for (const node of peers) {
       if (node === file.node) continue;
-      const peer = file.peer(node);
-      if (peer?.knowsUs !== true || (file.isSuccessor && !peer.isWalked)) return false;
+      const peer = file.getPeer(node);
+      if (peer?.hasStoredOurDisk !== true || (file.isSuccessor && !peer.isWalked)) return false;
     }
     return file.isSound;
   }
 
   /** Throws EngineError when the file cannot be written. */
   receive(from: NodeId, message: DiskMessage): void {
-    const { file, runtime, tell } = this.#parts;
+    const { file, runtime, send } = this.#parts;
     if (from === file.node || !file.isSound) return;
     const { disk } = message;
     switch (message.kind) {
       case "hello": {
-        if (file.peer(from)?.disk === disk) {
-          this.#welcome(from);
+        if (file.getPeer(from)?.disk === disk) {
+          this.#sendWelcome(from);
           return;
         }
         // Repeated hellos get the same nonce, since the join may arrive after the next hello.
         const known = this.#challenges.get(from);
         const nonce = known?.disk === disk ? known.nonce : this.#random.nextBelow(NONCE_BOUND);
         this.#challenges.set(from, { disk, nonce });
-        tell(from, { kind: "challenge", disk, nonce });
+        send(from, { kind: "challenge", disk, nonce });
         return;
       }
       case "challenge":
@@ -156,51 +156,52 @@ export class Standing implements DiskRegister {
           runtime.probes.mark("consensus late challenge");
           return;
         }
-        tell(from, { kind: "join", disk, nonce: message.nonce });
+        send(from, { kind: "join", disk, nonce: message.nonce });
         return;
       case "join": {
-        if (file.peer(from)?.disk === disk) {
-          this.#welcome(from);
+        if (file.getPeer(from)?.disk === disk) {
+          this.#sendWelcome(from);
           return;
         }
         const challenge = this.#challenges.get(from);
         if (challenge?.disk !== disk || challenge.nonce !== message.nonce) return;
         this.#challenges.delete(from);
-        if (file.learnDisk(from, disk)) this.#welcome(from);
+        if (file.recordDisk(from, disk)) this.#sendWelcome(from);
         return;
       }
       case "welcome":
-        if (disk !== file.disk || file.peer(from)?.knowsUs === true) return;
+        if (disk !== file.disk || file.getPeer(from)?.hasStoredOurDisk === true) return;
         runtime.probes.mark(
           message.isSuccessor ? "consensus disk after another" : "consensus disk is the first",
         );
-        if (file.learnWelcome(from, message.own, message.isSuccessor)) this.#wanted.delete(from);
+        if (file.recordWelcome(from, message.own, message.isSuccessor))
+          this.#pendingPeers.delete(from);
     }
   }
 
-  #welcome(to: NodeId): void {
-    const { file, tell } = this.#parts;
-    const { disk, hadAnother } = file.peer(to)!;
-    tell(to, { kind: "welcome", disk, own: file.disk, isSuccessor: hadAnother });
+  #sendWelcome(to: NodeId): void {
+    const { file, send } = this.#parts;
+    const { disk, hadEarlierDisk } = file.getPeer(to)!;
+    send(to, { kind: "welcome", disk, own: file.disk, isSuccessor: hadEarlierDisk });
   }
 
-  #introduce(node: NodeId): void {
-    if (this.#wanted.has(node)) return;
-    this.#wanted.add(node);
-    this.#hello(node);
-    if (this.#cancelTimer === undefined) this.#await();
+  #startHandshake(node: NodeId): void {
+    if (this.#pendingPeers.has(node)) return;
+    this.#pendingPeers.add(node);
+    this.#sendHello(node);
+    if (this.#cancelTimer === undefined) this.#scheduleHellos();
   }
 
-  #hello(node: NodeId): void {
-    this.#parts.tell(node, { kind: "hello", disk: this.#parts.file.disk });
+  #sendHello(node: NodeId): void {
+    this.#parts.send(node, { kind: "hello", disk: this.#parts.file.disk });
   }
 
-  #await(): void {
-    this.#cancelTimer = this.#parts.runtime.timers.after(HELLO_EVERY_MS, () => {
+  #scheduleHellos(): void {
+    this.#cancelTimer = this.#parts.runtime.timers.after(HELLO_INTERVAL_MS, () => {
       this.#cancelTimer = undefined;
-      if (this.#wanted.size === 0) return;
-      for (const node of this.#wanted) this.#hello(node);
-      this.#await();
+      if (this.#pendingPeers.size === 0) return;
+      for (const node of this.#pendingPeers) this.#sendHello(node);
+      this.#scheduleHellos();
     });
   }
 }
@@ -225,9 +226,9 @@ const MAGIC = 0x44566272;
 const FORMAT = 1;
 const FORMAT_MAX = 0xffff;
 const HEADER_BYTES = 12;
-const DISK_BOUND = 2 ** 48;
-const KNOWS_US = 1;
-const HAD_ANOTHER = 2;
+const DISK_ID_BOUND = 2 ** 48;
+const HAS_STORED_OUR_DISK = 1;
+const HAD_EARLIER_DISK = 2;
 const IS_WALKED = 4;
 
 const voterFileBody = record({
@@ -243,16 +244,21 @@ interface Peer {
   /** The peer's disk id, or 0 if unknown. */
   readonly disk: number;
   /** The peer has durably stored our disk id in place of any earlier id. */
-  readonly knowsUs: boolean;
+  readonly hasStoredOurDisk: boolean;
   /** This node had stored an earlier disk id for the peer. */
-  readonly hadAnother: boolean;
+  readonly hadEarlierDisk: boolean;
   /**
    * The peer has listed every key that it shares with this node, while its records were complete.
    */
   readonly isWalked: boolean;
 }
 
-const STRANGER: Peer = { disk: 0, knowsUs: false, hadAnother: false, isWalked: false };
+const UNKNOWN_PEER: Peer = {
+  disk: 0,
+  hasStoredOurDisk: false,
+  hadEarlierDisk: false,
+  isWalked: false,
+};
 
 interface VoterFileOptions {
   readonly files: FileSystem;
@@ -283,8 +289,8 @@ export class VoterFile {
     this.isNew = disk === undefined;
     // Mix in the wall clock, so that identical random streams still yield different ids at
     // different times.
-    const wall = (Math.max(0, Math.floor(nowWallMs)) * 65_536) % DISK_BOUND;
-    this.disk = disk ?? 1 + ((random.nextBelow(DISK_BOUND) + wall) % DISK_BOUND);
+    const wall = (Math.max(0, Math.floor(nowWallMs)) * 65_536) % DISK_ID_BOUND;
+    this.disk = disk ?? 1 + ((random.nextBelow(DISK_ID_BOUND) + wall) % DISK_ID_BOUND);
     if (this.isNew) this.#save();
   }
 
@@ -298,33 +304,37 @@ export class VoterFile {
     return this.#isSound;
   }
 
-  peer(node: NodeId): Peer | undefined {
+  getPeer(node: NodeId): Peer | undefined {
     return this.#peers.get(node);
   }
 
   /** Records that `node` now has the given disk id. */
-  learnDisk(node: NodeId, disk: number): boolean {
-    const peer = this.#peers.get(node) ?? STRANGER;
-    return this.#learn(node, { ...peer, disk, hadAnother: peer.hadAnother || peer.disk !== 0 });
+  recordDisk(node: NodeId, disk: number): boolean {
+    const peer = this.#peers.get(node) ?? UNKNOWN_PEER;
+    return this.#updatePeer(node, {
+      ...peer,
+      disk,
+      hadEarlierDisk: peer.hadEarlierDisk || peer.disk !== 0,
+    });
   }
 
   /**
    * Records a welcome from `node`, whose disk id is `disk`. `isSuccessor` means that `node` had
    * stored an earlier disk of this node.
    */
-  learnWelcome(node: NodeId, disk: number, isSuccessor: boolean): boolean {
-    const peer = this.#peers.get(node) ?? STRANGER;
+  recordWelcome(node: NodeId, disk: number, isSuccessor: boolean): boolean {
+    const peer = this.#peers.get(node) ?? UNKNOWN_PEER;
     // Keep an id that is already stored: it came from a join, which is newer than any welcome.
     const known = peer.disk === 0 ? disk : peer.disk;
-    return this.#learn(node, { ...peer, disk: known, knowsUs: true }, isSuccessor);
+    return this.#updatePeer(node, { ...peer, disk: known, hasStoredOurDisk: true }, isSuccessor);
   }
 
   /** Records that `node` has listed all its keys. */
-  learnWalked(node: NodeId): boolean {
-    return this.#learn(node, { ...(this.#peers.get(node) ?? STRANGER), isWalked: true });
+  recordWalked(node: NodeId): boolean {
+    return this.#updatePeer(node, { ...(this.#peers.get(node) ?? UNKNOWN_PEER), isWalked: true });
   }
 
-  #learn(node: NodeId, peer: Peer, isSuccessor = false): boolean {
+  #updatePeer(node: NodeId, peer: Peer, isSuccessor = false): boolean {
     assert(node !== this.node, "a node cannot be its own peer");
     const before = { peer: this.#peers.get(node), isSuccessor: this.#isSuccessor };
     assert(peer.disk > 0 || before.peer === undefined, "I5: a peer's disk id must not be removed");
@@ -348,7 +358,7 @@ export class VoterFile {
       makeFolder(this.#files, this.#dir);
       replaceFile(this.#files, this.#dir, VOTER_FILE, this.#encode());
     } catch (cause) {
-      const error = ioError(cause, "cannot write the voter file", this.#path());
+      const error = ioError(cause, "cannot write the voter file", this.#getPath());
       // When the disk is full, the previous file remains valid.
       this.#isSound = error.code === "ENGINE_NO_SPACE";
       throw error;
@@ -357,9 +367,11 @@ export class VoterFile {
 
   #encode(): Uint8Array {
     const peers = [...this.#peers].map(([node, peer]) => {
-      const { disk, knowsUs, hadAnother, isWalked } = peer;
+      const { disk, hasStoredOurDisk, hadEarlierDisk, isWalked } = peer;
       const flags =
-        (knowsUs ? KNOWS_US : 0) | (hadAnother ? HAD_ANOTHER : 0) | (isWalked ? IS_WALKED : 0);
+        (hasStoredOurDisk ? HAS_STORED_OUR_DISK : 0) |
+        (hadEarlierDisk ? HAD_EARLIER_DISK : 0) |
+        (isWalked ? IS_WALKED : 0);
       return { node, disk, flags };
     });
     const { node, disk } = this;
@@ -375,7 +387,7 @@ export class VoterFile {
 
   /** Loads the file and returns its disk id, or undefined if there is no valid file. */
   #read(): number | undefined {
-    const file = this.#path();
+    const file = this.#getPath();
     let bytes: Uint8Array | undefined;
     try {
       bytes = readReplaced(this.#files, this.#dir, VOTER_FILE);
@@ -391,7 +403,7 @@ export class VoterFile {
     // top bit of a word in the body. This range check catches that case.
     if (format > FORMAT_MAX) return undefined;
     if (view.getUint32(8, true) !== checksumBytes(body, format)) return undefined;
-    if (format !== FORMAT) throw unknownFormat(file, 4, format);
+    if (format !== FORMAT) throw createUnknownFormatError(file, 4, format);
     // The checksum is correct, so these are the bytes that were written.
     const known = decodeAs(voterFileBody, body);
     if (known.node !== this.node) return undefined;
@@ -399,15 +411,15 @@ export class VoterFile {
     for (const { node, disk, flags } of known.peers) {
       this.#peers.set(node, {
         disk,
-        knowsUs: (flags & KNOWS_US) !== 0,
-        hadAnother: (flags & HAD_ANOTHER) !== 0,
+        hasStoredOurDisk: (flags & HAS_STORED_OUR_DISK) !== 0,
+        hadEarlierDisk: (flags & HAD_EARLIER_DISK) !== 0,
         isWalked: (flags & IS_WALKED) !== 0,
       });
     }
     return known.disk;
   }
 
-  #path(): string {
+  #getPath(): string {
     return path.join(this.#dir, VOTER_FILE);
   }
 }

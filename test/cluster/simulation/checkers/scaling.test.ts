@@ -5,7 +5,10 @@ import { createAutoscale } from "../../../../cluster/ownership/autoscale-setting
 import { fixedPartitions } from "../../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../../cluster/ring/plan.ts";
 import type { Ring } from "../../../../cluster/ring/ring.ts";
-import { judgeScaling, type SeenPlan } from "../../../../cluster/simulation/judges/scaling.ts";
+import {
+  checkAutoscaling,
+  type ObservedPlan,
+} from "../../../../cluster/simulation/checkers/scaling.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 const PER_NODE = 100;
@@ -34,7 +37,7 @@ function ringOf(nodes: number): Ring {
 
 /** Sizes of the ring by the time from which they hold, and how many nodes are needed. */
 function broken(sizes: readonly (readonly [number, number])[], needed: (atMs: number) => number) {
-  const plans: SeenPlan[] = sizes.flatMap(([atMs, nodes], epoch) => [
+  const plans: ObservedPlan[] = sizes.flatMap(([atMs, nodes], epoch) => [
     ...(atMs === 0 ? [] : [{ atMs, epoch, step: "transfer" as const, ring: ringOf(nodes) }]),
     { atMs, epoch, step: "stable" as const, ring: ringOf(nodes) },
   ]);
@@ -42,9 +45,9 @@ function broken(sizes: readonly (readonly [number, number])[], needed: (atMs: nu
     const atMs = (i + 1) * EVERY_MS;
     const nodes = sizes.findLast(([fromMs]) => fromMs <= atMs)![1];
     const requests = (needed(atMs) * PER_NODE * EVERY_MS) / 1000;
-    return { atMs, nodes, requests, isAnew: false };
+    return { atMs, nodes, requests, hasRestart: false };
   });
-  const verdicts = judgeScaling({ settings, plans, samples, doubles: new Set() });
+  const verdicts = checkAutoscaling({ settings, plans, samples, conflictingEpochs: new Set() });
   return verdicts.filter((it) => it.violations.length > 0).map(({ checker }) => checker);
 }
 

@@ -14,12 +14,12 @@
 import type { Verdict, Violation } from "../../checking/history.ts";
 import type { Autoscale } from "../../ownership/autoscale-settings.ts";
 import type { OwnershipStep } from "../../ownership/ownership.ts";
-import { idealShare, movedShare, movesBetween } from "../../ring/plan.ts";
+import { computeRingMoves, idealShare, movedShare } from "../../ring/plan.ts";
 import type { Ring } from "../../ring/ring.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures } from "../scenario.ts";
-import { share } from "./claims.ts";
+import type { ScenarioMetrics } from "../scenario.ts";
+import { divideOrZero } from "./claims.ts";
 
 export interface LoadSample {
   readonly atMs: number;
@@ -28,11 +28,11 @@ export interface LoadSample {
   /** The size of the ring. */
   readonly nodes: number;
   /** Whether a process restarted since the previous sample. A restarted steward has no samples. */
-  readonly isAnew: boolean;
+  readonly hasRestart: boolean;
 }
 
 /** An ownership plan, with the time at which the first node adopted it. */
-export interface SeenPlan {
+export interface ObservedPlan {
   readonly atMs: number;
   readonly epoch: number;
   readonly step: OwnershipStep;
@@ -43,54 +43,60 @@ export interface SeenPlan {
 /** The maximum time to start machines, move keys, and wait for faults that delay this. */
 const CHANGE_MS = 12_000;
 
-export interface SeenDay {
-  readonly plans: readonly SeenPlan[];
+export interface ObservedDay {
+  readonly plans: readonly ObservedPlan[];
   readonly samples: readonly LoadSample[];
   /** Epochs for which nodes had different rings. */
-  readonly doubles: ReadonlySet<number>;
+  readonly conflictingEpochs: ReadonlySet<number>;
   readonly settings: Autoscale;
 }
 
-export function judgeScaling(day: SeenDay): Verdict[] {
-  const { settings, plans, doubles, samples } = day;
+export function checkAutoscaling(day: ObservedDay): Verdict[] {
+  const { settings, plans, conflictingEpochs, samples } = day;
   const { min, max, coolDownMs, smoothingMs } = settings;
   const sizes = samples.map(({ nodes }) => nodes);
-  const wrong = sizes.filter((size) => size < min || size > max);
-  const changes = changesOf(plans);
-  const flaps = changes.filter(({ beginMs, by }, i) => {
+  const outOfBounds = sizes.filter((size) => size < min || size > max);
+  const changes = listSizeChanges(plans);
+  const flaps = changes.filter(({ beginMs, by: delta }, i) => {
     const before = changes[i - 1];
-    if (before === undefined || by > 0 === before.by > 0) return false;
-    return beginMs - before.endMs < (by < 0 ? coolDownMs : smoothingMs);
+    if (before === undefined || delta > 0 === before.by > 0) return false;
+    return beginMs - before.endMs < (delta < 0 ? coolDownMs : smoothingMs);
   });
   return [
-    verdict(
+    createVerdict(
       "plans",
       plans.length,
-      [...doubles].map((epoch) => `nodes have different rings for epoch ${epoch}`),
+      [...conflictingEpochs].map((epoch) => `nodes have different rings for epoch ${epoch}`),
     ),
-    verdict(
+    createVerdict(
       "bounds",
       sizes.length,
-      wrong.slice(0, 1).map((size) => `the ring has ${size} nodes, expected ${min} to ${max}`),
+      outOfBounds
+        .slice(0, 1)
+        .map((size) => `the ring has ${size} nodes, expected ${min} to ${max}`),
     ),
-    verdict(
+    createVerdict(
       "flapping",
       changes.length,
       flaps.map(
-        ({ beginMs }) => `${textOf(beginMs)}: the previous scaling decision was reversed too soon`,
+        ({ beginMs }) =>
+          `${formatMs(beginMs)}: the previous scaling decision was reversed too soon`,
       ),
     ),
-    verdict("demand", samples.length, latenessOf(day)),
+    createVerdict("demand", samples.length, findLateResizes(day)),
   ];
 }
 
-function verdict(checker: string, operations: number, messages: readonly string[]): Verdict {
+function createVerdict(checker: string, operations: number, messages: readonly string[]): Verdict {
   const violations = messages.map((message): Violation => ({ message, key: "", events: [] }));
   return { checker, operations, violations, undecided: [] };
 }
 
 /** Returns the number of nodes needed at each sample, smoothed as in the autoscaler. */
-function needsOf({ samples, settings }: Pick<SeenDay, "samples" | "settings">): number[] {
+function computeNodesNeeded({
+  samples,
+  settings,
+}: Pick<ObservedDay, "samples" | "settings">): number[] {
   const { requestsPerSecond, smoothingMs } = settings;
   let first = 0;
   let sum = 0;
@@ -101,22 +107,22 @@ function needsOf({ samples, settings }: Pick<SeenDay, "samples" | "settings">): 
   });
 }
 
-function latenessOf(day: SeenDay): string[] {
+function findLateResizes(day: ObservedDay): string[] {
   const { samples, settings } = day;
   const { min, max, tolerance, smoothingMs, coolDownMs } = settings;
-  const needs = needsOf(day);
-  const lateness = (what: string, allowedMs: number, is: IsWrong) => {
-    const { fromMs, forMs } = longest(samples, needs, is);
+  const needs = computeNodesNeeded(day);
+  const checkDuration = (direction: string, allowedMs: number, isWrong: SizePredicate) => {
+    const { fromMs, forMs } = findLongestPeriod(samples, needs, isWrong);
     if (forMs <= allowedMs) return [];
-    const times = `for ${textOf(forMs)}, starting at ${textOf(fromMs)}`;
-    return [`the ring was too ${what} ${times}; the limit is ${textOf(allowedMs)}`];
+    const times = `for ${formatMs(forMs)}, starting at ${formatMs(fromMs)}`;
+    return [`the ring was too ${direction} ${times}; the limit is ${formatMs(allowedMs)}`];
   };
   return [
-    ...lateness("small", smoothingMs + CHANGE_MS, (nodes, need) => {
+    ...checkDuration("small", smoothingMs + CHANGE_MS, (nodes, need) => {
       return nodes < max && need > nodes * (1 + tolerance);
     }),
-    ...lateness("large", smoothingMs + coolDownMs + CHANGE_MS, (nodes, need, before) => {
-      if (before.nodes !== nodes || before.isAnew) return false;
+    ...checkDuration("large", smoothingMs + coolDownMs + CHANGE_MS, (nodes, need, before) => {
+      if (before.nodes !== nodes || before.hasRestart) return false;
       return nodes > min && need < (nodes - 1) * (1 - tolerance);
     }),
   ];
@@ -125,18 +131,18 @@ function latenessOf(day: SeenDay): string[] {
 /**
  * Whether a ring of `nodes` nodes would have been the wrong size at the earlier sample `before`.
  */
-type IsWrong = (nodes: number, need: number, before: LoadSample) => boolean;
+type SizePredicate = (nodes: number, need: number, before: LoadSample) => boolean;
 
 /** Finds the longest period for which the ring size at its end would have been wrong throughout. */
-function longest(
+function findLongestPeriod(
   samples: readonly LoadSample[],
   needs: readonly number[],
-  isSo: IsWrong,
+  isWrong: SizePredicate,
 ): { readonly fromMs: number; readonly forMs: number } {
   let found = { fromMs: 0, forMs: 0 };
   samples.forEach(({ atMs, nodes }, i) => {
     let first = i;
-    while (first >= 0 && isSo(nodes, needs[first]!, samples[first]!)) first--;
+    while (first >= 0 && isWrong(nodes, needs[first]!, samples[first]!)) first--;
     if (first === i) return;
     const fromMs = samples[first + 1]!.atMs;
     if (atMs - fromMs > found.forMs) found = { fromMs, forMs: atMs - fromMs };
@@ -144,12 +150,12 @@ function longest(
   return found;
 }
 
-function textOf(ms: number): string {
+function formatMs(ms: number): string {
   return `${Math.round(ms)} ms`;
 }
 
 /** A change in the number of nodes, from its first step to its last. */
-interface SeenChange {
+interface SizeChange {
   readonly beginMs: number;
   readonly endMs: number;
   /** The number of added nodes; negative for removed ones. */
@@ -160,8 +166,8 @@ interface SeenChange {
 }
 
 /** Returns the size changes in order. `plans` must begin with the cluster's initial plan. */
-function changesOf(plans: readonly SeenPlan[]): SeenChange[] {
-  const changes: SeenChange[] = [];
+function listSizeChanges(plans: readonly ObservedPlan[]): SizeChange[] {
+  const changes: SizeChange[] = [];
   let before = plans[0]!.ring;
   let beginMs = 0;
   for (const { step, atMs, ring } of plans) {
@@ -172,7 +178,7 @@ function changesOf(plans: readonly SeenPlan[]): SeenChange[] {
       beginMs,
       endMs: atMs,
       by: ring.nodes.length - before.nodes.length,
-      movedShare: movedShare(movesBetween(before, ring)),
+      movedShare: movedShare(computeRingMoves(before, ring)),
       idealShare: idealShare(before.nodes, ring.nodes),
     });
     before = ring;
@@ -182,64 +188,70 @@ function changesOf(plans: readonly SeenPlan[]): SeenChange[] {
 
 const HOURS = ["h00", "h03", "h06", "h09", "h12", "h15", "h18", "h21"] as const;
 
-type Flat = Readonly<Record<string, number>>;
+type FlatCounts = Readonly<Record<string, number>>;
 
 /** Returns the counts for one simulated day. */
-export function scalingCounts(day: SeenDay, dayMs: number, taken: ClusterRun["taken"]): Counts {
+export function countScalingEvents(
+  day: ObservedDay,
+  dayMs: number,
+  transferred: ClusterRun["transferred"],
+): Counts {
   const { settings, plans } = day;
   const { tolerance, coolDownMs } = settings;
-  const needs = needsOf(day);
+  const needs = computeNodesNeeded(day);
   const samples = day.samples.flatMap(({ atMs, nodes }, i) =>
     atMs <= dayMs ? [{ hour: Math.floor(((atMs - 1) / dayMs) * 8), nodes, need: needs[i]! }] : [],
   );
-  const meanOf = (what: "nodes" | "need") => (hour: string, i: number) => {
-    const some = samples.filter((sample) => sample.hour === i);
-    return [hour, some.reduce((sum, sample) => sum + sample[what], 0) / some.length] as const;
+  const computeHourlyMean = (field: "nodes" | "need") => (hour: string, i: number) => {
+    const inHour = samples.filter((sample) => sample.hour === i);
+    return [hour, inHour.reduce((sum, sample) => sum + sample[field], 0) / inHour.length] as const;
   };
-  const changes = changesOf(plans);
-  const reversals = changes.filter(({ by, beginMs }, i) => {
+  const changes = listSizeChanges(plans);
+  const reversals = changes.filter(({ by: delta, beginMs }, i) => {
     const before = changes[i - 1];
-    return before !== undefined && before.by * by < 0 && beginMs - before.endMs < coolDownMs;
+    return before !== undefined && before.by * delta < 0 && beginMs - before.endMs < coolDownMs;
   });
-  const sumOf = (what: "movedShare" | "idealShare"): number =>
-    changes.reduce((sum, change) => sum + change[what], 0);
+  const sumChanges = (field: "movedShare" | "idealShare"): number =>
+    changes.reduce((sum, change) => sum + change[field], 0);
   return {
     days: 1,
-    nodes: Object.fromEntries(HOURS.map(meanOf("nodes"))),
-    needed: Object.fromEntries(HOURS.map(meanOf("need"))),
-    additions: changes.filter(({ by }) => by > 0).length,
-    removals: changes.filter(({ by }) => by < 0).length,
+    nodes: Object.fromEntries(HOURS.map(computeHourlyMean("nodes"))),
+    needed: Object.fromEntries(HOURS.map(computeHourlyMean("need"))),
+    additions: changes.filter(({ by: delta }) => delta > 0).length,
+    removals: changes.filter(({ by: delta }) => delta < 0).length,
     flaps: reversals.length,
-    overShare: share(
+    overShare: divideOrZero(
       samples.filter((it) => it.need > it.nodes * (1 + tolerance)).length,
       samples.length,
     ),
-    movedShare: sumOf("movedShare"),
-    idealShare: sumOf("idealShare"),
-    keysTaken: taken.keys,
-    bytesTaken: taken.bytes,
+    movedShare: sumChanges("movedShare"),
+    idealShare: sumChanges("idealShare"),
+    keysTaken: transferred.keys,
+    bytesTaken: transferred.bytes,
   };
 }
 
 /** Returns means per day, except for flaps and transferred keys and bytes, which are totals. */
-export function scalingFigures(counts: Counts): Figures {
+export function computeScalingMetrics(counts: Counts): ScenarioMetrics {
   const { nodes, needed, ...rest } = counts;
-  const { days = 1, flaps = 0, keysTaken = 0, bytesTaken = 0, ...sums } = rest as Flat;
-  const ofDay = (of: Flat): Flat =>
-    Object.fromEntries(Object.entries(of).map(([name, sum]) => [name, rounded(sum / days)]));
+  const { days = 1, flaps = 0, keysTaken = 0, bytesTaken = 0, ...sums } = rest as FlatCounts;
+  const averagePerDay = (totals: FlatCounts): FlatCounts =>
+    Object.fromEntries(
+      Object.entries(totals).map(([name, sum]) => [name, roundToThousandths(sum / days)]),
+    );
   const { movedShare = 0, idealShare = 0 } = sums;
   return {
     days,
-    nodes: ofDay(nodes as Flat),
-    needed: ofDay(needed as Flat),
-    ...ofDay(sums),
-    movedAgainstIdeal: rounded(share(movedShare, idealShare)),
+    nodes: averagePerDay(nodes as FlatCounts),
+    needed: averagePerDay(needed as FlatCounts),
+    ...averagePerDay(sums),
+    movedAgainstIdeal: roundToThousandths(divideOrZero(movedShare, idealShare)),
     flaps,
     keysTaken,
     bytesTaken,
   };
 }
 
-function rounded(value: number): number {
+function roundToThousandths(value: number): number {
   return Math.round(value * 1000) / 1000;
 }

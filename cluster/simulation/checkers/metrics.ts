@@ -5,11 +5,11 @@ import type { HistoryEvent } from "../../checking/history.ts";
 import { checkLinearizability } from "../../checking/linearizability.ts";
 import type { NodeEvent } from "../../node-parts.ts";
 import type { Counts } from "../outcome.ts";
-import type { Figures } from "../scenario.ts";
-import { share } from "./claims.ts";
+import type { ScenarioMetrics } from "../scenario.ts";
+import { divideOrZero } from "./claims.ts";
 
 /** The number of requests sent, and of those that succeeded. The names appear in JSON output. */
-export interface AnswerCount {
+export interface RequestCounts {
   readonly asked: number;
   readonly answered: number;
 }
@@ -19,17 +19,17 @@ export interface AnswerCount {
  * the deadline. A compare-and-set that found a different value counts as successful.
  * @param isSelected selects the invocations to count
  */
-export function countAnswered(
+export function countSuccessfulRequests(
   history: readonly HistoryEvent[],
-  isMeant: (invocation: HistoryEvent) => boolean,
-): AnswerCount {
+  isSelected: (invocation: HistoryEvent) => boolean,
+): RequestCounts {
   const open = new Set<number>();
   let [asked, answered] = [0, 0];
   for (const event of history) {
     const { type, process, error } = event;
     if (type !== "invoke") {
       if (open.delete(process) && error === undefined) answered++;
-    } else if (isMeant(event)) {
+    } else if (isSelected(event)) {
       asked++;
       open.add(process);
     }
@@ -38,11 +38,13 @@ export function countAnswered(
 }
 
 /** Adds the availability: the fraction of requests that succeeded. */
-export function withAvailability(of: AnswerCount): AnswerCount & { readonly availability: number } {
-  return { ...of, availability: share(of.answered, of.asked) };
+export function withAvailability(
+  counts: RequestCounts,
+): RequestCounts & { readonly availability: number } {
+  return { ...counts, availability: divideOrZero(counts.answered, counts.asked) };
 }
 
-interface KeyOrders {
+interface LinearizabilityCounts {
   readonly histories: number;
   readonly linearizable: number;
   readonly notLinearizable: number;
@@ -56,7 +58,10 @@ interface KeyOrders {
  * Checks each key for linearizability, as a register with compare-and-set.
  * @param statesMax the maximum number of search states per key
  */
-export function countKeyOrders(history: readonly HistoryEvent[], statesMax: number): KeyOrders {
+export function countLinearizableKeys(
+  history: readonly HistoryEvent[],
+  statesMax: number,
+): LinearizabilityCounts {
   const counts = { histories: 0, linearizable: 0, notLinearizable: 0, unknown: 0, notJudged: 0 };
   for (const events of Map.groupBy(history, ({ key }) => key).values()) {
     counts.histories++;
@@ -76,7 +81,7 @@ export function countKeyOrders(history: readonly HistoryEvent[], statesMax: numb
 export type TimeCounts = Record<string, number>;
 
 /** Builds a histogram of the times, ignoring undefined (an event that never happened). */
-export function timeCounts(times: readonly (number | undefined)[]): TimeCounts {
+export function buildTimeCounts(times: readonly (number | undefined)[]): TimeCounts {
   const counts: TimeCounts = {};
   for (const ms of times) if (ms !== undefined) countTime(counts, ms);
   return counts;
@@ -88,54 +93,61 @@ function countTime(counts: TimeCounts, ms: number): void {
 }
 
 /** Builds a histogram of the latencies of the selected requests that succeeded. */
-export function answerTimes(
+export function countLatencies(
   history: readonly HistoryEvent[],
-  isMeant: (invocation: HistoryEvent) => boolean,
+  isSelected: (invocation: HistoryEvent) => boolean,
 ): TimeCounts {
   const counts: TimeCounts = {};
   const open = new Map<number, number>();
   for (const event of history) {
     const { type, process, time, error } = event;
-    const begunNs = open.get(process);
+    const startNs = open.get(process);
     open.delete(process);
-    if (type === "invoke" && isMeant(event)) open.set(process, time);
-    else if (begunNs !== undefined && error === undefined)
-      countTime(counts, (time - begunNs) / 1e6);
+    if (type === "invoke" && isSelected(event)) open.set(process, time);
+    else if (startNs !== undefined && error === undefined)
+      countTime(counts, (time - startNs) / 1e6);
   }
   return counts;
 }
 
 /** Returns the percentiles of a histogram; all are 0 if it is empty. */
-function timesOf(counts: TimeCounts): Figures {
+function computePercentiles(counts: TimeCounts): ScenarioMetrics {
   const times = Object.entries(counts).map(([name, count]) => ({ ms: Number(name), count }));
   times.sort((a, b) => a.ms - b.ms);
   const total = times.reduce((sum, { count }) => sum + count, 0);
-  const at = (share: number): number => {
-    let left = Math.ceil(share * total);
+  const percentile = (fraction: number): number => {
+    let left = Math.ceil(fraction * total);
     return times.find(({ count }) => (left -= count) <= 0)?.ms ?? 0;
   };
-  return { p50Ms: at(0.5), p99Ms: at(0.99), maxMs: times.at(-1)?.ms ?? 0 };
+  return { p50Ms: percentile(0.5), p99Ms: percentile(0.99), maxMs: times.at(-1)?.ms ?? 0 };
 }
 
-type Told = readonly { readonly event: NodeEvent }[];
+type NodeEvents = readonly { readonly event: NodeEvent }[];
 
 /** Converts groups named `...Ms` to percentiles, and adds the availability to request counts. */
-export function figuresOf(counts: Counts): Figures {
-  const figures = Object.entries(counts).map(([name, of]): [string, Figures | number] => {
-    if (typeof of === "number") return [name, of];
-    return [name, name.endsWith("Ms") ? timesOf(of as TimeCounts) : figuresOf(of)];
-  });
+export function computeScenarioMetrics(counts: Counts): ScenarioMetrics {
+  const metrics = Object.entries(counts).map(
+    ([name, value]): [string, ScenarioMetrics | number] => {
+      if (typeof value === "number") return [name, value];
+      return [
+        name,
+        name.endsWith("Ms")
+          ? computePercentiles(value as TimeCounts)
+          : computeScenarioMetrics(value),
+      ];
+    },
+  );
   const { asked, answered } = counts;
   if (typeof asked === "number" && typeof answered === "number") {
-    figures.push(["availability", share(answered, asked)]);
+    metrics.push(["availability", divideOrZero(answered, asked)]);
   }
-  return Object.fromEntries(figures);
+  return Object.fromEntries(metrics);
 }
 
 /** Counts the stored, delivered and expired hints. */
-export function countHints(told: Told) {
+export function countHints(events: NodeEvents) {
   let [stored, delivered, expired] = [0, 0, 0];
-  for (const { event } of told) {
+  for (const { event } of events) {
     if (event.kind !== "hints") continue;
     stored += event.stored;
     delivered += event.delivered;
@@ -145,9 +157,9 @@ export function countHints(told: Told) {
 }
 
 /** Sums the keys, data bytes and hash tree bytes that repair sent between the two times. */
-export function countRepair(told: Told, fromMs: number, toMs: number) {
+export function countRepair(events: NodeEvents, fromMs: number, toMs: number) {
   let [keys, dataBytes, treeBytes] = [0, 0, 0];
-  for (const { event } of told) {
+  for (const { event } of events) {
     if (event.kind !== "exchange" && event.kind !== "pull") continue;
     if (event.atMs < fromMs || event.atMs >= toMs) continue;
     keys += event.keysFetched + event.keysPushed;

@@ -16,21 +16,21 @@
 import type { Verdict, Violation } from "../../checking/history.ts";
 import type { MembershipEvent } from "../../membership/events.ts";
 import type { MemberView } from "../../membership/member.ts";
-import { membershipSettings } from "../../membership/settings.ts";
+import { resolveMembershipSettings } from "../../membership/settings.ts";
 import type { NodeId } from "../../runtime.ts";
 import type { MemberProcess } from "../membership/member-process.ts";
 import {
   type Bounds,
-  isDisturbing,
+  computeMemberPlanBounds,
+  disturbsNetwork,
+  type ForeignNode,
   type MemberPlan,
-  planBounds,
-  type Stranger,
 } from "../membership/plan.ts";
 import type { World } from "../world/world.ts";
 
-const NAMES = ["detection", "accuracy", "convergence", "incarnations"] as const;
+const CHECKERS = ["detection", "accuracy", "convergence", "incarnations"] as const;
 
-type Name = (typeof NAMES)[number];
+type CheckerName = (typeof CHECKERS)[number];
 
 /** The maximum number of violations listed per checker. */
 const VIOLATIONS_MAX = 20;
@@ -42,101 +42,103 @@ interface Pair {
   readonly node: NodeId;
   /** The time since which the network is healthy and both members are up. */
   readonly sinceMs: number;
-  readonly held: MemberView | undefined;
+  readonly view: MemberView | undefined;
 }
 
-function isUp(held: MemberView): boolean {
-  return held.state === "alive" || held.state === "suspect";
+function isUp(view: MemberView): boolean {
+  return view.state === "alive" || view.state === "suspect";
 }
 
-export class ViewJudge {
+export class MemberViewChecker {
   readonly #plan: MemberPlan;
-  readonly #truth: Truth;
+  readonly #truth: GroundTruth;
   readonly #bounds: Bounds;
-  readonly #lastMs: number;
-  readonly #found = new Map<Name, Violation[]>(NAMES.map((name) => [name, []]));
-  readonly #checked = new Map<Name, number>(NAMES.map((name) => [name, 0]));
+  readonly #leaveBoundMs: number;
+  readonly #violations = new Map<CheckerName, Violation[]>(CHECKERS.map((name) => [name, []]));
+  readonly #checked = new Map<CheckerName, number>(CHECKERS.map((name) => [name, 0]));
   /** For each observer and node, since when the view has been wrong (dead) or outdated. */
   readonly #wrongSinceMs = new PairMap<number>();
-  readonly #oldNewsSinceMs = new PairMap<number>();
+  readonly #staleSinceMs = new PairMap<number>();
   readonly #incarnations = new Map<string, number>();
   /** The last incarnation of a node that an observer has seen since it started at `upMs`. */
-  readonly #heldIncarnations = new PairMap<{ upMs: number; incarnation: number }>();
+  readonly #seenIncarnations = new PairMap<{ upMs: number; incarnation: number }>();
   /**
    * Each member's view of itself at the current check; undefined while it is not in the cluster.
    */
-  #own: ReadonlyMap<NodeId, MemberView | undefined> = new Map();
+  #selfViews: ReadonlyMap<NodeId, MemberView | undefined> = new Map();
 
-  constructor(plan: MemberPlan, truth: Truth) {
+  constructor(plan: MemberPlan, truth: GroundTruth) {
     this.#plan = plan;
     this.#truth = truth;
-    this.#bounds = planBounds(plan);
-    const { pushPullIntervalMs } = membershipSettings(plan.shape.profile);
-    this.#lastMs = this.#bounds.convergeMs + pushPullIntervalMs;
+    this.#bounds = computeMemberPlanBounds(plan);
+    const { pushPullIntervalMs } = resolveMembershipSettings(plan.shape.profile);
+    this.#leaveBoundMs = this.#bounds.convergeMs + pushPullIntervalMs;
   }
 
-  verdicts(): Verdict[] {
-    return NAMES.map((checker) => ({
+  getVerdicts(): Verdict[] {
+    return CHECKERS.map((checker) => ({
       checker,
-      violations: this.#found.get(checker)!,
+      violations: this.#violations.get(checker)!,
       undecided: [],
       operations: this.#checked.get(checker)!,
     }));
   }
 
-  look(): void {
+  poll(): void {
     const { members } = this.#plan.shape;
-    const calmMs = this.#truth.calmSinceMs();
-    const viewsOf = new Map(members.map((member) => [member, this.#truth.views(member)]));
-    this.#own = new Map(members.map((member) => [member, viewsOf.get(member)!.get(member)]));
-    for (const [observer, views] of viewsOf) {
+    const healthySinceMs = this.#truth.healthySinceMs();
+    const viewsByMember = new Map(members.map((member) => [member, this.#truth.views(member)]));
+    this.#selfViews = new Map(
+      members.map((member) => [member, viewsByMember.get(member)!.get(member)]),
+    );
+    for (const [observer, views] of viewsByMember) {
       if (views.size === 0 || this.#truth.leftAtMs(observer) <= this.#truth.nowMs) continue;
-      this.#checkOwn(observer, views.get(observer));
-      const observedMs = Math.max(calmMs, this.#truth.upSinceMs(observer));
+      this.#checkOwnIncarnation(observer, views.get(observer));
+      const observedMs = Math.max(healthySinceMs, this.#truth.upSinceMs(observer));
       for (const node of members) {
         if (node === observer) continue;
-        this.#checkPair({ observer, node, held: views.get(node), sinceMs: observedMs });
+        this.#checkPair({ observer, node, view: views.get(node), sinceMs: observedMs });
       }
     }
   }
 
   /** Called when a process of the node has just started. */
-  started(node: NodeId): void {
-    this.#checkOwn(node, this.#truth.views(node).get(node));
+  onStarted(node: NodeId): void {
+    this.#checkOwnIncarnation(node, this.#truth.views(node).get(node));
   }
 
   #checkPair(pair: Pair): void {
-    const { node, held } = pair;
+    const { node, view } = pair;
     const truth = this.#truth;
-    if (held !== undefined) this.#checkIncarnation(pair, held);
+    if (view !== undefined) this.#checkIncarnation(pair, view);
     const goneMs = Math.min(truth.downSinceMs(node), truth.leftAtMs(node));
     if (goneMs < Number.POSITIVE_INFINITY) {
       this.#wrongSinceMs.delete(pair);
       this.#checkGone(pair, goneMs);
       return;
     }
-    if (held !== undefined) this.#checkBystander(pair, held);
+    if (view !== undefined) this.#checkBystander(pair, view);
     const up = { ...pair, sinceMs: Math.max(pair.sinceMs, truth.upSinceMs(node)) };
-    if (held === undefined) {
+    if (view === undefined) {
       const seedsMs = truth.allUpSinceMs(this.#plan.shape.seeds);
       const sinceMs = Math.max(up.sinceMs, seedsMs);
-      this.#hold(
+      this.#checkBound(
         "convergence",
         { ...up, sinceMs },
         this.#bounds.convergeMs,
         "is missing from the member list",
       );
-    } else if (isUp(held)) {
+    } else if (isUp(view)) {
       this.#wrongSinceMs.delete(pair);
-      this.#checkNews(up, held);
-    } else this.#checkWrong(up);
+      this.#checkFreshness(up, view);
+    } else this.#checkFalseDeath(up);
   }
 
   #checkGone(pair: Pair, goneMs: number): void {
-    const { held, node } = pair;
+    const { view, node } = pair;
     const sinceMs = Math.max(pair.sinceMs, goneMs);
-    if (held !== undefined && isUp(held)) {
-      this.#hold(
+    if (view !== undefined && isUp(view)) {
+      this.#checkBound(
         "detection",
         { ...pair, sinceMs },
         this.#bounds.detectMs,
@@ -145,49 +147,49 @@ export class ViewJudge {
     } else {
       this.#count("detection");
     }
-    const isLeft = this.#truth.leftAtMs(node) < Number.POSITIVE_INFINITY;
-    if (isLeft && held?.state === "dead") {
-      const what = "has left but is still seen as dead";
-      this.#hold("convergence", { ...pair, sinceMs }, this.#lastMs, what);
+    const hasLeft = this.#truth.leftAtMs(node) < Number.POSITIVE_INFINITY;
+    if (hasLeft && view?.state === "dead") {
+      const problem = "has left but is still seen as dead";
+      this.#checkBound("convergence", { ...pair, sinceMs }, this.#leaveBoundMs, problem);
     }
   }
 
-  #checkWrong(up: Pair): void {
+  #checkFalseDeath(up: Pair): void {
     const { nowMs } = this.#truth;
     const { refuteMs, convergeMs, suspicionMaxMs } = this.#bounds;
     const knownMs = this.#wrongSinceMs.get(up);
     if (knownMs === undefined) {
       this.#wrongSinceMs.set(up, nowMs);
-      this.#hold("accuracy", up, convergeMs + suspicionMaxMs, "is up but was declared dead");
+      this.#checkBound("accuracy", up, convergeMs + suspicionMaxMs, "is up but was declared dead");
     }
     const sinceMs = Math.max(up.sinceMs, knownMs ?? nowMs);
-    this.#hold("accuracy", { ...up, sinceMs }, refuteMs, "is up but still seen as dead");
+    this.#checkBound("accuracy", { ...up, sinceMs }, refuteMs, "is up but still seen as dead");
   }
 
   /**
    * Metadata changes occasionally, so the bound counts from the first check that found it stale.
    */
-  #checkNews(up: Pair, held: MemberView): void {
+  #checkFreshness(up: Pair, view: MemberView): void {
     this.#count("accuracy");
-    const own = this.#own.get(up.node);
-    if (own === undefined) return;
+    const selfView = this.#selfViews.get(up.node);
+    if (selfView === undefined) return;
     const isSame =
-      held.incarnation === own.incarnation &&
-      held.boot === own.boot &&
-      held.state === "alive" &&
-      Buffer.compare(held.meta, own.meta) === 0;
+      view.incarnation === selfView.incarnation &&
+      view.boot === selfView.boot &&
+      view.state === "alive" &&
+      Buffer.compare(view.meta, selfView.meta) === 0;
     if (isSame) {
-      this.#oldNewsSinceMs.delete(up);
+      this.#staleSinceMs.delete(up);
       this.#count("convergence");
       return;
     }
-    const sinceMs = this.#oldNewsSinceMs.get(up) ?? this.#truth.nowMs;
-    this.#oldNewsSinceMs.set(up, sinceMs);
+    const sinceMs = this.#staleSinceMs.get(up) ?? this.#truth.nowMs;
+    this.#staleSinceMs.set(up, sinceMs);
     const pair = { ...up, sinceMs: Math.max(up.sinceMs, sinceMs) };
-    this.#hold("convergence", pair, this.#bounds.convergeMs, "has outdated state");
+    this.#checkBound("convergence", pair, this.#bounds.convergeMs, "has outdated state");
   }
 
-  #checkBystander({ observer, node }: Pair, held: MemberView): void {
+  #checkBystander({ observer, node }: Pair, view: MemberView): void {
     const { isolation } = this.#plan.shape;
     const { nowMs } = this.#truth;
     const { convergeMs } = this.#bounds;
@@ -197,30 +199,30 @@ export class ViewJudge {
     const upMs = Math.max(this.#truth.upSinceMs(observer), this.#truth.upSinceMs(node));
     if (upMs > isolation.atMs - convergeMs) return;
     this.#count("accuracy");
-    if (isUp(held)) return;
+    if (isUp(view)) return;
     const message = `${observer} sees ${node} as dead, although it was always reachable`;
-    this.#violate("accuracy", message);
+    this.#addViolation("accuracy", message);
   }
 
   #checkIncarnation(pair: Pair, { incarnation, boot }: MemberView): void {
     const { observer, node } = pair;
     const upMs = this.#truth.upSinceMs(observer);
-    const held = this.#heldIncarnations.get(pair);
-    const last = held?.upMs === upMs ? held.incarnation : 0;
-    if (held === undefined) this.#heldIncarnations.set(pair, { upMs, incarnation });
+    const seen = this.#seenIncarnations.get(pair);
+    const last = seen?.upMs === upMs ? seen.incarnation : 0;
+    if (seen === undefined) this.#seenIncarnations.set(pair, { upMs, incarnation });
     else {
-      held.upMs = upMs;
-      held.incarnation = incarnation;
+      seen.upMs = upMs;
+      seen.incarnation = incarnation;
     }
     this.#count("incarnations");
     if (incarnation >= last) return;
     const message =
       `at ${observer}, the incarnation of ${node} decreased ` + `from ${last} to ${incarnation}`;
-    this.#violate("incarnations", `${message} (boot ${boot})`);
+    this.#addViolation("incarnations", `${message} (boot ${boot})`);
   }
 
-  #checkOwn(node: NodeId, own: MemberView | undefined): void {
-    if (own === undefined) return;
+  #checkOwnIncarnation(node: NodeId, selfView: MemberView | undefined): void {
+    if (selfView === undefined) return;
     const upMs = this.#truth.upSinceMs(node);
     const losses = this.#plan.faults.filter((fault) => {
       return fault.kind === "disk-loss" && fault.node === node && fault.atMs <= upMs;
@@ -228,36 +230,42 @@ export class ViewJudge {
     const key = `${node} on disk ${losses.length}`;
     const last = this.#incarnations.get(key) ?? 0;
     const isNewRun = this.#incarnations.get(`${key} run`) !== upMs;
-    this.#incarnations.set(key, own.incarnation);
+    this.#incarnations.set(key, selfView.incarnation);
     this.#incarnations.set(`${key} run`, upMs);
     this.#count("incarnations");
-    if (own.incarnation > last || (own.incarnation === last && !isNewRun)) return;
-    this.#violate(
+    if (selfView.incarnation > last || (selfView.incarnation === last && !isNewRun)) return;
+    this.#addViolation(
       "incarnations",
-      `the incarnation of ${node} did not increase: it went from ${last} to ${own.incarnation}`,
+      `the incarnation of ${node} did not increase: it went from ${last} to ` +
+        `${selfView.incarnation}`,
     );
   }
 
   /** Adds a violation if the state has lasted longer than the bound. */
-  #hold(name: Name, { observer, node, sinceMs }: Pair, boundMs: number, what: string): void {
+  #checkBound(
+    name: CheckerName,
+    { observer, node, sinceMs }: Pair,
+    boundMs: number,
+    problem: string,
+  ): void {
     this.#count(name);
     const forMs = this.#truth.nowMs - sinceMs;
     if (!(forMs > boundMs + SLACK_MS)) return;
     const since = `${Math.round(forMs)} ms after the faults ended`;
-    this.#violate(
+    this.#addViolation(
       name,
-      `at ${observer}, ${node} ${what} ${since}; the bound is ${Math.round(boundMs)} ms`,
+      `at ${observer}, ${node} ${problem} ${since}; the bound is ${Math.round(boundMs)} ms`,
     );
   }
 
-  #violate(name: Name, message: string): void {
-    const violations = this.#found.get(name)!;
+  #addViolation(name: CheckerName, message: string): void {
+    const violations = this.#violations.get(name)!;
     if (violations.length >= VIOLATIONS_MAX) return;
     const at = `${Math.round(this.#truth.nowMs)} ms: `;
     violations.push({ message: at + message, key: "", events: [] });
   }
 
-  #count(name: Name): void {
+  #count(name: CheckerName): void {
     this.#checked.set(name, this.#checked.get(name)! + 1);
   }
 }
@@ -280,22 +288,22 @@ class PairMap<Value> {
   }
 }
 
-export class StallJudge {
-  readonly #truth: Truth;
+export class StallChecker {
+  readonly #truth: GroundTruth;
   readonly #intervalMs: number;
   readonly #violations: Violation[] = [];
   #pauses = 0;
 
-  constructor(plan: MemberPlan, truth: Truth) {
+  constructor(plan: MemberPlan, truth: GroundTruth) {
     this.#truth = truth;
-    this.#intervalMs = membershipSettings(plan.shape.profile).probeIntervalMs;
+    this.#intervalMs = resolveMembershipSettings(plan.shape.profile).probeIntervalMs;
   }
 
-  paused(): void {
+  onPaused(): void {
     this.#pauses++;
   }
 
-  see(observer: NodeId, event: MembershipEvent): void {
+  onEvent(observer: NodeId, event: MembershipEvent): void {
     if (event.kind !== "suspect" && event.kind !== "dead") return;
     if (event.by !== observer) return;
     const { pausedAtMs, resumedAtMs } = this.#truth.process(observer) ?? {};
@@ -303,73 +311,80 @@ export class StallJudge {
     const nowMs = event.atMs;
     if (!(resumedAtMs <= nowMs && nowMs < resumedAtMs + this.#intervalMs)) return;
     const accused = this.#truth.process(event.node);
-    const thereMs = Math.max(this.#truth.upSinceMs(event.node), accused?.resumedAtMs ?? Infinity);
-    const hasHeard = thereMs < resumedAtMs - 2 * this.#intervalMs;
-    if (!hasHeard || this.#truth.networkCalmSinceMs() > pausedAtMs) return;
+    const responsiveSinceMs = Math.max(
+      this.#truth.upSinceMs(event.node),
+      accused?.resumedAtMs ?? Infinity,
+    );
+    const wasResponsive = responsiveSinceMs < resumedAtMs - 2 * this.#intervalMs;
+    if (!wasResponsive || this.#truth.networkHealthySinceMs() > pausedAtMs) return;
     const message =
       `${Math.round(nowMs)} ms: ${observer} declared ${event.node} ${event.kind} ` +
       `${Math.round(nowMs - resumedAtMs)} ms after its own stall ended`;
     this.#violations.push({ message, key: "", events: [] });
   }
 
-  verdict(): Verdict {
+  getVerdict(): Verdict {
     const violations = this.#violations;
     return { checker: "stalls", operations: this.#pauses, violations, undecided: [] };
   }
 }
 
-export class StrangerJudge {
+export class ForeignNodeChecker {
   readonly #plan: MemberPlan;
-  readonly #truth: Truth;
-  readonly #stranger: Stranger | undefined;
+  readonly #truth: GroundTruth;
+  readonly #foreignNode: ForeignNode | undefined;
   readonly #violations = new Map<string, Violation>();
-  #isToldOutside = false;
-  #isToldInside = false;
+  #foreignNodeReported = false;
+  #memberReported = false;
 
-  constructor(plan: MemberPlan, truth: Truth) {
+  constructor(plan: MemberPlan, truth: GroundTruth) {
     this.#plan = plan;
     this.#truth = truth;
-    this.#stranger = plan.shape.stranger;
+    this.#foreignNode = plan.shape.foreignNode;
   }
 
-  see(observer: NodeId, event: MembershipEvent): void {
-    if (event.kind !== "refused" || this.#stranger === undefined) return;
-    const { node, reason } = this.#stranger;
+  onEvent(observer: NodeId, event: MembershipEvent): void {
+    if (event.kind !== "refused" || this.#foreignNode === undefined) return;
+    const { node, reason } = this.#foreignNode;
     if (event.reason !== reason) return;
-    if (observer === node) this.#isToldOutside = true;
-    else if (event.node === node) this.#isToldInside = true;
+    if (observer === node) this.#foreignNodeReported = true;
+    else if (event.node === node) this.#memberReported = true;
   }
 
-  look(): void {
-    if (this.#stranger === undefined) return;
-    const { node } = this.#stranger;
-    const outside = this.#truth.process(node)?.membership.members() ?? [];
-    if (outside.length > 1) this.#violate(`the foreign node ${node} was admitted to the cluster`);
+  poll(): void {
+    if (this.#foreignNode === undefined) return;
+    const { node } = this.#foreignNode;
+    const foreignViews = this.#truth.process(node)?.membership.members() ?? [];
+    if (foreignViews.length > 1)
+      this.#addViolation(`the foreign node ${node} was admitted to the cluster`);
     for (const member of this.#plan.shape.members) {
       const views = this.#truth.process(member)?.membership.members() ?? [];
       if (views.some((it) => it.node === node))
-        this.#violate(`${member} lists the foreign node ${node}`);
+        this.#addViolation(`${member} lists the foreign node ${node}`);
     }
   }
 
-  verdict(): Verdict {
-    if (this.#stranger !== undefined) {
-      if (!this.#isToldOutside)
-        this.#violate(`the foreign node ${this.#stranger.node} did not report why it was rejected`);
-      if (!this.#isToldInside) this.#violate("no member reported rejecting the foreign node");
+  getVerdict(): Verdict {
+    if (this.#foreignNode !== undefined) {
+      if (!this.#foreignNodeReported)
+        this.#addViolation(
+          `the foreign node ${this.#foreignNode.node} did not report why it was rejected`,
+        );
+      if (!this.#memberReported)
+        this.#addViolation("no member reported rejecting the foreign node");
     }
-    const operations = this.#stranger === undefined ? 0 : 1;
+    const operations = this.#foreignNode === undefined ? 0 : 1;
     const violations = [...this.#violations.values()];
     return { checker: "strangers", operations, violations, undecided: [] };
   }
 
-  #violate(message: string): void {
+  #addViolation(message: string): void {
     this.#violations.set(message, { message, key: "", events: [] });
   }
 }
 
 /** The true state: which nodes are up, and since when the network has been healthy. */
-export class Truth {
+export class GroundTruth {
   readonly #plan: MemberPlan;
   readonly #world: World;
   readonly #processes = new Map<NodeId, MemberProcess>();
@@ -386,14 +401,14 @@ export class Truth {
     return this.#world.nowMs;
   }
 
-  booted(node: NodeId, process: MemberProcess): void {
+  onBooted(node: NodeId, process: MemberProcess): void {
     this.#processes.set(node, process);
     this.#upSinceMs.set(node, this.nowMs);
     this.#downSinceMs.delete(node);
   }
 
   /** Records the nodes that have gone down. Call this periodically. */
-  look(): void {
+  poll(): void {
     for (const [node, machine] of this.#world.machines) {
       const isKnown = this.#downSinceMs.has(node);
       if (!machine.isRunning && !isKnown) this.#downSinceMs.set(node, this.nowMs);
@@ -424,10 +439,10 @@ export class Truth {
   }
 
   /** Returns the time since which the network has been fault-free; infinite during a fault. */
-  networkCalmSinceMs(): number {
+  networkHealthySinceMs(): number {
     let sinceMs = 0;
     for (const fault of this.#plan.faults) {
-      if (fault.atMs > this.nowMs || !isDisturbing(fault, this.#plan.chaosMs)) continue;
+      if (fault.atMs > this.nowMs || !disturbsNetwork(fault, this.#plan.chaosMs)) continue;
       const endMs = fault.atMs + ("forMs" in fault ? fault.forMs : 0);
       sinceMs = Math.max(sinceMs, endMs > this.nowMs ? Number.POSITIVE_INFINITY : endMs);
     }
@@ -435,8 +450,8 @@ export class Truth {
   }
 
   /** Returns the time since which there has been no network fault and no stalled process. */
-  calmSinceMs(): number {
-    let sinceMs = this.networkCalmSinceMs();
+  healthySinceMs(): number {
+    let sinceMs = this.networkHealthySinceMs();
     for (const process of this.#processes.values()) {
       sinceMs = Math.max(sinceMs, process.resumedAtMs);
     }

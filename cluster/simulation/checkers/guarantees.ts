@@ -11,73 +11,77 @@ import { checkRegular } from "../../checking/regular.ts";
 import { checkSessions, type Guarantee } from "../../checking/sessions.ts";
 import { checkSiblings } from "../../checking/siblings.ts";
 import type { ClusterRun } from "../cluster/cluster-run.ts";
-import { judgeHints } from "../cluster/hint-ledger.ts";
+import { checkHintLedgers } from "../cluster/hint-ledger.ts";
 import type { ClusterPlan, SimulatedCluster } from "../cluster/plan.ts";
-import { alwaysMeet } from "../cluster/quorums.ts";
-import { judgeAnswers, judgeMany } from "./answers.ts";
-import { judgeClaims } from "./claims.ts";
-import { judgeNewest, type Promises } from "./last-writes.ts";
-import { judgeLiveness, judgeProcesses } from "./liveness.ts";
+import { doQuorumsOverlap } from "../cluster/quorums.ts";
+import { checkScenarioClaims } from "./claims.ts";
+import { checkLastWriteWins, type RunGuarantees } from "./last-write-wins.ts";
+import { checkProcessErrors, checkRequestLiveness } from "./liveness.ts";
+import { checkMultiKeyReads, checkResponseMetadata } from "./responses.ts";
 
 /**
  * A replica that keeps this many request ids per key (`requestMemory`) detects every retry that
  * arrives within a few seconds. Plans with later retries need more (LONG_ABSENCE).
  */
-const MEMORY_ENOUGH = 64;
+const SUFFICIENT_REQUEST_MEMORY = 64;
 
-export function judgeCluster(
+export function checkClusterGuarantees(
   run: ClusterRun,
   { shape, faults }: ClusterPlan,
-  promises: Promises,
+  expected: RunGuarantees,
 ): Verdict[] {
   const { history, auditMs, world, hints } = run;
-  const areDoubled = faults.some(({ kind }) => kind === "flaky");
+  const hasDuplicates = faults.some(({ kind }) => kind === "flaky");
   return [
     ...(shape.keyspace.conflicts === "lww"
-      ? judgeLastWrites(run, promises)
-      : judgeSiblings(run, shape, promises.areReadsRegular)),
-    judgeAnswers(run, shape, areDoubled),
-    judgeMany(run.many, [...run.final.keys()]),
-    judgeConvergence(run),
-    ...(promises.areDeletesForgotten === true ? [] : [judgeHints(hints.values())]),
-    judgeLiveness(history, auditMs),
-    judgeProcesses(world),
+      ? checkLwwKeyspace(run, expected)
+      : checkSiblingKeyspace(run, shape, expected.areReadsRegular)),
+    checkResponseMetadata(run, shape, hasDuplicates),
+    checkMultiKeyReads(run.multiKeyReads, [...run.final.keys()]),
+    checkReplicaConvergence(run),
+    ...(expected.areTombstonesPurged === true ? [] : [checkHintLedgers(hints.values())]),
+    checkRequestLiveness(history, auditMs),
+    checkProcessErrors(world),
   ];
 }
 
-function judgeLastWrites(run: ClusterRun, promises: Promises): Verdict[] {
+function checkLwwKeyspace(run: ClusterRun, expected: RunGuarantees): Verdict[] {
   const { history, final } = run;
-  const [lost, ...regular] = judgeNewest(run, promises);
+  const [lost, ...regular] = checkLastWriteWins(run, expected);
   const { lostUpdates } = checkLostWrites(history, { conflicts: "last-write-wins", final });
   return [
     { ...lost!, lostUpdates } as Verdict,
     ...regular,
     checkSiblings(history, { final, mayStay: true }),
-    judgeSessions(history, []),
+    checkSessionGuarantees(history, []),
   ];
 }
 
-function judgeSiblings(
+function checkSiblingKeyspace(
   { history, final }: ClusterRun,
   shape: SimulatedCluster,
-  promisesRegular: boolean,
+  areReadsRegular: boolean,
 ): Verdict[] {
-  const { ask, keyspace } = shape;
-  const mayStay = !keepsAntichains(shape);
-  const claimed: Guarantee[] = promisesRegular ? ["read-your-writes", "monotonic-writes"] : [];
-  const readsMeet = alwaysMeet(ask.read, ask.read, keyspace.replicas);
-  if (promisesRegular && ask.mode.repair === "blocking" && readsMeet)
+  const { requestSettings, keyspace } = shape;
+  const mayStay = !preventsResurrection(shape);
+  const claimed: Guarantee[] = areReadsRegular ? ["read-your-writes", "monotonic-writes"] : [];
+  const readsOverlap = doQuorumsOverlap(
+    requestSettings.read,
+    requestSettings.read,
+    keyspace.replicas,
+  );
+  if (areReadsRegular && requestSettings.mode.repair === "blocking" && readsOverlap)
     claimed.push("monotonic-reads");
   return [
     checkLostWrites(history, { conflicts: "siblings", final, mayStay }),
     checkSiblings(history, { final, mayStay }),
-    regularOrCounted(history, promisesRegular),
-    judgeSessions(history, claimed),
+    checkOrCountStaleReads(history, areReadsRegular),
+    checkSessionGuarantees(history, claimed),
   ];
 }
 
 /** Checks for stale reads. If the settings do not guarantee regular reads, only counts them. */
-function regularOrCounted(history: readonly HistoryEvent[], isClaimed: boolean): Verdict {
+function checkOrCountStaleReads(history: readonly HistoryEvent[], isClaimed: boolean): Verdict {
   const verdict = checkRegular(history, { values: "siblings" });
   if (isClaimed) return verdict;
   const counts = { checked: verdict.operations, violated: verdict.violations.length };
@@ -86,43 +90,55 @@ function regularOrCounted(history: readonly HistoryEvent[], isClaimed: boolean):
 }
 
 /** Whether the keyspace guarantees that an overwritten value never reappears as a sibling. */
-export function keepsAntichains({ keyspace }: SimulatedCluster): boolean {
-  return keyspace.conflicts === "dvv" && keyspace.requestMemory >= MEMORY_ENOUGH;
+export function preventsResurrection({ keyspace }: SimulatedCluster): boolean {
+  return keyspace.conflicts === "dvv" && keyspace.requestMemory >= SUFFICIENT_REQUEST_MEMORY;
 }
 
-function judgeSessions(history: readonly HistoryEvent[], claimed: readonly Guarantee[]): Verdict {
+function checkSessionGuarantees(
+  history: readonly HistoryEvent[],
+  claimed: readonly Guarantee[],
+): Verdict {
   const { guarantees, violations, ...verdict } = checkSessions(history, { claimed });
   const isCounted = ([name]: [string, unknown]): boolean => !claimed.includes(name as Guarantee);
   const counted = Object.fromEntries(Object.entries(guarantees).filter(isCounted));
-  const blamed = violations.filter((violation) => !isOverlapped(history, violation));
-  return { ...verdict, violations: blamed, guarantees: counted } as Verdict;
+  const realViolations = violations.filter((violation) => !isConcurrentRead(history, violation));
+  return { ...verdict, violations: realViolations, guarantees: counted } as Verdict;
 }
 
-function isOverlapped(history: readonly HistoryEvent[], { message, events }: Violation): boolean {
+function isConcurrentRead(
+  history: readonly HistoryEvent[],
+  { message, events }: Violation,
+): boolean {
   if (!message.startsWith("monotonic-writes")) return false;
-  const shown = events.map((line) => history[line - 1]!);
-  const read = shown.find(({ type, f }) => type === "invoke" && f === "get")!;
-  const acknowledged = shown.find(({ type, f }) => type === "ok" && f !== "get")!;
+  const involved = events.map((line) => history[line - 1]!);
+  const read = involved.find(({ type, f }) => type === "invoke" && f === "get")!;
+  const acknowledged = involved.find(({ type, f }) => type === "ok" && f !== "get")!;
   return read.index < acknowledged.index;
 }
 
 /** Checks that all replicas of a key are equal after the audit. `operations` counts keys. */
-export function judgeConvergence({ final, unread }: Pick<ClusterRun, "final" | "unread">): Verdict {
+export function checkReplicaConvergence({
+  final,
+  unread,
+}: Pick<ClusterRun, "final" | "unread">): Verdict {
   const violations: Violation[] = unread.map((key) => {
     return { message: `key ${key} could not be read from all its replicas`, key, events: [] };
   });
   for (const [key, states] of final) {
     if (unread.includes(key) || states.every(({ hash }) => hash === states[0]!.hash)) continue;
-    const held = states.map(({ replica, siblings }) => `${replica} ${siblings.join(", ")}`);
-    violations.push({ message: `replicas differ: ${held.join("; ")}`, key, events: [] });
+    const descriptions = states.map(({ replica, siblings }) => `${replica} ${siblings.join(", ")}`);
+    violations.push({ message: `replicas differ: ${descriptions.join("; ")}`, key, events: [] });
   }
   return { checker: "convergence", operations: final.size, violations, undecided: [] };
 }
 
 /** Checks that each ring change completes or is aborted. `operations` counts changes. */
-export function judgeChanges({ world }: ClusterRun, { ringChanges = [] }: ClusterPlan): Verdict {
+export function checkRingChanges(
+  { world }: ClusterRun,
+  { ringChanges = [] }: ClusterPlan,
+): Verdict {
   const { "membership-change": ended = 0 } = world.counts.byKind();
-  const asked = ringChanges.length;
-  const message = `only ${ended} of ${asked} ring changes finished`;
-  return judgeClaims("changes", asked, [{ holds: ended === asked, message }]);
+  const requested = ringChanges.length;
+  const message = `only ${ended} of ${requested} ring changes finished`;
+  return checkScenarioClaims("changes", requested, [{ holds: ended === requested, message }]);
 }

@@ -27,64 +27,64 @@ import { type ByteBudget, pause } from "../repair/pacing.ts";
 import type { NodeId } from "../runtime.ts";
 import { VersioningError } from "../versioning/errors.ts";
 import { Kind, Status } from "../wire/message.ts";
-import type { HintEnd, HintsEvent } from "./backlog.ts";
+import type { HintOutcome, HintsEvent } from "./backlog.ts";
 import type { Contact } from "./consistency.ts";
 import type { Hint } from "./hint-entry.ts";
-import type { WaitingHint } from "./hint-store.ts";
+import type { PendingHint } from "./hint-store.ts";
 import type { LocalKeyspace } from "./replica.ts";
-import type { OpenRequest, ReplicaAnswer } from "./request-table.ts";
+import type { OpenRequest, ReplicaResponse } from "./request-table.ts";
 
 /** The interval at which pending hints are checked. */
-const LOOK_MS = 1000;
+const POLL_MS = 1000;
 
-interface HandBackParts extends RoundParts {
+interface HintDeliveryDeps extends RoundDeps {
   readonly onEvent: (event: HintsEvent) => void;
 }
 
-export class HandBack {
-  readonly #parts: HandBackParts;
+export class HintDelivery {
+  readonly #deps: HintDeliveryDeps;
   readonly #running = new Map<NodeId, Round>();
   /** For each target, the ring epoch in which all its hints were last checked. */
-  readonly #epochs = new Map<NodeId, number>();
-  #stopLooking: (() => void) | undefined;
+  readonly #checkedEpochs = new Map<NodeId, number>();
+  #cancelPoll: (() => void) | undefined;
   #isStopped = false;
 
-  constructor(parts: HandBackParts) {
-    this.#parts = parts;
+  constructor(deps: HintDeliveryDeps) {
+    this.#deps = deps;
   }
 
   start(): void {
-    this.#parts.self.liveness.onChange((node, isUp) => {
-      if (isUp) this.#begin(node);
+    this.#deps.self.liveness.onChange((node, isUp) => {
+      if (isUp) this.#startRound(node);
     });
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#stopLooking?.();
+    this.#cancelPoll?.();
     for (const round of this.#running.values()) round.stop();
   }
 
-  #lookLater(): void {
-    const { self, onEvent } = this.#parts;
-    this.#stopLooking = self.runtime.timers.after(LOOK_MS, () => {
-      for (const event of self.hints.news()) onEvent(event);
-      for (const target of self.hints.targets) this.#begin(target);
-      this.#lookLater();
+  #schedulePoll(): void {
+    const { self, onEvent } = this.#deps;
+    this.#cancelPoll = self.runtime.timers.after(POLL_MS, () => {
+      for (const event of self.hints.takeEvents()) onEvent(event);
+      for (const target of self.hints.targets) this.#startRound(target);
+      this.#schedulePoll();
     });
   }
 
-  #begin(target: NodeId): void {
-    const { hints, liveness, watch, runtime, epoch } = this.#parts.self;
+  #startRound(target: NodeId): void {
+    const { hints, liveness, watch, runtime, epoch } = this.#deps.self;
     if (this.#isStopped || this.#running.has(target) || !hints.hasAny(target)) return;
-    const isWhole = this.#epochs.get(target) !== epoch;
-    if (!isWhole && !liveness.isUp(target) && !hints.isOverdue(target)) return;
-    const round = new Round(this.#parts, target, isWhole);
+    const isFullScan = this.#checkedEpochs.get(target) !== epoch;
+    if (!isFullScan && !liveness.isUp(target) && !hints.isOverdue(target)) return;
+    const round = new Round(this.#deps, target, isFullScan);
     this.#running.set(target, round);
     const run = async (): Promise<void> => {
       try {
-        if (await round.run()) this.#epochs.set(target, epoch);
+        if (await round.run()) this.#checkedEpochs.set(target, epoch);
       } catch (error) {
         // If the store is failing now, a later round retries.
         if (!(error instanceof EngineError)) throw error;
@@ -98,15 +98,15 @@ export class HandBack {
 }
 
 /** The maximum number of hints being delivered at a time. */
-const LANES = 16;
+const CONCURRENCY = 16;
 /** A round ends after this many rejected writes, because the target evidently cannot accept any. */
 const REFUSALS_MAX = 200;
 /** A round yields to other work after skipping this many hints. */
-const SLICE = 1024;
+const YIELD_EVERY_HINTS = 1024;
 /** Approximate size of a message without its key and versions. */
 const FRAME_BYTES = 50;
 
-interface RoundParts {
+interface RoundDeps {
   readonly self: NodeContext;
   readonly localKeyspaces: ReadonlyMap<string, LocalKeyspace>;
   readonly budget: ByteBudget;
@@ -114,66 +114,67 @@ interface RoundParts {
 
 /** One pass through the hints of one target. */
 class Round {
-  readonly #parts: RoundParts;
+  readonly #deps: RoundDeps;
   readonly #target: NodeId;
-  readonly #isWhole: boolean;
-  #isOver = false;
+  readonly #isFullScan: boolean;
+  #isStopped = false;
   #refusals = 0;
-  #waiting = 0;
+  #skipped = 0;
 
   /**
    * @param isFullScan also checks hints that cannot be delivered yet, in case the ring has changed
    */
-  constructor(parts: RoundParts, target: NodeId, isWhole: boolean) {
-    this.#parts = parts;
+  constructor(deps: RoundDeps, target: NodeId, isFullScan: boolean) {
+    this.#deps = deps;
     this.#target = target;
-    this.#isWhole = isWhole;
+    this.#isFullScan = isFullScan;
   }
 
   /**
    * Returns whether the round ran to completion. An EngineError stops all workers and is thrown.
    */
   async run(): Promise<boolean> {
-    const hints = this.#parts.self.hints.waiting(this.#target);
-    const lane = async (): Promise<void> => {
+    const hints = this.#deps.self.hints.iteratePending(this.#target);
+    const runWorker = async (): Promise<void> => {
       try {
-        while (!this.#isOver) {
+        while (!this.#isStopped) {
           const { value: hint, done } = hints.next();
           if (done) return;
           if (hint !== undefined) await this.#handle(hint);
         }
       } catch (error) {
-        this.#isOver = true;
+        this.#isStopped = true;
         throw error;
       }
     };
-    const ends = await Promise.allSettled(Array.from({ length: LANES }, lane));
-    for (const end of ends) if (end.status === "rejected") throw end.reason;
-    return !this.#isOver;
+    const results = await Promise.allSettled(Array.from({ length: CONCURRENCY }, runWorker));
+    for (const result of results) if (result.status === "rejected") throw result.reason;
+    return !this.#isStopped;
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 
-  async #handle(hint: WaitingHint): Promise<void> {
-    const { self, localKeyspaces } = this.#parts;
+  async #handle(hint: PendingHint): Promise<void> {
+    const { self, localKeyspaces } = this.#deps;
     const local = localKeyspaces.get(hint.keyspace);
     if (local === undefined) return;
-    const contacts = contactsOf(local, hint.key);
+    const contacts = findOwners(local, hint.key);
     const isUp = self.liveness.isUp(this.#target);
     if (!contacts.some(({ node }) => node === this.#target)) {
-      await this.#replace(hint, contacts);
+      await this.#reassignToOwners(hint, contacts);
     } else if (!isUp && !hint.isOverdue) {
-      await this.#wait();
+      await this.#skip();
     } else {
       const versions = await this.#read(local, hint);
       if (versions === UNREADABLE) return;
-      const isEarly = self.runtime.probes.isPlanted("hint-removed-early");
-      if (isEarly && self.hints.end(hint, "delivered")) await self.hints.erase(hint);
-      if (isUp && (await this.#bring([this.#target], contacts, hint, versions))) {
+      const isEarlyRemovalPlanted = self.runtime.probes.isPlanted("hint-removed-early");
+      if (isEarlyRemovalPlanted && self.hints.remove(hint, "delivered"))
+        await self.hints.erase(hint);
+      if (isUp && (await this.#sendVersions([this.#target], contacts, hint, versions))) {
         if (versions !== undefined) self.runtime.probes.mark("a hint was handed back");
-        await this.#end(local, hint, versions, "delivered");
+        await this.#finishHint(local, hint, versions, "delivered");
       } else if (hint.isOverdue) {
         await this.#expire(local, contacts, hint, versions);
       }
@@ -183,96 +184,102 @@ class Round {
   /**
    * Skips a hint that cannot be delivered yet. All later hints are newer, so they must wait too.
    */
-  async #wait(): Promise<void> {
-    if (!this.#isWhole) this.#isOver = true;
-    else if (++this.#waiting % SLICE === 0) await pause(this.#parts.self.runtime);
+  async #skip(): Promise<void> {
+    if (!this.#isFullScan) this.#isStopped = true;
+    else if (++this.#skipped % YIELD_EVERY_HINTS === 0) await pause(this.#deps.self.runtime);
   }
 
-  async #replace(hint: WaitingHint, contacts: readonly Contact[]): Promise<void> {
-    const { hints, runtime } = this.#parts.self;
+  async #reassignToOwners(hint: PendingHint, contacts: readonly Contact[]): Promise<void> {
+    const { hints, runtime } = this.#deps.self;
     const { keyspace, key, copyBytes } = hint;
     const others = contacts.filter(({ node }) => node !== runtime.nodeId);
-    const nothing = (): void => {};
+    const storeNothing = (): void => {};
     await Promise.all(
-      others.map(({ node: target }) => hints.keep({ target, keyspace, key }, copyBytes, nothing)),
+      others.map(({ node: target }) =>
+        hints.add({ target, keyspace, key }, copyBytes, storeNothing),
+      ),
     );
-    if (hints.end(hint, "superseded")) await hints.erase(hint);
+    if (hints.remove(hint, "superseded")) await hints.erase(hint);
   }
 
   async #expire(
     local: LocalKeyspace,
     contacts: readonly Contact[],
-    hint: WaitingHint,
+    hint: PendingHint,
     versions: Uint8Array | undefined,
   ): Promise<void> {
-    const { liveness, runtime } = this.#parts.self;
+    const { liveness, runtime } = this.#deps.self;
     const others = contacts
       .filter(({ node, role }) => role === "primary" && node !== this.#target)
       .map(({ node }) => node);
     const remote = others.filter((node) => node !== runtime.nodeId);
     const up = remote.filter((node) => liveness.isUp(node));
-    const isOurs = remote.length < others.length;
-    const isAlone = runtime.probes.isPlanted("hint-expired-alone");
+    const isOwner = remote.length < others.length;
+    const isLoneExpiryPlanted = runtime.probes.isPlanted("hint-expired-alone");
     // If the key has no other owner, the copy on this node may be the only one left.
-    const canExpire = others.length > 0 && (isOurs || up.length === remote.length);
-    if (!isAlone && !(canExpire && (await this.#bring(up, contacts, hint, versions)))) return;
+    const canExpire = others.length > 0 && (isOwner || up.length === remote.length);
+    if (
+      !isLoneExpiryPlanted &&
+      !(canExpire && (await this.#sendVersions(up, contacts, hint, versions)))
+    )
+      return;
     runtime.probes.mark("a hint expired");
-    await this.#end(local, hint, versions, "expired");
+    await this.#finishHint(local, hint, versions, "expired");
   }
 
   /**
    * Sends the versions (step 1). Returns whether these nodes and all future owners acknowledged.
    */
-  async #bring(
+  async #sendVersions(
     nodes: readonly NodeId[],
     contacts: readonly Contact[],
-    hint: WaitingHint,
+    hint: PendingHint,
     versions: Uint8Array | undefined,
   ): Promise<boolean> {
     if (versions === undefined) return true;
-    const { self, budget } = this.#parts;
+    const { self, budget } = this.#deps;
     const { nodeId } = self.runtime;
-    const coming = contacts.filter(({ node, role }) => role === "pending" && node !== nodeId);
-    const all = new Set([...nodes, ...coming.map(({ node }) => node)]);
+    const futureOwners = contacts.filter(({ node, role }) => role === "pending" && node !== nodeId);
+    const all = new Set([...nodes, ...futureOwners.map(({ node }) => node)]);
     for (const node of all) {
-      if (!this.#isOver) await budget.take(hint.key.length + versions.length + FRAME_BYTES);
-      if (this.#isOver) return false;
-      const status = await new Handing(self, node, hint, versions).answer;
+      if (!this.#isStopped) await budget.take(hint.key.length + versions.length + FRAME_BYTES);
+      if (this.#isStopped) return false;
+      const status = await new HintMergeRequest(self, node, hint, versions).answer;
       if (status === Status.ok) continue;
       this.#refusals++;
       // An unresponsive node is retried in a later round. A rejected write keeps its hint, and does
       // not block the next one.
-      const isSilent = status === undefined && node === this.#target;
-      if (isSilent || this.#refusals > REFUSALS_MAX) this.#isOver = true;
+      const isTargetUnresponsive = status === undefined && node === this.#target;
+      if (isTargetUnresponsive || this.#refusals > REFUSALS_MAX) this.#isStopped = true;
       return false;
     }
     return true;
   }
 
   /** Removes the hint and, if possible, the local copy (steps 2 to 4). Throws EngineError. */
-  async #end(
+  async #finishHint(
     local: LocalKeyspace,
-    hint: WaitingHint,
+    hint: PendingHint,
     versions: Uint8Array | undefined,
-    end: HintEnd,
+    end: HintOutcome,
   ): Promise<void> {
-    const { hints, runtime } = this.#parts.self;
-    if (!hints.end(hint, end)) return;
-    const isOurs = (): boolean => {
-      return contactsOf(local, hint.key).some(({ node }) => node === runtime.nodeId);
+    const { hints, runtime } = this.#deps.self;
+    if (!hints.remove(hint, end)) return;
+    const isOwner = (): boolean => {
+      return findOwners(local, hint.key).some(({ node }) => node === runtime.nodeId);
     };
-    if (versions !== undefined && !isOurs()) {
-      const isDue = (held: Uint8Array): boolean => {
+    if (versions !== undefined && !isOwner()) {
+      const canDrop = (stored: Uint8Array): boolean => {
         if (runtime.probes.isPlanted("copy-given-up-early")) return true;
-        return !hints.isKept(hint) && !isOurs() && Buffer.compare(held, versions) === 0;
+        return !hints.hasHintForKey(hint) && !isOwner() && Buffer.compare(stored, versions) === 0;
       };
-      local.onGiving(hint.key);
-      if (await local.replica.drop(hint.key, isDue)) runtime.probes.mark("a copy was given up");
+      local.onDroppingCopy(hint.key);
+      if (await local.replica.drop(hint.key, canDrop)) runtime.probes.mark("a copy was given up");
     }
     await hints.erase(hint);
   }
 
-  async #read(local: LocalKeyspace, { key }: WaitingHint): Promise<Uint8Array | undefined> {
+  async #read(local: LocalKeyspace, { key }: PendingHint): Promise<Uint8Array | undefined> {
     try {
       return await local.replica.read(key);
     } catch (error) {
@@ -285,20 +292,20 @@ class Round {
 /** A sentinel for versions that could not be read. It is compared by identity. */
 const UNREADABLE = new Uint8Array(0);
 
-function contactsOf({ topology }: LocalKeyspace, key: Uint8Array): readonly Contact[] {
+function findOwners({ topology }: LocalKeyspace, key: Uint8Array): readonly Contact[] {
   return topology.contactsOf(topology.vnodeOf(key));
 }
 
 const TIMEOUT_MS = 1000;
 
 /** A request that sends the versions of one key to another node. */
-class Handing implements OpenRequest {
+class HintMergeRequest implements OpenRequest {
   /** The status that the other node returned, or undefined if it did not respond. */
   readonly answer: Promise<Status | undefined>;
   readonly #node: NodeContext;
   readonly #number: number;
   readonly #deadlineMs: number;
-  #tell: (status: Status | undefined) => void = () => {};
+  #resolve: (status: Status | undefined) => void = () => {};
 
   constructor(
     self: NodeContext,
@@ -309,7 +316,7 @@ class Handing implements OpenRequest {
     this.#node = self;
     this.#deadlineMs = self.runtime.clock.nowMs() + TIMEOUT_MS;
     this.answer = new Promise((resolve) => {
-      this.#tell = resolve;
+      this.#resolve = resolve;
     });
     this.#number = self.requests.open(this);
     const { epoch } = self;
@@ -318,18 +325,18 @@ class Handing implements OpenRequest {
     self.send(to, { kind: Kind.merge, number, epoch, keyspace, key, versions, standsInFor });
   }
 
-  onAnswer(_from: NodeId, message: ReplicaAnswer): void {
+  onResponse(_from: NodeId, message: ReplicaResponse): void {
     this.#node.requests.close(this.#number);
-    this.#tell(message.status);
+    this.#resolve(message.status);
   }
 
   onTick(nowMs: number): void {
     if (nowMs < this.#deadlineMs) return;
     this.#node.requests.close(this.#number);
-    this.#tell(undefined);
+    this.#resolve(undefined);
   }
 
   onEnd(): void {
-    this.#tell(undefined);
+    this.#resolve(undefined);
   }
 }

@@ -22,7 +22,7 @@ const SLOTS_MAX = 32;
 const reader = new ByteReader(new Uint8Array(0), 0, stateError);
 
 /** The entries and slots of a set in parallel arrays, which are reused between calls. */
-class PlainSet {
+class FlatSet {
   entryCount = 0;
   readonly nodes: string[] = new Array(ENTRIES_MAX).fill("");
   readonly epochs = new Float64Array(ENTRIES_MAX);
@@ -31,7 +31,7 @@ class PlainSet {
   readonly slotEnds = new Uint8Array(ENTRIES_MAX);
   readonly clients = new Float64Array(SLOTS_MAX);
   readonly numbers = new Float64Array(SLOTS_MAX);
-  readonly lives = new Uint8Array(SLOTS_MAX);
+  readonly isLive = new Uint8Array(SLOTS_MAX);
 
   /**
    * Reads the entries starting at `at`. Returns false if the set is too large, malformed or has
@@ -48,7 +48,7 @@ class PlainSet {
       this.epochs[i] = reader.number();
       this.counters[i] = reader.number();
       const slots = reader.number();
-      if (i > 0 && this.order(i - 1, this, i) >= 0) return false;
+      if (i > 0 && this.compareActor(i - 1, this, i) >= 0) return false;
       if (slots > this.counters[i]! || slot + slots > SLOTS_MAX || this.counters[i] === 0) {
         return false;
       }
@@ -62,37 +62,37 @@ class PlainSet {
     const state = reader.number();
     this.clients[slot] = reader.number();
     this.numbers[slot] = reader.number();
-    this.lives[slot] = state === VersionState.superseded ? 0 : 1;
+    this.isLive[slot] = state === VersionState.superseded ? 0 : 1;
     if (state === VersionState.value) reader.skip(reader.number());
     return state <= VersionState.tombstone && this.clients[slot] !== 0;
   }
 
   /** Returns a negative number if actor `i` sorts before actor `k` of the other set. */
-  order(i: number, other: PlainSet, k: number): number {
+  compareActor(i: number, other: FlatSet, k: number): number {
     if (this.nodes[i] !== other.nodes[k]) return this.nodes[i]! < other.nodes[k]! ? -1 : 1;
     return this.epochs[i]! - other.epochs[k]!;
   }
 
-  firstSlot(i: number): number {
+  getFirstSlot(i: number): number {
     return i === 0 ? 0 : this.slotEnds[i - 1]!;
   }
 
   /**
-   * Whether any slot of this set except `but`, live or not, has the same request id as `slot` of
-   * the other set.
+   * Whether any slot of this set except `exceptSlot`, live or not, has the same request id as
+   * `slot` of the other set.
    */
-  hasRequest(other: PlainSet, slot: number, but: number): boolean {
+  hasRequest(other: FlatSet, slot: number, exceptSlot: number): boolean {
     const end = this.entryCount === 0 ? 0 : this.slotEnds[this.entryCount - 1]!;
     for (let i = 0; i < end; i++) {
-      if (this.numbers[i] !== other.numbers[slot] || i === but) continue;
+      if (this.numbers[i] !== other.numbers[slot] || i === exceptSlot) continue;
       if (this.clients[i] === other.clients[slot]) return true;
     }
     return false;
   }
 }
 
-const stored = new PlainSet();
-const incoming = new PlainSet();
+const stored = new FlatSet();
+const incoming = new FlatSet();
 
 /**
  * Whether merging the sets yields exactly the incoming set, and that set has at least one new
@@ -104,23 +104,23 @@ const incoming = new PlainSet();
  * epoch under which this replica numbers its writes, 0 for none. If the incoming set has more
  * events of that epoch, this replica has lost data, which the general path handles
  */
-export function isPast(
+export function isEncodedSetDominated(
   tag: PolicyTag,
   storedBytes: Uint8Array,
   storedAt: number,
   incomingBytes: Uint8Array,
-  memory: number,
-  own: number,
+  retainedRequests: number,
+  ownEpoch: number,
 ): boolean {
   if (storedBytes[storedAt] !== tag || incomingBytes[0] !== tag) return false;
   if (!stored.read(storedBytes, storedAt + 1) || !incoming.read(incomingBytes, 1)) return false;
   let at = 0;
   let isNewer = false;
   for (let i = 0; i < incoming.entryCount; i++) {
-    const isKnown = at < stored.entryCount && stored.order(at, incoming, i) === 0;
+    const isKnown = at < stored.entryCount && stored.compareActor(at, incoming, i) === 0;
     const gap = isKnown ? incoming.counters[i]! - stored.counters[at]! : incoming.counters[i]!;
-    if (gap < 0 || (gap > 0 && own !== 0 && incoming.epochs[i] === own)) return false;
-    if (!keepsSlots(i, gap, isKnown ? at : -1, memory)) return false;
+    if (gap < 0 || (gap > 0 && ownEpoch !== 0 && incoming.epochs[i] === ownEpoch)) return false;
+    if (!keepsSlots(i, gap, isKnown ? at : -1, retainedRequests)) return false;
     if (gap > 0) isNewer = true;
     if (isKnown) at++;
   }
@@ -131,22 +131,24 @@ export function isPast(
  * Whether a merge leaves the slots of incoming entry `i` unchanged. `at` is the index of the same
  * actor in the stored set, or -1, and `gap` is the difference of their counters.
  */
-function keepsSlots(i: number, gap: number, at: number, memory: number): boolean {
-  const first = incoming.firstSlot(i);
+function keepsSlots(i: number, gap: number, at: number, retainedRequests: number): boolean {
+  const first = incoming.getFirstSlot(i);
   const count = incoming.slotEnds[i]! - first;
-  const storedFirst = at < 0 ? 0 : stored.firstSlot(at);
+  const storedFirst = at < 0 ? 0 : stored.getFirstSlot(at);
   const storedCount = at < 0 ? 0 : stored.slotEnds[at]! - storedFirst;
   let kept = 0;
   for (let k = 0; k < count; k++) {
     const slot = first + k;
-    if (incoming.lives[slot] === 0) continue;
+    if (incoming.isLive[slot] === 0) continue;
     kept = k + 1;
-    const before = k < gap ? -1 : storedFirst + k - gap;
-    if (k >= gap && (k - gap >= storedCount || stored.lives[before] === 0)) return false;
-    if (stored.hasRequest(incoming, slot, before)) return false;
+    const storedSlot = k < gap ? -1 : storedFirst + k - gap;
+    if (k >= gap && (k - gap >= storedCount || stored.isLive[storedSlot] === 0)) return false;
+    if (stored.hasRequest(incoming, slot, storedSlot)) return false;
     if (incoming.hasRequest(incoming, slot, slot)) return false;
   }
   // A merge retains the stored set's older slots if they follow without a gap.
-  const merged = gap <= count ? Math.max(count, gap + storedCount) : count;
-  return count === (merged > memory ? Math.max(memory, kept) : merged);
+  const mergedCount = gap <= count ? Math.max(count, gap + storedCount) : count;
+  return (
+    count === (mergedCount > retainedRequests ? Math.max(retainedRequests, kept) : mergedCount)
+  );
 }
